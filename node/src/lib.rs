@@ -9,7 +9,7 @@
 //! * [`transport`], [`bridge`], [`service`]: a client's bytes become requests, requests become commands and queries.
 //! * [`fairness`], [`slot_pool`]: rate limits, fair queues, per-subnet quotas and the connection limit.
 //! * [`grpc`], [`serial`]: the same path for gRPC clients and for boards on serial links.
-//! * [`chat_state`], [`storage`]: the replicated state machine, and the SQLite databases behind it.
+//! * [`chat_state`], [`storage`], [`query_pool`]: the replicated state machine, its SQLite databases, and their readers.
 //! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
 //! * [`backup`]: backups and disaster recovery.
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
@@ -27,29 +27,26 @@
 
 pub mod backup;
 pub mod bridge;
-pub mod causes;
 pub mod cluster;
 pub mod config;
-pub mod env;
 pub mod fairness;
 pub mod grpc;
-mod histogram;
 pub mod host;
 pub mod limits;
 pub mod listen;
 pub mod operator;
 pub mod origin;
 pub mod os;
+pub mod query_pool;
 pub mod quic;
 pub mod raft;
 pub mod run;
 pub mod serial;
 pub mod service;
 pub mod slot_pool;
-pub mod storage;
-mod task;
 pub mod telemetry;
-pub mod trace_hooks;
 pub mod transport;
 pub mod trust;
-pub mod tunables;
+
+pub use node_base::{causes, env, histogram, task, trace_hooks, tunables};
+pub use node_storage as storage;

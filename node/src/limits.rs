@@ -13,13 +13,6 @@ pub const WRITE_HOLD: Duration = Duration::from_secs(10);
 /// How long a server keeps answering peer handshakes after a fatal error, so that its peers learn the reason.
 pub const FATAL_EXIT_DELAY: Duration = Duration::from_millis(150);
 
-/// Hashes that a replica keeps. Replicas that lag by some thousands of entries still find one in common.
-pub const STATE_HASHES_KEPT: usize = 16;
-
-/// Maximum bytes of entries queued in memory for the apply thread. Further entries are re-read from the log when
-/// needed.
-pub const APPLY_BYTES_MAX: usize = 8 << 20;
-
 /// Maximum bytes of entries in one append to a follower, and so in one read of the log.
 pub const APPEND_BYTES_MAX: usize = 2 << 20;
 

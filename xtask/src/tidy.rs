@@ -87,7 +87,7 @@ const OWNED: &[Owned] = &[
     Owned {
         name: "rusqlite",
         owners: &[
-            "node/src/storage",
+            "node/storage",
             "client-fltk/src/store",
             "tests/src/oracle.rs",
             "tests/src/dos/people.rs",
@@ -116,7 +116,6 @@ const FORBIDDEN: &[Forbidden] = &[
     },
     Forbidden { under: "node/src/trust", names: &["crate::quic", "crate::raft", "crate::cluster", "crate::config"] },
     Forbidden { under: "node/src/transport", names: &["crate::raft", "chat_state", "crate::storage", "crate::quic"] },
-    Forbidden { under: "node/src/storage", names: &["crate::raft", "crate::transport", "crate::quic"] },
     Forbidden { under: "node/src/raft", names: &["crate::transport", "crate::service"] },
     Forbidden { under: "client-fltk", names: &["node"] },
     Forbidden {

@@ -21,7 +21,7 @@
 //!
 //! Before anything is proposed, [`wire::names`] decides which names are allowed, and which names are the same.
 //!
-//! The rules are tested on the SQLite state, in `node/src/storage/machine/tests/`.
+//! The rules are tested on the SQLite state, in `node/storage/src/machine/tests/`.
 //!
 //! Invariants:
 //!

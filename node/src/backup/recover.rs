@@ -15,7 +15,6 @@ use super::takeover::{self, Successor};
 use super::{BackupError, Takeover, chown_to_directory_owner, names};
 use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use crate::env::{Clock, Entropy};
-use crate::limits::APPLY_BYTES_MAX;
 use crate::storage;
 use crate::storage::fault::FaultLatch;
 use crate::storage::machine::state::StateDb;
@@ -23,6 +22,7 @@ use crate::storage::raft_log::entry::LogPayload;
 use crate::storage::raft_log::log_store::{LogStore, Value};
 use crate::storage::snapshot::finish_received;
 use crate::trust::ca::Ca;
+use crate::tunables::APPLY_BYTES_MAX;
 
 /// What a stopped server holds. The best one to recover has the highest term, and among those the highest index.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

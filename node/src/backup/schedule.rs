@@ -266,7 +266,7 @@ mod tests {
     use super::*;
     use crate::cluster::identity::tests::{bootstrapped, names};
     use crate::storage::machine::state::StateDb;
-    use crate::storage::machine::tests::Machine;
+    use crate::storage::testing::Machine;
     use crate::trust::ca::Ca;
 
     fn inner(directory: &Path) -> Inner {

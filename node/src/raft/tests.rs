@@ -23,8 +23,8 @@ use crate::env::{Clock, ClusterTime};
 use crate::storage::fault::FaultLatch;
 use crate::storage::machine::apply::ApplyThread;
 use crate::storage::machine::state::StateDb;
-use crate::storage::raft_log::log_store::LogStore;
 use crate::storage::snapshot::StateFiles;
+use crate::storage::testing::open_log;
 
 /// Id that the suite never votes for. A node reads its own vote back as one that it has not won, and the suite would
 /// fail on that.
@@ -36,7 +36,7 @@ impl StoreBuilder<TypeConfig, RaftLog, ChatStateMachine, tempfile::TempDir> for 
     async fn build(&self) -> Result<(tempfile::TempDir, RaftLog, ChatStateMachine), StorageError<u64>> {
         let directory = tempfile::tempdir().unwrap();
         let fault_latch = FaultLatch::default();
-        let store = LogStore::open(&directory.path().join("log.db"), fault_latch.clone()).unwrap();
+        let store = open_log(&directory.path().join("log.db"), fault_latch.clone());
         let log = RaftLog::open(store, NODE).unwrap();
         let path = directory.path().join("state.db");
         let state = StateDb::open(&path).unwrap();

@@ -14,7 +14,7 @@ use wire::samira2::PREFACE;
 use crate::bridge::{CallReplies, ConnId, ConnKey, Event, InputBatch, Origin, Outgoing, OutgoingKind};
 use crate::env::{Clock, Entropy};
 use crate::fairness::network::Network;
-use crate::storage::Queries;
+use crate::query_pool::Queries;
 
 /// Timeout from key authentication to login, so that the key of a device revoked meanwhile holds no connection slot.
 const SERIAL_LOGIN_TIMEOUT: Duration = Duration::from_secs(60);

@@ -8,7 +8,7 @@
 //! for [`FsyncTracker`].
 //!
 //! openraft reads all entries between applied and committed at once, and queues them for the apply thread. After a long
-//! absence these are many. So entries carry their content only up to [`crate::limits::APPLY_BYTES_MAX`]. The content of
+//! absence these are many. So entries carry their content only up to [`crate::tunables::APPLY_BYTES_MAX`]. The content of
 //! the others is read again when they are applied ([`super::state_machine`]).
 
 use std::collections::VecDeque;
@@ -591,9 +591,10 @@ mod tests {
     use openraft::EntryPayload;
 
     use super::*;
-    use crate::limits::APPLY_BYTES_MAX;
     use crate::raft::adapter::types::{Proposal, is_left_in_log};
     use crate::storage::fault::FaultLatch;
+    use crate::storage::testing::open_log;
+    use crate::tunables::APPLY_BYTES_MAX;
 
     const ENTRIES: u64 = 400;
 
@@ -622,7 +623,7 @@ mod tests {
     #[tokio::test]
     async fn apply_backlog_is_read_within_the_memory_budget() {
         let directory = tempfile::tempdir().unwrap();
-        let store = LogStore::open(&directory.path().join("log.db"), FaultLatch::default()).unwrap();
+        let store = open_log(&directory.path().join("log.db"), FaultLatch::default());
         let mut log = RaftLog::open(store, 7).unwrap();
         for index in 0..ENTRIES {
             append(&log, entry(index)).await;
@@ -662,10 +663,10 @@ mod tests {
 
     /// Opens a log with the entries 0 to 19 on disk, and none of them in memory.
     async fn opened(path: &std::path::Path, fault_latch: &FaultLatch) -> RaftLog {
-        let log = RaftLog::open(LogStore::open(path, fault_latch.clone()).unwrap(), NODE).unwrap();
+        let log = RaftLog::open(open_log(path, fault_latch.clone()), NODE).unwrap();
         store(&log, 0..20).await;
         drop(log);
-        RaftLog::open(LogStore::open(path, fault_latch.clone()).unwrap(), NODE).unwrap()
+        RaftLog::open(open_log(path, fault_latch.clone()), NODE).unwrap()
     }
 
     fn indexes(entries: &[Entry<TypeConfig>]) -> Vec<u64> {
@@ -716,7 +717,7 @@ mod tests {
             let path = directory.path().join("log.db");
             let fault_latch = FaultLatch::default();
             let mut log = opened(&path, &fault_latch).await;
-            crate::storage::raft_log::log_store::tamper(&path, &format!("DELETE FROM entry WHERE {gone}"));
+            crate::storage::testing::tamper(&path, &format!("DELETE FROM entry WHERE {gone}"));
             // Entries before the hole are unaffected.
             assert_eq!(indexes(&log.try_get_log_entries(0..missing).await.unwrap()).len() as u64, missing);
             assert_eq!(fault_latch.reason(), None);

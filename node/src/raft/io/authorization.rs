@@ -50,7 +50,7 @@ mod tests {
     use wire::replication::command::Writer;
 
     use super::*;
-    use crate::storage::machine::tests::{as_device, encode_commands, ops};
+    use crate::storage::testing::{as_device, encode_commands, ops};
 
     fn forward(from: u64, commands: &[u8]) -> Option<Vec<u8>> {
         let run = Run { writer: Writer { device: 1, epoch: 1 }, first_seq: 1, count: 3, commands };

@@ -13,10 +13,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 use wire::replication::rpc::PeerRequest;
 
-use crate::limits::{CALL_TIMEOUT, STATE_HASHES_KEPT};
+use crate::limits::CALL_TIMEOUT;
 use crate::quic::peer::Lane;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::{Damage, FaultLatch};
+use crate::storage::machine::hashes::STATE_HASHES_KEPT;
 use crate::storage::machine::hashes::{Hashes, StateHash};
 use crate::task;
 

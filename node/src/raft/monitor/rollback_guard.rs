@@ -552,6 +552,7 @@ mod tests {
     use crate::raft::adapter::types::{log_id_in, vote_in};
     use crate::storage::fault::FaultLatch;
     use crate::storage::tables::roster::Roster;
+    use crate::storage::testing::open_log;
     use crate::trust::fingerprint::Fingerprint;
     use tokio::sync::watch;
 
@@ -572,7 +573,7 @@ mod tests {
         let [original, copy] = ["original", "copy"].map(|name| directory.path().join(name));
         fs::create_dir(&original).unwrap();
         fs::create_dir(&copy).unwrap();
-        let first = LogStore::open(&original.join("log.db"), FaultLatch::default()).unwrap();
+        let first = open_log(&original.join("log.db"), FaultLatch::default());
         let (done, synced) = oneshot::channel();
         let stored = move |result: Result<_, _>| done.send(result.is_ok()).unwrap();
         first.put(Value::Committed, Vec::new(), Box::new(stored));
@@ -580,7 +581,7 @@ mod tests {
         for file in fs::read_dir(&original).unwrap().map(|file| file.unwrap()) {
             fs::copy(file.path(), copy.join(file.file_name())).unwrap();
         }
-        let store = LogStore::open(&copy.join("log.db"), FaultLatch::default()).unwrap();
+        let store = open_log(&copy.join("log.db"), FaultLatch::default());
         assert!(store.is_copy());
         let member = |id| Member { id, address: format!("h:{id}"), name: format!("n{id}") };
         let log = RaftLog::open(store.clone(), 1).unwrap();

@@ -32,8 +32,8 @@ use crate::bridge::{ConnId, ConnKey, Security};
 use crate::fairness::rate::Rates;
 use crate::storage::fault::FaultLatch;
 use crate::storage::machine::state::StateDb;
-use crate::storage::machine::tests::{Machine, START_MS, as_device, command, ops};
 use crate::storage::query::{Page, StateReader};
+use crate::storage::testing::{Machine, START_MS, as_device, command, ops};
 
 /// Digest that the tests send in place of a password.
 const PASSWORD: &str = "03ac674216f3e15c761ee1a5e255f067953623c8b388b4459e13f978d7c846f4";

@@ -5,7 +5,7 @@ use wire::replication::command::Refusal;
 use chat_state::features::accounts::password_digest;
 
 use super::*;
-use crate::storage::machine::tests::as_operator;
+use crate::storage::testing::as_operator;
 
 const ENDED: &str = "You were logged out, from another device or by a new password. Please log in again.";
 

@@ -1,0 +1,52 @@
+//! Trace hooks: report Raft steps to the simulator as they happen.
+//!
+//! In production no hook is installed, and each step costs one load and one branch.
+
+use std::sync::OnceLock;
+
+use wire::replication::entry::LogId;
+use wire::replication::rpc::Vote;
+
+/// A step that a cluster invariant depends on.
+#[derive(Debug, Clone, Copy)]
+pub enum Step<'a> {
+    /// This process begins to take part, as the node with this id.
+    Began(u64),
+    /// This encoded entry is written to the log, but not yet fsynced.
+    Logged(&'a [u8]),
+    /// This encoded vote is written to the log, but not yet fsynced.
+    VoteLogged(&'a [u8]),
+    /// The newest entries are dropped from the log.
+    Truncated,
+    /// The oldest entries are dropped from the log.
+    Purged,
+    /// This node sends a vote request, or grants a vote.
+    Voted(Vote),
+    /// This node sends an append under this vote.
+    Led(Vote),
+    /// This entry is applied, and the state has this hash afterwards.
+    Applied(LogId, [u8; 32]),
+    /// Another node has begun to send a snapshot to this one.
+    SnapshotSent,
+    /// A snapshot has arrived, and is about to be installed.
+    SnapshotReceived,
+    /// A snapshot up to this entry has replaced the state, which has this hash now.
+    Installed(Option<LogId>, [u8; 32]),
+}
+
+static HOOK: OnceLock<fn(Step<'_>)> = OnceLock::new();
+
+/// Calls `hook` for every later step of every node in this process, on the thread that takes the step.
+///
+/// # Panics
+/// If a hook is already installed.
+pub fn set_hook(hook: fn(Step<'_>)) {
+    HOOK.set(hook).expect("a process has one trace hook");
+}
+
+/// Reports a step to the hook, if there is one.
+pub fn emit(step: Step<'_>) {
+    if let Some(hook) = HOOK.get() {
+        hook(step);
+    }
+}

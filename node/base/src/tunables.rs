@@ -1,0 +1,117 @@
+//! Tunables. Tests shrink them so that log purges, snapshots and pruning happen within seconds. Tests can also lower
+//! the supported cluster version.
+//!
+//! They are process-wide. Operators cannot change them: replicas that keep different numbers of outcomes would diverge.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU16, Ordering};
+
+use serde::{Deserialize, Serialize};
+use wire::limits::{BATCH_BYTES_MAX, IDLE_TIMEOUT_MS_MAX, OUTCOMES_KEPT, RUN_COMMANDS_MAX};
+use wire::replication::command::CLUSTER_VERSION;
+
+/// Maximum bytes of entries queued in memory for the apply thread. Further entries are re-read from the log when
+/// needed.
+pub const APPLY_BYTES_MAX: usize = 8 << 20;
+
+/// WAL size that triggers a checkpoint: rare enough to cost little, and small enough to take milliseconds.
+const CHECKPOINT_BYTES: u32 = 4 << 20;
+
+/// Bytes of the newest log entries that are kept in memory. They are several full batches for followers that keep up,
+/// and little beside the 40 MB that a node may occupy.
+const LOG_CACHE_BYTES: usize = 6 << 20;
+
+/// Log entries between two durable checkpoints of the state. The log is purged up to a checkpoint, except for
+/// [`LOG_KEPT_ENTRIES`].
+const SNAPSHOT_ENTRIES: u64 = 4096;
+
+/// Log entries that are kept before a checkpoint, so that a follower that was away for a moment needs no snapshot.
+const LOG_KEPT_ENTRIES: u64 = 8192;
+
+/// Values of the tunables. None may exceed its value in [`Tunables::DEFAULT`], whose constants give the rationale.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tunables {
+    /// Entries between two snapshots.
+    pub snapshot_entries: u64,
+    /// Entries that stay in the log before the newest snapshot.
+    pub log_kept_entries: u64,
+    /// Fewest entries that are purged at once.
+    pub purged_entries_min: u64,
+    /// Bytes of the newest entries that stay in memory.
+    pub log_cache_bytes: usize,
+    /// Bytes of entries that wait in memory to be applied.
+    pub apply_bytes_max: usize,
+    /// Bytes of a write-ahead log at which a checkpoint begins.
+    pub checkpoint_bytes: u32,
+    /// Writes that this node packs into one run.
+    pub run_commands_max: usize,
+    /// Bytes of runs that a leader packs into one entry.
+    pub batch_bytes_max: usize,
+    /// Outcomes that are kept for each writer, at least those of one run.
+    pub outcomes_kept: usize,
+    /// Idle timeout of a v2 connection.
+    pub silence_ms_max: u64,
+    /// Cost of a new Argon2id hash: memory in KiB, passes, and lanes.
+    pub password_cost: (u32, u32, u32),
+}
+
+static TUNABLES: OnceLock<Tunables> = OnceLock::new();
+
+/// The tunables of this process.
+pub fn tunables() -> &'static Tunables {
+    TUNABLES.get_or_init(|| Tunables::from_environment().unwrap_or(Tunables::DEFAULT))
+}
+
+impl Tunables {
+    /// The production values.
+    pub const DEFAULT: Tunables = Tunables {
+        snapshot_entries: SNAPSHOT_ENTRIES,
+        log_kept_entries: LOG_KEPT_ENTRIES,
+        // Each purge costs an fsync.
+        purged_entries_min: 256,
+        log_cache_bytes: LOG_CACHE_BYTES,
+        apply_bytes_max: APPLY_BYTES_MAX,
+        checkpoint_bytes: CHECKPOINT_BYTES,
+        run_commands_max: RUN_COMMANDS_MAX,
+        batch_bytes_max: BATCH_BYTES_MAX,
+        outcomes_kept: OUTCOMES_KEPT,
+        silence_ms_max: IDLE_TIMEOUT_MS_MAX,
+        // One of OWASP's settings, with little memory for small machines.
+        password_cost: (9 << 10, 4, 1),
+    };
+
+    /// Installs these values for the whole process. Only the simulator does that.
+    ///
+    /// # Panics
+    /// If a node has run in this process before, or if a run could not be repeated as a whole.
+    pub fn install(self) {
+        assert!(self.outcomes_kept >= self.run_commands_max, "a run must be repeatable as a whole");
+        TUNABLES.set(self).expect("no bound was read before");
+    }
+
+    /// Reads `SAMIRA_TEST_LOG_ENTRIES`, which only tests set. With `256,512` the log is so short that a follower needs
+    /// a snapshot after an absence of seconds. Any other text means the usual lengths.
+    fn from_environment() -> Option<Self> {
+        let given = std::env::var("SAMIRA_TEST_LOG_ENTRIES").ok()?;
+        let (between, kept) = given.split_once(',')?;
+        let number = |text: &str| text.parse().ok().filter(|&number| number > 0);
+        let (snapshot_entries, log_kept_entries) = (number(between)?, number(kept)?);
+        let purged_entries_min = Tunables::DEFAULT.purged_entries_min.min(log_kept_entries);
+        Some(Tunables { snapshot_entries, log_kept_entries, purged_entries_min, ..Tunables::DEFAULT })
+    }
+}
+
+/// Highest cluster version that this process applies. It is process-wide, and set before anything is applied. Tests
+/// lower it to emulate older releases.
+static SUPPORTED_VERSION: AtomicU16 = AtomicU16::new(CLUSTER_VERSION);
+
+/// The highest cluster version that this process can apply: [`CLUSTER_VERSION`], or a lower one in tests.
+pub fn cluster_version() -> u16 {
+    SUPPORTED_VERSION.load(Ordering::Relaxed)
+}
+
+/// Lowers the supported cluster version, so that the process acts like an older release. For tests only, before
+/// anything is applied.
+pub fn set_cluster_version(version: u16) {
+    SUPPORTED_VERSION.store(version.min(CLUSTER_VERSION), Ordering::Relaxed);
+}

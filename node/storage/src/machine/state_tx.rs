@@ -1,0 +1,627 @@
+//! One transaction of `state.db`, as the chat rules see it.
+//!
+//! The transaction caches the accounts, conversations and devices that it has read, and writes counters once at its
+//! end. So a batch of five hundred messages into one conversation reads and updates that conversation once.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::rc::Rc;
+
+use chat_state::state::{
+    Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NameKeys,
+    NextIds, Position, Rows, Token, User,
+};
+use rusqlite::{Connection, params};
+use wire::replication::entry::{LogId, Membership};
+
+use crate::schema::OpenError;
+use crate::tables::new_messages::NewMessages;
+use crate::tables::rows::{Prepared as _, sql};
+use crate::tables::usage::Changes;
+use crate::tables::writers::{KeptOutcomes, Writers};
+use crate::tables::{device_rows, name_keys, records, roster, rows};
+use node_base::tunables::{cluster_version, tunables};
+
+/// Apply progress of a database: the single row of table `progress`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Progress {
+    /// Last applied entry.
+    pub(crate) applied: Option<LogId>,
+    /// Log id of the membership entry.
+    pub(crate) membership_log_id: Option<LogId>,
+    pub(crate) membership: Membership,
+    /// Chained hash of the state.
+    pub(crate) state_hash: [u8; 32],
+    pub(crate) next: NextIds,
+    /// Highest cluster version of any applied entry.
+    pub(crate) cluster_version: u16,
+}
+
+impl Progress {
+    /// The last applied entry.
+    pub fn applied(&self) -> Option<LogId> {
+        self.applied
+    }
+
+    /// Members as of that entry.
+    pub fn membership(&self) -> &Membership {
+        &self.membership
+    }
+
+    /// Chained hash of the state.
+    pub fn state_hash(&self) -> [u8; 32] {
+        self.state_hash
+    }
+
+    /// Rejects a state whose cluster version this process does not support. It would apply later entries incorrectly.
+    pub(crate) fn check_cluster_version(&self, path: &Path) -> Result<(), OpenError> {
+        let (found, known) = (self.cluster_version, cluster_version());
+        if found > known { Err(OpenError::ClusterVersion { path: path.to_owned(), found, known }) } else { Ok(()) }
+    }
+
+    /// Reads the row, or writes the first one into a new database.
+    pub(crate) fn load_or_begin(connection: &Connection) -> rusqlite::Result<Progress> {
+        if let Some(progress) = Progress::load(connection)? {
+            return Ok(progress);
+        }
+        let progress = Progress {
+            applied: None,
+            membership_log_id: None,
+            membership: Membership::default(),
+            state_hash: [0; 32],
+            next: NextIds { user: 1, conversation: 1, message: 1 },
+            cluster_version: 0,
+        };
+        progress.store(connection)?;
+        Ok(progress)
+    }
+
+    /// Reads the row, if there is one.
+    pub(crate) fn load(connection: &Connection) -> rusqlite::Result<Option<Progress>> {
+        connection.find_one(
+            "SELECT applied, membership_log_id, membership, state_hash, next_user, next_conversation, next_message,
+                    cluster_version
+             FROM progress",
+            [],
+            |row| {
+                Ok(Progress {
+                    applied: rows::optional_blob(row, 0)?,
+                    membership_log_id: rows::optional_blob(row, 1)?,
+                    membership: rows::optional_blob(row, 2)?.unwrap_or_default(),
+                    state_hash: row.get(3)?,
+                    next: NextIds {
+                        user: rows::u64_at(row, 4)?,
+                        conversation: rows::u64_at(row, 5)?,
+                        message: rows::u64_at(row, 6)?,
+                    },
+                    cluster_version: row.get(7)?,
+                })
+            },
+        )
+    }
+
+    fn store(&self, connection: &Connection) -> rusqlite::Result<()> {
+        let blob = |id: &LogId| wire::replication::encode(id);
+        connection.write(
+            "INSERT INTO progress (only, applied, membership_log_id, membership, state_hash, next_user,
+                                   next_conversation, next_message, cluster_version)
+             VALUES (0, ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)
+             ON CONFLICT (only) DO UPDATE SET applied = ?1, membership_log_id = ?2, membership = ?3,
+                state_hash = ?4, next_user = ?5, next_conversation = ?6, next_message = ?7, cluster_version = ?8",
+            params![
+                self.applied.as_ref().map(blob),
+                self.membership_log_id.as_ref().map(blob),
+                wire::replication::encode(&self.membership),
+                self.state_hash,
+                sql(self.next.user),
+                sql(self.next.conversation),
+                sql(self.next.message),
+                self.cluster_version,
+            ],
+        )
+    }
+}
+
+/// A conversation in the cache of a transaction.
+struct CachedConversation {
+    rules: Rc<Conversation>,
+    last_number: u64,
+    /// Whether `last_number` is ahead of the row.
+    unwritten: bool,
+}
+
+/// A transaction under way, with its cache.
+pub(crate) struct Tx<'c> {
+    connection: &'c Connection,
+    pub(crate) progress: Progress,
+    /// Whether the roster has changed: a removed node, a node key, or a CA.
+    pub(crate) nodes: bool,
+    /// Whether a text was deleted.
+    pub(crate) deleted: bool,
+    /// Bytes of text that were added and deleted, by sender.
+    pub(crate) texts: Changes,
+    users: RefCell<BTreeMap<u64, Rc<User>>>,
+    labels: RefCell<BTreeMap<String, u64>>,
+    conversations: RefCell<BTreeMap<u64, CachedConversation>>,
+    devices: RefCell<BTreeMap<u64, Device>>,
+    writers: Writers,
+    new_messages: RefCell<NewMessages>,
+}
+
+impl<'c> Tx<'c> {
+    /// Creates the cache. `connection` must be inside a transaction.
+    pub(crate) fn new(connection: &'c Connection, progress: Progress) -> Tx<'c> {
+        Tx {
+            connection,
+            progress,
+            nodes: false,
+            deleted: false,
+            texts: Changes::new(),
+            users: RefCell::default(),
+            labels: RefCell::default(),
+            conversations: RefCell::default(),
+            devices: RefCell::default(),
+            writers: Writers::default(),
+            new_messages: RefCell::default(),
+        }
+    }
+
+    /// Writes buffered rows ahead of [`Tx::finish`], while no request is waiting.
+    pub(crate) fn write_pending_rows(&mut self) -> rusqlite::Result<()> {
+        self.new_messages.get_mut().write_groups(self.connection)
+    }
+
+    /// The connection, for statements about the table `messages`. The new messages are written first.
+    fn messages(&self) -> rusqlite::Result<&'c Connection> {
+        self.new_messages.borrow_mut().write_all(self.connection)?;
+        Ok(self.connection)
+    }
+
+    /// Writes the buffered messages and counters, and returns the new progress. The caller commits.
+    pub(crate) fn finish(self) -> rusqlite::Result<Progress> {
+        self.messages()?;
+        for (id, conversation) in self.conversations.into_inner() {
+            if conversation.unwritten {
+                self.connection.write(
+                    "UPDATE conversations SET last_number = ?2 WHERE id = ?1",
+                    params![sql(id), sql(conversation.last_number)],
+                )?;
+            }
+        }
+        self.writers.finish(self.connection)?;
+        self.progress.store(self.connection)?;
+        Ok(self.progress)
+    }
+
+    /// Records that a change has used the number `changed`.
+    fn number(&mut self, changed: u64) {
+        self.progress.next.message = self.progress.next.message.max(changed + 1);
+    }
+
+    /// Passes a conversation to `look`, from the cache if possible.
+    fn with_conversation<T>(
+        &self,
+        id: u64,
+        look: impl FnOnce(&mut CachedConversation) -> T,
+    ) -> rusqlite::Result<Option<T>> {
+        let mut cache = self.conversations.borrow_mut();
+        if let Some(found) = cache.get_mut(&id) {
+            return Ok(Some(look(found)));
+        }
+        let Some((rules, last_number)) = rows::conversation(self.connection, id)? else { return Ok(None) };
+        let conversation = CachedConversation { rules: Rc::new(rules), last_number, unwritten: false };
+        Ok(Some(look(cache.entry(id).or_insert(conversation))))
+    }
+}
+
+/// A time in a form that SQL can compare. Times above `i64::MAX` become the maximum, and are never reached.
+fn capped(ms: u64) -> i64 {
+    i64::try_from(ms).unwrap_or(i64::MAX)
+}
+
+impl Lookup for Tx<'_> {
+    type Error = rusqlite::Error;
+
+    fn user(&self, id: u64) -> rusqlite::Result<Option<Rc<User>>> {
+        if let Some(user) = self.users.borrow().get(&id) {
+            return Ok(Some(Rc::clone(user)));
+        }
+        let Some(user) = rows::user(self.connection, id)?.map(Rc::new) else { return Ok(None) };
+        self.users.borrow_mut().insert(id, Rc::clone(&user));
+        Ok(Some(user))
+    }
+
+    fn user_named(&self, name: &str) -> rusqlite::Result<Option<u64>> {
+        rows::user_named(self.connection, name)
+    }
+
+    fn user_folded(&self, fold: &str) -> rusqlite::Result<Option<u64>> {
+        rows::user_folded(self.connection, fold)
+    }
+
+    fn users_colliding(&self, name: &str, keys: (&str, &str), since_ms: u64) -> rusqlite::Result<Vec<u64>> {
+        name_keys::colliding(self.connection, name, keys, since_ms)
+    }
+
+    fn conversation(&self, id: u64) -> rusqlite::Result<Option<Rc<Conversation>>> {
+        self.with_conversation(id, |found| Rc::clone(&found.rules))
+    }
+
+    fn direct(&self, one: u64, other: u64) -> rusqlite::Result<Option<u64>> {
+        rows::direct(self.connection, one, other)
+    }
+
+    fn conversation_by_legacy_id(&self, legacy_id: &str) -> rusqlite::Result<Option<u64>> {
+        if let Some(&id) = self.labels.borrow().get(legacy_id) {
+            return Ok(Some(id));
+        }
+        let found = rows::conversation_by_legacy_id(self.connection, legacy_id)?;
+        if let Some(id) = found {
+            self.labels.borrow_mut().insert(legacy_id.to_owned(), id);
+        }
+        Ok(found)
+    }
+}
+
+impl Rows for Tx<'_> {
+    fn next_ids(&self) -> NextIds {
+        self.progress.next
+    }
+
+    fn last_number(&self, conversation: u64) -> rusqlite::Result<u64> {
+        Ok(self.with_conversation(conversation, |found| found.last_number)?.unwrap_or(0))
+    }
+
+    fn sender(&self, conversation: u64, number: u64) -> rusqlite::Result<Option<u64>> {
+        self.messages()?.find_one(
+            "SELECT sender FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
+            params![sql(conversation), sql(number)],
+            |row| rows::u64_at(row, 0),
+        )
+    }
+
+    fn locate_message(&self, id: u64) -> rusqlite::Result<Option<MessageLocation>> {
+        self.messages()?.find_one(
+            "SELECT conversation, number, time_ms FROM messages WHERE id = ?1 AND deleted = 0",
+            [sql(id)],
+            |row| {
+                Ok(MessageLocation {
+                    conversation: rows::u64_at(row, 0)?,
+                    number: rows::u64_at(row, 1)?,
+                    time_ms: rows::u64_at(row, 2)?,
+                })
+            },
+        )
+    }
+
+    fn has_other_text(&self, id: u64, text: &str) -> rusqlite::Result<bool> {
+        let query = "SELECT 1 FROM messages WHERE id = ?1 AND deleted = 0 AND text != ?2";
+        Ok(self.messages()?.find_one(query, params![sql(id), text], |_| Ok(()))?.is_some())
+    }
+
+    fn member_receipts(&self, conversation: u64, user: u64) -> rusqlite::Result<MemberReceipts> {
+        Ok(rows::member_receipts(self.connection, conversation, user)?.unwrap_or_default())
+    }
+
+    fn contacts(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
+        rows::contacts(self.connection, user)
+    }
+
+    fn device(&self, id: u64) -> rusqlite::Result<Option<Device>> {
+        if let Some(device) = self.devices.borrow().get(&id) {
+            return Ok(Some(*device));
+        }
+        let Some(device) = device_rows::device(self.connection, id)? else { return Ok(None) };
+        self.devices.borrow_mut().insert(id, device);
+        Ok(Some(device))
+    }
+
+    fn live_devices(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
+        device_rows::live_devices(self.connection, user)
+    }
+
+    fn logged_in_users(&self) -> rusqlite::Result<Vec<u64>> {
+        device_rows::logged_in_users(self.connection)
+    }
+
+    fn legacy_device(&self, user: u64, name: &str) -> rusqlite::Result<Option<u64>> {
+        device_rows::legacy_device(self.connection, user, name)
+    }
+
+    fn password_hash(&self, user: u64) -> rusqlite::Result<Option<String>> {
+        device_rows::password_hash(self.connection, user)
+    }
+
+    fn long_revoked_devices(&self, user: u64, kept: usize, at_once: usize) -> rusqlite::Result<Vec<u64>> {
+        device_rows::long_revoked_devices(self.connection, user, kept, at_once)
+    }
+
+    fn tokens(&self, device: u64) -> rusqlite::Result<Vec<Token>> {
+        device_rows::tokens(self.connection, device)
+    }
+
+    fn is_token(&self, hash: &[u8; 32]) -> rusqlite::Result<bool> {
+        device_rows::is_token(self.connection, hash)
+    }
+
+    fn position(&self, device: u64) -> rusqlite::Result<Option<Position>> {
+        self.writers.position(self.connection, device)
+    }
+
+    fn kept_run(&self, device: u64, seq: u64) -> rusqlite::Result<Option<KeptRun>> {
+        self.writers.kept_run(self.connection, device, seq)
+    }
+
+    fn outcomes_kept(&self) -> usize {
+        tunables().outcomes_kept
+    }
+
+    fn addresses(&self, user: u64) -> rusqlite::Result<Vec<[u8; 16]>> {
+        self.connection.find_all(
+            "SELECT address FROM bound_addresses WHERE user = ?1 ORDER BY until_ms, address",
+            [sql(user)],
+            |row| row.get(0),
+        )
+    }
+
+    fn join_code(&self, hash: &[u8; 32]) -> rusqlite::Result<Option<JoinCode>> {
+        rows::join_code(self.connection, hash)
+    }
+
+    fn is_removed(&self, node: u64) -> rusqlite::Result<bool> {
+        self.connection.prepare_cached("SELECT 1 FROM removed_nodes WHERE node = ?1")?.exists([sql(node)])
+    }
+
+    fn node_key(&self, node: u64) -> rusqlite::Result<Option<[u8; 32]>> {
+        self.connection.find_one("SELECT key FROM node_keys WHERE node = ?1", [sql(node)], |row| row.get(0))
+    }
+
+    fn has_skipped(&self, gap_id: &[u8; 16]) -> rusqlite::Result<bool> {
+        self.connection.prepare_cached("SELECT 1 FROM skipped_numbers WHERE life = ?1")?.exists([gap_id])
+    }
+
+    fn known_cas(&self) -> rusqlite::Result<Vec<KnownCa>> {
+        roster::known_cas(self.connection)
+    }
+
+    fn record(&self, owner: u64, name: &str, key: u64) -> rusqlite::Result<u64> {
+        records::value(self.connection, owner, name, key)
+    }
+
+    fn store(&mut self, change: &Change<'_>) -> rusqlite::Result<()> {
+        let db = self.connection;
+        match *change {
+            Change::UserAdded { id, name, keys, nickname, nickname_search, password_hash, view_limit, time_ms } => {
+                let NameKeys { fold, skeleton, search } = keys;
+                db.write(
+                    "INSERT INTO users (id, name, fold, skeleton, search, nickname, nickname_search, password_hash,
+                                        view_limit, created_ms)
+                     VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)",
+                    params![
+                        sql(id),
+                        name,
+                        fold,
+                        skeleton,
+                        search,
+                        nickname,
+                        nickname_search,
+                        password_hash,
+                        view_limit,
+                        sql(time_ms)
+                    ],
+                )?;
+                self.progress.next.user = id + 1;
+            }
+            Change::UserDeleted { id, time_ms, changed } => self.delete_user(id, time_ms, changed)?,
+            Change::ViewLimitSet { id, limit, changed } => self.set_view_limit(id, limit, changed)?,
+            Change::NicknameSet { id, nickname, search, changed } => {
+                self.set_nickname(id, nickname, search, changed)?
+            }
+            Change::PasswordSet { id, password_hash } => {
+                db.write("UPDATE users SET password_hash = ?2 WHERE id = ?1", params![sql(id), password_hash])?
+            }
+            Change::ConversationAdded { id, legacy_id, members, time_ms, changed } => {
+                self.add_conversation(id, legacy_id, members, time_ms, changed)?
+            }
+            Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq } => {
+                let numbers = [id, conversation, number, sender, time_ms, writer.device, writer.epoch, seq];
+                self.new_messages.get_mut().push(db, numbers.map(sql), text)?;
+                self.number(id);
+                *self.texts.entry(sender).or_default() += text.len() as i64;
+                self.with_conversation(conversation, |found| {
+                    found.last_number = number;
+                    found.unwritten = true;
+                })?;
+            }
+            Change::MessageDeleted { conversation, number, changed } => {
+                self.delete_message(conversation, number, changed)?
+            }
+            Change::ReceiptsAdvanced { conversation, user, delivered, read, changed } => {
+                db.write(
+                    "UPDATE members SET delivered_mark = ?3, read_mark = ?4, changed = ?5
+                     WHERE conversation = ?1 AND user = ?2",
+                    params![sql(conversation), sql(user), sql(delivered), sql(read), sql(changed)],
+                )?;
+                self.number(changed);
+            }
+            Change::ViewCleared { conversation, user, upto, changed } => {
+                db.write(
+                    "UPDATE members SET cleared = ?3, cleared_changed = ?4 WHERE conversation = ?1 AND user = ?2",
+                    params![sql(conversation), sql(user), sql(upto), sql(changed)],
+                )?;
+                self.number(changed);
+            }
+            Change::RecordSet { owner, name, key, value, changed } => {
+                records::set(db, (owner, name, key), value, changed)?;
+                self.number(changed);
+            }
+            Change::CodeAdded { hash, expires_ms } => {
+                db.write("INSERT INTO join_codes (hash, expires_ms) VALUES (?1, ?2)", params![hash, sql(expires_ms)])?
+            }
+            Change::CodeUsed { hash, node } => {
+                db.write("UPDATE join_codes SET used_by = ?2 WHERE hash = ?1", params![hash, sql(node)])?
+            }
+            Change::CodesForgotten { expired_before_ms } => db.write(
+                "DELETE FROM join_codes WHERE expires_ms >= 0 AND expires_ms < ?1",
+                [capped(expired_before_ms)],
+            )?,
+            Change::WriterMoved { writer, last_seq, kept, kept_first, kept_count } => {
+                let kept = KeptOutcomes { first: kept_first, count: kept_count, outcomes: kept };
+                self.writers.moved(db, writer, last_seq, kept)?;
+            }
+            Change::DeviceAdded { id, user, name, time_ms } => db.write(
+                "INSERT INTO devices (id, user, name, created_ms, seen_ms) VALUES (?1, ?2, ?3, ?4, ?4)",
+                params![sql(id), sql(user), name, sql(time_ms)],
+            )?,
+            Change::LegacyDeviceAdded { id, user, name, time_ms } => db.write(
+                "INSERT INTO devices (id, user, name, created_ms, seen_ms, legacy) VALUES (?1, ?2, ?3, ?4, ?4, 1)",
+                params![sql(id), sql(user), name, sql(time_ms)],
+            )?,
+            Change::DeviceSeen { id, name, time_ms } => {
+                db.write(
+                    "UPDATE devices SET name = coalesce(?2, name), seen_ms = ?3 WHERE id = ?1",
+                    params![sql(id), name, sql(time_ms)],
+                )?;
+                self.devices.get_mut().remove(&id);
+            }
+            Change::DeviceRevoked { id, time_ms, .. } => {
+                db.write("UPDATE devices SET revoked_ms = ?2 WHERE id = ?1", params![sql(id), sql(time_ms)])?;
+                db.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
+                self.writers.drop(db, id)?;
+                self.devices.get_mut().remove(&id);
+            }
+            Change::DeviceForgotten { id, .. } => {
+                db.write("DELETE FROM devices WHERE id = ?1", [sql(id)])?;
+                self.devices.get_mut().remove(&id);
+            }
+            Change::TokenSet { device, hash, role, rank } => device_rows::set_token(db, device, hash, role, rank)?,
+            Change::TokenDropped { hash } => db.write("DELETE FROM device_tokens WHERE hash = ?1", [hash])?,
+            Change::AddressBound { address, user, until_ms, by } => db.write(
+                "INSERT INTO bound_addresses (address, user, until_ms, node, epoch) VALUES (?1, ?2, ?3, ?4, ?5)
+                 ON CONFLICT (user, address) DO UPDATE SET until_ms = max(until_ms, ?3), node = ?4, epoch = ?5",
+                params![address, sql(user), capped(until_ms), sql(by.device), sql(by.epoch)],
+            )?,
+            Change::AddressFreed { address, user } => {
+                db.write("DELETE FROM bound_addresses WHERE user = ?2 AND address = ?1", params![address, sql(user)])?
+            }
+            Change::AddressesExpired { before_ms } => {
+                db.write("DELETE FROM bound_addresses WHERE until_ms < ?1", [capped(before_ms)])?
+            }
+            Change::NodeRemoved { node, name, by, time_ms } => {
+                db.write(
+                    "INSERT INTO removed_nodes (node, name, by, time_ms) VALUES (?1, ?2, ?3, ?4)",
+                    params![sql(node), name, by, sql(time_ms)],
+                )?;
+                self.nodes = true;
+            }
+            Change::NumbersSkipped { gap_id, after, next } => {
+                db.write(
+                    "INSERT INTO skipped_numbers (life, after, next) VALUES (?1, ?2, ?3)",
+                    params![gap_id, sql(after), sql(next.message)],
+                )?;
+                self.progress.next = next;
+            }
+            Change::CaSet { certificate, stage } => {
+                roster::set_ca_stage(db, certificate, stage)?;
+                self.nodes = true;
+            }
+            Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,
+            Change::OrphanKeysDropped => {
+                roster::drop_orphan_keys(db, &self.progress.membership)?;
+                self.nodes = true;
+            }
+            Change::NodeKeySet { node, key } => {
+                db.write("INSERT INTO node_keys (node, key) VALUES (?1, ?2)", params![sql(node), key.as_slice()])?;
+                self.nodes = true;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The longer cases of [`Rows::store`].
+impl Tx<'_> {
+    fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE users SET deleted_ms = ?2, password_hash = NULL, changed = max(changed, ?3), shown = max(shown, ?3)
+                 WHERE id = ?1",
+            params![sql(id), sql(time_ms), sql(changed)],
+        )?;
+        records::delete_all(self.connection, id)?;
+        self.users.get_mut().remove(&id);
+        self.number(changed);
+        Ok(())
+    }
+
+    fn set_view_limit(&mut self, id: u64, limit: u32, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE users SET view_limit = ?2, changed = max(changed, ?3) WHERE id = ?1",
+            params![sql(id), limit, sql(changed)],
+        )?;
+        self.users.get_mut().remove(&id);
+        self.number(changed);
+        Ok(())
+    }
+
+    fn set_nickname(&mut self, id: u64, nickname: &str, search: &str, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE users SET nickname = ?2, nickname_search = ?4, changed = ?3, shown = ?3 WHERE id = ?1",
+            params![sql(id), nickname, sql(changed), search],
+        )?;
+        self.number(changed);
+        Ok(())
+    }
+
+    fn add_conversation(
+        &mut self,
+        id: u64,
+        legacy_id: &str,
+        members: &[u64],
+        time_ms: u64,
+        changed: u64,
+    ) -> rusqlite::Result<()> {
+        // One member is a notebook, stored as a pair of the same person.
+        let pair = match *members {
+            [one] => Some((one, one)),
+            [one, two] => Some((one, two)),
+            _ => None,
+        };
+        self.connection.write(
+            "INSERT INTO conversations (id, legacy_id, low, high, last_number, created_ms, changed)
+                 VALUES (?1, ?2, ?3, ?4, 0, ?5, ?6)",
+            params![sql(id), legacy_id, pair.map(|p| sql(p.0)), pair.map(|p| sql(p.1)), sql(time_ms), sql(changed)],
+        )?;
+        for &member in members {
+            self.connection.write(
+                "INSERT INTO members (conversation, user, read_mark) VALUES (?1, ?2, 0)",
+                params![sql(id), sql(member)],
+            )?;
+        }
+        self.progress.next.conversation = id + 1;
+        self.number(changed);
+        Ok(())
+    }
+
+    /// Replaces a message with a tombstone: the row stays, without its text, so that sync can report the deletion.
+    fn delete_message(&mut self, conversation: u64, number: u64, changed: u64) -> rusqlite::Result<()> {
+        self.deleted = true;
+        let db = self.messages()?;
+        let stored = db.find_one(
+            "SELECT sender, octet_length(text) FROM messages
+                 WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
+            params![sql(conversation), sql(number)],
+            |row| Ok((rows::u64_at(row, 0)?, row.get::<_, i64>(1)?)),
+        )?;
+        if let Some((sender, bytes)) = stored {
+            *self.texts.entry(sender).or_default() -= bytes;
+        }
+        db.write(
+            "UPDATE messages SET text = '', deleted = 1, changed = ?3
+                 WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
+            params![sql(conversation), sql(number), sql(changed)],
+        )?;
+        self.number(changed);
+        Ok(())
+    }
+}

@@ -1,0 +1,149 @@
+//! Tests of the change notifications for live sessions.
+
+use std::sync::{Arc, Mutex};
+
+use chat_state::effect::{Applied, Audience, Effect, EffectKind, Listener};
+use chat_state::resolve::Chat;
+use chat_state::state::Revocation;
+use wire::replication::entry::{Membership, Payload};
+
+use super::{ALICE, BOB, Machine, START_MS, as_device, device_of, ops, with_password};
+use crate::machine::state::{StateDb, write_snapshot};
+
+const CAROL: u64 = 3;
+
+/// A machine with three people, the reports that it sends, and the audience of the reports.
+fn watched(mut db: StateDb) -> (Machine, Arc<Mutex<Vec<Applied>>>, Audience) {
+    let reports: Arc<Mutex<Vec<Applied>>> = Arc::default();
+    let sink = Arc::clone(&reports);
+    let audience = Audience::default();
+    let notify = Box::new(move |applied| sink.lock().unwrap().push(applied));
+    db.set_listener(Listener { audience: audience.clone(), notify });
+    let mut machine = Machine::on(db);
+    for name in ["alice", "bob", "carol"] {
+        machine.signup(name);
+    }
+    (machine, reports, audience)
+}
+
+/// Id, audience and content of all effects that were reported since the last call.
+fn effects(reports: &Mutex<Vec<Applied>>) -> Vec<(u64, Vec<u64>, EffectKind)> {
+    let reports = std::mem::take(&mut *reports.lock().unwrap());
+    reports
+        .into_iter()
+        .flat_map(|applied| match applied {
+            Applied::Effects(effects) => effects,
+            other => panic!("{other:?}"),
+        })
+        .map(|Effect { id, audience, kind }| (id, audience.to_vec(), kind))
+        .collect()
+}
+
+#[test]
+fn every_change_is_reported_to_its_audience() {
+    let (mut m, reports, audience) = watched(StateDb::in_memory());
+    [ALICE, BOB, CAROL].iter().for_each(|user| audience.enter(*user));
+    let both = vec![ALICE, BOB];
+    let receipts = |delivered, read| EffectKind::Receipts { conversation: 1, user: BOB, delivered, read };
+    let text = |text: &str, number, seq, time_ms| EffectKind::Message {
+        conversation: 1,
+        number,
+        sender: ALICE,
+        time_ms,
+        text: text.into(),
+        device: device_of(ALICE),
+        seq,
+    };
+    m.write(ALICE, ops::send_to("bob", "one"));
+    m.write(ALICE, ops::send(Chat::Legacy("alice_bob"), "two"));
+    assert_eq!(
+        effects(&reports),
+        [
+            (1, both.clone(), EffectKind::Conversation { conversation: 1 }),
+            (2, both.clone(), text("one", 1, 1, START_MS + 6000)),
+            (3, both.clone(), text("two", 2, 2, START_MS + 7000)),
+        ]
+    );
+    m.apply(with_password(BOB, ops::add_device(50, "d", None)));
+    assert_eq!(effects(&reports), []);
+    let revoked =
+        |device| (10, vec![BOB], EffectKind::DeviceRevoked { user: BOB, device, why: Revocation::AccountDeleted });
+    let cleared = EffectKind::Cleared { conversation: 1, user: BOB, upto: 2 };
+    for (user, op, expected) in [
+        (
+            ALICE,
+            ops::delete(Chat::Id(1), vec![1]),
+            vec![(4, both.clone(), EffectKind::Deleted { conversation: 1, number: 1 })],
+        ),
+        (BOB, ops::mark(1, 1, 1), vec![(5, both.clone(), receipts(1, 1))]),
+        (BOB, ops::mark(1, 2, 0), vec![(6, both.clone(), receipts(2, 1))]),
+        (BOB, ops::clear(1, 2), vec![(7, both.clone(), receipts(2, 2)), (8, vec![BOB], cleared)]),
+        (BOB, ops::nickname("Bobby"), vec![(9, both.clone(), EffectKind::Person { user: BOB })]),
+        (BOB, ops::view_limit(3), vec![(10, vec![BOB], EffectKind::Account { user: BOB })]),
+        (
+            BOB,
+            ops::delete_account(),
+            vec![revoked(device_of(BOB)), revoked(50), (11, both, EffectKind::Person { user: BOB })],
+        ),
+    ] {
+        m.write(user, op);
+        assert_eq!(effects(&reports), expected);
+    }
+    m.payload(Payload::Membership(Membership::default())).unwrap();
+    assert_eq!(effects(&reports), [(11, vec![], EffectKind::MembersChanged)]);
+}
+
+#[test]
+fn no_effects_for_users_without_a_session() {
+    let (mut m, reports, audience) = watched(StateDb::in_memory());
+    let send = || as_device(ALICE, ops::send_to("bob", "x"));
+    m.apply(send());
+    m.payload(Payload::Membership(Membership::default())).unwrap();
+    assert_eq!(effects(&reports), []);
+    audience.enter(CAROL);
+    m.apply(send());
+    assert_eq!(effects(&reports), []);
+    audience.enter(BOB);
+    m.apply(send());
+    assert!(matches!(&effects(&reports)[..], [(4, users, EffectKind::Message { number: 3, .. })] if *users == [BOB]));
+    audience.leave(BOB);
+    m.apply(send());
+    assert_eq!(effects(&reports), []);
+}
+
+/// A session that begins while a transaction is under way may have read the state before the commit.
+#[test]
+fn session_that_starts_during_apply_is_reported_as_missed() {
+    let mut db = StateDb::in_memory();
+    let reports: Arc<Mutex<Vec<Applied>>> = Arc::default();
+    let audience = Audience::default();
+    audience.enter(ALICE);
+    let (sink, coming) = (Arc::clone(&reports), audience.clone());
+    // The listener is called after the commit, and before the audience is read again.
+    let notify = Box::new(move |applied: Applied| {
+        if matches!(applied, Applied::Effects(_)) {
+            coming.enter(ALICE);
+            coming.enter(BOB);
+        }
+        sink.lock().unwrap().push(applied);
+    });
+    db.set_listener(Listener { audience, notify });
+    let mut m = Machine::on(db);
+    m.signup("alice");
+    m.signup("bob");
+    m.write(ALICE, ops::view_limit(9));
+    let reports = reports.lock().unwrap();
+    assert!(matches!(&reports[..], [Applied::Effects(_), Applied::Missed(users)] if *users == [BOB]), "{reports:?}");
+}
+
+#[test]
+fn snapshot_install_is_reported() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name);
+    let source = Machine::on(StateDb::open(&path("source.db")).unwrap());
+    write_snapshot(&path("source.db"), &path("snapshot.db")).unwrap();
+    drop(source);
+    let (mut m, reports, _audience) = watched(StateDb::open(&path("state.db")).unwrap());
+    m.db.install(&path("snapshot.db")).unwrap();
+    assert_eq!(*reports.lock().unwrap(), [Applied::Replaced]);
+}

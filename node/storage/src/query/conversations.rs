@@ -1,0 +1,126 @@
+//! Queries of a user's conversations.
+
+use rusqlite::params;
+use wire::limits::PREVIEW_BYTES_MAX;
+
+use super::people::{Person, person_at};
+use super::timeline::{COLUMNS, StoredMessage, message_at};
+use super::{QueryError, StateReader};
+use crate::tables::rows::{self, Prepared as _, sql, u64_at};
+
+/// A conversation, as one of its members sees it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Summary {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Members by ascending id, including the requester.
+    pub members: Vec<Participant>,
+    /// Number of the newest message, deleted or not. 0 if there was none yet.
+    pub last_number: u64,
+    /// Messages of others above the read receipt. Deleted ones do not count.
+    pub unread: u64,
+    /// Messages up to this number are gone from this member's view.
+    pub cleared: u64,
+    /// The newest message in this view that is not deleted. Its text is cut to [`PREVIEW_BYTES_MAX`].
+    pub newest: Option<StoredMessage>,
+}
+
+/// A member of a conversation, with delivery and read receipts.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Participant {
+    /// Account of the member.
+    pub person: Person,
+    /// Messages up to this number are on a device of the member.
+    pub delivered: u64,
+    /// Messages up to this number were read by the member.
+    pub read: u64,
+}
+
+impl StateReader {
+    /// A conversation as `user` sees it, or `None` if the user is not in it.
+    pub fn summary(&self, user: u64, conversation: u64) -> Result<Option<Summary>, QueryError> {
+        let Some(own) = rows::member_receipts(&self.connection, conversation, user)? else { return Ok(None) };
+        let mut newest = self.find_one(
+            &format!(
+                "SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0
+                 ORDER BY number DESC LIMIT 1"
+            ),
+            params![sql(conversation), sql(own.cleared)],
+            message_at,
+        )?;
+        if let Some(newest) = &mut newest {
+            newest.text.truncate(newest.text.floor_char_boundary(PREVIEW_BYTES_MAX));
+        }
+        Ok(Some(Summary {
+            conversation,
+            members: self.participants(conversation)?,
+            last_number: self.last_number(conversation)?,
+            unread: self.unread_above(user, conversation, own.read)?,
+            cleared: own.cleared,
+            newest,
+        }))
+    }
+
+    /// A user's conversations after the first `skip`, at most `count`, and whether there are more. The newest message
+    /// in the user's view comes first, and conversations without any come last.
+    pub fn summaries(&self, user: u64, skip: u64, count: u32) -> Result<(Vec<Summary>, bool), QueryError> {
+        let mut statement = self.connection.prepare_cached(
+            "SELECT conversation,
+                    (SELECT id FROM messages
+                     WHERE messages.conversation = members.conversation AND number > cleared AND deleted = 0
+                     ORDER BY number DESC LIMIT 1) AS newest
+             FROM members WHERE user = ?1
+             ORDER BY newest IS NULL, newest DESC, conversation DESC LIMIT ?2 OFFSET ?3",
+        )?;
+        let skip = sql(skip.min(i64::MAX as u64));
+        let found = statement.query_map(params![sql(user), i64::from(count) + 1, skip], |row| u64_at(row, 0))?;
+        let mut found = found.collect::<Result<Vec<u64>, _>>()?;
+        let more = found.len() > count as usize;
+        found.truncate(count as usize);
+        let mut summaries = Vec::with_capacity(found.len());
+        for conversation in found {
+            summaries.extend(self.summary(user, conversation)?);
+        }
+        Ok((summaries, more))
+    }
+
+    /// Number of a user's unread messages in all conversations.
+    pub fn unread_total(&self, user: u64) -> Result<u64, QueryError> {
+        Ok(self
+            .connection
+            .prepare_cached(
+                "SELECT coalesce(sum((SELECT count(*) FROM messages
+                                      WHERE messages.conversation = members.conversation AND number > read_mark
+                                      AND sender <> ?1 AND deleted = 0)), 0)
+                 FROM members WHERE user = ?1",
+            )?
+            .query_row([sql(user)], |row| u64_at(row, 0))?)
+    }
+
+    /// Number of messages of others above `number`. Deleted ones do not count.
+    pub(super) fn unread_above(&self, user: u64, conversation: u64, number: u64) -> Result<u64, QueryError> {
+        Ok(self
+            .connection
+            .prepare_cached(
+                "SELECT count(*) FROM messages
+                 WHERE conversation = ?1 AND number > ?2 AND sender <> ?3 AND deleted = 0",
+            )?
+            .query_row(params![sql(conversation), sql(number), sql(user)], |row| u64_at(row, 0))?)
+    }
+
+    pub(super) fn last_number(&self, conversation: u64) -> Result<u64, QueryError> {
+        Ok(self
+            .connection
+            .prepare_cached("SELECT last_number FROM conversations WHERE id = ?1")?
+            .query_row([sql(conversation)], |row| u64_at(row, 0))?)
+    }
+
+    fn participants(&self, conversation: u64) -> Result<Vec<Participant>, QueryError> {
+        Ok(self.find_all(
+            "SELECT id, name, nickname, deleted_ms IS NULL, delivered_mark, read_mark
+             FROM members JOIN users ON users.id = user WHERE conversation = ?1 ORDER BY user",
+            [sql(conversation)],
+            |row| Ok(Participant { person: person_at(row, 0)?, delivered: u64_at(row, 4)?, read: u64_at(row, 5)? }),
+        )?)
+    }
+}

@@ -1,0 +1,196 @@
+//! Messages for v2 clients: the next unread ones, and history. A request returns a bounded number of unread messages,
+//! see [`wire::v2`].
+
+use std::fmt;
+
+use rusqlite::{Row, params};
+use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX};
+
+use super::{QueryError, StateReader};
+use crate::tables::rows::{self, Prepared as _, sql, u64_at};
+
+/// A message that is not deleted.
+#[derive(Clone, PartialEq, Eq)]
+pub struct StoredMessage {
+    /// Id of the message, which is also its change number.
+    pub id: u64,
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Number of the message in its conversation.
+    pub number: u64,
+    /// User id of the sender.
+    pub sender: u64,
+    /// Time of the message in milliseconds since 1970, UTC.
+    pub time_ms: u64,
+    /// Text of the message.
+    pub text: String,
+    /// Id of the device or node that wrote the message.
+    pub device: u64,
+    /// Sequence number of the write.
+    pub seq: u64,
+}
+
+impl StoredMessage {
+    /// The sequence number of the write if `device` wrote the message, and 0 otherwise.
+    pub fn seq_for(&self, device: u64) -> u64 {
+        if self.device == device { self.seq } else { 0 }
+    }
+}
+
+/// Leaves out the text, which must not be logged.
+impl fmt::Debug for StoredMessage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StoredMessage")
+            .field("id", &self.id)
+            .field("conversation", &self.conversation)
+            .field("number", &self.number)
+            .field("sender", &self.sender)
+            .field("bytes", &self.text.len())
+            .finish_non_exhaustive()
+    }
+}
+
+/// Result of one retention scan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ExpiredMessages {
+    /// Ids of old messages that are not deleted.
+    pub messages: Vec<u64>,
+    /// Last id scanned. All messages up to it are expired.
+    pub upto: u64,
+    /// Whether further old messages may follow.
+    pub more: bool,
+}
+
+/// A part of a conversation's history.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Span {
+    /// Messages above this number, oldest first.
+    After(u64),
+    /// Messages below this number, newest first.
+    Before(u64),
+}
+
+/// Messages that one request returns.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HistoryPage {
+    /// Messages in the order of the request.
+    pub messages: Vec<StoredMessage>,
+    /// Whether there are more messages in that direction.
+    pub more: bool,
+    /// Number of unread messages that are not returned. [`StateReader::next`] counts those above the last returned
+    /// message, and [`StateReader::history`] counts all.
+    pub unread: u64,
+    /// Number of the conversation's newest message, deleted or not.
+    pub last_number: u64,
+    /// Last change number of this state. Later changes of the conversation are not in this answer.
+    pub change: u64,
+}
+
+impl StateReader {
+    /// Retention scan: finds messages older than `before_ms` (milliseconds since 1970) among `count` messages with ids
+    /// above `after`. Later messages have higher ids, so the scan stops at the first newer one.
+    pub fn old_messages(&self, after: u64, before_ms: u64, count: usize) -> Result<ExpiredMessages, QueryError> {
+        let rows = self.find_all(
+            "SELECT id, time_ms, deleted FROM messages WHERE id > ?1 ORDER BY id LIMIT ?2",
+            params![sql(after), count as i64],
+            |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?, row.get::<_, bool>(2)?)),
+        )?;
+        let found = rows.len();
+        let old: Vec<_> = rows.into_iter().take_while(|(_, time_ms, _)| *time_ms < before_ms).collect();
+        Ok(ExpiredMessages {
+            upto: old.last().map_or(after, |(id, ..)| *id),
+            more: old.len() == found && found == count,
+            messages: old.into_iter().filter(|(.., deleted)| !deleted).map(|(id, ..)| id).collect(),
+        })
+    }
+
+    /// Up to `count` messages above number `after`, oldest first, with at most `view_limit` unread ones. Own messages
+    /// between and after them are included. `None` if the user is not in the conversation.
+    pub fn next(
+        &self,
+        user: u64,
+        conversation: u64,
+        after: u64,
+        count: usize,
+        view_limit: u32,
+    ) -> Result<Option<HistoryPage>, QueryError> {
+        let Some(page) = self.history(user, conversation, Span::After(after), count, view_limit)? else {
+            return Ok(None);
+        };
+        let last = page.messages.last().map_or(after, |message| message.number);
+        let read = rows::member_receipts(&self.connection, conversation, user)?.unwrap_or_default().read;
+        let unread = self.unread_above(user, conversation, read.max(last))?;
+        Ok(Some(HistoryPage { unread, ..page }))
+    }
+
+    /// A part of a conversation's history in the view of `user`, or `None` if the user is not in the conversation.
+    ///
+    /// There are at most `count` messages, and `unread_max` unread ones among them. Once the texts reach
+    /// [`REPLY_CONTENT_BYTES_MAX`], no further message is added.
+    pub fn history(
+        &self,
+        user: u64,
+        conversation: u64,
+        span: Span,
+        count: usize,
+        unread_max: u32,
+    ) -> Result<Option<HistoryPage>, QueryError> {
+        let Some(own) = rows::member_receipts(&self.connection, conversation, user)? else { return Ok(None) };
+        let (above, below, order) = match span {
+            Span::After(number) => (number.max(own.cleared), i64::MAX as u64, "ASC"),
+            Span::Before(number) => (own.cleared, number, "DESC"),
+        };
+        let mut statement = self.connection.prepare_cached(&format!(
+            "SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number > ?2 AND number < ?3 AND deleted = 0
+             ORDER BY number {order}"
+        ))?;
+        let bound = |number: u64| sql(number.min(i64::MAX as u64));
+        let mut rows = statement.query(params![sql(conversation), bound(above), bound(below)])?;
+        let (mut messages, mut more, mut bytes, mut unread) = (Vec::new(), false, 0, 0);
+        while let Some(row) = rows.next()? {
+            let (number, sender) = (u64_at(row, 2)?, u64_at(row, 3)?);
+            let is_unread = sender != user && number > own.read;
+            if messages.len() >= count.min(MESSAGES_PER_REPLY_MAX)
+                || bytes >= REPLY_CONTENT_BYTES_MAX
+                || is_unread && unread >= unread_max
+            {
+                more = true;
+                break;
+            }
+            unread += u32::from(is_unread);
+            let message = message_at(row)?;
+            bytes += message.text.len();
+            messages.push(message);
+        }
+        Ok(Some(HistoryPage {
+            messages,
+            more,
+            unread: self.unread_above(user, conversation, own.read)?.saturating_sub(u64::from(unread)),
+            last_number: self.last_number(conversation)?,
+            change: self.last_change()?,
+        }))
+    }
+
+    /// The last change number of this state.
+    pub fn last_change(&self) -> Result<u64, QueryError> {
+        let next =
+            self.connection.prepare_cached("SELECT next_message FROM progress")?.query_row([], |row| u64_at(row, 0))?;
+        Ok(next - 1)
+    }
+}
+
+/// Columns that [`message_at`] reads.
+pub(super) const COLUMNS: &str = "id, conversation, number, sender, time_ms, text, device, seq";
+
+pub(super) fn message_at(row: &Row<'_>) -> rusqlite::Result<StoredMessage> {
+    Ok(StoredMessage {
+        id: u64_at(row, 0)?,
+        conversation: u64_at(row, 1)?,
+        number: u64_at(row, 2)?,
+        sender: u64_at(row, 3)?,
+        time_ms: u64_at(row, 4)?,
+        text: row.get(5)?,
+        device: u64_at(row, 6)?,
+        seq: u64_at(row, 7)?,
+    })
+}

@@ -1,0 +1,188 @@
+//! Test helpers, for this crate and for `node`. They panic on any error.
+//!
+//! They are always compiled: behind a feature, this crate and `node` would be built once for tests and once without.
+
+#![expect(missing_docs, clippy::unwrap_used, reason = "only tests call this")]
+
+pub mod ops;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use chat_state::features::accounts::password_digest;
+use chat_state::op::EncodedOp;
+use node_base::env::{Clock, Entropy};
+use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
+use wire::replication::encode;
+use wire::replication::entry::{Entry, LogId, Payload};
+use wire::replication::op::{Auth, RawOp};
+use wire::v2::request::REQUESTS;
+use wire::v2::rule::Effect;
+
+use crate::fault::FaultLatch;
+use crate::machine::state::{AppliedEntry, ApplyError, StateDb};
+use crate::raft_log::log_store::LogStore;
+
+/// Writer for tests in which the writer does not matter.
+pub const WRITER: Writer = Writer { device: 1, epoch: 1 };
+
+/// Time of the first batch of a [`Machine`]. Each further batch is one second later.
+pub const START_MS: u64 = 1_795_000_000_000;
+
+/// Password hash of new accounts.
+pub const PASSWORD_HASH: &str = "hash";
+
+/// Id of the device that [`Machine::signup`] gives a user.
+pub fn device_of(user: u64) -> u64 {
+    user.wrapping_add(1000)
+}
+
+/// The command for a write. It leaks the op's bytes, so that tests can keep commands in tables.
+pub fn command(auth: Auth, op: EncodedOp) -> Command<'static> {
+    let RawOp { tag, bytes } = op.raw();
+    Command::Write { auth, op: RawOp { tag, bytes: bytes.to_vec().leak() } }
+}
+
+/// A write without a sequence number, from the device that [`Machine::signup`] gave `user`.
+pub fn as_device(user: u64, op: EncodedOp) -> Command<'static> {
+    command(Auth::Device { device: device_of(user) }, op)
+}
+
+/// A write that the user's first password authorizes.
+pub fn with_password(user: u64, op: EncodedOp) -> Command<'static> {
+    command(Auth::Password { user, digest: password_digest(PASSWORD_HASH) }, op)
+}
+
+pub fn as_operator(user: u64, op: EncodedOp) -> Command<'static> {
+    command(Auth::Operator { user }, op)
+}
+
+pub fn anonymous(op: EncodedOp) -> Command<'static> {
+    command(Auth::Anonymous, op)
+}
+
+/// Encodes commands as a run carries them.
+pub fn encode_commands(commands: &[Command<'_>]) -> Vec<u8> {
+    commands.iter().flat_map(|command| postcard::to_allocvec(command).unwrap()).collect()
+}
+
+/// Encodes a batch with one run per item, as an entry carries it.
+pub fn encode_batch(time_ms: u64, runs: &[(Writer, u64, &[Command<'_>])]) -> Vec<u8> {
+    let encoded: Vec<Vec<u8>> = runs.iter().map(|(_, _, commands)| encode_commands(commands)).collect();
+    let runs = runs
+        .iter()
+        .zip(&encoded)
+        .map(|((writer, first_seq, commands), bytes)| Run {
+            writer: *writer,
+            first_seq: *first_seq,
+            count: commands.len() as u32,
+            commands: bytes,
+        })
+        .collect();
+    encode(&Batch { cluster_version: CLUSTER_VERSION, time_ms, runs })
+}
+
+/// Encodes a batch of one run from number 1, at the given cluster version.
+pub fn encode_run(cluster_version: u16, time_ms: u64, writer: Writer, commands: &[Command<'_>]) -> Vec<u8> {
+    let encoded = encode_commands(commands);
+    let run = Run { writer, first_seq: 1, count: commands.len() as u32, commands: &encoded };
+    encode(&Batch { cluster_version, time_ms, runs: vec![run] })
+}
+
+pub fn log_id(index: u64) -> LogId {
+    LogId { term: 1, node: 1, index }
+}
+
+/// Opens a log with the clock and the randomness of this machine.
+pub fn open_log(path: &Path, fault_latch: FaultLatch) -> LogStore {
+    LogStore::open_as(path, fault_latch, false, Clock::system(), Entropy::system()).unwrap()
+}
+
+/// Changes a database over another connection.
+pub fn tamper(path: &Path, sql: &str) {
+    rusqlite::Connection::open(path).unwrap().execute_batch(sql).unwrap();
+}
+
+/// A state to which entries are applied one after the other.
+pub struct Machine {
+    pub db: StateDb,
+    pub next_index: u64,
+    next_seq: u64,
+    /// Last sequence number that [`Machine::write`] has used, by user.
+    last_seqs: BTreeMap<u64, u64>,
+    /// Milliseconds by which the clock was moved ahead.
+    ahead_ms: u64,
+}
+
+impl Machine {
+    #[expect(clippy::new_without_default, reason = "it creates a database")]
+    pub fn new() -> Machine {
+        Machine::on(StateDb::in_memory())
+    }
+
+    pub fn on(db: StateDb) -> Machine {
+        Machine { db, next_index: 0, next_seq: 1, last_seqs: BTreeMap::new(), ahead_ms: 0 }
+    }
+
+    /// A state in memory in which these users have signed up, and their ids.
+    pub fn with_users<const N: usize>(names: [&str; N]) -> (Machine, [u64; N]) {
+        let mut machine = Machine::new();
+        let ids = names.map(|name| machine.signup(name));
+        (machine, ids)
+    }
+
+    pub fn time_ms(&self) -> u64 {
+        START_MS + self.next_index * 1000 + self.ahead_ms
+    }
+
+    /// Moves the clock to the millisecond after `ms`.
+    pub fn later_than(&mut self, ms: u64) {
+        self.ahead_ms += (ms + 1).saturating_sub(self.time_ms());
+    }
+
+    /// Applies one entry.
+    pub fn payload(&mut self, payload: Payload<'_>) -> Result<AppliedEntry, ApplyError> {
+        let entry = Entry { log_id: log_id(self.next_index), payload };
+        let mut applied = self.db.apply([entry])?;
+        self.next_index += 1;
+        Ok(applied.remove(0))
+    }
+
+    /// Applies one batch of one run.
+    pub fn run(&mut self, writer: Writer, first_seq: u64, commands: &[Command<'_>]) -> Vec<Outcome> {
+        let batch = encode_batch(self.time_ms(), &[(writer, first_seq, commands)]);
+        self.payload(Payload::Batch(&batch)).unwrap().outcomes.remove(0)
+    }
+
+    /// Applies one command as the next one of [`WRITER`].
+    pub fn apply(&mut self, command: Command<'_>) -> Outcome {
+        self.next_seq += 1;
+        self.run(WRITER, self.next_seq - 1, &[command]).remove(0)
+    }
+
+    /// Applies a write from the device of `user` as a v2 client makes it: with the next sequence number if it is an
+    /// idempotent write.
+    pub fn write(&mut self, user: u64, op: EncodedOp) -> Outcome {
+        let row = REQUESTS.iter().find(|row| row.log.is_some_and(|log| log.tag == op.raw().tag));
+        if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite) {
+            return self.apply(as_device(user, op));
+        }
+        let seq = *self.last_seqs.entry(user).and_modify(|seq| *seq += 1).or_insert(1);
+        self.apply(op.command(Auth::Sequenced { device: device_of(user), seq }))
+    }
+
+    /// Creates an account without a device, and returns its id.
+    pub fn add_account(&mut self, name: &str) -> u64 {
+        match self.apply(anonymous(ops::signup(name))) {
+            Outcome::UserCreated { user } => user,
+            other => panic!("signup of {name}: {other:?}"),
+        }
+    }
+
+    /// Creates an account with the device [`device_of`], in two entries, and returns the id of the account.
+    pub fn signup(&mut self, name: &str) -> u64 {
+        let user = self.add_account(name);
+        self.apply(with_password(user, ops::add_device(device_of(user), "first", None)));
+        user
+    }
+}

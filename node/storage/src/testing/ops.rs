@@ -1,0 +1,88 @@
+//! Short constructors for the ops of tests. They check nothing, so that the rules see invalid values too.
+
+use chat_state::features::messages::Recipient;
+use chat_state::features::receipts::ReceiptUpdate;
+use chat_state::features::*;
+use chat_state::op::EncodedOp;
+use chat_state::resolve::Chat;
+use wire::names::{Keys, search_key};
+
+pub fn signup(name: &str) -> EncodedOp {
+    Signup::with_keys(name, name, super::PASSWORD_HASH)
+}
+
+pub fn set_password(password_hash: &str) -> EncodedOp {
+    EncodedOp::new(&SetPassword { password_hash })
+}
+
+pub fn delete_account() -> EncodedOp {
+    EncodedOp::new(&DeleteAccount)
+}
+
+pub fn nickname(nickname: &str) -> EncodedOp {
+    EncodedOp::new(&SetNickname { nickname, search: &search_key(nickname) })
+}
+
+pub fn view_limit(limit: u32) -> EncodedOp {
+    EncodedOp::new(&SetViewLimit { limit })
+}
+
+pub fn open(other: &str) -> EncodedOp {
+    EncodedOp::new(&OpenConversation { other })
+}
+
+pub fn send(chat: Chat<'_>, text: &str) -> EncodedOp {
+    EncodedOp::new(&SendMessage { to: Recipient::Chat(chat), text })
+}
+
+pub fn send_to(name: &str, text: &str) -> EncodedOp {
+    let Keys { fold, skeleton, .. } = &Keys::of(name);
+    EncodedOp::new(&SendMessage { to: Recipient::Name { name, fold, skeleton }, text })
+}
+
+pub fn send_to_account(account: u64, text: &str) -> EncodedOp {
+    EncodedOp::new(&SendMessage { to: Recipient::Account(account), text })
+}
+
+pub fn delete(chat: Chat<'_>, numbers: Vec<u64>) -> EncodedOp {
+    EncodedOp::new(&DeleteMessages { chat, numbers })
+}
+
+pub fn mark(conversation: u64, delivered: u64, read: u64) -> EncodedOp {
+    EncodedOp::new(&AdvanceReceipts { updates: vec![ReceiptUpdate { conversation, delivered, read }] })
+}
+
+pub fn clear(conversation: u64, upto: u64) -> EncodedOp {
+    EncodedOp::new(&ClearView { conversation, upto })
+}
+
+pub fn add_device(device: u64, name: &str, token_hash: Option<[u8; 32]>) -> EncodedOp {
+    EncodedOp::new(&AddDevice { device, name, token_hash })
+}
+
+pub fn login_device(device: u64, name: &str, token_hash: Option<[u8; 32]>) -> EncodedOp {
+    EncodedOp::new(&LoginDevice { device, name, token_hash })
+}
+
+pub fn login_legacy(device: u64, name: &str) -> EncodedOp {
+    EncodedOp::new(&LoginLegacy { device, name })
+}
+
+/// Each hash repeats the byte that is given for it.
+pub fn resume(device: u64, old: u8, new: u8, incarnation: Option<u8>, family: u8) -> EncodedOp {
+    let (old_hash, new_hash, family_hash) = ([old; 32], [new; 32], [family; 32]);
+    let incarnation_hash = incarnation.map(|byte| [byte; 32]);
+    EncodedOp::new(&ResumeDevice { device, old_hash, new_hash, incarnation_hash, family_hash })
+}
+
+pub fn revoke(device: u64) -> EncodedOp {
+    EncodedOp::new(&RevokeDevice { device })
+}
+
+pub fn bind(address: [u8; 16], for_ms: u64) -> EncodedOp {
+    EncodedOp::new(&BindAddress { address, for_ms })
+}
+
+pub fn void() -> EncodedOp {
+    EncodedOp::new(&Void)
+}
