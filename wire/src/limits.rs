@@ -173,6 +173,30 @@ pub const ADDRESS_BYTES_MAX: usize = 253 + 6;
 /// Milliseconds for which a person is shown as typing after one `typing` event.
 pub const TYPING_TTL_MS: u64 = 6_000;
 
+// ---- rooms. The state machine uses the first four, so changing one needs a new cluster version ---------------
+
+/// Members of one room. A message then reaches all of them within tens of milliseconds.
+pub const ROOM_MEMBERS_MAX: u64 = 5_000;
+
+/// Rooms that one user is a member of. Each sync reads one row for each.
+pub const ROOMS_PER_USER_MAX: u64 = 500;
+
+/// Members up to which changes of membership are announced, with a notice and the new size. In a larger room they
+/// would drown the messages.
+pub const SMALL_ROOM_MEMBERS_MAX: u64 = 50;
+
+/// Bytes of a room's topic.
+pub const TOPIC_BYTES_MAX: usize = 256;
+
+/// Unread messages of a room at which counting stops. Clients show "99+".
+pub const ROOM_UNREAD_MAX: u64 = 100;
+
+/// Messages that one room carries in a `sync`. With more it carries none, and the client fetches those that it shows.
+pub const ROOM_SYNC_MESSAGES_MAX: usize = 20;
+
+/// Bytes of text in the push of a room's message. A longer one has `length`, and clients that show it fetch the rest.
+pub const ROOM_PUSH_TEXT_BYTES_MAX: usize = 4 << 10;
+
 // ---- firmware and serial links -----------------------------------------------------------------------------
 
 /// Smallest transmit buffer of a device, in bytes. Its longest built-in request, `resume`, fits with any values.

@@ -92,6 +92,14 @@ pub fn check_nickname(name: &str) -> Result<(), NameError> {
     if name.split(separates).all(is_one_script) { Ok(()) } else { Err(NameError::MixedScripts) }
 }
 
+/// Checks the name of a room. The rules are those of [`check`], except that scripts may be mixed, as in `TNF-α lab`.
+///
+/// # Errors
+/// Returns the first error of the name.
+pub fn check_room_name(name: &str) -> Result<(), NameError> {
+    check_characters(name)
+}
+
 fn check_characters(name: &str) -> Result<(), NameError> {
     let Some(first) = name.chars().next() else { return Err(NameError::Empty) };
     // The number of bytes is compared first, because counting the characters of half a megabyte takes long.

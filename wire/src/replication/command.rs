@@ -130,6 +130,11 @@ pub enum Command<'a> {
     },
     /// Logs out every device of every account, and ends all logins that are bound to an address.
     LogOutAll,
+    /// Removes a batch of the messages of a deleted room. It does nothing to any other room.
+    PurgeRoom {
+        /// Id of the room.
+        room: u64,
+    },
 }
 
 /// Stages of a CA rotation. At most two CAs exist: the current one and its successor.
@@ -160,6 +165,7 @@ impl Command<'_> {
             | Command::SetCaStage { .. }
             | Command::ExpireMessages { .. }
             | Command::LogOutAll => 1,
+            Command::PurgeRoom { .. } => 3,
         }
     }
 }
@@ -208,6 +214,28 @@ pub enum Outcome {
         /// Id of the device's user.
         user: u64,
     },
+    /// The message is stored in a room, or the room was created with this notice.
+    Posted {
+        /// Id of the room.
+        conversation: u64,
+        /// Number of the message in the room, from 1.
+        number: u64,
+        /// Change number of the message, unique in the cluster.
+        id: u64,
+        /// What the write has cost.
+        reach: Reach,
+    },
+    /// The settings or the members of a room are changed.
+    RoomChanged(Reach),
+}
+
+/// How many people a write in a room has affected. Only apply knows that, so the rate limits charge for it afterwards.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reach {
+    /// Members who are notified.
+    pub notified: u64,
+    /// Other users who were added to the room.
+    pub added: u64,
 }
 
 /// Reason why a command changed nothing.
@@ -269,4 +297,39 @@ pub enum Refusal {
         /// The name as it was typed.
         name: String,
     },
+    /// A rule of rooms forbids the write.
+    Room(RoomRefusal),
+}
+
+/// Reason why a write in a room is refused. Variants are only ever appended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RoomRefusal {
+    /// The user has left the room, was removed, or has not joined it.
+    NotMember,
+    /// The room was deleted.
+    Deleted,
+    /// The room is archived.
+    Archived,
+    /// Only moderators and owners may post in the room.
+    AnnouncementsOnly,
+    /// The write needs a moderator or an owner.
+    NeedsModerator,
+    /// The write needs an owner.
+    NeedsOwner,
+    /// The write affects somebody whose role is not lower than the user's.
+    NeedsHigherRole,
+    /// The only owner must appoint another one first.
+    LastOwner,
+    /// The settings have changed since they were read.
+    Outdated,
+    /// The room would have more than [`crate::limits::ROOM_MEMBERS_MAX`] members.
+    Full,
+    /// No live account has this id.
+    UnknownUser(u64),
+    /// The user with this name is banned from the room.
+    Banned(String),
+    /// The user with this name must be a member first.
+    NotAdded(String),
+    /// The user with this name is in [`crate::limits::ROOMS_PER_USER_MAX`] rooms.
+    TooManyRooms(String),
 }

@@ -243,6 +243,15 @@ pub enum GossipEvent {
         /// Number of the account, as in [`GossipEvent::LoginFailed`].
         account: u64,
     },
+    /// A member of a room has begun or stopped typing. Rooms exist only once every node can decode this.
+    RoomTyping {
+        /// Id of the room.
+        room: u64,
+        /// Id of the user.
+        user: u64,
+        /// Whether the user types.
+        on: bool,
+    },
 }
 
 /// Reply of a node to a [`PeerRequest`].

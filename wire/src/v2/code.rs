@@ -128,6 +128,12 @@ codes! {
     NumberTaken = 219 GiveUp,
     /// The write needs a newer cluster version, because a server still runs an older release.
     NotYet = 220 GiveUp,
+    /// The user's role in the room does not permit this, or the room is archived. The text gives the reason.
+    NotAllowed = 221 GiveUp,
+    /// The room has the maximum number of members, or a user is in the maximum number of rooms.
+    RoomFull = 222 GiveUp,
+    /// The settings of the room have changed since the client read them.
+    Outdated = 223 GiveUp,
 }
 
 impl Code {

@@ -40,9 +40,22 @@ macro_rules! messages {
 }
 pub(crate) use messages;
 
+/// Names a content that borrows nothing but a list. With an allocator it owns the list, and so has no lifetime.
+#[cfg(feature = "alloc")]
+macro_rules! listing {
+    ($name:ident, $lt:lifetime) => {
+        $name
+    };
+}
+#[cfg(not(feature = "alloc"))]
+macro_rules! listing {
+    ($name:ident, $lt:lifetime) => { $name<$lt> };
+}
+pub(crate) use listing;
+
 /// Whether the debug output of a message hides the value of this key.
 pub(crate) fn is_private(message: &str, key: &str) -> bool {
-    matches!((message, key), (_, "password" | "new_password") | ("Send" | "Message", "text"))
+    matches!((message, key), (_, "password" | "new_password") | ("Send" | "Message", "text") | ("Room", "topic"))
 }
 
 /// Whether a value equals its default.

@@ -7,6 +7,7 @@
 use super::content::messages;
 use super::item::{Deleted as Gone, Mark, Message as Item, Node};
 use super::reply::Changes;
+use super::room::Room;
 use super::{Code, List};
 
 super::frame::bodies! {
@@ -30,6 +31,8 @@ super::frame::bodies! {
         nodes: Nodes(Nodes<'a>),
         /// The connection ends after this event, which gives the reason.
         bye: Bye(Bye<'a>),
+        /// The settings or the size of one of the user's rooms have changed, or the room was deleted.
+        room: Room(RoomChanged<'a>),
     }
 }
 
@@ -40,6 +43,16 @@ messages! {
         id: u64,
         /// The current receipts.
         mark: Mark,
+    }
+
+    /// Content of [`Event::Room`].
+    RoomChanged<'a> {
+        /// Number of the change.
+        id: u64,
+        /// Id of the room.
+        conversation: u64,
+        /// The current settings.
+        room: Room<'a>,
     }
 
     /// Content of [`Event::Typing`].

@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::List;
 use super::content::{is_default, messages};
+use super::room::{Notice, Room};
 use crate::limits::TOKEN_BYTES;
 use crate::samira2::table::{Input, Output, Value};
 use crate::samira2::tag;
@@ -21,7 +22,7 @@ messages! {
         conversation: u64,
         /// Number of the message in its conversation, from 1.
         number: u64,
-        /// User id of the sender.
+        /// User id of the sender; 0 for a notice.
         sender: u64,
         /// Time at which the message was stored, in milliseconds since 1970, UTC. `number` gives the order.
         time_ms: u64,
@@ -31,28 +32,40 @@ messages! {
         seq: u64,
         /// Bytes of the whole text if `text` is only a part of it, and otherwise 0.
         length: u64,
+        /// The event that this message reports, if it is a notice in a room. Notices are never unread, and their text
+        /// may be empty.
+        notice: Option<Notice>,
     }
 
     /// A conversation as one of its members sees it.
     Conversation<'a> {
         /// Id of the conversation.
         conversation: u64,
-        /// Members of the conversation, the asking user included. A user's notes have one.
+        /// Members of the conversation, the asking user included. A user's notes have one. For a room, only
+        /// the asking user is listed.
         members: List<'a, Member<'a>>,
         /// Number of the newest message, deleted or not; 0 if there was none yet.
         last_number: u64,
         /// Number of unread messages. They are from others, above the user's read receipt, and not deleted.
+        /// In a room, counting stops at [`crate::limits::ROOM_UNREAD_MAX`].
         unread: u64,
-        /// Messages up to this number are gone from the user's own view.
+        /// Messages up to this number are gone from the user's own view. In a room this is the user's floor: it also
+        /// hides the messages from before the user joined. It never decreases.
         cleared: u64,
         /// Whether there is a backlog: this session got only some unread messages. [`super::Request::Next`] fetches the
         /// rest.
         behind: bool,
         /// Newest message in the user's view that is not deleted, its text cut to a preview. It is missing while the
-        /// conversation has a backlog, because an undelivered message is not shown.
+        /// conversation has a backlog, because an undelivered message is not shown. It is never a notice.
         newest: Option<Message<'a>>,
         /// Whether no majority confirmed the summary. Only the reply `opened` sets it; a list has its own flag.
         stale: bool,
+        /// Settings, if the conversation is a room. Missing once the user is out of it.
+        room: Option<Room<'a>>,
+        /// Number of the user's [`Role`](super::room::Role) in a room, and 0 in a direct conversation.
+        role: u64,
+        /// Change number of the room's latest revision; see [`super::Request::Revisions`].
+        revised: u64,
     }
 
     /// A user who has an account, or had one.
@@ -144,9 +157,12 @@ pub struct Member<'a> {
     /// The member has read the messages up to this number.
     #[serde(skip_serializing_if = "is_default")]
     pub read: u64,
+    /// Number of the member's [`Role`](super::room::Role), in the reply to `members`.
+    #[serde(skip_serializing_if = "is_default")]
+    pub role: u64,
 }
 
-crate::fields! { Member<'a> { person always, delivered, read, } }
+crate::fields! { Member<'a> { person always, delivered, read, role, } }
 
 /// Secret with which a device resumes without a password. Not even the debug output shows it.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -8,6 +8,7 @@
 //!
 //! * [`request`], [`reply`], [`event`]: the three kinds of messages.
 //! * [`item`]: the parts of messages, like conversations, people and nodes.
+//! * [`room`]: settings, roles and notices of rooms.
 //! * [`code`]: error codes.
 //! * [`rule`]: the preconditions of a request.
 //! * [`frame`]: the envelope around a message.
@@ -26,6 +27,10 @@
 //! *Unread.* One request delivers at most as many unread messages as the user's view limit, the oldest first. A
 //! conversation with more of them has a *backlog* (`behind` on the wire). New messages then change its summary only,
 //! until [`Request::Next`] has fetched the rest.
+//!
+//! *Rooms.* A room is a conversation with roles. Lists, `sync` and pushes contain rooms only if the client has asked for
+//! them in its hello. A room never has a backlog: `sync` carries its summary and at most a few messages, and the client
+//! fetches the rest with [`Request::History`] and its deletions with [`Request::Revisions`].
 
 pub mod code;
 mod content;
@@ -34,6 +39,7 @@ pub mod frame;
 pub mod item;
 pub mod reply;
 pub mod request;
+pub mod room;
 pub mod rule;
 
 pub use code::Code;

@@ -1,8 +1,8 @@
 //! Replies of a node. Each is a dictionary under its own name beside `re`, the id of the request: `{"re": 7, "sent":
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
-use super::content::messages;
-use super::item::{Conversation as Summary, Deleted, Device, Mark, Message, Node, Person, Record, Token};
+use super::content::{listing, messages};
+use super::item::{Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Token};
 use super::request::Nothing;
 use super::{Code, List};
 
@@ -19,17 +19,17 @@ super::frame::bodies! {
         session: Session(Session<'a>),
         /// Answers `sync` with the changes after the cursor.
         changes: Changes(Changes<'a>),
-        /// Answers `conversations` with a part of the list.
+        /// Answers `conversations` and `rooms` with a part of the list.
         conversations: Conversations(Conversations<'a>),
         /// Answers `open` with the summary of the conversation.
         opened: Opened(Summary<'a>),
         /// Answers `next` and `history`.
         messages: Messages(Messages<'a>),
-        /// Answers `send` with the place of the stored message.
+        /// Answers `send` with the place of the stored message, and `create` with that of the first notice.
         sent: Sent(Sent),
         /// Answers `delete` with the number of messages that there were to delete.
         removed: Removed(Count),
-        /// Answers `users` with the people who fit the pattern.
+        /// Answers `users` with the people who fit the pattern, and `people` with those who were named.
         users: Users(Users<'a>),
         /// Answers `account` with the user's own account.
         profile: Profile(Account<'a>),
@@ -39,6 +39,10 @@ super::frame::bodies! {
         lost: Lost(Lost),
         /// Answers `unread` with the number of the user's unread messages.
         unread: Unread(Unread),
+        /// Answers `members` with a part of a room's members.
+        members: Members(Members<'a>),
+        /// Answers `revisions` with the changes to a room's earlier messages.
+        revisions: Revisions(listing!(Revisions, 'a)),
     }
 }
 
@@ -74,6 +78,8 @@ messages! {
         nodes: List<'a, Node<'a>>,
         /// Pin of the current CA, as in [`super::event::Nodes::pin`].
         pin: &'a str,
+        /// Whether the node supports rooms. It is set only for a client that has asked for them.
+        rooms: bool,
     }
 
     /// Content of [`Reply::Session`].
@@ -147,6 +153,20 @@ messages! {
         unread: u64,
         /// Whether no majority confirmed this reply.
         stale: bool,
+        /// For a room, the change number at which the messages were read. Later revisions are not in them.
+        cursor: u64,
+    }
+
+    /// Content of [`Reply::Members`].
+    Members<'a> {
+        /// Members by ascending user id, with their roles and without receipts.
+        members: List<'a, Member<'a>>,
+        /// Number of all members who pass the request's filters, including those of earlier pages.
+        total: u64,
+        /// Whether the list goes on after these.
+        more: bool,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
     }
 
     /// Content of [`Reply::Sent`].
@@ -217,9 +237,32 @@ messages! {
     }
 }
 
+/// Declares the contents that `listing!` names.
+macro_rules! listings {
+    ($list:lifetime $(, $lt:lifetime)?) => {
+        messages! {
+            /// Content of [`Reply::Revisions`].
+            Revisions $(<$lt>)? {
+                /// Deletions by ascending change number, some of messages that the device never received.
+                deleted: List<$list, Deleted>,
+                /// Change number up to which this reply is complete, and the `after` of the next request.
+                cursor: u64,
+                /// Whether there are more revisions.
+                more: bool,
+                /// Whether no majority confirmed this reply.
+                stale: bool,
+            }
+        }
+    };
+}
+#[cfg(feature = "alloc")]
+listings!('static);
+#[cfg(not(feature = "alloc"))]
+listings!('a, 'a);
+
 /// Finds a member of a conversation by user id.
 #[cfg(feature = "alloc")]
 #[must_use]
-pub fn member<'c, 'a>(conversation: &'c Summary<'a>, user: u64) -> Option<&'c super::item::Member<'a>> {
+pub fn member<'c, 'a>(conversation: &'c Summary<'a>, user: u64) -> Option<&'c Member<'a>> {
     conversation.members.iter().find(|member| member.person.user == user)
 }

@@ -2,8 +2,9 @@
 //! `{"id": 7, "send": {"conversation": 3, "text": "hello", "seq": 12}}`.
 
 use super::List;
-use super::content::messages;
+use super::content::{listing, messages};
 use super::item::{Mark, Token};
+use super::room::Room;
 use super::rule::{Effect, Rule, Stage};
 
 /// Declares the table of requests, with the name, content, reply and rule of each.
@@ -104,18 +105,6 @@ macro_rules! requests {
     (with_seq $effect:ident $body:expr) => { $body };
 }
 
-/// Names a content that borrows nothing but a list. With an allocator it owns the list, and so has no lifetime.
-#[cfg(feature = "alloc")]
-macro_rules! listing {
-    ($name:ident, $lt:lifetime) => {
-        $name
-    };
-}
-#[cfg(not(feature = "alloc"))]
-macro_rules! listing {
-    ($name:ident, $lt:lifetime) => { $name<$lt> };
-}
-
 // A row has the name, the content, the reply, the stage, `secret` or `open`, the effect, and the equivalent call of
 // `samira.v2` (`_` for none). A write then has the tag of its op in the Raft log, and the cluster version that
 // introduced it; neither ever changes. Tags from 100 on are in `replication::op`.
@@ -149,7 +138,7 @@ requests! {
     history: History(History) => messages, LoggedIn open None, GetHistory;
     /// Sends a message to a conversation or a user.
     send: Send(Send<'a>) => sent, LoggedIn open IdempotentWrite, Send, log 5 since 1;
-    /// Deletes some of the user's own messages, for everybody.
+    /// Deletes messages for everybody: the user's own, or as a moderator of a room those of lower roles.
     delete: Delete(listing!(Delete, 'a)) => removed, LoggedIn open IdempotentWrite, DeleteMessages, log 6 since 1;
     /// Empties the user's own view of a conversation. Messages that disappear count as read.
     clear: Clear(Clear) => done, LoggedIn open IdempotentWrite, ClearView, log 7 since 1;
@@ -179,6 +168,20 @@ requests! {
     unread: Unread(Nothing) => unread, LoggedIn open None;
     /// Pins or unpins a conversation. The user's devices receive the result as a record of [`Pin::TABLE`].
     pin: Pin(Pin) => done, LoggedIn open IdempotentWrite, SetPinned, log 14 since 2;
+    /// Creates a room, with the user as its owner.
+    create: Create(Create<'a>) => sent, LoggedIn open IdempotentWrite, CreateRoom, log 15 since 3;
+    /// Replaces the settings of a room, which also archives or deletes it.
+    configure: Configure(Configure<'a>) => done, LoggedIn open IdempotentWrite, ConfigureRoom, log 16 since 3;
+    /// Sets roles in a room. This is how users join, leave, and are added, removed, banned, unbanned or promoted.
+    set_role: SetRole(listing!(SetRole, 'a)) => done, LoggedIn open IdempotentWrite, SetRole, log 17 since 3;
+    /// Searches the directory of public rooms by name.
+    rooms: Rooms(Users<'a>) => conversations, LoggedIn open None, FindRooms;
+    /// Lists the members of one of the user's rooms.
+    members: Members(Members<'a>) => members, LoggedIn open None, ListMembers;
+    /// Fetches the names of users by id, such as the senders in a room.
+    people: People(listing!(People, 'a)) => users, LoggedIn open None, GetPeople;
+    /// Fetches the changes to a room's earlier messages, which `sync` does not carry. So far these are deletions.
+    revisions: Revisions(Revisions) => revisions, LoggedIn open None, GetRevisions;
 }
 
 /// One row of the table of requests.
@@ -218,10 +221,13 @@ messages! {
         /// Maximum bytes of a frame that the client can take, at least [`crate::limits::FRAME_BYTES_MIN`]; 0 for no
         /// bound.
         frame_max: u64,
-        /// Whether `sync` and pushes deliver all unread messages, whatever the view limit. There is no backlog then.
+        /// Whether `sync` and pushes deliver all unread messages, whatever the view limit. There is no backlog then,
+        /// and the messages and deletions of rooms arrive one by one, in order.
         all: bool,
         /// Whether the node leaves out the list of nodes, the pin, and the pushes of this device's own messages.
         lean: bool,
+        /// Whether lists, `sync` and pushes include rooms.
+        rooms: bool,
     }
 
     /// Content of [`Request::Signup`].
@@ -266,6 +272,8 @@ messages! {
         skip: u64,
         /// Maximum number of conversations in the reply; 0 lets the node choose.
         limit: u64,
+        /// Id of the only conversation to list; 0 for all.
+        conversation: u64,
     }
 
     /// Content of [`Request::Open`].
@@ -334,7 +342,7 @@ messages! {
         on: bool,
     }
 
-    /// Content of [`Request::Users`].
+    /// Content of [`Request::Users`], and of [`Request::Rooms`], which searches the names of rooms in the same way.
     Users<'a> {
         /// Piece of a user name or nickname. With the wildcards `*` and `?` it describes the whole name. If empty,
         /// everybody fits.
@@ -392,6 +400,52 @@ messages! {
         /// Sequence number of the write.
         seq: u64,
     }
+
+    /// Content of [`Request::Create`].
+    Create<'a> {
+        /// Settings of the new room.
+        room: Room<'a>,
+        /// Ids of further members, at most [`crate::limits::ITEMS_PER_REQUEST_MAX`].
+        users: List<'a, u64>,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Configure`].
+    Configure<'a> {
+        /// Id of the room.
+        conversation: u64,
+        /// All settings, with the `changed` at which the client has read them.
+        room: Room<'a>,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Members`]. A member must pass all filters.
+    Members<'a> {
+        /// Id of the room.
+        conversation: u64,
+        /// The reply begins above this user id.
+        after: u64,
+        /// Maximum number of members in the reply; 0 lets the node choose.
+        limit: u64,
+        /// Filter: a pattern for the user name or nickname, as in [`Users`].
+        pattern: &'a str,
+        /// Filter: the number of a [`Role`](super::room::Role); 0 for all members. Moderators may list banned users.
+        role: u64,
+        /// Filter: the number of one of the user's own messages, to list the others who have read it; 0 for none.
+        read: u64,
+    }
+
+    /// Content of [`Request::Revisions`].
+    Revisions {
+        /// Id of the room.
+        conversation: u64,
+        /// Change number up to which the client's messages of this room are current.
+        after: u64,
+        /// Maximum number of revisions in the reply; 0 lets the node choose.
+        limit: u64,
+    }
 }
 
 impl Pin {
@@ -439,6 +493,30 @@ macro_rules! listings {
             /// Content of [`Request::Watch`].
             Watch $(<$lt>)? {
                 /// Ids of the users to watch.
+                users: List<$list, u64>,
+                /// Id of the room in view; 0 for none. The client receives its typing events, and may watch its members.
+                conversation: u64,
+            }
+
+            /// Content of [`Request::SetRole`]. The write changes all of the users or none.
+            SetRole $(<$lt>)? {
+                /// Id of the room.
+                conversation: u64,
+                /// Ids of the users, at most [`crate::limits::ITEMS_PER_REQUEST_MAX`]. If empty, the user's own role is
+                /// set.
+                users: List<$list, u64>,
+                /// Number of the new [`Role`](super::room::Role).
+                role: u64,
+                /// Whether moderators and owners become ordinary members if `role` is that of a member. Otherwise they
+                /// are skipped, so that adding somebody twice is harmless.
+                demote: bool,
+                /// Sequence number of the write.
+                seq: u64,
+            }
+
+            /// Content of [`Request::People`].
+            People $(<$lt>)? {
+                /// Ids of the users, at most [`crate::limits::PEOPLE_PER_REPLY_MAX`]. Unknown ids are skipped.
                 users: List<$list, u64>,
             }
         }

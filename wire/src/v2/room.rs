@@ -1,0 +1,129 @@
+//! Rooms: their settings, the roles of their members, and the notices in their timelines (docs/adr/0048).
+
+use serde::{Deserialize, Serialize};
+
+use super::content::messages;
+
+messages! {
+    /// Settings of a room.
+    #[derive(Copy, Eq)]
+    Room<'a> {
+        /// Name, at most [`crate::limits::NAME_CHARS_MAX`] characters. It need not be unique.
+        name: &'a str,
+        /// Topic, one line of at most [`crate::limits::TOPIC_BYTES_MAX`] bytes.
+        topic: &'a str,
+        /// Whether the directory lists the room, and anybody may join it.
+        public: bool,
+        /// Whether new members can read earlier messages, back to the moment at which this was turned on.
+        history: bool,
+        /// Whether only moderators and owners may post.
+        announce: bool,
+        /// Whether the room is read-only.
+        archived: bool,
+        /// Whether the room is deleted, with all its messages. It then has no other key.
+        gone: bool,
+        /// Number of members. Changes are pushed only up to [`crate::limits::SMALL_ROOM_MEMBERS_MAX`]. Ignored in
+        /// requests.
+        size: u64,
+        /// Change number of these settings. `configure` repeats the one that it has read.
+        changed: u64,
+    }
+
+    /// An event in a room's timeline, such as "Ann removed Bob". Clients supply the wording.
+    #[derive(Copy, Eq)]
+    Notice {
+        /// Number of an [`Act`]. Clients hide a notice whose act they do not know.
+        act: u64,
+        /// Id of the user who acted.
+        by: u64,
+        /// Id of the first user who was affected; 0 for none.
+        user: u64,
+        /// Number of users who were affected, including `user`.
+        count: u64,
+    }
+}
+
+/// Declares an enum whose variants travel as numbers.
+macro_rules! numbered {
+    ($(#[$meta:meta])+ $name:ident { $($(#[$doc:meta])+ $variant:ident = $number:literal,)+ }) => {
+        $(#[$meta])+
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+        pub enum $name {
+            $($(#[$doc])+ $variant = $number,)+
+        }
+
+        impl $name {
+            /// Number on the wire.
+            #[must_use]
+            pub const fn number(self) -> u64 {
+                self as u64
+            }
+
+            /// The value with this number, if there is one.
+            #[must_use]
+            pub const fn from_number(number: u64) -> Option<Self> {
+                match number {
+                    $($number => Some(Self::$variant),)+
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+
+numbered! {
+    /// Relation of a user to a room. A higher role has all permissions of the lower ones.
+    #[derive(PartialOrd, Ord)]
+    Role {
+        /// Not a member, and may not join.
+        Banned = 1,
+        /// Not a member.
+        Out = 2,
+        /// Reads and posts. In a public room, also adds people.
+        Member = 3,
+        /// Adds, removes and bans members, deletes their messages, and sets the topic.
+        Moderator = 4,
+        /// Changes all settings, and appoints moderators and owners.
+        Owner = 5,
+    }
+}
+
+impl Role {
+    /// Whether a user with this role is in the room.
+    #[must_use]
+    pub const fn is_member(self) -> bool {
+        self.number() >= Role::Member.number()
+    }
+}
+
+numbered! {
+    /// What a [`Notice`] reports.
+    Act {
+        /// The room was created, perhaps with other members. The text of the message is its name.
+        Created = 1,
+        /// Users were added.
+        Added = 2,
+        /// The user joined.
+        Joined = 3,
+        /// The user left.
+        Left = 4,
+        /// Members were removed.
+        Removed = 5,
+        /// Users were banned.
+        Banned = 6,
+        /// Moderators or owners became ordinary members.
+        MadeMember = 7,
+        /// Members became moderators.
+        MadeModerator = 8,
+        /// Members became owners.
+        MadeOwner = 9,
+        /// The room was renamed. The text of the message is the new name.
+        Renamed = 10,
+        /// The topic was changed. The text of the message is the new topic, which may be empty.
+        SetTopic = 11,
+        /// The room was archived.
+        Archived = 12,
+        /// The room is no longer archived.
+        Unarchived = 13,
+    }
+}
