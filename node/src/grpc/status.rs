@@ -58,7 +58,11 @@ fn grpc_code(code: Code) -> Grpc {
         Code::UnknownRequest => Grpc::Unimplemented,
         Code::NameTaken => Grpc::AlreadyExists,
         Code::NoSuchUser | Code::NoSuchConversation | Code::NoSuchDevice => Grpc::NotFound,
-        Code::SignupClosed | Code::NotYours | Code::WrongPassword | Code::TooManyFailedLogins => Grpc::PermissionDenied,
+        Code::SignupClosed | Code::NotYours | Code::NotAllowed | Code::WrongPassword | Code::TooManyFailedLogins => {
+            Grpc::PermissionDenied
+        }
+        // RESOURCE_EXHAUSTED and ABORTED would ask for a retry, which gets the same refusal under the same number.
+        Code::RoomFull | Code::Outdated => Grpc::FailedPrecondition,
         code => match code.remedy() {
             Remedy::Retry => Grpc::Unavailable,
             Remedy::LogIn => Grpc::Unauthenticated,

@@ -16,7 +16,7 @@ use wire::v2::reply::Error;
 
 use super::frames::{FromService, ToService};
 use crate::bridge::{
-    AnswerMemory, CallFrames, CallReplies, ConnId, Event, InputBatch, Outgoing, OutgoingKind, Security,
+    AnswerMemory, CallFrames, CallOptions, CallReplies, ConnId, Event, InputBatch, Outgoing, OutgoingKind, Security,
 };
 use crate::fairness::network::Network;
 use crate::fairness::quota::{FairQuota, QuotaPermit};
@@ -98,11 +98,12 @@ impl Calls {
         &self,
         caller: &Caller,
         who: Option<Identity>,
+        options: CallOptions,
         name: &'static str,
         request: &impl Serialize,
         read: impl FnOnce(FromService<'_>) -> Option<T>,
     ) -> Result<T, Status> {
-        let mut call = self.begin(caller, who, false, 1)?;
+        let mut call = self.begin(caller, who, options, 1)?;
         call.send(FIRST, name, request)?;
         let mut outgoing = call.next().await.ok_or_else(gone)?;
         match FromService::decode(&mut outgoing.bytes)? {
@@ -119,9 +120,14 @@ impl Calls {
     ///
     /// # Errors
     /// [`Code::Busy`] when too many streams are open.
-    pub(super) fn listen(&self, caller: &Caller, who: Identity) -> Result<(Call, QuotaPermit<Network>), Status> {
+    pub(super) fn listen(
+        &self,
+        caller: &Caller,
+        who: Identity,
+        options: CallOptions,
+    ) -> Result<(Call, QuotaPermit<Network>), Status> {
         let permit = self.permit(caller)?;
-        Ok((self.begin(caller, Some(who), true, GRPC_EVENTS_WAITING_MAX)?, permit))
+        Ok((self.begin(caller, Some(who), options, GRPC_EVENTS_WAITING_MAX)?, permit))
     }
 
     /// Begins a stream of writes, of which at most [`GRPC_WRITES_IN_FLIGHT_MAX`] are in flight.
@@ -130,19 +136,26 @@ impl Calls {
     /// [`Code::Busy`] when too many streams are open.
     pub(super) fn take_writes(&self, caller: &Caller, who: Identity) -> Result<(Call, QuotaPermit<Network>), Status> {
         let permit = self.permit(caller)?;
-        Ok((self.begin(caller, Some(who), false, GRPC_WRITES_IN_FLIGHT_MAX)?, permit))
+        Ok((self.begin(caller, Some(who), CallOptions::default(), GRPC_WRITES_IN_FLIGHT_MAX)?, permit))
     }
 
     fn permit(&self, caller: &Caller) -> Result<QuotaPermit<Network>, Status> {
         self.streams.take(caller.origin().network, 1).ok_or_else(|| busy("too many streams are open"))
     }
 
-    fn begin(&self, caller: &Caller, who: Option<Identity>, listens: bool, capacity: usize) -> Result<Call, Status> {
+    fn begin(
+        &self,
+        caller: &Caller,
+        who: Option<Identity>,
+        options: CallOptions,
+        capacity: usize,
+    ) -> Result<Call, Status> {
         let end = self.port.batches.clone().try_reserve_owned().map_err(|_| busy("too many calls are waiting"))?;
         let conn = ConnId::of_call(self.next.fetch_add(1, Ordering::Relaxed));
-        let CallFrames { frames, closed } = self.port.replies.expect(conn, caller.origin().network, listens, capacity);
+        let CallFrames { frames, closed } =
+            self.port.replies.expect(conn, caller.origin().network, options.listens, capacity);
         let call = Call { port: self.port.clone(), conn, frames, closed, untaken: Untaken::default(), end: Some(end) };
-        let called = Event::Called { conn, origin: caller.origin(), secure: caller.secure(), who, listens };
+        let called = Event::Called { conn, origin: caller.origin(), secure: caller.secure(), who, options };
         call.push(InputBatch { events: vec![called], ..InputBatch::default() })?;
         Ok(call)
     }

@@ -5,14 +5,14 @@ use proto::v2::event::Event;
 use tokio::sync::mpsc;
 use tonic::Status;
 use wire::v2::Code;
-use wire::v2::request::Watch;
+use wire::v2::request::{Sync, Watch};
 
 use super::call::{Call, Calls, FIRST};
 use super::frames::FromService;
 use crate::grpc::caller::Caller;
 use crate::grpc::status::{refusal, status};
 
-/// Id of the request that names the users whose presence is sent.
+/// Id of the request that names the users whose presence is sent, and the room in view.
 const WATCH: u64 = 0;
 
 /// Maximum changes in one event. A client that was offline gets many short events, because each stream keeps the buffer
@@ -29,9 +29,11 @@ pub(super) async fn stream_events(
     request: pb::EventsRequest,
     to: mpsc::Sender<Result<pb::Event, Status>>,
 ) -> Result<(), Status> {
-    let pb::EventsRequest { cursor, behind, watch, stores_behind, seen } = request;
-    let mut watch = Some(watch).filter(|users| !users.is_empty());
-    call.send(FIRST, "sync", &pb::SyncRequest { cursor, limit: CHANGES_PER_EVENT, behind, stores_behind, seen })?;
+    // `rooms` and `all` are options of the call.
+    let pb::EventsRequest { cursor, behind, watch, stores_behind, seen, watch_room, rooms: _, all: _ } = request;
+    let mut watch = Some(Watch { users: watch, conversation: watch_room }).filter(|watch| *watch != Watch::default());
+    let limit = CHANGES_PER_EVENT;
+    call.send(FIRST, "sync", &Sync { cursor, limit, behind, stores_behind, seen })?;
     let (mut id, mut is_checked) = (FIRST, false);
     loop {
         // Backpressure: a permit is available once the caller has taken the previous event.
@@ -52,11 +54,10 @@ pub(super) async fn stream_events(
             if changes.more {
                 id += 1;
                 // The session remembers which conversations have a backlog.
-                let (cursor, limit) = (changes.cursor, CHANGES_PER_EVENT);
-                call.send(id, "sync", &pb::SyncRequest { cursor, limit, stores_behind, ..Default::default() })?;
-            } else if let Some(users) = watch.take() {
+                call.send(id, "sync", &Sync { cursor: changes.cursor, limit, stores_behind, ..Sync::default() })?;
+            } else if let Some(watch) = watch.take() {
                 // The presence follows after all older changes, because it describes the present.
-                call.send(WATCH, "watch", &Watch { users })?;
+                call.send(WATCH, "watch", &watch)?;
             }
         }
         let event = event(frame);
@@ -81,6 +82,7 @@ fn event(frame: FromService<'_>) -> Option<Event> {
         FromService { typing: Some(typing), .. } => Some(Event::Typing(typing)),
         FromService { presence: Some(presence), .. } => Some(Event::Presence(presence)),
         FromService { nodes: Some(nodes), .. } => Some(Event::Nodes(nodes)),
+        FromService { room: Some(room), .. } => Some(Event::Room(room)),
         _ => None,
     }
 }

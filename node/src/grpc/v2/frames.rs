@@ -46,6 +46,8 @@ pub(super) struct FromService<'a> {
     pub(super) profile: Option<pb::Account>,
     pub(super) devices: Option<pb::Devices>,
     pub(super) lost: Option<pb::Lost>,
+    pub(super) members: Option<pb::Members>,
+    pub(super) revisions: Option<pb::Revisions>,
     pub(super) message: Option<pb::Message>,
     pub(super) deleted: Option<pb::Deleted>,
     pub(super) mark: Option<pb::Moved>,
@@ -53,6 +55,7 @@ pub(super) struct FromService<'a> {
     pub(super) typing: Option<pb::Typing>,
     pub(super) presence: Option<pb::Presence>,
     pub(super) nodes: Option<pb::Nodes>,
+    pub(super) room: Option<pb::RoomChanged>,
     #[serde(borrow)]
     pub(super) bye: Option<Bye<'a>>,
 }

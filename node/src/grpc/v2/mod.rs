@@ -13,6 +13,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use self::call::{Calls, gone};
 use self::frames::FromService;
+use crate::bridge::CallOptions;
 use crate::fairness::network::Network;
 use crate::fairness::quota::QuotaPermit;
 use crate::grpc::caller::Caller;
@@ -40,7 +41,7 @@ impl Service {
     /// Sends a sign-up or login, which needs no token, under its name in the v2 dialect.
     async fn enter<R: Serialize>(&self, name: &'static str, request: Request<R>) -> Answer<pb::Session> {
         let (caller, request) = Caller::of(request)?;
-        let session = self.calls.ask(&caller, None, name, &request, |reply| {
+        let session = self.calls.ask(&caller, None, CallOptions::default(), name, &request, |reply| {
             reply.session.map(|session| pb::Session {
                 user: session.user,
                 username: session.username.to_owned(),
@@ -65,9 +66,20 @@ impl Service {
         request: Request<R>,
         read: impl FnOnce(FromService<'_>) -> Option<T>,
     ) -> Answer<T> {
+        self.ask_with(CallOptions::default(), name, request, read).await
+    }
+
+    /// Like [`Service::ask`], for a request that carries options of a hello. The service skips them as unknown keys.
+    async fn ask_with<R: Serialize, T>(
+        &self,
+        options: CallOptions,
+        name: &'static str,
+        request: Request<R>,
+        read: impl FnOnce(FromService<'_>) -> Option<T>,
+    ) -> Answer<T> {
         let (caller, request) = Caller::of(request)?;
         let who = self.calls.identify(&caller).await?;
-        self.calls.ask(&caller, Some(who), name, &request, read).await.map(Response::new)
+        self.calls.ask(&caller, Some(who), options, name, &request, read).await.map(Response::new)
     }
 
     /// Begins a stream that `fill` fills until the caller leaves or the server stops. An error of `fill` becomes the
@@ -148,10 +160,15 @@ impl pb::chat_server::Chat for Service {
         self.ask("users", request, |reply| reply.users).await
     }
 
+    async fn get_people(&self, request: Request<pb::GetPeopleRequest>) -> Answer<pb::People> {
+        self.ask("people", request, |reply| reply.users).await
+    }
+
     // ---- conversations and messages ----
 
     async fn list_conversations(&self, request: Request<pb::ListConversationsRequest>) -> Answer<pb::Conversations> {
-        self.ask("conversations", request, |reply| reply.conversations).await
+        let options = CallOptions { rooms: request.get_ref().rooms, ..CallOptions::default() };
+        self.ask_with(options, "conversations", request, |reply| reply.conversations).await
     }
 
     async fn open_conversation(&self, request: Request<pb::OpenConversationRequest>) -> Answer<pb::Conversation> {
@@ -190,10 +207,37 @@ impl pb::chat_server::Chat for Service {
         self.ask("typing", request, |reply| reply.done).await
     }
 
+    // ---- rooms ----
+
+    async fn create_room(&self, request: Request<pb::CreateRoomRequest>) -> Answer<pb::Sent> {
+        self.ask("create", request, |reply| reply.sent).await
+    }
+
+    async fn configure_room(&self, request: Request<pb::ConfigureRoomRequest>) -> Answer<pb::Done> {
+        self.ask("configure", request, |reply| reply.done).await
+    }
+
+    async fn set_role(&self, request: Request<pb::SetRoleRequest>) -> Answer<pb::Done> {
+        self.ask("set_role", request, |reply| reply.done).await
+    }
+
+    async fn find_rooms(&self, request: Request<pb::FindRoomsRequest>) -> Answer<pb::Conversations> {
+        self.ask("rooms", request, |reply| reply.conversations).await
+    }
+
+    async fn list_members(&self, request: Request<pb::ListMembersRequest>) -> Answer<pb::Members> {
+        self.ask("members", request, |reply| reply.members).await
+    }
+
+    async fn get_revisions(&self, request: Request<pb::GetRevisionsRequest>) -> Answer<pb::Revisions> {
+        self.ask("revisions", request, |reply| reply.revisions).await
+    }
+
     // ---- changes, presence and streams ----
 
     async fn sync(&self, request: Request<pb::SyncRequest>) -> Answer<pb::Changes> {
-        self.ask("sync", request, |reply| reply.changes).await
+        let &pb::SyncRequest { rooms, all, .. } = request.get_ref();
+        self.ask_with(CallOptions { rooms, all, listens: false }, "sync", request, |reply| reply.changes).await
     }
 
     type EventsStream = ReceiverStream<Result<pb::Event, Status>>;
@@ -201,7 +245,8 @@ impl pb::chat_server::Chat for Service {
     async fn events(&self, request: Request<pb::EventsRequest>) -> Answer<Self::EventsStream> {
         let (caller, request) = Caller::of(request)?;
         let who = self.calls.identify(&caller).await?;
-        let (call, permit) = self.calls.listen(&caller, who)?;
+        let options = CallOptions { rooms: request.rooms, all: request.all, listens: true };
+        let (call, permit) = self.calls.listen(&caller, who, options)?;
         let calls = self.calls.clone();
         self.stream(permit, EVENTS_AHEAD, |to| events::stream_events(calls, caller, call, request, to))
     }
