@@ -7,7 +7,7 @@ use wire::limits::DEPTH_MAX;
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let nested = |around| (around..DEPTH_MAX).fold(json!("é"), |inner, _| json!({ "future": inner }));
-    let message = json!({"id": 9, "conversation": 1, "number": 2, "text": "hello", "future": nested(4)});
+    let message = json!({"id": 9, "conversation": 1, "number": 2, "sender": 4, "text": "hello", "future": nested(4)});
     let summary = json!({"conversation": 1, "members": [{"person": {"username": "alice", "future": nested(7)}}]});
     let mut bytes = wire::samira2::PREFACE.to_vec();
     for frame in [

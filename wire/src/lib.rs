@@ -15,6 +15,7 @@
 //! * [`session`]: both sides of a v2 connection, as sans-IO state machines. Callers pass in the [`time`].
 //! * [`json`], [`samira1`], [`samira2`]: the encodings, as serde formats.
 //! * `device` (feature `device`): a complete firmware client. `serial` (feature `serial`) runs it over a serial link.
+//!   The feature `rooms` lets it join and read rooms.
 //! * `replication` (feature `alloc`): node-to-node RPCs and Raft log entries.
 //! * `names` (feature `names`): validation of new names, and the keys by which names are compared.
 //! * `dump` (feature `dump`): annotated hexdumps.

@@ -25,7 +25,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         return run_tool::<&str>("sensor-scenario", false, []);
     }
     for (target, _) in TARGETS {
-        let program = firmware::build(&firmware::sources(), target, &["--locked", "--bin", "sensor"])?.join("sensor");
+        let program = firmware::build(&firmware::sources(), target, firmware::SENSOR)?.join("sensor");
         println!("{:>6} bytes of flash  {}", Memory::of(&program)?.flash, program.display());
     }
     let program = firmware::example("echo");
@@ -41,9 +41,13 @@ pub(crate) fn lint() -> Result<()> {
         "clippy on the firmware",
         there().args(["clippy", "--release", "--workspace", "--target", EMULATED]).args(strict),
     )?;
+    step(
+        "clippy on the firmware with rooms",
+        there().args(["clippy", "--release", "--features", "rooms", "--target", EMULATED]).args(strict),
+    )?;
     let mut wire = cargo();
     wire.args(["clippy", "--package", "wire", "--no-default-features", "--target", BARE_METAL]);
-    wire.args(["--features", "serial,blocking,async,defmt,log"]).args(strict);
+    wire.args(["--features", "serial,rooms,blocking,async,defmt,log"]).args(strict);
     // Requests of the legacy dialect differ in size, and without an allocator there is no box for the large ones.
     step("wire with every feature for boards", wire.args(["--allow", "clippy::large_enum_variant"]))
 }

@@ -31,10 +31,11 @@ const FAILED: i32 = 101;
 const SYMBOLS_SHOWN: usize = 12;
 
 /// Parts that are measured, each with its budget of flash, RAM and stack on [`BARE_METAL`].
-const PARTS: [(&str, Figures); 5] = [
+const PARTS: [(&str, Figures); 6] = [
     ("codec", [None; 3]),
     ("session", [None; 3]),
     ("device", [Some(16 << 10), Some(1 << 10), Some(2 << 10)]),
+    ("rooms", [Some(16 << 10), Some(1 << 10), Some(2 << 10)]),
     ("serial", [None; 3]),
     ("sensor", [Some(40 << 10), None, None]),
 ];
@@ -102,9 +103,10 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 
 /// Builds and measures all [`PARTS`] for one target.
 fn measure(target: &str, machine: Option<&str>, faults: &mut Vec<String>) -> Result<Vec<Figures>> {
-    let build = |name: &str| {
+    let build = |name: &str, features: &str| {
         let began = now();
-        let program = firmware::build(&firmware::sources(), target, &["--locked", "--bin", name])?.join(name);
+        let arguments = ["--locked", "--bin", name, "--features", features];
+        let program = firmware::build(&firmware::sources(), target, &arguments)?.join(name);
         // The first build of a target includes the libraries. With LTO their machine code is made for each program.
         ensure!(
             name == "probe-empty" || began.elapsed() <= BUILD_MAX,
@@ -113,13 +115,14 @@ fn measure(target: &str, machine: Option<&str>, faults: &mut Vec<String>) -> Res
         );
         Ok(program)
     };
-    let base = Memory::of(&build("probe-empty")?)?;
-    ensure!(can_panic(&build("probe-panic")?)?, "the search for panics finds none on {target}, where there is one");
+    let base = Memory::of(&build("probe-empty", "")?)?;
+    ensure!(can_panic(&build("probe-panic", "")?)?, "the search for panics finds none on {target}, where there is one");
     let mut measure = |part| {
         if part == "sensor" {
-            return Ok([Some(Memory::of(&build(part)?)?.flash), None, None]);
+            return Ok([Some(Memory::of(&build(part, "rooms")?)?.flash), None, None]);
         }
-        let program = build(&format!("probe-{part}"))?;
+        let program =
+            if part == "rooms" { build("probe-device", "rooms") } else { build(&format!("probe-{part}"), "") }?;
         // The cipher's crates keep checks of lengths that never fail.
         if part != "serial" && can_panic(&program)? {
             faults

@@ -84,6 +84,8 @@ pub fn react(device: &mut Device<'_>, event: Event) {
             }
         }
         Event::Fetched if device.is_idle() => device.sleep(),
+        #[cfg(feature = "rooms")]
+        Event::OutcomeUnknown(_) => _ = black_box(device.join(black_box(1))),
         Event::Revoked => device.wake(),
         Event::Refused(_) => device.handle_closed(),
         _ => {}

@@ -18,6 +18,9 @@ pub const TARGETS: [(&str, Option<&str>); 4] = [
     ("riscv32imc-unknown-none-elf", None),
 ];
 
+/// Arguments of cargo that build the sensor, the only example with rooms.
+pub const SENSOR: &[&str] = &["--locked", "--bin", "sensor", "--features", "rooms"];
+
 /// Root of the repository.
 #[must_use]
 pub fn root() -> &'static Path {
@@ -66,7 +69,7 @@ pub fn build(directory: &Path, target: &str, arguments: &[&str]) -> Result<PathB
 /// Builds the sensor, the tutorial and the static library for QEMU, and links the C example against that library.
 pub fn build_examples() -> Result<()> {
     build(&extract_tutorial()?, EMULATED, &[])?;
-    build(&sources(), EMULATED, &["--locked", "--bin", "sensor"])?;
+    build(&sources(), EMULATED, SENSOR)?;
     let built = build(&sources(), EMULATED, &["--locked", "--package", "samira"])?;
     let mut gcc = Command::new("arm-none-eabi-gcc");
     gcc.current_dir(sources().join("c")).args(["-mcpu=cortex-m3", "-mthumb", "-Os", "-Wall", "-Wextra", "-Werror"]);

@@ -5,7 +5,11 @@ use client_core::model::Target;
 use rig::firmware;
 use tests::board::emulated::{self, Board};
 use tests::device::Device;
-use tests::wait_until;
+use tests::v2_client::Client;
+use tests::{expect_reply, wait_until};
+use wire::codec::Codec;
+use wire::v2::room::Role;
+use wire::v2::{Request, request};
 
 #[test]
 fn sensor_readings_arrive_once_through_failover_resets_and_load() {
@@ -38,7 +42,7 @@ fn c_firmware_chats_across_a_reset() {
     assert_eq!(alice.received.len(), 5);
 }
 
-/// Runs the program that is built from the code blocks of docs/embedded.md.
+/// Runs the program that is built from the code blocks of docs/embedded.md. It lacks the feature `rooms`.
 #[test]
 fn embedded_guide_builds_a_working_sensor() {
     let (program, cluster) = (firmware::example("thermometer"), emulated::cluster(1));
@@ -46,7 +50,18 @@ fn embedded_guide_builds_a_working_sensor() {
     let mut alice = Device::signed_up(&board.directory.path().join("alice"), &cluster.nodes[0], "alice");
     board.switch_on(&program, &cluster.nodes);
     wait_text(&mut alice, "reading 1: 21 degrees", 1);
+
+    let mut bob = Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "bob").unwrap();
+    let room = board.create_room(&mut bob);
+    let find = Request::Users(request::Users { pattern: "sensor", ..Default::default() });
+    let users = bob.ask(find, expect_reply!(Users(found) => vec![found.people[0].user])).unwrap();
+    let (role, seq) = (Role::Member.number(), bob.take_seq());
+    let add = Request::SetRole(request::SetRole { conversation: room, users, role, demote: false, seq });
+    bob.ask(add, expect_reply!(Done(_) => ())).unwrap();
+    bob.send_text(room, "in the room").unwrap();
+
     say(&mut alice, "ping");
     wait_text(&mut alice, "pong", 1);
     board.wait_printed("says ping");
+    assert_eq!(board.printed().matches(" says ").count(), 1, "nothing of the room is delivered");
 }

@@ -18,6 +18,7 @@ pub enum Event {
     /// The answer to [`super::Device::fetch`] has come; see [`super::Device::message`].
     Fetched,
     /// The oldest unanswered message is on disk at a majority. After a reset this may be reported again.
+    /// For a join, both fields are 0.
     Sent {
         /// Id of its conversation; 0 if the cluster no longer remembers its answer.
         conversation: u64,
@@ -60,7 +61,7 @@ pub enum Loss {
 /// Recipient of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum To<'a> {
-    /// The conversation with this id, which takes the fewest bytes.
+    /// The direct conversation or room with this id, which takes the fewest bytes.
     Conversation(u64),
     /// Whoever has this user name.
     Name(&'a str),

@@ -13,9 +13,10 @@
 use super::event::{Event, Loss, Refusal, To};
 use super::frames::{Incoming, Outgoing};
 use super::key::Key;
+use super::requests::{self, extended};
 use super::stored::{Record, Stored};
 use super::view::{self, View};
-use crate::limits::{DEVICE_TRANSMIT_BYTES_MIN, FRAME_BYTES_MIN, PROTOCOL_VERSION, RECONNECT_MS_MAX, RECONNECT_MS_MIN};
+use crate::limits::{DEVICE_TRANSMIT_BYTES_MIN, FRAME_BYTES_MIN, RECONNECT_MS_MAX, RECONNECT_MS_MIN};
 use crate::samira2::table::{Output, SliceOutput, Value};
 use crate::samira2::{keys, tag};
 use crate::session::client::{Client, DisconnectReason, FrameSummary, ReceivedKind, State};
@@ -25,7 +26,7 @@ use crate::v2::Code;
 use crate::v2::code::Remedy;
 use crate::v2::item::{Mark, Message};
 use crate::v2::reply::Error;
-use crate::v2::request::{Hello, History, Resume, Send};
+use crate::v2::request::{History, Resume, Send};
 
 /// Tags of the requests that may be open, one of each.
 const SYNC: u64 = 0;
@@ -147,8 +148,11 @@ impl<'b> Device<'b> {
 
     /// The message of the last [`Event::Message`] or [`Event::Fetched`], until the next poll. Otherwise an empty one.
     #[must_use]
+    // Inlined, the unused notice takes no space on the caller's stack.
+    #[inline(always)]
     pub fn message(&self) -> Message<'_> {
-        view::message(self.incoming.body().unwrap_or_default(), &mut { self.delivery.current })
+        let view::Message { id, conversation, number, sender, time_ms, text, seq, length } = self.current_message();
+        Message { id, conversation, number, sender, time_ms, text, seq, length, notice: None }
     }
 
     /// Bytes to store at [`Event::Store`], all or none of them.
@@ -179,11 +183,17 @@ impl<'b> Device<'b> {
             To::Conversation(conversation) => send.conversation = conversation,
             To::Name(username) => send.username = username,
         }
-        self.record.push(&send, self.outgoing.capacity() - SEND_ENVELOPE_BYTES)?;
-        // Before a session this assigns no number. Each session renumbers the whole outbox.
-        self.writes.assign();
-        self.must_store = true;
-        Ok(())
+        self.queue(&send)
+    }
+
+    /// Queues a request to join the public room with this id. It keeps its place among the messages, counts as one, and
+    /// ends in [`Event::Sent`] or [`Event::Refused`]. Nothing changes if the user is a member already.
+    ///
+    /// # Errors
+    /// As for [`Device::send`].
+    #[cfg(feature = "rooms")]
+    pub fn join(&mut self, room: u64) -> Result<(), Refusal> {
+        self.queue(&requests::Join { role: crate::v2::room::Role::Member.number(), conversation: room })
     }
 
     /// Returns the message of the last [`Event::Message`] unprocessed, because there is no space to queue a reply. Once
@@ -306,6 +316,18 @@ impl<'b> Device<'b> {
 
     // ---- inside --------------------------------------------------------------------------------------------
 
+    fn current_message(&self) -> view::Message<'_> {
+        view::message(self.incoming.body().unwrap_or_default(), &mut { self.delivery.current })
+    }
+
+    fn queue<'a>(&mut self, write: &impl Value<'a>) -> Result<(), Refusal> {
+        self.record.push(write, self.outgoing.capacity() - SEND_ENVELOPE_BYTES)?;
+        // Before a session this assigns no number. Each session renumbers the whole outbox.
+        self.writes.assign();
+        self.must_store = true;
+        Ok(())
+    }
+
     fn check_ready(&self) -> Result<(), Refusal> {
         if self.is_connected() && matches!(self.client.state(), State::Ready) { Ok(()) } else { Err(Refusal::Offline) }
     }
@@ -368,10 +390,9 @@ impl<'b> Device<'b> {
             self.outgoing.request(id, const { keys::of("resume") }, &|out| resume.write(out));
         } else if let Some(id) = self.client.poll_own(now) {
             if matches!(self.client.state(), State::Greeting) {
-                let frame_max = self.incoming.capacity() as u64;
-                let hello = Hello { samira: PROTOCOL_VERSION, client: "", frame_max, all: true, lean: true };
+                let frame_max = self.incoming.capacity();
                 self.outgoing.preface();
-                self.outgoing.request(id, const { keys::of("hello") }, &|out| hello.write(out));
+                self.outgoing.request(id, const { keys::of("hello") }, &|out| requests::hello(frame_max, out));
             } else {
                 self.outgoing.request(id, const { keys::of("ping") }, &|out| out.byte(tag::SHORT_DICTIONARY));
             }
@@ -389,7 +410,7 @@ impl<'b> Device<'b> {
             // A message queued before a firmware update may not fit a smaller buffer. A blank then consumes its number.
             let blank = blank || send.len() + SEND_ENVELOPE_BYTES > self.outgoing.capacity();
             let (name, content) =
-                if blank { (const { keys::of("clear") }, &[][..]) } else { (const { keys::of("send") }, send) };
+                if blank { (const { keys::of("clear") }, &[][..]) } else { (requests::write_name(send), send) };
             self.outgoing.request(id, name, &|out| extended(content, const { keys::of("seq") }, seq, out));
         }
     }
@@ -479,9 +500,9 @@ impl<'b> Device<'b> {
             (delivery.current, delivery.left) = (delivery.next, delivery.left - 1);
             let message = view::message(self.incoming.body()?, &mut delivery.next);
             delivery.before = Some(core::mem::replace(&mut stored.cursor, message.id));
-            // Only messages of this device have a sequence number.
-            self.must_store |= message.seq == 0;
-            return (message.seq == 0).then_some(Event::Message);
+            // A skipped message is skipped again after a reset, so its cursor is not worth a write to the flash.
+            self.must_store |= message.is_reported();
+            return message.is_reported().then_some(Event::Message);
         }
         let Delivery { cursor, is_end_of_sync, .. } = core::mem::take(delivery);
         stored.cursor = cursor.unwrap_or(stored.cursor);
@@ -489,13 +510,4 @@ impl<'b> Device<'b> {
         self.is_online |= is_end_of_sync;
         is_end_of_sync.then_some(Event::Online)
     }
-}
-
-/// Writes a short dictionary with one more pair. No bytes stand for the empty dictionary.
-fn extended(dictionary: &[u8], key: u8, number: u64, out: &mut SliceOutput<'_>) {
-    let (head, pairs) = dictionary.split_first().unwrap_or((&tag::SHORT_DICTIONARY, &[]));
-    out.byte(head.wrapping_add(1));
-    out.bytes(pairs);
-    out.byte(key);
-    out.unsigned(number);
 }

@@ -22,6 +22,7 @@ mod frames;
 pub mod journal;
 pub mod key;
 pub mod machine;
+mod requests;
 #[cfg(feature = "serial")]
 pub mod sealed;
 pub mod stored;

@@ -9,7 +9,6 @@ use super::key::Key;
 use crate::limits::TOKEN_BYTES;
 use crate::samira2::table::{Output, SliceOutput, Value};
 use crate::v2::item::Token;
-use crate::v2::request::Send;
 
 /// First bytes of a record. The last one is the version of its format.
 const FORMAT: [u8; 4] = *b"SMD1";
@@ -86,6 +85,7 @@ impl Stored {
 const LENGTH_BYTES: usize = size_of::<u16>();
 
 /// A record in the caller's buffer. Each message is its length, and the dictionary of its `send` without the number.
+/// A join is stored in the same way, with the dictionary of its `set_role`.
 pub(super) struct Record<'b> {
     pub(super) stored: Stored,
     buffer: &'b mut [u8],
@@ -129,10 +129,10 @@ impl<'b> Record<'b> {
     }
 
     /// Appends a message of at most `bytes_max` bytes.
-    pub(super) fn push(&mut self, send: &Send<'_>, bytes_max: usize) -> Result<(), Refusal> {
+    pub(super) fn push<'a>(&mut self, content: &impl Value<'a>, bytes_max: usize) -> Result<(), Refusal> {
         let (start, available) = (self.len(), self.buffer.len() - Stored::BYTES);
         let mut out = SliceOutput::new(self.buffer, start + LENGTH_BYTES);
-        send.write(&mut out);
+        content.write(&mut out);
         let len = out.position() - start - LENGTH_BYTES;
         if len > bytes_max.min(u16::MAX.into()) || LENGTH_BYTES + len > available {
             return Err(Refusal::LimitExceeded);

@@ -5,7 +5,7 @@ use crate::samira2::table::{InFrame, Input, Value};
 use crate::session::client::FrameSummary;
 use crate::v2::Code;
 use crate::v2::frame::RE;
-use crate::v2::item::{Message, Token};
+use crate::v2::item::Token;
 
 const WELCOME: u8 = keys::of("welcome");
 const SESSION: u8 = keys::of("session");
@@ -16,6 +16,29 @@ const MESSAGES: u8 = keys::of("messages");
 pub(super) const MESSAGE: u8 = keys::of("message");
 pub(super) const CHANGES: u8 = keys::of("changes");
 pub(super) const UPDATE: u8 = keys::of("update");
+
+/// The fields of a [`crate::v2::item::Message`] without its notice, which a device never reports.
+#[derive(Clone, Default)]
+pub(super) struct Message<'a> {
+    pub(super) id: u64,
+    pub(super) conversation: u64,
+    pub(super) number: u64,
+    pub(super) sender: u64,
+    pub(super) time_ms: u64,
+    pub(super) text: &'a str,
+    pub(super) seq: u64,
+    pub(super) length: u64,
+}
+
+crate::fields! { Message<'a> { id, conversation, number, sender, time_ms, text, seq, length, } }
+
+impl Message<'_> {
+    /// Whether the application receives this message: it is neither the device's own nor a notice.
+    pub(super) const fn is_reported(&self) -> bool {
+        // Only messages of this device have a sequence number, and only notices have no sender.
+        self.seq == 0 && (self.sender != 0 || !cfg!(feature = "rooms"))
+    }
+}
 
 /// Keys of the replies and events above, except `message`. Each has one type in all of them, so one reader serves all.
 #[derive(Default)]

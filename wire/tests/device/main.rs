@@ -2,6 +2,8 @@
 
 mod flash;
 mod node;
+#[cfg(feature = "rooms")]
+mod rooms;
 
 use std::task::{Context, Poll, Waker};
 

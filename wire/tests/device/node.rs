@@ -8,6 +8,7 @@ use wire::samira2::{PREFACE, split_frame, table};
 use wire::serial::{LinkEvent, LinkKey, Listener, Packet};
 use wire::time::Millis;
 use wire::v2::item::{Message, Token};
+use wire::v2::room::{Act, Notice, Role};
 use wire::v2::{Code, Event, FromClient, FromNode, Reply, Request, reply, request};
 
 pub(crate) const KEY: Key = Key { cluster: *b"0123456789abcdef", device: 77, token: Token([0; 24]), link: [7; 32] };
@@ -22,8 +23,10 @@ pub(crate) struct Node {
     pub(crate) is_foreign: bool,
     /// Errors for the next requests after a hello.
     pub(crate) refusals: VecDeque<Code>,
-    /// Texts of the conversation, each with the device's sequence number or 0.
-    pub(crate) messages: Vec<(String, u64)>,
+    /// Texts of the conversation, each with the device's sequence number or 0, and whether it is a notice.
+    messages: Vec<(String, u64, bool)>,
+    /// Ids of the rooms that the device has joined, once for each applied write.
+    pub(crate) joined: Vec<u64>,
     pub(crate) last_seq: u64,
     pub(crate) resumes: u64,
     pub(crate) calls: Vec<wire::serial::Call>,
@@ -45,11 +48,19 @@ impl Node {
     }
 
     pub(crate) fn texts_of_device(&self) -> Vec<&str> {
-        self.messages.iter().filter(|(_, seq)| *seq > 0).map(|(text, _)| text.as_str()).collect()
+        self.messages.iter().filter(|(_, seq, _)| *seq > 0).map(|(text, ..)| text.as_str()).collect()
     }
 
     pub(crate) fn add(&mut self, text: &str, seq: u64) {
-        self.messages.push((text.to_owned(), seq));
+        self.append(text, seq, false);
+    }
+
+    pub(crate) fn add_notice(&mut self, text: &str) {
+        self.append(text, 0, true);
+    }
+
+    fn append(&mut self, text: &str, seq: u64, is_notice: bool) {
+        self.messages.push((text.to_owned(), seq, is_notice));
         if self.is_live {
             let event = Event::Message(message(&self.messages, self.messages.len()));
             table::append_frame(&FromNode::Event(Some(event)), &mut self.frames);
@@ -134,7 +145,9 @@ impl Node {
     fn answer(&mut self, re: u64, request: Request<'_>) {
         let error = |code| Reply::Error(reply::Error { code, ..Default::default() });
         let reply = match request {
-            Request::Hello(_) => {
+            Request::Hello(hello) => {
+                let (frame_max, rooms) = (1024, cfg!(feature = "rooms"));
+                assert_eq!(hello, request::Hello { samira: 2, client: "", frame_max, all: true, lean: true, rooms });
                 self.frames.extend(PREFACE);
                 let cluster = if self.is_foreign { "fedcba9876543210" } else { "0123456789abcdef" };
                 Reply::Welcome(reply::Welcome { samira: 2, cluster, ..Default::default() })
@@ -169,6 +182,16 @@ impl Node {
                 assert_eq!(self.messages[place].0, text, "one number for two messages");
                 Reply::Sent(reply::Sent { conversation: 1, number: place as u64 + 1, id: place as u64 + 1 })
             }
+            Request::SetRole(request::SetRole { conversation, users, role, demote, seq }) => {
+                assert_eq!((users, role, demote), (vec![], Role::Member.number(), false), "not a join");
+                assert!(seq <= self.last_seq + 1, "a gap in the numbers");
+                if seq > self.last_seq {
+                    self.last_seq = seq;
+                    self.joined.push(conversation);
+                    self.add_notice("");
+                }
+                Reply::Done(request::Nothing {})
+            }
             Request::Clear(blank) => {
                 self.last_seq = self.last_seq.max(blank.seq);
                 error(Code::NoSuchConversation)
@@ -179,9 +202,11 @@ impl Node {
     }
 }
 
-fn message(messages: &[(String, u64)], number: usize) -> Message<'_> {
-    let ((text, seq), number) = (&messages[number - 1], number as u64);
-    Message { id: number, conversation: 1, number, text, seq: *seq, ..Message::default() }
+fn message(messages: &[(String, u64, bool)], number: usize) -> Message<'_> {
+    let ((text, seq, is_notice), number) = (&messages[number - 1], number as u64);
+    let notice = is_notice.then_some(Notice { act: Act::SetTopic.number(), by: 2, ..Notice::default() });
+    let sender = if *is_notice { 0 } else { 2 };
+    Message { id: number, conversation: 1, number, sender, text, seq: *seq, notice, ..Message::default() }
 }
 
 impl embedded_io::ErrorType for Node {

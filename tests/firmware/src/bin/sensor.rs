@@ -1,4 +1,5 @@
-//! A sensor that chats. It sends a reading to alice every second, prints what it receives, and answers `!status`.
+//! A sensor that chats. It joins the public room whose id is in `room.txt`, and posts a reading there every second.
+//! It prints what it receives, and answers `!status` in any conversation.
 #![no_std]
 #![no_main]
 
@@ -22,11 +23,17 @@ fn main() -> ! {
     let mut uart = board::start();
     let (mut receive, mut transmit, mut record) = ([0; 2048], [0; 2048], [0; 2048]);
     let Some(key) = Key::parse(board::read_file(c"key.txt", &mut receive)) else { stop("key.txt holds no key") };
+    let room = str::from_utf8(board::read_file(c"room.txt", &mut receive)).map(|text| text.trim_ascii().parse());
+    let Ok(Ok(room)) = room else { stop("room.txt holds no room id") };
     let Some(flash) = Flash::open() else { stop("flash.bin cannot be opened") };
     let Ok(mut journal) = Journal::open(flash, 0..Flash::BYTES, &mut record) else { stop("the flash has failed") };
     let buffers = Buffers { receive: &mut receive, transmit: &mut transmit, record: &mut record };
     let Ok(device) = &mut Sealed::new(&key, buffers, 0) else { stop("a buffer is too small") };
     println!("start after {} readings, {} unanswered", device.state().note, device.state().unanswered);
+    // Joining at every start would undo a removal from the room.
+    if device.state().note == 0 && device.state().unanswered == 0 && device.join(room).is_err() {
+        stop("a buffer is too small");
+    }
 
     let (mut next_reading, mut how) = (Millis::from_ms(READING_MS), "missed");
     loop {
@@ -43,7 +50,7 @@ fn main() -> ! {
             }
             Ok(None) if now >= next_reading => {
                 next_reading = now.after(READING_MS);
-                send_reading(device, now);
+                send_reading(device, room, now);
             }
             Ok(None) => board::idle(),
             Err(_) => stop("the flash has failed"),
@@ -51,12 +58,12 @@ fn main() -> ! {
     }
 }
 
-fn send_reading(device: &mut Sealed<'_>, now: Millis) {
+fn send_reading(device: &mut Sealed<'_>, room: u64, now: Millis) {
     let (count, mut text) = (device.state().note + 1, String::<64>::new());
     // The clock is the one thing that an emulated board can measure.
     if device.state().unanswered < UNANSWERED_MAX
         && write!(text, "reading {count}: up for {} ms", now.as_ms()).is_ok()
-        && device.send(To::Name("alice"), &text).is_ok()
+        && device.send(To::Conversation(room), &text).is_ok()
     {
         device.set_note(count);
     }

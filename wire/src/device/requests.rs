@@ -1,0 +1,56 @@
+//! Encodes only the fields that a device sets, so that a new key in the protocol adds no code to firmware.
+
+use crate::limits::PROTOCOL_VERSION;
+use crate::samira2::table::{Output, SliceOutput};
+use crate::samira2::{keys, tag};
+
+/// Writes the content of `hello`.
+pub(super) fn hello(frame_max: usize, out: &mut SliceOutput<'_>) {
+    const PAIRS: usize = if cfg!(feature = "rooms") { 4 } else { 3 };
+    const FIXED: [u8; 1 + 2 * PAIRS] = [
+        tag::SHORT_DICTIONARY | PAIRS as u8,
+        keys::of("samira"),
+        PROTOCOL_VERSION as u8,
+        keys::of("all"),
+        tag::TRUE,
+        keys::of("lean"),
+        tag::TRUE,
+        #[cfg(feature = "rooms")]
+        keys::of("rooms"),
+        #[cfg(feature = "rooms")]
+        tag::TRUE,
+    ];
+    const { assert!(PROTOCOL_VERSION < tag::INTEGER_12_BASE, "the version is its own tag") };
+    extended(&FIXED, const { keys::of("frame_max") }, frame_max as u64, out);
+}
+
+/// Content of the `set_role` that joins a room. `role` comes first, because [`write_name`] recognises it by that.
+#[cfg(feature = "rooms")]
+#[derive(Default)]
+pub(super) struct Join {
+    pub(super) role: u64,
+    pub(super) conversation: u64,
+}
+
+#[cfg(feature = "rooms")]
+crate::fields! { Join { role, conversation, } }
+
+/// Key of the request whose content is `stored` in the record.
+///
+/// Firmware without rooms that finds a join there sends it as a message without text, which the node refuses.
+pub(super) const fn write_name(stored: &[u8]) -> u8 {
+    const ROLE: u8 = keys::of("role");
+    match stored {
+        [_, ROLE, ..] if cfg!(feature = "rooms") => const { keys::of("set_role") },
+        _ => const { keys::of("send") },
+    }
+}
+
+/// Writes a short dictionary with one more pair. No bytes stand for the empty dictionary.
+pub(super) fn extended(dictionary: &[u8], key: u8, number: u64, out: &mut SliceOutput<'_>) {
+    let (head, pairs) = dictionary.split_first().unwrap_or((&tag::SHORT_DICTIONARY, &[]));
+    out.byte(head.wrapping_add(1));
+    out.bytes(pairs);
+    out.byte(key);
+    out.unsigned(number);
+}
