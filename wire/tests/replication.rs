@@ -4,7 +4,7 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use wire::DecodeErrorKind;
-use wire::replication::command::{Batch, CaStage, Command, Outcome, Refusal, Run, Writer};
+use wire::replication::command::{Batch, CaStage, Command, Outcome, Reach, Refusal, RoomRefusal, Run, Writer};
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CrossSignature, JoinRefusal, JoinReply, JoinRequest, Probe, ProbeReply};
 use wire::replication::op::{Auth, RawOp};
@@ -27,6 +27,10 @@ fn membership() -> impl Strategy<Value = Membership> {
     (vec(vec(any::<u64>(), 0..4), 0..3), vec(member(), 0..4)).prop_map(|(configs, nodes)| Membership { configs, nodes })
 }
 
+fn reach() -> impl Strategy<Value = Reach> {
+    any::<(u64, u64)>().prop_map(|(notified, added)| Reach { notified, added })
+}
+
 fn outcome() -> impl Strategy<Value = Outcome> {
     prop_oneof![
         Just(Outcome::Done),
@@ -40,6 +44,14 @@ fn outcome() -> impl Strategy<Value = Outcome> {
         Just(Outcome::Refused(Refusal::DeviceSequenceGap)),
         any::<u64>().prop_map(|device| Outcome::DeviceAdded { device }),
         any::<u64>().prop_map(|user| Outcome::Resumed { user }),
+        (any::<(u64, u64, u64)>(), reach()).prop_map(|((conversation, number, id), reach)| Outcome::Posted {
+            conversation,
+            number,
+            id,
+            reach
+        }),
+        reach().prop_map(Outcome::RoomChanged),
+        ".{0,8}".prop_map(|name| Outcome::Refused(Refusal::Room(RoomRefusal::Banned(name)))),
     ]
 }
 
@@ -118,6 +130,7 @@ impl Parts {
             Command::SetCaStage { certificate: &self.bytes, stage: CaStage::Sole },
             Command::Void,
             Command::ExpireDevices { devices: self.numbers.clone(), unused_ms: self.number },
+            Command::PurgeRoom { room: self.number },
         ]
     }
 

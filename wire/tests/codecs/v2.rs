@@ -309,7 +309,7 @@ fn short_message_fits_one_radio_packet() {
         let text = "Could you bring the small ladder, please";
         assert_eq!(text.len(), 40);
         let time_ms = 1_795_348_800_000;
-        let message = Message { id, conversation, number, sender: user, time_ms, text, seq: 0, length: 0 };
+        let message = Message { id, conversation, number, sender: user, time_ms, text, ..Message::default() };
         let event = frame(Codec::Samira2, &FromNode::Event(Some(Event::Message(message))));
         let sent = reply::Sent { conversation, number, id };
         let ack = frame(Codec::Samira2, &FromNode::Reply { re, reply: Some(Reply::Sent(sent)) });

@@ -13,7 +13,7 @@ use wire::session::server::{Identity, Server, Step};
 use wire::session::writes::{self, Writes};
 use wire::time::Millis;
 use wire::v2::reply::{Changes, Error, Sent, Session, Welcome};
-use wire::v2::request::{Clear, Hello, Login, Nothing, Send, Sync};
+use wire::v2::request::{Clear, Hello, Login, Nothing, Send, SetRole, Sync};
 use wire::v2::{Code, Event, FromClient, FromNode, Reply, Request, event, item};
 
 /// Plays one side of a connection, and receives the input as the other.
@@ -202,10 +202,11 @@ fn from_client() -> Vec<FromClient<'static>> {
         Request::Send(Send { conversation: 3, text: "hi", seq: 1, ..Send::default() }),
         Request::Clear(Clear { conversation: 3, upto: 1, seq: 2 }),
         writes::blank(3),
+        Request::SetRole(SetRole { conversation: 4, role: 3, seq: 4, ..SetRole::default() }),
         Request::Logout(Nothing {}),
     ];
     let known = (1..).zip(requests).map(|(id, request)| FromClient { id, request: Some(request) });
-    known.chain([FromClient { id: 9, request: None }]).collect()
+    known.chain([FromClient { id: 10, request: None }]).collect()
 }
 
 /// Frames of nodes that answer well, that refuse, and that end the connection.
