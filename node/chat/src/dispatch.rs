@@ -9,7 +9,7 @@ use wire::replication::op::{Auth, RawOp};
 
 use crate::dedup::{self, SeqCheck};
 use crate::features::accounts::{self, password_digest};
-use crate::features::{AnyOp, gaps, join_codes, messages, nodes, sessions};
+use crate::features::{AnyOp, gaps, join_codes, messages, nodes, rooms, sessions};
 use crate::rule::{Context, Rejection, RuleResult, live};
 use crate::state::{Change, Rows, State};
 
@@ -34,6 +34,7 @@ pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>)
         Command::SetCaStage { certificate, stage } => nodes::set_ca_stage(state, certificate, stage),
         Command::ExpireMessages { ref messages, age_ms } => messages::delete_old(state, at, messages, age_ms),
         Command::LogOutAll => accounts::log_out_all(state, at),
+        Command::PurgeRoom { room } => rooms::settings::purge(state, room),
     })
 }
 

@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use crate::state::{Change, Revocation, Rows};
+use crate::room::{Notice, Room};
+use crate::state::{Change, Person, Revocation, Rows};
 
 /// One changed row, as live sessions are notified of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,11 +21,24 @@ pub struct Effect {
     /// Number of the change. [`EffectKind::DeviceRevoked`] and [`EffectKind::MembersChanged`] have none.
     /// They carry the number of the last change before them, so ids never decrease.
     pub id: u64,
-    /// Users who may see the change and have a session on this node, by rising id. Empty for [`EffectKind::MembersChanged`],
-    /// which is for everybody.
+    /// Users who may see the change and have a session on this node, by rising id. Empty for
+    /// [`EffectKind::MembersChanged`], which is for everybody.
     pub audience: Arc<[u64]>,
+    /// Who else may see the change.
+    pub scope: Scope,
     /// Kind and content of the change.
     pub kind: EffectKind,
+}
+
+/// Receivers of an [`Effect`] beyond its audience. They are not listed, so that apply does no work per member.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// Nobody else.
+    Audience,
+    /// The members of the room with this id.
+    Room(u64),
+    /// Everybody whose client supports rooms.
+    Everybody,
 }
 
 /// Kind and content of an [`Effect`].
@@ -46,6 +60,8 @@ pub enum EffectKind {
         device: u64,
         /// Sequence number of the write. With `device` it identifies the write to the client that sent it.
         seq: u64,
+        /// What the message reports, if it is a notice.
+        notice: Option<Notice>,
     },
     /// A message was deleted.
     Deleted {
@@ -79,11 +95,27 @@ pub enum EffectKind {
         /// Id of the conversation.
         conversation: u64,
     },
-    /// A user has changed their nickname or deleted their account. Sent to that user, and to everybody who shares a
-    /// conversation with them.
-    Person {
-        /// User id of that person.
-        user: u64,
+    /// A user has changed their nickname or deleted their account. The audience is that user, and everybody who
+    /// shares a direct conversation with them.
+    Person(Arc<Person>),
+    /// The settings or the size of a room have changed.
+    Room {
+        /// Id of the room.
+        conversation: u64,
+        /// The room as it is afterwards.
+        room: Arc<Room>,
+    },
+    /// A user's role or floor in a room has changed. Only that user is notified.
+    Membership {
+        /// Id of the room.
+        conversation: u64,
+    },
+    /// A member's read position in a room has advanced. Only that member is notified.
+    RoomRead {
+        /// Id of the room.
+        conversation: u64,
+        /// Messages up to this number were read.
+        read: u64,
     },
     /// The settings of an account have changed.
     Account {
@@ -112,7 +144,7 @@ pub enum EffectKind {
 impl fmt::Debug for EffectKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
-            EffectKind::Message { conversation, number, sender, time_ms, ref text, device, seq } => f
+            EffectKind::Message { conversation, number, sender, time_ms, ref text, device, seq, .. } => f
                 .debug_struct("Message")
                 .field("conversation", &conversation)
                 .field("number", &number)
@@ -128,7 +160,10 @@ impl fmt::Debug for EffectKind {
             }
             EffectKind::Cleared { conversation, user, upto } => write!(f, "Cleared({conversation}, {user}, {upto})"),
             EffectKind::Conversation { conversation } => write!(f, "Conversation({conversation})"),
-            EffectKind::Person { user } => write!(f, "Person({user})"),
+            EffectKind::Person(ref person) => write!(f, "Person({})", person.user),
+            EffectKind::Room { conversation, .. } => write!(f, "Room({conversation})"),
+            EffectKind::Membership { conversation } => write!(f, "Membership({conversation})"),
+            EffectKind::RoomRead { conversation, read } => write!(f, "RoomRead({conversation}, {read})"),
             EffectKind::Account { user } => write!(f, "Account({user})"),
             EffectKind::Records { user } => write!(f, "Records({user})"),
             EffectKind::DeviceRevoked { user, device, why } => write!(f, "DeviceRevoked({user}, {device}, {why:?})"),
@@ -217,13 +252,16 @@ impl Present {
     }
 }
 
+/// The fields `audience` and `scope` of an [`Effect`].
+type Receivers = (Arc<[u64]>, Scope);
+
 /// Collects the effects of entries that are applied together.
 #[derive(Debug, Default)]
 pub struct Effects {
     present: Present,
     effects: Vec<Effect>,
     /// Audience of the last conversation. It is kept because a transaction often has many messages of one conversation.
-    members: Option<(u64, Arc<[u64]>)>,
+    members: Option<(u64, Receivers)>,
 }
 
 impl Effects {
@@ -244,14 +282,28 @@ impl Effects {
         }
         // Number of this change, if it has one, or else of the last change before it.
         let id = state.next_ids().message - 1;
-        let (audience, kind) = match *change {
+        let (receivers, kind) = match *change {
             Change::MessageAdded { conversation, number, sender, time_ms, text, writer, seq, .. } => {
-                let audience = self.members(state, conversation)?;
-                if audience.is_empty() {
+                let receivers = self.members(state, conversation)?;
+                if is_nobody(&receivers) {
                     return Ok(());
                 }
-                let (text, device) = (text.into(), writer.device);
-                (audience, EffectKind::Message { conversation, number, sender, time_ms, text, device, seq })
+                let (text, device, notice) = (text.into(), writer.device, None);
+                (receivers, EffectKind::Message { conversation, number, sender, time_ms, text, device, seq, notice })
+            }
+            Change::NoticeAdded { room: conversation, number, time_ms, notice, text, .. } => {
+                let (text, notice, sender, device, seq) = (text.into(), Some(notice), 0, 0, 0);
+                let kind = EffectKind::Message { conversation, number, sender, time_ms, text, device, seq, notice };
+                (self.members(state, conversation)?, kind)
+            }
+            Change::RoomSet { id: conversation, room, touched: Some(_) } => {
+                (self.members(state, conversation)?, EffectKind::Room { conversation, room: Arc::new(room.clone()) })
+            }
+            Change::MembershipSet { room: conversation, user, .. } => {
+                (self.filter_present(&[user]), EffectKind::Membership { conversation })
+            }
+            Change::RoomRead { room: conversation, user, read, .. } => {
+                (self.filter_present(&[user]), EffectKind::RoomRead { conversation, read })
             }
             Change::MessageDeleted { conversation, number, .. } => {
                 (self.members(state, conversation)?, EffectKind::Deleted { conversation, number })
@@ -266,7 +318,9 @@ impl Effects {
                 (self.filter_present(members), EffectKind::Conversation { conversation })
             }
             Change::NicknameSet { id: user, .. } | Change::UserDeleted { id: user, .. } => {
-                (self.filter_present(&state.contacts(user)?), EffectKind::Person { user })
+                let Some(person) = state.person(user)? else { return Ok(()) };
+                let (contacts, _) = self.filter_present(&state.contacts(user)?);
+                ((contacts, Scope::Everybody), EffectKind::Person(Arc::new(person)))
             }
             Change::ViewLimitSet { id: user, .. } => (self.filter_present(&[user]), EffectKind::Account { user }),
             Change::RecordSet { owner: user, .. } => (self.filter_present(&[user]), EffectKind::Records { user }),
@@ -274,6 +328,8 @@ impl Effects {
                 (self.filter_present(&[user]), EffectKind::DeviceRevoked { user, device, why })
             }
             Change::UserAdded { .. }
+            | Change::RoomSet { touched: None, .. }
+            | Change::RoomPurged { .. }
             | Change::PasswordSet { .. }
             | Change::DeviceAdded { .. }
             | Change::LegacyDeviceAdded { .. }
@@ -295,7 +351,10 @@ impl Effects {
             | Change::JoinCodesCleared
             | Change::OrphanKeysDropped => return Ok(()),
         };
-        self.push(id, audience, kind);
+        if !is_nobody(&receivers) {
+            let (audience, scope) = receivers;
+            self.effects.push(Effect { id, audience, scope, kind });
+        }
         Ok(())
     }
 
@@ -303,31 +362,36 @@ impl Effects {
     pub(crate) fn note_membership<S: Rows>(&mut self, state: &S) {
         if !self.present.0.is_empty() {
             let id = state.next_ids().message - 1;
-            self.effects.push(Effect { id, audience: Arc::default(), kind: EffectKind::MembersChanged });
+            self.effects.push(Effect {
+                id,
+                audience: Arc::default(),
+                scope: Scope::Audience,
+                kind: EffectKind::MembersChanged,
+            });
         }
     }
 
-    fn push(&mut self, id: u64, audience: Arc<[u64]>, kind: EffectKind) {
-        if !audience.is_empty() {
-            self.effects.push(Effect { id, audience, kind });
-        }
+    fn filter_present(&self, users: &[u64]) -> Receivers {
+        (users.iter().copied().filter(|user| self.present.has(*user)).collect(), Scope::Audience)
     }
 
-    fn filter_present(&self, users: &[u64]) -> Arc<[u64]> {
-        users.iter().copied().filter(|user| self.present.has(*user)).collect()
-    }
-
-    fn members<S: Rows>(&mut self, state: &S, conversation: u64) -> Result<Arc<[u64]>, S::Error> {
+    fn members<S: Rows>(&mut self, state: &S, conversation: u64) -> Result<Receivers, S::Error> {
         if let Some((same, members)) = &self.members
             && *same == conversation
         {
-            return Ok(Arc::clone(members));
+            return Ok(members.clone());
         }
-        let found = state.conversation(conversation)?;
-        let members = self.filter_present(found.as_ref().map_or(&[], |found| &found.members));
-        self.members = Some((conversation, Arc::clone(&members)));
+        let members = match state.conversation(conversation)? {
+            Some(direct) => self.filter_present(&direct.members),
+            None => (Arc::default(), Scope::Room(conversation)),
+        };
+        self.members = Some((conversation, members.clone()));
         Ok(members)
     }
+}
+
+fn is_nobody((audience, scope): &Receivers) -> bool {
+    audience.is_empty() && *scope == Scope::Audience
 }
 
 #[cfg(test)]
@@ -355,8 +419,17 @@ mod tests {
     #[test]
     fn debug_output_omits_message_text() {
         let text = "a secret".into();
-        let kind = EffectKind::Message { conversation: 1, number: 2, sender: 3, time_ms: 4, text, device: 5, seq: 6 };
-        let shown = format!("{:?}", Effect { id: 1, audience: Arc::default(), kind });
+        let kind = EffectKind::Message {
+            conversation: 1,
+            number: 2,
+            sender: 3,
+            time_ms: 4,
+            text,
+            device: 5,
+            seq: 6,
+            notice: None,
+        };
+        let shown = format!("{:?}", Effect { id: 1, audience: Arc::default(), scope: Scope::Audience, kind });
         assert!(!shown.contains("secret") && shown.contains("bytes: 8"), "{shown}");
     }
 }

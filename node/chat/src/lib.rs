@@ -10,6 +10,7 @@
 //! Reading order:
 //!
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
+//! * [`room`]: the rows of rooms.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
 //! * [`dispatch`]: from a command to its rule, with the authentication of writes.
 //! * [`op`]: the trait that every write implements.
@@ -44,5 +45,6 @@ pub mod features;
 pub mod op;
 pub mod records;
 pub mod resolve;
+pub mod room;
 pub mod rule;
 pub mod state;

@@ -82,12 +82,19 @@ pub struct Cost {
     pub needs_quota: bool,
     /// Whether the rate limit on new conversations applies.
     pub may_open_conversation: bool,
+    /// Whether every connected user is notified. The write then costs as much as one in the largest room.
+    pub notifies_everybody: bool,
 }
 
 impl Cost {
     /// Cost of a write that stores at most a small, bounded row. It works on a full disk.
-    pub const SMALL: Cost =
-        Cost { text_bytes: 0, needs_free_space: false, needs_quota: false, may_open_conversation: false };
+    pub const SMALL: Cost = Cost {
+        text_bytes: 0,
+        needs_free_space: false,
+        needs_quota: false,
+        may_open_conversation: false,
+        notifies_everybody: false,
+    };
 }
 
 /// An op that is ready to be proposed.

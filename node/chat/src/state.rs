@@ -10,6 +10,8 @@ use std::rc::Rc;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{CaStage, Outcome, Writer};
 
+use crate::room::{Membership, Notice, Room};
+
 /// The parts of an account that the rules need.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct User {
@@ -19,6 +21,19 @@ pub struct User {
     pub live: bool,
     /// Number of unread messages that one request of a legacy client returns.
     pub view_limit: u32,
+}
+
+/// Somebody who has, or had, an account, as others see them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Person {
+    /// Id of the account.
+    pub user: u64,
+    /// User name. A deleted account keeps it.
+    pub username: String,
+    /// Nickname that the person has chosen.
+    pub nickname: String,
+    /// Whether the account exists.
+    pub live: bool,
 }
 
 /// Keys that the state stores beside a user name. The proposing node computes them, because the Unicode tables differ
@@ -209,7 +224,7 @@ pub trait Lookup {
         Ok(colliding.first().copied().filter(|_| colliding.len() == 1))
     }
 
-    /// The conversation with this id.
+    /// The direct conversation with this id.
     fn conversation(&self, id: u64) -> Result<Option<Rc<Conversation>>, Self::Error>;
 
     /// Id of the direct conversation of two users, in either order. Twice the same user means the notebook.
@@ -224,7 +239,7 @@ pub trait Rows: Lookup + Sized {
     /// Ids of the next new rows.
     fn next_ids(&self) -> NextIds;
 
-    /// Number of the newest message that a conversation ever had. 0 if there was none, or if there is no such
+    /// Number of the newest message that a conversation or room ever had. 0 if there was none, or if there is no such
     /// conversation.
     fn last_number(&self, conversation: u64) -> Result<u64, Self::Error>;
 
@@ -240,8 +255,23 @@ pub trait Rows: Lookup + Sized {
     /// Receipts of a member. All are 0 for a user who is not a member.
     fn member_receipts(&self, conversation: u64, user: u64) -> Result<MemberReceipts, Self::Error>;
 
-    /// Ids of all users who share a conversation with `user`, including `user`, in ascending order.
+    /// Ids of all users who share a direct conversation with `user`, including `user`, in ascending order.
     fn contacts(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// The person with this id, deleted or not.
+    fn person(&self, user: u64) -> Result<Option<Person>, Self::Error>;
+
+    /// The room with this id, deleted or not.
+    fn room(&self, id: u64) -> Result<Option<Rc<Room>>, Self::Error>;
+
+    /// Relation of a user to a room, or `None` if there never was one.
+    fn membership(&self, room: u64, user: u64) -> Result<Option<Membership>, Self::Error>;
+
+    /// Ids of the rooms of which a user is a member, in ascending order, without deleted rooms.
+    fn rooms_of(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
+
+    /// Among the members of a room other than `user`, the one of the highest role who joined first.
+    fn successor(&self, room: u64, user: u64) -> Result<Option<(u64, Membership)>, Self::Error>;
 
     /// The device with this id, logged out or not.
     fn device(&self, id: u64) -> Result<Option<Device>, Self::Error>;
@@ -611,5 +641,58 @@ pub enum Change<'a> {
         value: u64,
         /// Number of this change.
         changed: u64,
+    },
+    /// A room is new, or has other settings or another size.
+    RoomSet {
+        /// Id of the room. That of a new one is taken from [`NextIds::conversation`].
+        id: u64,
+        /// The room as it is afterwards.
+        room: &'a Room,
+        /// Number of this change; `None` if the members are not notified.
+        touched: Option<u64>,
+    },
+    /// A user has another role or floor in a room.
+    MembershipSet {
+        /// Id of the room.
+        room: u64,
+        /// Id of the user.
+        user: u64,
+        /// The membership as it is afterwards.
+        membership: Membership,
+        /// Number of this change.
+        changed: u64,
+    },
+    /// A member's read position in a room has advanced.
+    RoomRead {
+        /// Id of the room.
+        room: u64,
+        /// User id of the member.
+        user: u64,
+        /// Messages up to this number were read.
+        read: u64,
+        /// Number of this change.
+        changed: u64,
+    },
+    /// A new notice, which is a message with sender 0.
+    NoticeAdded {
+        /// Id of the message, taken from [`NextIds::message`]. Also the number of this change.
+        id: u64,
+        /// Id of the room.
+        room: u64,
+        /// Number of the message in its room, one above the last.
+        number: u64,
+        /// Time of the message in milliseconds since 1970.
+        time_ms: u64,
+        /// What the notice reports.
+        notice: Notice,
+        /// Name or topic, where the notice has one.
+        text: &'a str,
+    },
+    /// The oldest messages and tombstones of a deleted room are removed without a trace.
+    RoomPurged {
+        /// Id of the room.
+        room: u64,
+        /// Most messages, and most tombstones, that are removed.
+        count_max: u32,
     },
 }

@@ -3,12 +3,13 @@
 //! A reader sees the last committed transaction. The caller makes sure with a read barrier that this is fresh enough.
 //!
 //! This file has the queries of the legacy dialect. Those of v2 are in [`people`], [`devices`], [`conversations`],
-//! [`timeline`] and [`sync`].
+//! [`rooms`], [`timeline`] and [`sync`].
 
 mod codes;
 pub mod conversations;
 pub mod devices;
 pub mod people;
+pub mod rooms;
 pub mod sync;
 pub mod timeline;
 

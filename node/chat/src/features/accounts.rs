@@ -7,7 +7,7 @@ use wire::names::{Keys, search_key};
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
 
-use super::{addresses, devices};
+use super::{addresses, devices, rooms};
 use crate::op::{Cost, EncodedOp, Op};
 use crate::rule::{Context, Rejection, RuleResult, change_number, key_is_bounded, name_is_bounded};
 use crate::state::{Change, Lookup, NameKeys, Revocation, Rows, State};
@@ -116,7 +116,7 @@ impl Op for SetPassword<'_> {
     }
 }
 
-/// Deletes the account. Its messages stay, and its name is reserved for [`NAME_RESERVATION_MS`].
+/// Deletes the account. It leaves all rooms, its messages stay, and its name is reserved for [`NAME_RESERVATION_MS`].
 ///
 /// A device is enough to authorize it, because the request of a legacy client carries no password.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -137,6 +137,7 @@ impl Op for DeleteAccount {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         log_out_everywhere(state, at, at.user, Revocation::AccountDeleted)?;
+        rooms::roles::leave_all(state, at.user)?;
         let changed = change_number(state);
         state.write(&Change::UserDeleted { id: at.user, time_ms: at.time_ms, changed })?;
         Ok(Outcome::Done)

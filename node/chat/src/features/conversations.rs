@@ -64,7 +64,6 @@ pub(crate) fn refuse_if_peer_gone<S: State>(
     let Some(conversation) = state.conversation(conversation)? else {
         return Err(Rejection::Refused(Refusal::NoSuchConversation));
     };
-    // A group goes on when somebody leaves, but a direct conversation needs its other side.
     if let [one, two] = conversation.members[..] {
         let other = if one == user { two } else { one };
         match state.user(other)? {

@@ -11,6 +11,7 @@ use wire::replication::op::Auth;
 use wire::v2::{Code, request};
 
 use super::conversations::{check_peer_name, direct_with, refuse_if_peer_gone};
+use super::rooms::timeline;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::resolve::{Chat, Resolved, resolve};
 use crate::rule::{Context, Rejection, RuleResult, bounded, change_number, live};
@@ -71,7 +72,13 @@ impl Prepare for request::Send<'_> {
 impl Op for SendMessage<'_> {
     fn cost(&self) -> Cost {
         let may_open_conversation = !matches!(self.to, Recipient::Chat(_));
-        Cost { text_bytes: self.text.len(), needs_free_space: true, needs_quota: true, may_open_conversation }
+        Cost {
+            text_bytes: self.text.len(),
+            needs_free_space: true,
+            needs_quota: true,
+            may_open_conversation,
+            ..Cost::SMALL
+        }
     }
 
     fn authorize(&self, auth: Auth) -> bool {
@@ -83,7 +90,14 @@ impl Op for SendMessage<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let conversation = self.to.conversation(state, at)?;
+        let (conversation, reach) = match self.to {
+            Recipient::Chat(Chat::Id(id)) if state.conversation(id)?.is_none() => {
+                (id, Some(timeline::check_post(state, id, at.user)?))
+            }
+            Recipient::Chat(_) | Recipient::Account(_) | Recipient::Name { .. } => {
+                (self.to.conversation(state, at)?, None)
+            }
+        };
         let (id, number) = (state.next_ids().message, state.last_number(conversation)? + 1);
         let Context { user: sender, time_ms, writer, seq, .. } = at;
         state.write(&Change::MessageAdded {
@@ -96,17 +110,24 @@ impl Op for SendMessage<'_> {
             writer,
             seq,
         })?;
-        Ok(Outcome::Sent { conversation, number, id })
+        Ok(match reach {
+            Some(reach) => Outcome::Posted { conversation, number, id, reach },
+            None => Outcome::Sent { conversation, number, id },
+        })
     }
 
     fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
-        let Outcome::Sent { conversation, id, .. } = *first else { return Ok(false) };
+        // Number 1 of a room is the notice of its creation.
+        let (Outcome::Sent { conversation, id, .. } | Outcome::Posted { conversation, id, number: 2.., .. }) = *first
+        else {
+            return Ok(false);
+        };
         Ok(!rows.has_other_text(id, self.text)? && self.to.may_have_meant(rows, user, conversation)?)
     }
 }
 
 impl Recipient<'_> {
-    /// Id of the conversation that receives a message from `at.user`.
+    /// Id of the direct conversation that receives a message from `at.user`.
     fn conversation<S: State>(self, state: &mut S, at: Context) -> Result<u64, Rejection<S::Error>> {
         let refusal = match self {
             Recipient::Chat(chat) => match resolve(&**state, at.user, &live(state, at.user)?.name, chat)? {
@@ -161,7 +182,7 @@ fn has_deleted_member<R: Rows>(rows: &R, conversation: u64) -> Result<bool, R::E
     Ok(false)
 }
 
-/// Deletes messages that the user has sent, either all of them or none.
+/// Deletes messages, either all of them or none: those that the user has sent, or moderates in a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteMessages<'a> {
     /// Conversation of the messages.
@@ -193,8 +214,10 @@ impl Op for DeleteMessages<'_> {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let account = live(state, at.user)?;
-        let Resolved::Existing(conversation) = resolve(&**state, at.user, &account.name, self.chat)? else {
-            return Err(Rejection::Refused(Refusal::NoSuchConversation));
+        let (conversation, in_room) = match (resolve(&**state, at.user, &account.name, self.chat)?, self.chat) {
+            (Resolved::Existing(conversation), _) => (conversation, None),
+            (_, Chat::Id(id)) => (id, Some(timeline::enter(state, id, at.user)?.1)),
+            (_, Chat::Legacy(_)) => return Err(Rejection::Refused(Refusal::NoSuchConversation)),
         };
         let mut wanted = self.numbers.clone();
         wanted.sort_unstable();
@@ -203,11 +226,15 @@ impl Op for DeleteMessages<'_> {
         // request is fulfilled.
         let mut live_ones = Vec::with_capacity(wanted.len());
         for number in wanted {
-            match state.sender(conversation, number)? {
-                None => {}
-                Some(sender) if sender == at.user => live_ones.push(number),
-                Some(_) => return Err(Rejection::Refused(Refusal::NotYours)),
+            let Some(sender) = state.sender(conversation, number)? else { continue };
+            match in_room {
+                _ if sender == at.user => {}
+                // The answer must not reveal whether a hidden message exists.
+                Some(own) if number <= own.floor => continue,
+                Some(own) if timeline::may_moderate(state, conversation, own, sender)? => {}
+                Some(_) | None => return Err(Rejection::Refused(Refusal::NotYours)),
             }
+            live_ones.push(number);
         }
         for &number in &live_ones {
             let changed = change_number(state);

@@ -12,6 +12,7 @@ pub mod messages;
 pub(crate) mod nodes;
 pub mod pins;
 pub mod receipts;
+pub mod rooms;
 pub(crate) mod sessions;
 pub mod settings;
 pub(crate) mod void;
@@ -32,6 +33,9 @@ crate::op::ops! {
     pin: pins::SetPinned,
     mark: receipts::AdvanceReceipts,
     clear: receipts::ClearView,
+    create: rooms::CreateRoom<'a>,
+    configure: rooms::ConfigureRoom<'a>,
+    set_role: rooms::SetRole,
     login_legacy: sessions::LoginLegacy<'a>,
     nickname: settings::SetNickname<'a>,
     view_limit: settings::SetViewLimit,

@@ -43,8 +43,9 @@ impl Op for SetPinned {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        // This also bounds the table: a user has at most one row for each of their conversations.
-        if !is_member(&**state, self.conversation, at.user)? {
+        // This also bounds the table: a user has at most one row for each of their conversations and former rooms.
+        if !is_member(&**state, self.conversation, at.user)? && state.membership(self.conversation, at.user)?.is_none()
+        {
             return Err(Rejection::Refused(Refusal::NoSuchConversation));
         }
         PINS.put(state, at.user, self.conversation, self.pinned.into())?;

@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 use wire::limits::ITEMS_PER_REQUEST_MAX;
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::Outcome;
 use wire::replication::op::Auth;
 use wire::v2::request;
 
+use super::rooms;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::resolve::is_member;
-use crate::rule::{Context, Rejection, RuleResult, change_number};
+use crate::rule::{Context, RuleResult, change_number};
 use crate::state::{Change, MemberReceipts, Rows, State};
 
 /// A user's delivery and read receipts in one conversation.
@@ -23,7 +24,7 @@ pub struct ReceiptUpdate {
 }
 
 /// Advances delivery and read receipts. Updates that would not advance a receipt are ignored, as are those for a
-/// conversation that the user is not in.
+/// conversation that the user is not in. Rooms have no delivery receipts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AdvanceReceipts {
     /// New receipts, at most [`ITEMS_PER_REQUEST_MAX`].
@@ -47,6 +48,8 @@ impl Op for AdvanceReceipts {
         for &update in &self.updates {
             if is_member(&**state, update.conversation, at.user)? {
                 advance(state, at.user, update)?;
+            } else {
+                rooms::timeline::mark_read(state, update.conversation, at.user, update.read)?;
             }
         }
         Ok(Outcome::Done)
@@ -88,7 +91,7 @@ impl Op for ClearView {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let (conversation, user) = (self.conversation, at.user);
         if !is_member(&**state, conversation, user)? {
-            return Err(Rejection::Refused(Refusal::NoSuchConversation));
+            return rooms::timeline::clear(state, conversation, user, self.upto);
         }
         let upto = self.upto.min(state.last_number(conversation)?);
         if upto > state.member_receipts(conversation, user)?.cleared {

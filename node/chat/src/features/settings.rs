@@ -29,7 +29,7 @@ impl Prepare for request::Nickname<'_> {
 
 impl Op for SetNickname<'_> {
     fn cost(&self) -> Cost {
-        Cost::SMALL
+        Cost { notifies_everybody: true, ..Cost::SMALL }
     }
 
     fn authorize(&self, auth: Auth) -> bool {

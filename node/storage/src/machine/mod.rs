@@ -1,8 +1,10 @@
 //! The state machine on SQLite: the apply thread, its transactions and the state hashes.
 
 pub mod apply;
+pub mod change_hook;
 pub(super) mod commit_wait;
 pub mod hashes;
+mod room_cache;
 pub mod state;
 pub(super) mod state_snapshot;
 pub(super) mod state_tx;

@@ -1,6 +1,6 @@
 //! One transaction of `state.db`, as the chat rules see it.
 //!
-//! The transaction caches the accounts, conversations and devices that it has read, and writes counters once at its
+//! The transaction caches the accounts, conversations, rooms and devices that it has read, and writes counters once at its
 //! end. So a batch of five hundred messages into one conversation reads and updates that conversation once.
 
 use std::cell::RefCell;
@@ -8,19 +8,21 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 
+use chat_state::room::{self, Notice, Room};
 use chat_state::state::{
     Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NameKeys,
-    NextIds, Position, Rows, Token, User,
+    NextIds, Person, Position, Rows, Token, User,
 };
 use rusqlite::{Connection, params};
 use wire::replication::entry::{LogId, Membership};
 
+use super::room_cache::RoomCache;
 use crate::schema::OpenError;
 use crate::tables::new_messages::NewMessages;
 use crate::tables::rows::{Prepared as _, sql};
 use crate::tables::usage::Changes;
 use crate::tables::writers::{KeptOutcomes, Writers};
-use crate::tables::{device_rows, name_keys, records, roster, rows};
+use crate::tables::{device_rows, name_keys, records, rooms, roster, rows};
 use node_base::tunables::{cluster_version, tunables};
 
 /// Apply progress of a database: the single row of table `progress`.
@@ -144,6 +146,7 @@ pub(crate) struct Tx<'c> {
     users: RefCell<BTreeMap<u64, Rc<User>>>,
     labels: RefCell<BTreeMap<String, u64>>,
     conversations: RefCell<BTreeMap<u64, CachedConversation>>,
+    rooms: RefCell<RoomCache>,
     devices: RefCell<BTreeMap<u64, Device>>,
     writers: Writers,
     new_messages: RefCell<NewMessages>,
@@ -161,6 +164,7 @@ impl<'c> Tx<'c> {
             users: RefCell::default(),
             labels: RefCell::default(),
             conversations: RefCell::default(),
+            rooms: RefCell::default(),
             devices: RefCell::default(),
             writers: Writers::default(),
             new_messages: RefCell::default(),
@@ -189,6 +193,7 @@ impl<'c> Tx<'c> {
                 )?;
             }
         }
+        self.rooms.into_inner().finish(self.connection)?;
         self.writers.finish(self.connection)?;
         self.progress.store(self.connection)?;
         Ok(self.progress)
@@ -208,6 +213,9 @@ impl<'c> Tx<'c> {
         let mut cache = self.conversations.borrow_mut();
         if let Some(found) = cache.get_mut(&id) {
             return Ok(Some(look(found)));
+        }
+        if self.rooms.borrow().contains(id) {
+            return Ok(None);
         }
         let Some((rules, last_number)) = rows::conversation(self.connection, id)? else { return Ok(None) };
         let conversation = CachedConversation { rules: Rc::new(rules), last_number, unwritten: false };
@@ -270,7 +278,14 @@ impl Rows for Tx<'_> {
     }
 
     fn last_number(&self, conversation: u64) -> rusqlite::Result<u64> {
-        Ok(self.with_conversation(conversation, |found| found.last_number)?.unwrap_or(0))
+        match self.with_conversation(conversation, |found| found.last_number)? {
+            Some(number) => Ok(number),
+            None => Ok(self
+                .rooms
+                .borrow_mut()
+                .room(self.connection, conversation)?
+                .map_or(0, |room| room.counters.last_number)),
+        }
     }
 
     fn sender(&self, conversation: u64, number: u64) -> rusqlite::Result<Option<u64>> {
@@ -306,6 +321,26 @@ impl Rows for Tx<'_> {
 
     fn contacts(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
         rows::contacts(self.connection, user)
+    }
+
+    fn person(&self, user: u64) -> rusqlite::Result<Option<Person>> {
+        rows::person(self.connection, user)
+    }
+
+    fn room(&self, id: u64) -> rusqlite::Result<Option<Rc<Room>>> {
+        Ok(self.rooms.borrow_mut().room(self.connection, id)?.map(|cached| Rc::clone(&cached.room)))
+    }
+
+    fn membership(&self, room: u64, user: u64) -> rusqlite::Result<Option<room::Membership>> {
+        self.rooms.borrow_mut().membership(self.connection, (room, user))
+    }
+
+    fn rooms_of(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
+        rooms::rooms_of(self.connection, user)
+    }
+
+    fn successor(&self, room: u64, user: u64) -> rusqlite::Result<Option<(u64, room::Membership)>> {
+        rooms::successor(self.connection, room, user)
     }
 
     fn device(&self, id: u64) -> rusqlite::Result<Option<Device>> {
@@ -390,6 +425,7 @@ impl Rows for Tx<'_> {
     }
 
     fn store(&mut self, change: &Change<'_>) -> rusqlite::Result<()> {
+        super::change_hook::emit(change);
         let db = self.connection;
         match *change {
             Change::UserAdded { id, name, keys, nickname, nickname_search, password_hash, view_limit, time_ms } => {
@@ -427,13 +463,25 @@ impl Rows for Tx<'_> {
             Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq } => {
                 let numbers = [id, conversation, number, sender, time_ms, writer.device, writer.epoch, seq];
                 self.new_messages.get_mut().push(db, numbers.map(sql), text)?;
-                self.number(id);
                 *self.texts.entry(sender).or_default() += text.len() as i64;
-                self.with_conversation(conversation, |found| {
-                    found.last_number = number;
-                    found.unwritten = true;
-                })?;
+                self.message_added(id, conversation, number)?;
             }
+            Change::NoticeAdded { id, room, number, time_ms, notice, text } => {
+                self.add_notice([id, room, number, time_ms], notice, text)?
+            }
+            Change::RoomSet { id, room, touched } => self.set_room(id, room, touched)?,
+            Change::MembershipSet { room, user, membership, changed } => {
+                self.rooms.get_mut().invalidate((room, user));
+                rooms::set_membership(db, (room, user), membership, changed)?;
+                self.number(changed);
+            }
+            Change::RoomRead { room, user, read, changed } => {
+                self.rooms.get_mut().invalidate((room, user));
+                let statement = "UPDATE room_members SET read_mark = ?3, changed = ?4 WHERE user = ?1 AND room = ?2";
+                db.write(statement, [user, room, read, changed].map(sql))?;
+                self.number(changed);
+            }
+            Change::RoomPurged { room, count_max } => self.purge_room(room, count_max)?,
             Change::MessageDeleted { conversation, number, changed } => {
                 self.delete_message(conversation, number, changed)?
             }
@@ -603,6 +651,61 @@ impl Tx<'_> {
         Ok(())
     }
 
+    /// Advances the counters of the conversation or room that has a new message.
+    fn message_added(&mut self, id: u64, conversation: u64, number: u64) -> rusqlite::Result<()> {
+        self.number(id);
+        let direct =
+            self.with_conversation(conversation, |found| (found.last_number, found.unwritten) = (number, true))?;
+        if direct.is_some() {
+            return Ok(());
+        }
+        self.rooms
+            .get_mut()
+            .count(self.connection, conversation, |room| (room.last_number, room.touched) = (number, id))
+    }
+
+    fn add_notice(
+        &mut self,
+        [id, room, number, time_ms]: [u64; 4],
+        notice: Notice,
+        text: &str,
+    ) -> rusqlite::Result<()> {
+        let notice = postcard::to_allocvec(&notice).expect("a notice always encodes");
+        self.messages()?.write(
+            "INSERT INTO messages (id, conversation, number, time_ms, notice, text, sender, device, epoch, seq)
+             VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0, 0, 0, 0)",
+            params![sql(id), sql(room), sql(number), sql(time_ms), notice, text],
+        )?;
+        self.message_added(id, room, number)
+    }
+
+    fn set_room(&mut self, id: u64, room: &Room, touched: Option<u64>) -> rusqlite::Result<()> {
+        self.rooms.get_mut().set_room(self.connection, id, room)?;
+        self.progress.next.conversation = self.progress.next.conversation.max(id + 1);
+        let Some(touched) = touched else { return Ok(()) };
+        self.number(touched);
+        self.rooms.get_mut().count(self.connection, id, |room| room.touched = touched)
+    }
+
+    fn purge_room(&mut self, id: u64, count_max: u32) -> rusqlite::Result<()> {
+        self.deleted = true;
+        let removed = rooms::purge(self.messages()?, id, count_max)?;
+        for &(sender, bytes) in &removed {
+            self.free_text(sender, bytes);
+        }
+        if removed.len() >= count_max as usize {
+            return Ok(());
+        }
+        self.rooms.get_mut().count(self.connection, id, |room| room.last_number = 0)
+    }
+
+    /// Credits deleted text to its sender's quota. Notices count towards nobody's.
+    fn free_text(&mut self, sender: u64, bytes: i64) {
+        if sender != 0 {
+            *self.texts.entry(sender).or_default() -= bytes;
+        }
+    }
+
     /// Replaces a message with a tombstone: the row stays, without its text, so that sync can report the deletion.
     fn delete_message(&mut self, conversation: u64, number: u64, changed: u64) -> rusqlite::Result<()> {
         self.deleted = true;
@@ -614,7 +717,7 @@ impl Tx<'_> {
             |row| Ok((rows::u64_at(row, 0)?, row.get::<_, i64>(1)?)),
         )?;
         if let Some((sender, bytes)) = stored {
-            *self.texts.entry(sender).or_default() -= bytes;
+            self.free_text(sender, bytes);
         }
         db.write(
             "UPDATE messages SET text = '', deleted = 1, changed = ?3
@@ -622,6 +725,6 @@ impl Tx<'_> {
             params![sql(conversation), sql(number), sql(changed)],
         )?;
         self.number(changed);
-        Ok(())
+        self.rooms.get_mut().count(db, conversation, |room| (room.touched, room.revised) = (changed, changed))
     }
 }

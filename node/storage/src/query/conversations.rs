@@ -1,19 +1,22 @@
 //! Queries of a user's conversations.
 
+use chat_state::room::Room;
 use rusqlite::params;
 use wire::limits::PREVIEW_BYTES_MAX;
+use wire::v2::room::Role;
 
-use super::people::{Person, person_at};
+use super::people::Person;
+use super::rooms::Joined;
 use super::timeline::{COLUMNS, StoredMessage, message_at};
 use super::{QueryError, StateReader};
-use crate::tables::rows::{self, Prepared as _, sql, u64_at};
+use crate::tables::rows::{self, Prepared as _, person_at, sql, u64_at};
 
 /// A conversation, as one of its members sees it.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Summary {
     /// Id of the conversation.
     pub conversation: u64,
-    /// Members by ascending id, including the requester.
+    /// Members by ascending id, including the requester. For a room, only the requester.
     pub members: Vec<Participant>,
     /// Number of the newest message, deleted or not. 0 if there was none yet.
     pub last_number: u64,
@@ -23,6 +26,12 @@ pub struct Summary {
     pub cleared: u64,
     /// The newest message in this view that is not deleted. Its text is cut to [`PREVIEW_BYTES_MAX`].
     pub newest: Option<StoredMessage>,
+    /// Role of the requester, if the conversation is a room.
+    pub role: Option<Role>,
+    /// Settings of a room, unless the requester has left it.
+    pub room: Option<Room>,
+    /// Change number of a room's latest revision.
+    pub revised: u64,
 }
 
 /// A member of a conversation, with delivery and read receipts.
@@ -39,41 +48,74 @@ pub struct Participant {
 impl StateReader {
     /// A conversation as `user` sees it, or `None` if the user is not in it.
     pub fn summary(&self, user: u64, conversation: u64) -> Result<Option<Summary>, QueryError> {
-        let Some(own) = rows::member_receipts(&self.connection, conversation, user)? else { return Ok(None) };
-        let mut newest = self.find_one(
-            &format!(
-                "SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0
-                 ORDER BY number DESC LIMIT 1"
-            ),
-            params![sql(conversation), sql(own.cleared)],
-            message_at,
-        )?;
-        if let Some(newest) = &mut newest {
-            newest.text.truncate(newest.text.floor_char_boundary(PREVIEW_BYTES_MAX));
-        }
+        let Some(own) = rows::member_receipts(&self.connection, conversation, user)? else {
+            return self.room_summary(user, conversation);
+        };
         Ok(Some(Summary {
             conversation,
             members: self.participants(conversation)?,
             last_number: self.last_number(conversation)?,
             unread: self.unread_above(user, conversation, own.read)?,
             cleared: own.cleared,
-            newest,
+            newest: self.preview(conversation, own.cleared)?,
+            ..Summary::default()
         }))
+    }
+
+    fn room_summary(&self, user: u64, conversation: u64) -> Result<Option<Summary>, QueryError> {
+        let Some(Joined { room, counters, own }) = self.joined(user, conversation)? else { return Ok(None) };
+        let member = self.person(user)?.map(|person| Participant { person, delivered: 0, read: own.read });
+        Ok(Some(Summary {
+            conversation,
+            members: member.into_iter().collect(),
+            last_number: counters.last_number,
+            unread: self.unread_in_room(user, conversation, own.read)?,
+            cleared: own.floor,
+            newest: self.preview(conversation, own.floor)?,
+            role: Some(own.role),
+            room: Some(room),
+            revised: counters.revised,
+        }))
+    }
+
+    /// The newest message above `floor` that is no notice, with its text cut to [`PREVIEW_BYTES_MAX`].
+    fn preview(&self, conversation: u64, floor: u64) -> Result<Option<StoredMessage>, QueryError> {
+        let mut newest = self.find_one(
+            &format!(
+                "SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0 AND sender <> 0
+                 ORDER BY number DESC LIMIT 1"
+            ),
+            params![sql(conversation), sql(floor)],
+            message_at,
+        )?;
+        if let Some(newest) = &mut newest {
+            newest.text.truncate(newest.text.floor_char_boundary(PREVIEW_BYTES_MAX));
+        }
+        Ok(newest)
     }
 
     /// A user's conversations after the first `skip`, at most `count`, and whether there are more. The newest message
     /// in the user's view comes first, and conversations without any come last.
-    pub fn summaries(&self, user: u64, skip: u64, count: u32) -> Result<(Vec<Summary>, bool), QueryError> {
+    pub fn summaries(
+        &self,
+        user: u64,
+        skip: u64,
+        count: u32,
+        with_rooms: bool,
+    ) -> Result<(Vec<Summary>, bool), QueryError> {
         let mut statement = self.connection.prepare_cached(
             "SELECT conversation,
                     (SELECT id FROM messages
-                     WHERE messages.conversation = members.conversation AND number > cleared AND deleted = 0
+                     WHERE messages.conversation = own.conversation AND number > cleared AND deleted = 0 AND sender <> 0
                      ORDER BY number DESC LIMIT 1) AS newest
-             FROM members WHERE user = ?1
+             FROM (SELECT conversation, cleared FROM members WHERE user = ?1
+                   UNION ALL SELECT room, floor FROM room_members JOIN rooms ON id = room
+                   WHERE ?4 AND user = ?1 AND role >= 3 AND state <> 2) AS own
              ORDER BY newest IS NULL, newest DESC, conversation DESC LIMIT ?2 OFFSET ?3",
         )?;
         let skip = sql(skip.min(i64::MAX as u64));
-        let found = statement.query_map(params![sql(user), i64::from(count) + 1, skip], |row| u64_at(row, 0))?;
+        let found =
+            statement.query_map(params![sql(user), i64::from(count) + 1, skip, with_rooms], |row| u64_at(row, 0))?;
         let mut found = found.collect::<Result<Vec<u64>, _>>()?;
         let more = found.len() > count as usize;
         found.truncate(count as usize);
@@ -84,7 +126,7 @@ impl StateReader {
         Ok((summaries, more))
     }
 
-    /// Number of a user's unread messages in all conversations.
+    /// Number of a user's unread messages in all direct conversations.
     pub fn unread_total(&self, user: u64) -> Result<u64, QueryError> {
         Ok(self
             .connection

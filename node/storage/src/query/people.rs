@@ -6,20 +6,9 @@ use wire::limits::NAME_CHARS_MAX;
 use wire::names::{Pattern, found_by, looks_like};
 
 use super::{QueryError, StateReader};
-use crate::tables::rows::{self, Prepared as _, sql, u64_at};
+use crate::tables::rows::{self, Prepared as _, person_at, sql, u64_at};
 
-/// Somebody who has, or had, an account.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Person {
-    /// Id of the account.
-    pub user: u64,
-    /// User name. A deleted account keeps it.
-    pub username: String,
-    /// Nickname that the person has chosen.
-    pub nickname: String,
-    /// Whether the account exists.
-    pub live: bool,
-}
+pub use chat_state::state::Person;
 
 /// An account as its owner sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -78,11 +67,7 @@ impl Search {
 impl StateReader {
     /// The person with this id, deleted or not.
     pub fn person(&self, user: u64) -> Result<Option<Person>, QueryError> {
-        Ok(self.find_one(
-            "SELECT id, name, nickname, deleted_ms IS NULL FROM users WHERE id = ?1",
-            [sql(user)],
-            |row| person_at(row, 0),
-        )?)
+        Ok(rows::person(&self.connection, user)?)
     }
 
     /// The live account with this name, without the data for a login.
@@ -147,17 +132,7 @@ impl StateReader {
 pub(crate) const SEARCHED: &str = "SELECT id, name, nickname, 1, search, nickname_search FROM users
     INDEXED BY users_searched WHERE deleted_ms IS NULL AND name > ?1 ORDER BY name";
 
-/// Whether a row of [`SEARCHED`] matches the pattern.
-fn fits(pattern: &Pattern, row: &Row<'_>) -> rusqlite::Result<bool> {
+/// Whether a row with the columns of [`SEARCHED`] matches the pattern.
+pub(super) fn fits(pattern: &Pattern, row: &Row<'_>) -> rusqlite::Result<bool> {
     Ok(pattern.matches_key(row.get_ref(4)?.as_str()?) || pattern.matches_key(row.get_ref(5)?.as_str()?))
-}
-
-/// Reads id, user name, nickname and existence, from column `at` on.
-pub(super) fn person_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Person> {
-    Ok(Person {
-        user: u64_at(row, at)?,
-        username: row.get(at + 1)?,
-        nickname: row.get(at + 2)?,
-        live: row.get(at + 3)?,
-    })
 }

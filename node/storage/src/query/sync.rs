@@ -14,17 +14,23 @@
 //! All chunks together deliver a limited number of unread messages. A conversation with more has a *backlog* (`behind`
 //! in the protocol), and this sync delivers none of its further messages. The client's cursor stays before them, see
 //! [`client_cursor`].
+//!
+//! A room is one item, at its latest change, and never has a backlog; see [`RoomSync`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chat_state::room::{Membership, Room};
 use rusqlite::params;
-use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX};
+use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX, ROOM_SYNC_MESSAGES_MAX};
+use wire::v2::room::Role;
 
 use super::conversations::Summary;
 use super::people::{Person, Profile};
+pub use super::rooms::Deletion;
 use super::timeline::{COLUMNS, StoredMessage, message_at};
 use super::{QueryError, StateReader};
 use crate::tables::records::{self, Record};
+use crate::tables::rooms::{MEMBERSHIP, membership_at};
 use crate::tables::rows::{Prepared as _, sql, u64_at};
 
 /// Position of a sync, which a session keeps from one chunk to the next.
@@ -46,6 +52,22 @@ pub struct SyncFrom {
     pub withheld: BTreeMap<u64, u64>,
     /// Highest change number that the device has seen above its cursor, until a chunk has checked it. Otherwise 0.
     pub seen: u64,
+    /// What the sync contains of rooms.
+    pub rooms: RoomSync,
+}
+
+/// What a sync contains of the user's rooms.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RoomSync {
+    /// Nothing, because the client does not support rooms.
+    Off,
+    /// The summary of each changed room, and its new messages if there are few.
+    ///
+    /// It has no deletions: the item is ordered at the room's latest change, so an earlier chunk may have moved the
+    /// cursor past some of them. The client fetches them with [`StateReader::revisions`].
+    Summaries,
+    /// The summaries, and every message and deletion as an item of its own.
+    All,
 }
 
 /// Cursor that is safe to store for a client that has received the changes up to `position`, except the `withheld`
@@ -58,19 +80,17 @@ impl SyncFrom {
     /// Begins a sync after `cursor`. `view_limit` bounds the unread messages in all chunks together.
     pub fn cursor(cursor: u64, view_limit: u32) -> SyncFrom {
         let (backlogs, withheld) = Default::default();
-        SyncFrom { cursor, first: cursor == 0, since: 0, unread_left: view_limit, backlogs, withheld, seen: 0 }
+        SyncFrom {
+            cursor,
+            first: cursor == 0,
+            since: 0,
+            unread_left: view_limit,
+            backlogs,
+            withheld,
+            seen: 0,
+            rooms: RoomSync::Off,
+        }
     }
-}
-
-/// Tombstone of a deleted message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Deletion {
-    /// Number of the change.
-    pub id: u64,
-    /// Id of the conversation.
-    pub conversation: u64,
-    /// Number of the message in its conversation.
-    pub number: u64,
 }
 
 /// A member's new delivery and read receipts.
@@ -91,7 +111,7 @@ pub struct ChangedReceipts {
 pub struct SyncChunk {
     /// Conversations that are new to the device, whose view was cleared, or that have a new backlog.
     ///
-    /// The newest message is left out if there are unread ones. It is then delivered separately, or must not be shown
+    /// The newest message of a direct conversation is left out if there are unread ones. It is then delivered separately, or must not be shown
     /// yet.
     pub conversations: Vec<Summary>,
     /// Messages by ascending id.
@@ -108,6 +128,8 @@ pub struct SyncChunk {
     pub records: Vec<Record>,
     /// Conversations whose backlog starts in this chunk. Each is also in `conversations`.
     pub new_backlogs: Vec<u64>,
+    /// Id and floor of each of the user's rooms, by ascending id.
+    pub floors: Vec<(u64, u64)>,
     /// Position at which the next chunk begins.
     pub next: SyncFrom,
     /// Whether there are more changes.
@@ -122,8 +144,27 @@ pub struct SyncChunk {
 #[derive(Debug)]
 enum Item {
     Conversation(u64),
-    Message { conversation: u64, number: u64, unread: bool },
-    Deleted { conversation: u64, number: u64 },
+    /// A room of the user. Its messages with ids above `after` come with it, if they are few.
+    Room {
+        id: u64,
+        floor: u64,
+        after: u64,
+    },
+    /// A room that the user is no longer in.
+    FormerRoom {
+        id: u64,
+        role: Role,
+        is_gone: bool,
+    },
+    Message {
+        conversation: u64,
+        number: u64,
+        unread: bool,
+    },
+    Deleted {
+        conversation: u64,
+        number: u64,
+    },
     Receipts(ChangedReceipts),
     Person(u64),
     Account,
@@ -154,17 +195,28 @@ impl StateReader {
         if resync && stale {
             return Ok(SyncChunk { is_undecided: true, ..SyncChunk::new(from.clone(), false) });
         }
-        let mut next =
-            if resync { SyncFrom::cursor(0, from.unread_left) } else { SyncFrom { seen: 0, ..from.clone() } };
+        let mut next = if resync {
+            SyncFrom { rooms: from.rooms, ..SyncFrom::cursor(0, from.unread_left) }
+        } else {
+            SyncFrom { seen: 0, ..from.clone() }
+        };
         let first = std::mem::take(&mut next.first);
         if first {
             next.since = last;
         }
-        let mut items = self.changed_items(user, &next, limit)?;
+        let enough = limit as i64 + 1;
+        let mut items = self.changed_items(user, &next, enough)?;
+        let floors = self.changed_rooms(user, &next, enough, &mut items)?;
         items.sort_by_key(|(change, _)| *change);
 
-        let mut chunk =
-            Chunk { user, content: 0, items: 0, summarised: BTreeSet::new(), out: SyncChunk::new(next, resync) };
+        let mut chunk = Chunk {
+            user,
+            limit,
+            content: 0,
+            items: 0,
+            summarised: BTreeSet::new(),
+            out: SyncChunk { floors, ..SyncChunk::new(next, resync) },
+        };
         if first {
             chunk.out.account = self.profile(user)?;
         }
@@ -172,14 +224,17 @@ impl StateReader {
         for same in items.chunk_by(|(one, _), (other, _)| one == other) {
             if chunk.items >= limit || chunk.content >= REPLY_CONTENT_BYTES_MAX {
                 chunk.out.more = true;
-                return Ok(chunk.out);
+                break;
             }
             for &(change, ref item) in same {
                 chunk.take(self, change, item)?;
                 chunk.out.next.cursor = change;
             }
         }
-        chunk.out.next.cursor = last;
+        if !chunk.out.more {
+            chunk.out.next.cursor = last;
+        }
+        chunk.out.messages.sort_by_key(|message| message.id);
         Ok(chunk.out)
     }
 
@@ -191,9 +246,8 @@ impl StateReader {
     }
 
     /// The rows that have changed after `from`, each with its change number. Of each kind and conversation there are
-    /// the first ones, enough for a chunk of `limit`.
-    fn changed_items(&self, user: u64, from: &SyncFrom, limit: usize) -> Result<Vec<(u64, Item)>, QueryError> {
-        let enough = i64::try_from(limit).unwrap_or(i64::MAX - 1) + 1;
+    /// the first `enough`.
+    fn changed_items(&self, user: u64, from: &SyncFrom, enough: i64) -> Result<Vec<(u64, Item)>, QueryError> {
         // The summaries of a first sync contain all changes up to this number.
         let known = from.cursor.max(from.since);
         let mut items = Vec::new();
@@ -205,36 +259,94 @@ impl StateReader {
             if own.cleared_changed > known {
                 items.push((own.cleared_changed, Item::Conversation(conversation)));
             }
-            items.extend(self.find_all(
-                "SELECT changed, number FROM messages WHERE conversation = ?1 AND deleted = 1 AND changed > ?2
-                 ORDER BY changed LIMIT ?3",
-                params![sql(conversation), sql(known), enough],
-                |row| Ok((u64_at(row, 0)?, Item::Deleted { conversation, number: u64_at(row, 1)? })),
-            )?);
+            let deleted = self.deletions(conversation, known, enough)?;
+            items.extend(deleted.iter().map(|one| (one.id, Item::Deleted { conversation, number: one.number })));
             if from.backlogs.contains(&conversation) {
                 // Its messages are withheld, but the device gets a new summary when their number changes.
                 if let Some(change) = self.last_change_of(user, &own, from.cursor)? {
                     items.push((change, Item::Conversation(conversation)));
                 }
-            } else if let Some(start) = self.first_to_deliver(user, &own, from)? {
-                items.extend(self.find_all(
-                    "SELECT id, number, sender FROM messages WHERE conversation = ?1 AND number >= ?2 AND deleted = 0
-                     ORDER BY number LIMIT ?3",
-                    params![sql(conversation), sql(start), enough],
-                    |row| {
-                        let (number, sender) = (u64_at(row, 1)?, u64_at(row, 2)?);
-                        let unread = sender != user && number > own.read;
-                        Ok((u64_at(row, 0)?, Item::Message { conversation, number, unread }))
-                    },
-                )?);
+            } else {
+                items.extend(self.new_messages(user, &own, (from.cursor, from.since), enough)?);
             }
         }
         items.extend(self.changed_receipts(user, known)?);
-        items.extend(self.changed_people(user, known)?);
+        items.extend(self.changed_people(user, known, from.rooms, enough)?);
         // No summary contains the records, so a first sync needs those up to `since` too.
         let records = records::changed(&self.connection, user, from.cursor, enough)?;
         items.extend(records.into_iter().map(|(change, record)| (change, Item::Record(record))));
         Ok(items)
+    }
+
+    /// Adds the rooms that have changed after `from` to `items`, and returns [`SyncChunk::floors`].
+    fn changed_rooms(
+        &self,
+        user: u64,
+        from: &SyncFrom,
+        enough: i64,
+        items: &mut Vec<(u64, Item)>,
+    ) -> Result<Vec<(u64, u64)>, QueryError> {
+        if from.rooms == RoomSync::Off {
+            return Ok(Vec::new());
+        }
+        let rooms: Vec<(u64, u64, u64, bool, Membership)> = self.find_all(
+            &format!(
+                "SELECT id, touched, room_members.changed, state = 2, {MEMBERSHIP}
+                 FROM room_members JOIN rooms ON id = room WHERE user = ?1 ORDER BY room"
+            ),
+            [sql(user)],
+            |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?, u64_at(row, 2)?, row.get(3)?, membership_at(row, 4)?)),
+        )?;
+        let (known, mut floors) = (from.cursor.max(from.since), Vec::new());
+        for (id, touched, changed, is_gone, Membership { role, floor, read, joined }) in rooms {
+            // A former member learns nothing of the room's later changes.
+            let change = if role.is_member() { touched.max(changed) } else { changed };
+            if is_gone || !role.is_member() {
+                if change > known {
+                    let (role, is_gone) = (role.min(Role::Out), is_gone && role.is_member());
+                    items.push((change, Item::FormerRoom { id, role, is_gone }));
+                }
+                continue;
+            }
+            floors.push((id, floor));
+            if change <= from.cursor {
+                continue;
+            }
+            let after = if from.rooms == RoomSync::All { u64::MAX } else { known.max(joined) };
+            items.push((change, Item::Room { id, floor, after }));
+            if from.rooms == RoomSync::All {
+                let own = Own { conversation: id, made: joined, read, cleared: floor, cleared_changed: changed };
+                items.extend(self.new_messages(user, &own, (from.cursor.max(joined), from.since), enough)?);
+                items.extend(self.find_all(
+                    "SELECT changed, number FROM messages
+                     WHERE conversation = ?1 AND deleted = 1 AND changed > ?2 AND number > ?3 ORDER BY changed LIMIT ?4",
+                    [sql(id), sql(known.max(joined)), sql(floor), enough],
+                    |row| Ok((u64_at(row, 0)?, Item::Deleted { conversation: id, number: u64_at(row, 1)? })),
+                )?);
+            }
+        }
+        Ok(floors)
+    }
+
+    /// The first `enough` messages of a conversation to deliver, given [`SyncFrom::cursor`] and [`SyncFrom::since`].
+    fn new_messages(
+        &self,
+        user: u64,
+        own: &Own,
+        from: (u64, u64),
+        enough: i64,
+    ) -> Result<Vec<(u64, Item)>, QueryError> {
+        let Some(start) = self.first_to_deliver(user, own, from)? else { return Ok(Vec::new()) };
+        Ok(self.find_all(
+            "SELECT id, number, sender FROM messages WHERE conversation = ?1 AND number >= ?2 AND deleted = 0
+             ORDER BY number LIMIT ?3",
+            params![sql(own.conversation), sql(start), enough],
+            |row| {
+                let (number, sender) = (u64_at(row, 1)?, u64_at(row, 2)?);
+                let unread = sender != user && number > own.read;
+                Ok((u64_at(row, 0)?, Item::Message { conversation: own.conversation, number, unread }))
+            },
+        )?)
     }
 
     /// Number of the last change above `cursor` that the summary of a conversation shows: a message, a deletion, or the
@@ -285,31 +397,44 @@ impl StateReader {
         )
     }
 
-    fn changed_people(&self, user: u64, above: u64) -> rusqlite::Result<Vec<(u64, Item)>> {
+    fn changed_people(
+        &self,
+        user: u64,
+        above: u64,
+        rooms: RoomSync,
+        enough: i64,
+    ) -> rusqlite::Result<Vec<(u64, Item)>> {
+        let item = |row: &rusqlite::Row<'_>| {
+            let id = u64_at(row, 1)?;
+            Ok((u64_at(row, 0)?, if id == user { Item::Account } else { Item::Person(id) }))
+        };
+        if rooms != RoomSync::Off {
+            // Names are public, and finding everybody who shares a room would read all their members.
+            let query = "SELECT changed, id FROM users WHERE id = ?1 AND changed > ?2 UNION ALL SELECT * FROM (
+                SELECT shown, id FROM users WHERE shown > 0 AND shown > ?2 AND id <> ?1 ORDER BY shown LIMIT ?3)";
+            return self.find_all(query, [sql(user), sql(above), enough], item);
+        }
         self.find_all(
             "SELECT iif(id = ?1, changed, shown), id FROM users
              WHERE iif(id = ?1, changed, shown) > ?2 AND id IN (SELECT others.user
                  FROM members AS own JOIN members AS others ON others.conversation = own.conversation
                  WHERE own.user = ?1 UNION SELECT ?1)",
             params![sql(user), sql(above)],
-            |row| {
-                let id = u64_at(row, 1)?;
-                Ok((u64_at(row, 0)?, if id == user { Item::Account } else { Item::Person(id) }))
-            },
+            item,
         )
     }
 
     /// Number of the first message of a conversation to deliver, or `None` if there is none.
-    fn first_to_deliver(&self, user: u64, own: &Own, from: &SyncFrom) -> Result<Option<u64>, QueryError> {
+    fn first_to_deliver(&self, user: u64, own: &Own, (cursor, since): (u64, u64)) -> Result<Option<u64>, QueryError> {
         let newest = self.find_one(
             "SELECT id, number FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0
              ORDER BY number DESC LIMIT 1",
             params![sql(own.conversation), sql(own.cleared)],
             |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)),
         )?;
-        let Some((newest_id, newest)) = newest.filter(|(id, _)| *id > from.cursor) else { return Ok(None) };
-        let after_cursor = self.first_above(own, newest, from.cursor)?;
-        if from.since <= from.cursor {
+        let Some((newest_id, newest)) = newest.filter(|(id, _)| *id > cursor) else { return Ok(None) };
+        let after_cursor = self.first_above(own, newest, cursor)?;
+        if since <= cursor {
             return Ok(Some(after_cursor));
         }
         // Of the messages from before this initial sync, only the unread ones are delivered, along with the user's own
@@ -320,7 +445,7 @@ impl StateReader {
             params![sql(own.conversation), sql(own.read), sql(user)],
             |row| u64_at(row, 0),
         )?;
-        let later = if newest_id > from.since { Some(self.first_above(own, newest, from.since)?) } else { None };
+        let later = if newest_id > since { Some(self.first_above(own, newest, since)?) } else { None };
         Ok(unread.into_iter().chain(later).min().map(|number| number.max(after_cursor)))
     }
 
@@ -357,6 +482,7 @@ impl SyncChunk {
             account: None,
             records: Vec::new(),
             new_backlogs: Vec::new(),
+            floors: Vec::new(),
             next,
             more: false,
             resync,
@@ -368,6 +494,8 @@ impl SyncChunk {
 /// A chunk while it is being filled.
 struct Chunk {
     user: u64,
+    /// Most items in the chunk.
+    limit: usize,
     /// Approximate number of bytes of the texts and names in the chunk.
     content: usize,
     items: usize,
@@ -383,6 +511,14 @@ impl Chunk {
     fn take(&mut self, reader: &StateReader, change: u64, item: &Item) -> Result<(), QueryError> {
         match *item {
             Item::Conversation(conversation) => return self.take_conversation(reader, conversation),
+            Item::Room { id, floor, after } => {
+                self.take_conversation(reader, id)?;
+                return self.take_few_messages(reader, id, floor, after);
+            }
+            Item::FormerRoom { id, role, is_gone } => {
+                let room = is_gone.then(Room::default);
+                self.out.conversations.push(Summary { conversation: id, role: Some(role), room, ..Summary::default() });
+            }
             Item::Message { conversation, number, unread } => {
                 if self.out.next.backlogs.contains(&conversation) {
                     return Ok(());
@@ -394,14 +530,7 @@ impl Chunk {
                     return self.take_conversation(reader, conversation);
                 }
                 self.out.next.unread_left -= u32::from(unread);
-                let message = reader
-                    .connection
-                    .prepare_cached(&format!(
-                        "SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0"
-                    ))?
-                    .query_row(params![sql(conversation), sql(number)], message_at)?;
-                self.content += message.text.len();
-                self.out.messages.push(message);
+                return self.take_message(reader, conversation, number);
             }
             Item::Deleted { conversation, number } => {
                 self.out.deleted.push(Deletion { id: change, conversation, number });
@@ -424,12 +553,42 @@ impl Chunk {
         Ok(())
     }
 
+    fn take_message(&mut self, reader: &StateReader, conversation: u64, number: u64) -> Result<(), QueryError> {
+        let query = format!("SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0");
+        let message =
+            reader.connection.prepare_cached(&query)?.query_row([conversation, number].map(sql), message_at)?;
+        self.items += 1;
+        self.content += ITEM_BYTES + message.text.len();
+        self.out.messages.push(message);
+        Ok(())
+    }
+
+    /// Takes all messages of a room above `floor` whose ids are above `after`, or none if they are many or do not fit.
+    fn take_few_messages(&mut self, reader: &StateReader, room: u64, floor: u64, after: u64) -> Result<(), QueryError> {
+        let count_max = ROOM_SYNC_MESSAGES_MAX.min(self.limit.saturating_sub(self.items));
+        let mut statement = reader.connection.prepare_cached(
+            "SELECT id, number, octet_length(text) FROM messages
+             WHERE conversation = ?1 AND number > ?2 AND deleted = 0 ORDER BY number DESC",
+        )?;
+        let (mut rows, mut numbers, mut content) = (statement.query([room, floor].map(sql))?, Vec::new(), self.content);
+        while let Some(row) = rows.next()?
+            && u64_at(row, 0)? > after
+        {
+            numbers.push(u64_at(row, 1)?);
+            content += ITEM_BYTES + u64_at(row, 2)? as usize;
+            if numbers.len() > count_max || content > REPLY_CONTENT_BYTES_MAX {
+                return Ok(());
+            }
+        }
+        numbers.into_iter().try_for_each(|number| self.take_message(reader, room, number))
+    }
+
     fn take_conversation(&mut self, reader: &StateReader, conversation: u64) -> Result<(), QueryError> {
         if !self.summarised.insert(conversation) {
             return Ok(());
         }
         if let Some(mut summary) = reader.summary(self.user, conversation)? {
-            if summary.unread > 0 {
+            if summary.unread > 0 && summary.role.is_none() {
                 summary.newest = None;
             } else {
                 // The user has read all of it, perhaps on another device, so the backlog is gone.
@@ -441,7 +600,8 @@ impl Chunk {
                 .iter()
                 .map(|member| ITEM_BYTES + member.person.username.len() + member.person.nickname.len());
             let preview = summary.newest.as_ref().map_or(0, |newest| newest.text.len());
-            self.content += ITEM_BYTES + preview + names.sum::<usize>();
+            let settings = summary.room.as_ref().map_or(0, |room| ITEM_BYTES + room.name.len() + room.topic.len());
+            self.content += ITEM_BYTES + preview + settings + names.sum::<usize>();
             self.items += 1;
             self.out.conversations.push(summary);
         }

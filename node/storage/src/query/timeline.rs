@@ -3,9 +3,12 @@
 
 use std::fmt;
 
+use chat_state::room::Notice;
+use chat_state::state::MemberReceipts;
 use rusqlite::{Row, params};
 use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX};
 
+use super::rooms::Joined;
 use super::{QueryError, StateReader};
 use crate::tables::rows::{self, Prepared as _, sql, u64_at};
 
@@ -28,6 +31,8 @@ pub struct StoredMessage {
     pub device: u64,
     /// Sequence number of the write.
     pub seq: u64,
+    /// What the message reports, if it is a notice. Its sender is then 0.
+    pub notice: Option<Notice>,
 }
 
 impl StoredMessage {
@@ -84,6 +89,8 @@ pub struct HistoryPage {
     pub last_number: u64,
     /// Last change number of this state. Later changes of the conversation are not in this answer.
     pub change: u64,
+    /// Whether the conversation is a room.
+    pub is_room: bool,
 }
 
 impl StateReader {
@@ -118,14 +125,21 @@ impl StateReader {
             return Ok(None);
         };
         let last = page.messages.last().map_or(after, |message| message.number);
-        let read = rows::member_receipts(&self.connection, conversation, user)?.unwrap_or_default().read;
-        let unread = self.unread_above(user, conversation, read.max(last))?;
+        let unread = match self.joined(user, conversation)? {
+            Some(Joined { own, .. }) => {
+                self.unread_in_room(user, conversation, own.read.max(last.min(page.last_number)))?
+            }
+            None => {
+                let read = rows::member_receipts(&self.connection, conversation, user)?.unwrap_or_default().read;
+                self.unread_above(user, conversation, read.max(last))?
+            }
+        };
         Ok(Some(HistoryPage { unread, ..page }))
     }
 
     /// A part of a conversation's history in the view of `user`, or `None` if the user is not in the conversation.
     ///
-    /// There are at most `count` messages, and `unread_max` unread ones among them. Once the texts reach
+    /// There are at most `count` messages, and `unread_max` unread ones among them unless it is a room. Once the texts reach
     /// [`REPLY_CONTENT_BYTES_MAX`], no further message is added.
     pub fn history(
         &self,
@@ -135,7 +149,13 @@ impl StateReader {
         count: usize,
         unread_max: u32,
     ) -> Result<Option<HistoryPage>, QueryError> {
-        let Some(own) = rows::member_receipts(&self.connection, conversation, user)? else { return Ok(None) };
+        let (own, room) = match rows::member_receipts(&self.connection, conversation, user)? {
+            Some(own) => (own, None),
+            None => {
+                let Some(Joined { own, counters, .. }) = self.joined(user, conversation)? else { return Ok(None) };
+                (MemberReceipts { delivered: 0, read: own.read, cleared: own.floor }, Some(counters))
+            }
+        };
         let (above, below, order) = match span {
             Span::After(number) => (number.max(own.cleared), i64::MAX as u64, "ASC"),
             Span::Before(number) => (own.cleared, number, "DESC"),
@@ -149,10 +169,10 @@ impl StateReader {
         let (mut messages, mut more, mut bytes, mut unread) = (Vec::new(), false, 0, 0);
         while let Some(row) = rows.next()? {
             let (number, sender) = (u64_at(row, 2)?, u64_at(row, 3)?);
-            let is_unread = sender != user && number > own.read;
+            let is_unread = sender != user && sender != 0 && number > own.read;
             if messages.len() >= count.min(MESSAGES_PER_REPLY_MAX)
                 || bytes >= REPLY_CONTENT_BYTES_MAX
-                || is_unread && unread >= unread_max
+                || is_unread && unread >= unread_max && room.is_none()
             {
                 more = true;
                 break;
@@ -162,12 +182,18 @@ impl StateReader {
             bytes += message.text.len();
             messages.push(message);
         }
+        let (all_unread, last_number) = match room {
+            Some(room) => (self.unread_in_room(user, conversation, own.read)?, room.last_number),
+            None => (self.unread_above(user, conversation, own.read)?, self.last_number(conversation)?),
+        };
+        let unread = all_unread.saturating_sub(u64::from(unread));
         Ok(Some(HistoryPage {
             messages,
             more,
-            unread: self.unread_above(user, conversation, own.read)?.saturating_sub(u64::from(unread)),
-            last_number: self.last_number(conversation)?,
+            unread,
+            last_number,
             change: self.last_change()?,
+            is_room: room.is_some(),
         }))
     }
 
@@ -180,9 +206,10 @@ impl StateReader {
 }
 
 /// Columns that [`message_at`] reads.
-pub(super) const COLUMNS: &str = "id, conversation, number, sender, time_ms, text, device, seq";
+pub(super) const COLUMNS: &str = "id, conversation, number, sender, time_ms, text, device, seq, notice";
 
 pub(super) fn message_at(row: &Row<'_>) -> rusqlite::Result<StoredMessage> {
+    let is_notice = u64_at(row, 3)? == 0;
     Ok(StoredMessage {
         id: u64_at(row, 0)?,
         conversation: u64_at(row, 1)?,
@@ -192,5 +219,6 @@ pub(super) fn message_at(row: &Row<'_>) -> rusqlite::Result<StoredMessage> {
         text: row.get(5)?,
         device: u64_at(row, 6)?,
         seq: u64_at(row, 7)?,
+        notice: is_notice.then(|| rows::postcard_at(row, 8)).transpose()?,
     })
 }

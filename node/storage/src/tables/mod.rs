@@ -4,6 +4,7 @@ pub(super) mod device_rows;
 pub(super) mod name_keys;
 pub(super) mod new_messages;
 pub mod records;
+pub(super) mod rooms;
 pub mod roster;
 pub(super) mod rows;
 pub mod usage;

@@ -1,6 +1,6 @@
 //! Row lookups shared by the write transaction and the readers, and the SQLite encoding of column values.
 
-use chat_state::state::{Conversation, JoinCode, MemberReceipts, User};
+use chat_state::state::{Conversation, JoinCode, MemberReceipts, Person, User};
 use rusqlite::types::Type;
 use rusqlite::{Connection, OptionalExtension, Params, Row, params};
 use serde::Deserialize;
@@ -72,6 +72,21 @@ pub(crate) fn user(connection: &Connection, id: u64) -> rusqlite::Result<Option<
     connection.find_one("SELECT name, deleted_ms IS NULL, view_limit FROM users WHERE id = ?1", [sql(id)], |row| {
         Ok(User { name: row.get(0)?, live: row.get(1)?, view_limit: row.get(2)? })
     })
+}
+
+/// Reads id, user name, nickname and existence, from column `at` on.
+pub(crate) fn person_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Person> {
+    Ok(Person {
+        user: u64_at(row, at)?,
+        username: row.get(at + 1)?,
+        nickname: row.get(at + 2)?,
+        live: row.get(at + 3)?,
+    })
+}
+
+pub(crate) fn person(connection: &Connection, id: u64) -> rusqlite::Result<Option<Person>> {
+    let query = "SELECT id, name, nickname, deleted_ms IS NULL FROM users WHERE id = ?1";
+    connection.find_one(query, [sql(id)], |row| person_at(row, 0))
 }
 
 pub(crate) fn user_named(connection: &Connection, name: &str) -> rusqlite::Result<Option<u64>> {

@@ -1,0 +1,15 @@
+//! Rooms: conversations with roles (docs/adr/0048).
+//!
+//! * [`settings`]: creating, configuring and deleting a room.
+//! * [`roles`]: joining, leaving, and every other change of a role.
+//! * [`timeline`]: who may post and delete, read positions, and notices.
+//!
+//! Invariants: a room with members has an owner, and its `size` is the number of its members. No rule reads the list of
+//! members, and a message changes no membership.
+
+pub mod roles;
+pub mod settings;
+pub(crate) mod timeline;
+
+pub use roles::SetRole;
+pub use settings::{ConfigureRoom, CreateRoom};

@@ -1,0 +1,234 @@
+//! Roles in a room: joining and leaving, and adding, removing, banning and promoting others.
+
+use serde::{Deserialize, Serialize};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX};
+use wire::replication::command::{Outcome, Reach, Refusal, RoomRefusal};
+use wire::replication::op::Auth;
+use wire::v2::room::{Act, Role};
+use wire::v2::{Code, request};
+
+use super::timeline::{add_notice, require, set_membership};
+use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
+use crate::room::{Membership, Room, RoomState};
+use crate::rule::{Context, Rejection, RuleResult, change_number};
+use crate::state::{Change, Lookup, Rows, State};
+
+/// Gives users a role in a room, either all of them or none. Users who have the role already are skipped.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetRole {
+    /// Id of the room.
+    pub room: u64,
+    /// Ids of the users, at most [`ITEMS_PER_REQUEST_MAX`]. Empty for the acting user.
+    pub users: Vec<u64>,
+    /// The new role.
+    pub role: Role,
+    /// Whether [`Role::Member`] also applies to moderators and owners, who are skipped otherwise.
+    pub demote: bool,
+}
+
+impl Prepare for request::SetRole {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        check_list(&self.users, ITEMS_PER_REQUEST_MAX)?;
+        let role = Role::from_number(self.role);
+        let role = role.ok_or_else(|| Invalid::new(Code::Malformed, "role is a number from 1 to 5"))?;
+        Ok(EncodedOp::new(&SetRole { room: self.conversation, users: self.users.clone(), role, demote: self.demote }))
+    }
+}
+
+impl Op for SetRole {
+    fn cost(&self) -> Cost {
+        // Leaving and moderation must work on a full disk, and whatever the rate limit on new conversations says.
+        let adds = self.role == Role::Member && !self.demote;
+        Cost { needs_free_space: adds, may_open_conversation: adds && !self.users.is_empty(), ..Cost::SMALL }
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. })
+    }
+
+    fn validate(&self) -> bool {
+        self.users.len() <= ITEMS_PER_REQUEST_MAX
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let (id, own) = (self.room, state.membership(self.room, at.user)?);
+        let Some(room) = state.room(id)?.filter(|room| room.public || own.is_some()) else {
+            return Err(Rejection::Refused(Refusal::NoSuchConversation));
+        };
+        require(room.state != RoomState::Gone, RoomRefusal::Deleted)?;
+        let own = own.unwrap_or(Membership::NONE).role;
+
+        let mut users = if self.users.is_empty() { vec![at.user] } else { self.users.clone() };
+        users.sort_unstable();
+        users.dedup();
+        let mut changing = Vec::new();
+        for user in users {
+            let was = state.membership(id, user)?.unwrap_or(Membership::NONE);
+            let changes = if user == at.user {
+                self.check_own(state, &room, user, own)?
+            } else {
+                self.check_other(state, &room, own, (user, was.role))?
+            };
+            if changes {
+                changing.push((user, was));
+            }
+        }
+        let members_before = changing.iter().filter(|(_, was)| was.role.is_member()).count() as u64;
+        let members_after = if self.role.is_member() { changing.len() as u64 } else { 0 };
+        let size = room.size + members_after - members_before;
+        require(size <= ROOM_MEMBERS_MAX, RoomRefusal::Full)?;
+
+        for &(user, was) in &changing {
+            let joins = self.role.is_member() && !was.role.is_member();
+            let membership = if joins { new_member(state, id, &room, was)? } else { was };
+            set_membership(state, id, user, Membership { role: self.role, ..membership })?;
+        }
+        resize(state, id, &room, size)?;
+        let is_announced = is_small(&room, size) && !changing.is_empty();
+        if is_announced {
+            self.announce(state, at, &changing)?;
+        }
+        let added = if own.is_member() { members_after.saturating_sub(members_before) } else { 0 };
+        Ok(Outcome::RoomChanged(Reach { notified: if is_announced { size } else { changing.len() as u64 }, added }))
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        // The roles prove nothing, because others may have changed them since.
+        Ok(matches!(first, Outcome::RoomChanged(_)))
+    }
+}
+
+impl SetRole {
+    /// Whether a user with the role `was` keeps it.
+    fn skips(&self, was: Role) -> bool {
+        was == self.role || (self.role == Role::Member && was.is_member() && !self.demote)
+    }
+
+    /// Checks a change of the acting user's own role, and returns whether there is one.
+    fn check_own<S: State>(&self, state: &S, room: &Room, user: u64, own: Role) -> Result<bool, Rejection<S::Error>> {
+        // Leaving must not lift a ban.
+        if self.skips(own) || (own == Role::Banned && self.role == Role::Out) {
+            return Ok(false);
+        }
+        if !own.is_member() {
+            require(self.role == Role::Member && room.public, RoomRefusal::NotMember)?;
+            return check_new_member(state, room, user, own).map(|()| true);
+        }
+        require(self.role < own, RoomRefusal::NeedsOwner)?;
+        require(self.role != Role::Banned, RoomRefusal::NeedsHigherRole)?;
+        if own == Role::Owner {
+            let stays_managed = match state.successor(self.room, user)? {
+                Some((_, next)) => next.role == Role::Owner,
+                None => self.role == Role::Out,
+            };
+            require(stays_managed, RoomRefusal::LastOwner)?;
+        }
+        Ok(true)
+    }
+
+    /// Checks a change of somebody else's role by a user with the role `own`, and returns whether there is one.
+    fn check_other<S: State>(
+        &self,
+        state: &S,
+        room: &Room,
+        own: Role,
+        (user, was): (u64, Role),
+    ) -> Result<bool, Rejection<S::Error>> {
+        require(own.is_member(), RoomRefusal::NotMember)?;
+        match self.role {
+            Role::Owner | Role::Moderator => require(own == Role::Owner, RoomRefusal::NeedsOwner)?,
+            Role::Member if room.public && !self.demote => {}
+            Role::Member | Role::Out | Role::Banned => require(own >= Role::Moderator, RoomRefusal::NeedsModerator)?,
+        }
+        let name = live_name(state, user)?;
+        if self.skips(was) {
+            return Ok(false);
+        }
+        if self.role.is_member() && !was.is_member() {
+            require(self.role == Role::Member && !self.demote, RoomRefusal::NotAdded(name))?;
+            return check_new_member(state, room, user, was).map(|()| true);
+        }
+        require(own > was, RoomRefusal::NeedsHigherRole).map(|()| true)
+    }
+
+    /// Adds one notice for the acting user's own change, and one for the others.
+    fn announce<S: State>(&self, state: &mut S, at: Context, changed: &[(u64, Membership)]) -> Result<(), S::Error> {
+        // Bans of users who were not in the room concern nobody there.
+        let concerned = changed.iter().filter(|(_, was)| was.role.is_member() || self.role.is_member());
+        let (own, others): (Vec<u64>, Vec<u64>) = concerned.map(|(user, _)| *user).partition(|user| *user == at.user);
+        let (of_others, of_own) = match self.role {
+            Role::Banned => (Act::Banned, Act::Banned),
+            Role::Out => (Act::Removed, Act::Left),
+            Role::Member if changed.iter().any(|(_, was)| was.role.is_member()) => (Act::MadeMember, Act::MadeMember),
+            Role::Member => (Act::Added, Act::Joined),
+            Role::Moderator => (Act::MadeModerator, Act::MadeModerator),
+            Role::Owner => (Act::MadeOwner, Act::MadeOwner),
+        };
+        for (act, users) in [(of_others, others), (of_own, own)] {
+            if !users.is_empty() {
+                add_notice(state, at, self.room, (act, &users, ""))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn live_name<S: State>(state: &S, user: u64) -> Result<String, Rejection<S::Error>> {
+    match state.user(user)? {
+        Some(account) if account.live => Ok(account.name.clone()),
+        Some(_) | None => Err(Rejection::Refused(Refusal::Room(RoomRefusal::UnknownUser(user)))),
+    }
+}
+
+/// Checks that a user with the role `was` may become a member.
+pub(super) fn check_new_member<S: State>(
+    state: &S,
+    room: &Room,
+    user: u64,
+    was: Role,
+) -> Result<(), Rejection<S::Error>> {
+    let name = live_name(state, user)?;
+    require(room.state == RoomState::Live, RoomRefusal::Archived)?;
+    require(was != Role::Banned, RoomRefusal::Banned(name.clone()))?;
+    require((state.rooms_of(user)?.len() as u64) < ROOMS_PER_USER_MAX, RoomRefusal::TooManyRooms(name))
+}
+
+/// The membership of a user who joins with the next change. Nothing earlier is unread.
+///
+/// A returning user gets a new floor like anybody else, so the visible messages are always one interval.
+pub(super) fn new_member<S: State>(state: &S, id: u64, room: &Room, was: Membership) -> Result<Membership, S::Error> {
+    let last = state.last_number(id)?;
+    let floor = room.history_from.unwrap_or(last).max(was.floor);
+    Ok(Membership { role: Role::Member, floor, read: last, joined: change_number(state) })
+}
+
+fn is_small(room: &Room, new_size: u64) -> bool {
+    room.size.min(new_size) <= SMALL_ROOM_MEMBERS_MAX
+}
+
+/// Stores the new size of a room. An empty room is archived, because nobody could manage it.
+fn resize<S: State>(state: &mut S, id: u64, room: &Room, size: u64) -> Result<(), S::Error> {
+    if size == room.size {
+        return Ok(());
+    }
+    let touched = is_small(room, size).then(|| change_number(state));
+    let stage = if size == 0 { RoomState::Archived } else { room.state };
+    state.write(&Change::RoomSet { id, room: &Room { size, state: stage, ..room.clone() }, touched })
+}
+
+/// Takes a deleted account out of all its rooms, without notices. Where it was the last owner, the longest-standing
+/// member of the highest remaining role takes over.
+pub(crate) fn leave_all<S: State>(state: &mut S, user: u64) -> Result<(), S::Error> {
+    for id in state.rooms_of(user)? {
+        let (Some(room), Some(own)) = (state.room(id)?, state.membership(id, user)?) else { continue };
+        set_membership(state, id, user, Membership { role: Role::Out, ..own })?;
+        if own.role == Role::Owner
+            && let Some((heir, next)) = state.successor(id, user)?
+            && next.role != Role::Owner
+        {
+            set_membership(state, id, heir, Membership { role: Role::Owner, ..next })?;
+        }
+        resize(state, id, &room, room.size - 1)?;
+    }
+    Ok(())
+}

@@ -1,0 +1,216 @@
+//! Creating a room, changing its settings, and deleting it.
+
+use serde::{Deserialize, Serialize};
+use wire::limits::{EXPIRED_MESSAGES_PER_COMMAND_MAX, ITEMS_PER_REQUEST_MAX, TOPIC_BYTES_MAX};
+use wire::replication::command::{Outcome, Reach, RoomRefusal};
+use wire::replication::op::Auth;
+use wire::text::CharAt;
+use wire::v2::room::{Act, Role};
+use wire::v2::{Code, request};
+use wire::{names, v2};
+
+use super::roles::{check_new_member, new_member};
+use super::timeline::{add_notice, enter, require, set_membership};
+use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
+use crate::room::{Membership, Room, RoomState};
+use crate::rule::{Context, RuleResult, change_number, key_is_bounded, name_is_bounded};
+use crate::state::{Change, Rows, State};
+
+/// The settings of a room that a write carries.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Settings<'a> {
+    /// Name of the room.
+    pub name: &'a str,
+    /// Search key of the name.
+    pub search: &'a str,
+    /// Topic, at most [`TOPIC_BYTES_MAX`] bytes.
+    pub topic: &'a str,
+    /// Whether anybody may find and join the room.
+    pub public: bool,
+    /// Whether new members can read earlier messages.
+    pub history: bool,
+    /// Whether only moderators and owners may post.
+    pub announce: bool,
+    /// Whether the room is read-only.
+    pub archived: bool,
+}
+
+impl Settings<'_> {
+    /// Checks the settings of a request, and passes them to `encode`.
+    fn prepare(
+        room: &v2::room::Room<'_>,
+        encode: impl FnOnce(Settings<'_>) -> EncodedOp,
+    ) -> Result<EncodedOp, Invalid> {
+        let &v2::room::Room { name, topic, public, history, announce, archived, .. } = room;
+        names::check_room_name(name).map_err(|why| Invalid::new(Code::NameRefused, format!("this room name {why}")))?;
+        if topic.len() > TOPIC_BYTES_MAX {
+            return Err(Invalid::new(Code::Malformed, format!("a topic has at most {TOPIC_BYTES_MAX} bytes")));
+        }
+        if let Some(found) = CharAt::find(topic, char::is_control) {
+            return Err(Invalid::new(Code::Malformed, format!("this topic contains a control character: {found}")));
+        }
+        Ok(encode(Settings { name, search: &names::search_key(name), topic, public, history, announce, archived }))
+    }
+
+    fn validate(&self) -> bool {
+        name_is_bounded(self.name) && key_is_bounded(self.search) && self.topic.len() <= TOPIC_BYTES_MAX
+    }
+
+    /// A room with these settings in place of those of `was`, whose newest message has `last_number`.
+    fn replace(&self, was: &Room, last_number: u64) -> Room {
+        Room {
+            state: if self.archived { RoomState::Archived } else { RoomState::Live },
+            name: self.name.to_owned(),
+            search: self.search.to_owned(),
+            topic: self.topic.to_owned(),
+            public: self.public,
+            // History opens from now on, so that no message gains readers whom its author could not expect.
+            history_from: self.history.then(|| was.history_from.unwrap_or(last_number)),
+            announce: self.announce,
+            ..*was
+        }
+    }
+}
+
+/// Creates a room that the user owns.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CreateRoom<'a> {
+    /// Settings of the room, which must not be archived.
+    #[serde(borrow)]
+    pub settings: Settings<'a>,
+    /// Ids of further members, at most [`ITEMS_PER_REQUEST_MAX`].
+    pub users: Vec<u64>,
+}
+
+impl Prepare for request::Create<'_> {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        check_list(&self.users, ITEMS_PER_REQUEST_MAX)?;
+        if self.room.archived || self.room.gone {
+            return Err(Invalid::new(Code::Malformed, "a new room cannot be archived or deleted"));
+        }
+        Settings::prepare(&self.room, |settings| EncodedOp::new(&CreateRoom { settings, users: self.users.clone() }))
+    }
+}
+
+impl Op for CreateRoom<'_> {
+    fn cost(&self) -> Cost {
+        Cost { needs_free_space: true, needs_quota: true, may_open_conversation: true, ..Cost::SMALL }
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. })
+    }
+
+    fn validate(&self) -> bool {
+        self.settings.validate() && !self.settings.archived && self.users.len() <= ITEMS_PER_REQUEST_MAX
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let mut others: Vec<u64> = self.users.iter().copied().filter(|user| *user != at.user).collect();
+        others.sort_unstable();
+        others.dedup();
+        let (id, changed, added) = (state.next_ids().conversation, change_number(state), others.len() as u64);
+        let room = Room { size: added + 1, changed, ..self.settings.replace(&Room::default(), 0) };
+        let members = || [(at.user, Role::Owner)].into_iter().chain(others.iter().map(|&user| (user, Role::Member)));
+        for (user, _) in members() {
+            check_new_member(state, &room, user, Role::Out)?;
+        }
+
+        state.write(&Change::RoomSet { id, room: &room, touched: Some(changed) })?;
+        for (user, role) in members() {
+            let membership = new_member(state, id, &room, Membership::NONE)?;
+            set_membership(state, id, user, Membership { role, ..membership })?;
+        }
+        let notice = add_notice(state, at, id, (Act::Created, &others, &room.name))?;
+        Ok(Outcome::Posted { conversation: id, number: 1, id: notice, reach: Reach { notified: room.size, added } })
+    }
+
+    fn is_retry_of<R: Rows>(&self, rows: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        let Outcome::Posted { number: 1, id, .. } = *first else { return Ok(false) };
+        Ok(!rows.has_other_text(id, self.settings.name)?)
+    }
+}
+
+/// Replaces the settings of a room, or deletes it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConfigureRoom<'a> {
+    /// Id of the room.
+    pub room: u64,
+    /// [`Room::changed`] of the settings that the user has seen. The write is refused if they have changed since.
+    pub seen: u64,
+    /// The new settings; `None` deletes the room.
+    #[serde(borrow)]
+    pub settings: Option<Settings<'a>>,
+}
+
+impl Prepare for request::Configure<'_> {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        let encode = |settings: Option<Settings<'_>>| {
+            EncodedOp::new(&ConfigureRoom { room: self.conversation, seen: self.room.changed, settings })
+        };
+        if self.room.gone { Ok(encode(None)) } else { Settings::prepare(&self.room, |new| encode(Some(new))) }
+    }
+}
+
+impl Op for ConfigureRoom<'_> {
+    fn cost(&self) -> Cost {
+        // Deleting a room frees space.
+        Cost { needs_free_space: self.settings.is_some(), ..Cost::SMALL }
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. })
+    }
+
+    fn validate(&self) -> bool {
+        self.settings.as_ref().is_none_or(Settings::validate)
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let id = self.room;
+        let (was, own) = enter(state, id, at.user)?;
+        require(own.role >= Role::Moderator, RoomRefusal::NeedsModerator)?;
+        require(self.seen == was.changed, RoomRefusal::Outdated)?;
+        let last_number = state.last_number(id)?;
+        let mut room = self.settings.map_or_else(Room::default, |settings| settings.replace(&was, last_number));
+        // Another build may compute another key for the same name.
+        if room.name == was.name {
+            room.search.clone_from(&was.search);
+        }
+        if room == *was {
+            return Ok(Outcome::RoomChanged(Reach { notified: 0, added: 0 }));
+        }
+        let only_topic = room == Room { topic: room.topic.clone(), ..Room::clone(&was) };
+        require(own.role == Role::Owner || only_topic, RoomRefusal::NeedsOwner)?;
+        require(was.state == RoomState::Live || room.state != RoomState::Archived, RoomRefusal::Archived)?;
+
+        room.changed = change_number(state);
+        state.write(&Change::RoomSet { id, room: &room, touched: Some(room.changed) })?;
+        if room.state == RoomState::Gone {
+            purge(state, id)?;
+        } else {
+            let stage = if room.state == RoomState::Archived { Act::Archived } else { Act::Unarchived };
+            let notices = [
+                (room.name != was.name, Act::Renamed, &*room.name),
+                (room.topic != was.topic, Act::SetTopic, &*room.topic),
+                (room.state != was.state, stage, ""),
+            ];
+            for (_, act, text) in notices.into_iter().filter(|(has_changed, ..)| *has_changed) {
+                add_notice(state, at, id, (act, &[], text))?;
+            }
+        }
+        Ok(Outcome::RoomChanged(Reach { notified: was.size, added: 0 }))
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        Ok(matches!(first, Outcome::RoomChanged(_)))
+    }
+}
+
+/// Removes the next batch of a deleted room's messages.
+pub(crate) fn purge<S: State>(state: &mut S, id: u64) -> RuleResult<S> {
+    if state.room(id)?.is_some_and(|room| room.state == RoomState::Gone) {
+        state.write(&Change::RoomPurged { room: id, count_max: EXPIRED_MESSAGES_PER_COMMAND_MAX as u32 })?;
+    }
+    Ok(Outcome::Done)
+}

@@ -1,0 +1,70 @@
+//! The rows of rooms (docs/adr/0048). They enter the state hash, so their fields never change after a release.
+
+use serde::{Deserialize, Serialize};
+use wire::v2::room::{Act, Role};
+
+/// Settings and size of a room. The default is that of a deleted room, which keeps nothing but its id.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct Room {
+    /// Whether the room is in use.
+    pub state: RoomState,
+    /// Name, which need not be unique.
+    pub name: String,
+    /// Search key of the name.
+    pub search: String,
+    /// Topic; empty for none.
+    pub topic: String,
+    /// Whether anybody may find and join the room.
+    pub public: bool,
+    /// Floor of a new member. `None` if new members see no earlier message.
+    pub history_from: Option<u64>,
+    /// Whether only moderators and owners may post.
+    pub announce: bool,
+    /// Number of members.
+    pub size: u64,
+    /// Number of the last change of the settings, which do not include the size.
+    pub changed: u64,
+}
+
+/// Stage in the life of a room.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub enum RoomState {
+    /// Members may post.
+    Live,
+    /// The room is read-only.
+    Archived,
+    /// The room is deleted for good.
+    #[default]
+    Gone,
+}
+
+/// Relation of a user to a room. It remains after the user has left, as a tombstone for sync.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Membership {
+    /// Role of the user.
+    pub role: Role,
+    /// The user sees nothing about messages up to this number. It never decreases.
+    pub floor: u64,
+    /// Messages up to this number are read. Never below `floor`.
+    pub read: u64,
+    /// Number of the change by which the user last became a member.
+    pub joined: u64,
+}
+
+impl Membership {
+    /// Membership of a user who has had nothing to do with the room.
+    pub const NONE: Membership = Membership { role: Role::Out, floor: 0, read: 0, joined: 0 };
+}
+
+/// An event in a room's timeline. It is stored as a message with sender 0.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Notice {
+    /// What happened.
+    pub act: Act,
+    /// Id of the user who acted.
+    pub by: u64,
+    /// Id of the first affected user; 0 for none.
+    pub user: u64,
+    /// Number of affected users.
+    pub count: u64,
+}

@@ -1,0 +1,83 @@
+//! The rooms and memberships that a transaction has read. With them a batch of messages into one room reads two rows,
+//! and updates one.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::rc::Rc;
+
+use chat_state::room::{Membership, Room};
+use rusqlite::Connection;
+
+use crate::tables::rooms::{self, Counters};
+
+#[derive(Default)]
+pub(super) struct RoomCache {
+    rooms: BTreeMap<u64, CachedRoom>,
+    /// Keys are the room and the user.
+    memberships: BTreeMap<(u64, u64), Membership>,
+}
+
+pub(super) struct CachedRoom {
+    pub(super) room: Rc<Room>,
+    pub(super) counters: Counters,
+    /// Whether `counters` are ahead of the row.
+    unwritten: bool,
+}
+
+impl RoomCache {
+    /// Whether `id` is known to be a room, without a query.
+    pub(super) fn contains(&self, id: u64) -> bool {
+        self.rooms.contains_key(&id)
+    }
+
+    pub(super) fn room(&mut self, connection: &Connection, id: u64) -> rusqlite::Result<Option<&mut CachedRoom>> {
+        Ok(match self.rooms.entry(id) {
+            Entry::Occupied(cached) => Some(cached.into_mut()),
+            Entry::Vacant(free) => rooms::room(connection, id)?
+                .map(|(room, counters)| free.insert(CachedRoom { room: Rc::new(room), counters, unwritten: false })),
+        })
+    }
+
+    pub(super) fn set_room(&mut self, connection: &Connection, id: u64, room: &Room) -> rusqlite::Result<()> {
+        if let Some(cached) = self.rooms.get_mut(&id) {
+            cached.room = Rc::new(room.clone());
+        }
+        rooms::set_room(connection, id, room)
+    }
+
+    /// Changes the counters of a room. Does nothing if there is no such room.
+    pub(super) fn count(
+        &mut self,
+        connection: &Connection,
+        id: u64,
+        change: impl FnOnce(&mut Counters),
+    ) -> rusqlite::Result<()> {
+        if let Some(cached) = self.room(connection, id)? {
+            change(&mut cached.counters);
+            cached.unwritten = true;
+        }
+        Ok(())
+    }
+
+    pub(super) fn membership(
+        &mut self,
+        connection: &Connection,
+        key: (u64, u64),
+    ) -> rusqlite::Result<Option<Membership>> {
+        Ok(match self.memberships.entry(key) {
+            Entry::Occupied(cached) => Some(*cached.get()),
+            Entry::Vacant(free) => rooms::membership(connection, key.0, key.1)?.map(|found| *free.insert(found)),
+        })
+    }
+
+    /// Drops a membership whose row is about to change.
+    pub(super) fn invalidate(&mut self, key: (u64, u64)) {
+        self.memberships.remove(&key);
+    }
+
+    /// Writes the counters that have changed.
+    pub(super) fn finish(self, connection: &Connection) -> rusqlite::Result<()> {
+        let mut changed = self.rooms.into_iter().filter(|(_, cached)| cached.unwritten);
+        changed.try_for_each(|(id, cached)| rooms::set_counters(connection, id, cached.counters))
+    }
+}

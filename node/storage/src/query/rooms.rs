@@ -1,0 +1,237 @@
+//! Queries of rooms: summaries, the directory, members and revisions (docs/adr/0048).
+//!
+//! Every query about the content of a room begins with [`StateReader::joined`], and reads only above the user's floor.
+
+use chat_state::room::{Membership, Room, RoomState};
+use rusqlite::params;
+use wire::limits::ROOM_UNREAD_MAX;
+use wire::names::Pattern;
+use wire::v2::room::Role;
+
+use super::people::{Person, fits};
+use super::{QueryError, StateReader};
+use crate::tables::rooms::{self, Counters, ROOM, role_at, room_at};
+use crate::tables::rows::{Prepared as _, person_at, sql, u64_at};
+
+/// A room of which a user is a member.
+#[derive(Debug, Clone)]
+pub(super) struct Joined {
+    pub(super) room: Room,
+    pub(super) counters: Counters,
+    pub(super) own: Membership,
+}
+
+/// An entry of the directory.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedRoom {
+    /// Id of the room.
+    pub id: u64,
+    /// Settings of the room.
+    pub room: Room,
+    /// Role of the user who has asked.
+    pub role: Role,
+}
+
+/// Selects members of a room.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct MemberFilter {
+    /// Pattern for the user name or nickname.
+    pub pattern: Pattern,
+    /// The only role to list; `None` for all members.
+    pub role: Option<Role>,
+    /// Number of a message that the members must have read.
+    pub read: Option<u64>,
+    /// The page begins above this user id.
+    pub after: u64,
+    /// Most members on the page.
+    pub count: usize,
+}
+
+/// A part of a room's members.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct MemberPage {
+    /// Members by ascending id.
+    pub members: Vec<(Person, Role)>,
+    /// Number of members who pass the filter, on all pages.
+    pub total: u64,
+    /// Whether there are further pages.
+    pub more: bool,
+}
+
+/// Reason why the members of a room are not listed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NotListed {
+    /// The user is not in the room.
+    NoSuchRoom,
+    /// Only moderators may list banned users.
+    NeedsModerator,
+    /// Only its sender may ask who has read a message.
+    NotOwnMessage,
+}
+
+/// Tombstone of a deleted message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Deletion {
+    /// Number of the change.
+    pub id: u64,
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Number of the message in its conversation.
+    pub number: u64,
+}
+
+/// Changes to the earlier messages of a room.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Revisions {
+    /// Tombstones by ascending change number.
+    pub deleted: Vec<Deletion>,
+    /// Change number up to which the list is complete.
+    pub cursor: u64,
+    /// Whether there may be more.
+    pub more: bool,
+}
+
+impl StateReader {
+    /// The room with this id, if `user` is a member and it is not deleted.
+    pub(super) fn joined(&self, user: u64, id: u64) -> Result<Option<Joined>, QueryError> {
+        let Some(own) = rooms::membership(&self.connection, id, user)?.filter(|own| own.role.is_member()) else {
+            return Ok(None);
+        };
+        let room = rooms::room(&self.connection, id)?.filter(|(room, _)| room.state != RoomState::Gone);
+        Ok(room.map(|(room, counters)| Joined { room, counters, own }))
+    }
+
+    /// Whether `user` is a member of the room with this id.
+    pub fn is_in_room(&self, user: u64, id: u64) -> Result<bool, QueryError> {
+        Ok(self.joined(user, id)?.is_some())
+    }
+
+    /// Number of messages of others above `number`, without notices, and at most [`ROOM_UNREAD_MAX`].
+    pub(super) fn unread_in_room(&self, user: u64, id: u64, number: u64) -> Result<u64, QueryError> {
+        let query = "SELECT count(*) FROM (SELECT 1 FROM messages
+                     WHERE conversation = ?1 AND number > ?2 AND sender NOT IN (0, ?3) AND deleted = 0 LIMIT ?4)";
+        let count = self.find_one(query, [id, number, user, ROOM_UNREAD_MAX].map(sql), |row| u64_at(row, 0))?;
+        Ok(count.unwrap_or(0))
+    }
+
+    /// The public rooms that are not archived and match `pattern`, by name: at most `count` after the first `skip`, and
+    /// whether there are more.
+    pub fn directory(
+        &self,
+        user: u64,
+        pattern: &Pattern,
+        skip: u64,
+        count: usize,
+    ) -> Result<(Vec<ListedRoom>, bool), QueryError> {
+        let mut statement = self.connection.prepare_cached(&format!(
+            "SELECT search, id, {ROOM} FROM rooms INDEXED BY rooms_listed WHERE public AND state = 0 ORDER BY search, id"
+        ))?;
+        let (mut rows, mut listed, mut skipped) = (statement.query([])?, Vec::new(), 0);
+        while let Some(row) = rows.next()? {
+            if !pattern.matches_key(row.get_ref(0)?.as_str().map_err(rusqlite::Error::from)?) {
+                continue;
+            }
+            if skipped < skip {
+                skipped += 1;
+            } else if listed.len() == count {
+                return Ok((listed, true));
+            } else {
+                let id = u64_at(row, 1)?;
+                let role = rooms::membership(&self.connection, id, user)?.unwrap_or(Membership::NONE).role;
+                listed.push(ListedRoom { id, room: room_at(row, 2)?, role });
+            }
+        }
+        Ok((listed, false))
+    }
+
+    /// The members of a room who pass a filter, for `user`. Among readers the user is left out.
+    pub fn room_members(
+        &self,
+        user: u64,
+        id: u64,
+        filter: &MemberFilter,
+    ) -> Result<Result<MemberPage, NotListed>, QueryError> {
+        let Some(Joined { own, .. }) = self.joined(user, id)? else { return Ok(Err(NotListed::NoSuchRoom)) };
+        if filter.role.is_some_and(|role| !role.is_member()) && own.role < Role::Moderator {
+            return Ok(Err(NotListed::NeedsModerator));
+        }
+        // Read positions start at the newest message, so only those who joined before a message can have read it.
+        let mut sent = i64::MAX;
+        if let Some(number) = filter.read {
+            let query =
+                "SELECT id FROM messages WHERE conversation = ?1 AND number = ?2 AND sender = ?3 AND deleted = 0";
+            match self.find_one(query, [id, number, user].map(sql), |row| row.get(0))? {
+                Some(message) => sent = message,
+                None => return Ok(Err(NotListed::NotOwnMessage)),
+            }
+        }
+        let mut statement = self.connection.prepare_cached(
+            "SELECT id, name, nickname, 1, search, nickname_search, role FROM room_members JOIN users ON id = user
+             WHERE room = ?1 AND role BETWEEN ?2 AND ?3 AND read_mark >= ?4 AND joined < ?5 AND user <> ?6
+                AND deleted_ms IS NULL
+             ORDER BY user",
+        )?;
+        let [lowest, highest] = [Role::Member, Role::Owner].map(|any| sql(filter.role.unwrap_or(any).number()));
+        let (read, left_out) = filter.read.map_or((0, 0), |number| (number, user));
+        let mut rows = statement.query([sql(id), lowest, highest, sql(read), sent, sql(left_out)])?;
+        let mut page = MemberPage::default();
+        while let Some(row) = rows.next()? {
+            if !fits(&filter.pattern, row)? {
+                continue;
+            }
+            page.total += 1;
+            if u64_at(row, 0)? > filter.after {
+                page.more = page.members.len() == filter.count;
+                if !page.more {
+                    page.members.push((person_at(row, 0)?, role_at(row, 6)?));
+                }
+            }
+        }
+        Ok(Ok(page))
+    }
+
+    /// Those of `users` who share the room with this id with `user`.
+    pub fn fellow_members(&self, user: u64, id: u64, users: &[u64]) -> Result<Vec<u64>, QueryError> {
+        let mut members = Vec::new();
+        if self.is_in_room(user, id)? {
+            for &other in users {
+                if rooms::membership(&self.connection, id, other)?.is_some_and(|theirs| theirs.role.is_member()) {
+                    members.push(other);
+                }
+            }
+        }
+        Ok(members)
+    }
+
+    /// The visible ones among the next `count` revisions of a room above change number `after`; `None` if `user` is not
+    /// a member.
+    pub fn revisions(&self, user: u64, id: u64, after: u64, count: usize) -> Result<Option<Revisions>, QueryError> {
+        let Some(Joined { own, .. }) = self.joined(user, id)? else { return Ok(None) };
+        // The floor is applied afterwards, so that hidden revisions cannot make the query long.
+        let mut deleted = self.deletions(id, after.min(i64::MAX as u64), count as i64 + 1)?;
+        let more = deleted.len() > count;
+        deleted.truncate(count);
+        let cursor = match deleted.last() {
+            Some(last) if more => last.id,
+            _ => self.last_change()?,
+        };
+        deleted.retain(|deletion| deletion.number > own.floor);
+        Ok(Some(Revisions { deleted, cursor, more }))
+    }
+
+    /// The first `count` tombstones of a conversation or room above change number `after`.
+    pub(super) fn deletions(&self, conversation: u64, after: u64, count: i64) -> Result<Vec<Deletion>, QueryError> {
+        Ok(self.find_all(
+            "SELECT changed, number FROM messages WHERE conversation = ?1 AND deleted = 1 AND changed > ?2
+             ORDER BY changed LIMIT ?3",
+            params![sql(conversation), sql(after), count],
+            |row| Ok(Deletion { id: u64_at(row, 0)?, conversation, number: u64_at(row, 1)? }),
+        )?)
+    }
+
+    /// Id of a deleted room that still has messages.
+    pub fn room_to_purge(&self) -> Result<Option<u64>, QueryError> {
+        let query = "SELECT id FROM rooms INDEXED BY rooms_deleted WHERE state = 2 AND last_number > 0 LIMIT 1";
+        Ok(self.find_one(query, [], |row| u64_at(row, 0))?)
+    }
+}

@@ -1,0 +1,149 @@
+//! The tables `rooms` and `room_members`.
+
+use chat_state::room::{Membership, Room, RoomState};
+use rusqlite::{Connection, Row, params};
+use wire::v2::room::Role;
+
+use super::rows::{Prepared as _, sql, u64_at};
+
+/// Columns that [`room_at`] reads.
+pub(crate) const ROOM: &str = "state, name, search, topic, public, history_from, announce, size, rooms.changed";
+
+/// Columns that [`membership_at`] reads.
+pub(crate) const MEMBERSHIP: &str = "role, floor, read_mark, joined";
+
+/// Values of the column `state`, by their numbers.
+const STATES: [RoomState; 3] = [RoomState::Live, RoomState::Archived, RoomState::Gone];
+
+/// The columns of a room that change with its messages.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Counters {
+    pub(crate) last_number: u64,
+    /// Number of the last change that members see.
+    pub(crate) touched: u64,
+    /// Number of the last deletion of a message.
+    pub(crate) revised: u64,
+}
+
+/// Reads the columns [`ROOM`], from column `at` on.
+pub(crate) fn room_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Room> {
+    let state: u8 = row.get(at)?;
+    Ok(Room {
+        state: *STATES.get(usize::from(state)).ok_or(rusqlite::Error::IntegralValueOutOfRange(at, state.into()))?,
+        name: row.get(at + 1)?,
+        search: row.get(at + 2)?,
+        topic: row.get(at + 3)?,
+        public: row.get(at + 4)?,
+        history_from: row.get::<_, Option<i64>>(at + 5)?.map(i64::cast_unsigned),
+        announce: row.get(at + 6)?,
+        size: u64_at(row, at + 7)?,
+        changed: u64_at(row, at + 8)?,
+    })
+}
+
+pub(crate) fn role_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Role> {
+    let number = u64_at(row, at)?;
+    Role::from_number(number).ok_or(rusqlite::Error::IntegralValueOutOfRange(at, sql(number)))
+}
+
+/// Reads the columns [`MEMBERSHIP`], from column `at` on.
+pub(crate) fn membership_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Membership> {
+    let role = role_at(row, at)?;
+    Ok(Membership { role, floor: u64_at(row, at + 1)?, read: u64_at(row, at + 2)?, joined: u64_at(row, at + 3)? })
+}
+
+pub(crate) fn room(connection: &Connection, id: u64) -> rusqlite::Result<Option<(Room, Counters)>> {
+    connection.find_one(
+        &format!("SELECT last_number, touched, revised, {ROOM} FROM rooms WHERE id = ?1"),
+        [sql(id)],
+        |row| {
+            let counters =
+                Counters { last_number: u64_at(row, 0)?, touched: u64_at(row, 1)?, revised: u64_at(row, 2)? };
+            Ok((room_at(row, 3)?, counters))
+        },
+    )
+}
+
+pub(crate) fn membership(connection: &Connection, room: u64, user: u64) -> rusqlite::Result<Option<Membership>> {
+    let query = format!("SELECT {MEMBERSHIP} FROM room_members WHERE user = ?1 AND room = ?2");
+    connection.find_one(&query, [sql(user), sql(room)], |row| membership_at(row, 0))
+}
+
+/// See [`chat_state::state::Rows::rooms_of`].
+pub(crate) fn rooms_of(connection: &Connection, user: u64) -> rusqlite::Result<Vec<u64>> {
+    connection.find_all(
+        "SELECT room FROM room_members JOIN rooms ON id = room WHERE user = ?1 AND role >= 3 AND state <> 2 ORDER BY room",
+        [sql(user)],
+        |row| u64_at(row, 0),
+    )
+}
+
+/// See [`chat_state::state::Rows::successor`].
+pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite::Result<Option<(u64, Membership)>> {
+    connection.find_one(
+        &format!(
+            "SELECT user, {MEMBERSHIP} FROM room_members WHERE room = ?1 AND role >= 3 AND user <> ?2
+             ORDER BY role DESC, joined LIMIT 1"
+        ),
+        [sql(room), sql(of)],
+        |row| Ok((u64_at(row, 0)?, membership_at(row, 1)?)),
+    )
+}
+
+/// Inserts a room or replaces its settings. Its [`Counters`] stay.
+pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlite::Result<()> {
+    let Room { state, name, search, topic, public, history_from, announce, size, changed } = room;
+    let state = STATES.iter().position(|known| known == state).map(|number| number as u8);
+    connection.write(
+        "INSERT INTO rooms (id, state, name, search, topic, public, history_from, announce, size, changed, touched)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10)
+         ON CONFLICT (id) DO UPDATE SET state = ?2, name = ?3, search = ?4, topic = ?5, public = ?6, history_from = ?7,
+            announce = ?8, size = ?9, changed = ?10",
+        params![
+            sql(id),
+            state,
+            name,
+            search,
+            topic,
+            public,
+            history_from.map(sql),
+            announce,
+            sql(*size),
+            sql(*changed)
+        ],
+    )
+}
+
+pub(crate) fn set_counters(connection: &Connection, id: u64, counters: Counters) -> rusqlite::Result<()> {
+    let Counters { last_number, touched, revised } = counters;
+    let statement = "UPDATE rooms SET last_number = ?2, touched = ?3, revised = ?4 WHERE id = ?1";
+    connection.write(statement, [id, last_number, touched, revised].map(sql))
+}
+
+pub(crate) fn set_membership(
+    connection: &Connection,
+    (room, user): (u64, u64),
+    Membership { role, floor, read, joined }: Membership,
+    changed: u64,
+) -> rusqlite::Result<()> {
+    connection.write(
+        &format!(
+            "INSERT OR REPLACE INTO room_members (user, room, {MEMBERSHIP}, changed) VALUES (?, ?, ?, ?, ?, ?, ?)"
+        ),
+        [user, room, role.number(), floor, read, joined, changed].map(sql),
+    )
+}
+
+/// Removes the oldest `count_max` messages of a room, and as many tombstones. Returns the sender and the bytes of text
+/// of each removed row.
+pub(crate) fn purge(connection: &Connection, room: u64, count_max: u32) -> rusqlite::Result<Vec<(u64, i64)>> {
+    connection.find_all(
+        "DELETE FROM messages WHERE id IN (
+            SELECT * FROM (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 0 ORDER BY number LIMIT ?2)
+            UNION ALL
+            SELECT * FROM (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 1 ORDER BY changed LIMIT ?2))
+         RETURNING sender, octet_length(text)",
+        params![sql(room), count_max],
+        |row| Ok((u64_at(row, 0)?, row.get(1)?)),
+    )
+}
