@@ -5,7 +5,8 @@ use std::future::Future;
 use chat_state::op::{Cost, EncodedOp};
 use chat_state::state::Lookup;
 use tokio::sync::{oneshot, watch};
-use wire::replication::command::{Command, Outcome, Writer};
+use wire::limits::ROOM_MEMBERS_MAX;
+use wire::replication::command::{Command, Outcome, Reach, Writer};
 use wire::replication::op::Auth;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
@@ -240,6 +241,9 @@ impl<C: Cluster> Backend<C> {
     /// almost full. [`ProposeError::QuotaReached`] when the account has stored as much text as it may.
     pub(super) fn admit(&self, user: u64, cost: Cost) -> Result<(), ProposeError> {
         self.rate_limits.write(user, cost.text_bytes)?;
+        if cost.notifies_everybody {
+            self.rate_limits.reached(user, 0, Reach { notified: ROOM_MEMBERS_MAX, added: 0 });
+        }
         if cost.needs_free_space && !self.cluster.has_free_space() {
             return Err(ProposeError::DiskFull);
         }

@@ -16,7 +16,7 @@
 //! * [`auth::bearer`]: bearer tokens in gRPC calls.
 //! * [`auth::passwords`]: Argon2id on a dedicated thread.
 //! * [`auth::login_throttle`]: login throttling.
-//! * [`maintenance`]: message retention and device expiry.
+//! * [`maintenance`]: message retention, device expiry, and the purge of deleted rooms.
 //! * [`admin`]: administrative commands.
 //! * [`stall`]: process stall detection.
 //!
@@ -144,6 +144,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     };
     task::spawn(maintenance::device_expiry::expire_idle_devices(backend.clone(), settings.clone()));
     task::spawn(maintenance::retention::enforce_retention(backend.clone(), settings));
+    task::spawn(maintenance::deleted_rooms::purge_deleted_rooms(backend.clone()));
     let legacy_calls = LegacyCalls(legacy::calls::Calls::new(backend.clone()));
     let verifier = Verifier(backend.clone());
     let managed = AdminHandle(backend.clone());
@@ -272,9 +273,9 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                     None => return,
                 },
                 Some(applied) = queue.recv() => {
-                    self.v2.applied(&mut self.sessions, &applied);
+                    self.v2.applied(&mut self.sessions, applied);
                     while let Ok(more) = queue.try_recv() {
-                        self.v2.applied(&mut self.sessions, &more);
+                        self.v2.applied(&mut self.sessions, more);
                     }
                 }
                 () = gap.take() => self.v2.missed(&mut self.sessions, |_| true),
@@ -332,9 +333,9 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                     let client = Client::new(conn, Origin::of_socket(conn, peer.ip()), codec);
                     self.sessions.open(client, secure != Security::Plain, asks_for_v2);
                 }
-                Event::Called { conn, origin, secure, who, listens } => {
+                Event::Called { conn, origin, secure, who, options } => {
                     let client = Client::new(conn, origin, Codec::Samira2);
-                    self.sessions.add_call(self.v2.called(client, secure != Security::Plain, who, listens));
+                    self.sessions.add_call(self.v2.called(client, secure != Security::Plain, who, options));
                 }
                 Event::SerialOpened { conn, origin, device } => {
                     self.sessions.add_call(self.v2.on_serial_link(Client::new(conn, origin, Codec::Samira2), device));

@@ -7,6 +7,8 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use wire::replication::command::Reach;
+
 use crate::config::args::Signup;
 use crate::config::resolved::Config;
 use crate::env::Clock;
@@ -22,6 +24,12 @@ const TEXT_BYTES_PER_WRITE: usize = 4 << 10;
 
 /// Beginnings and ends of typing by one person in one conversation that others are notified of.
 const TYPING_RATE: Rate = Rate::per_second(2, 1);
+
+/// Typing events of one room that a node pushes. Nobody can follow more.
+const ROOM_TYPING_RATE: Rate = Rate::per_second(5, 5);
+
+/// Members of a room for which a write there counts once more. So 100 writes a second are 9 in the largest room.
+const MEMBERS_PER_WRITE: u64 = 500;
 
 /// Time for which a node remembers that it has counted a conversation as new.
 const OPENED_KEPT_FOR: Duration = Duration::from_secs(60 * 60);
@@ -70,6 +78,7 @@ struct LimiterState {
     opened: ExpiringMap<u64, ()>,
     /// Keys are the user, the conversation, and `true` for the beginning or `false` for the end of typing.
     typing: TokenBuckets<(u64, u64, bool)>,
+    room_typing: TokenBuckets<u64>,
     refused_users: RefusalCounts<u64>,
     refused_networks: RefusalCounts<Network>,
     report_timer: ReportTimer,
@@ -98,6 +107,7 @@ impl RateLimits {
             resumes: TokenBuckets::new(rates.requests),
             opened: ExpiringMap::new(OPENED_KEPT_FOR, OPENED_COUNT_MAX),
             typing: TokenBuckets::new(TYPING_RATE),
+            room_typing: TokenBuckets::new(ROOM_TYPING_RATE),
             refused_users: RefusalCounts::default(),
             refused_networks: RefusalCounts::default(),
             report_timer: ReportTimer::default(),
@@ -181,6 +191,19 @@ impl RateLimits {
             state.opened.touch(conversation, now);
             state.conversations.force_take(user, 1, now);
         }
+    }
+
+    /// Charges `user` for the people whom a write with this much text has reached. Only its outcome shows how many they
+    /// are, so the buckets may go into debt. Each added user counts as a new conversation.
+    pub(crate) fn reached(&self, user: u64, text_bytes: usize, Reach { notified, added }: Reach) {
+        let (now, mut state) = (self.clock.monotonic(), self.state());
+        state.writes.force_take(user, write_units(text_bytes) * (notified / MEMBERS_PER_WRITE) as u32, now);
+        state.conversations.force_take(user, added as u32, now);
+    }
+
+    /// Whether this node pushes another typing event of a room.
+    pub(crate) fn allow_room_typing(&self, room: u64) -> bool {
+        self.with(RateKind::Requests, |state, now| state.room_typing.take(room, 1, now)).is_ok()
     }
 
     /// Takes the cost of a request from the bucket of `user`; a small request costs one unit.

@@ -41,6 +41,7 @@ fn is_leader_only(command: &Command<'_>) -> bool {
         | Command::ExpireDevices { .. }
         | Command::SkipNumbers { .. }
         | Command::ExpireMessages { .. }
+        | Command::PurgeRoom { .. }
         | Command::LogOutAll => false,
     }
 }

@@ -88,6 +88,7 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
         | Refusal::TokenReused
         | Refusal::Superseded
         | Refusal::PasswordChanged
+        | Refusal::Room(_)
         | Refusal::DeviceSequenceGap => text::REFUSED.into(),
     }
 }

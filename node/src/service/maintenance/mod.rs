@@ -1,4 +1,5 @@
-//! Background tasks: message retention and device expiry.
+//! Background tasks: message retention, device expiry, and the purge of deleted rooms.
 
+pub(super) mod deleted_rooms;
 pub(super) mod device_expiry;
 pub(super) mod retention;

@@ -14,7 +14,9 @@ use super::rejection::Rejection;
 /// [`Rejection`] when apply has refused the write.
 pub(super) fn of_outcome(outcome: &Outcome) -> Result<Reply<'static>, Rejection> {
     Ok(match *outcome {
-        Outcome::Sent { conversation, number, id } => Reply::Sent(Sent { conversation, number, id }),
+        Outcome::Sent { conversation, number, id } | Outcome::Posted { conversation, number, id, .. } => {
+            Reply::Sent(Sent { conversation, number, id })
+        }
         Outcome::Deleted { count } => Reply::Removed(Count { count: u64::from(count) }),
         Outcome::Refused(ref refusal) => return Err(refusal.into()),
         _ => done(),

@@ -4,19 +4,20 @@
 use chat_state::features::Void;
 use chat_state::features::conversations::check_peer_name;
 use chat_state::op::{EncodedOp, Prepare, check_list};
-use wire::limits::{ITEMS_PER_REQUEST_MAX, WATCHED_MAX};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, PEOPLE_PER_REPLY_MAX, WATCHED_MAX};
 use wire::v2::item::Mark;
 use wire::v2::{Code, Request, request};
 
 use super::accounts::{AccountJob, Authenticate};
 use super::job::V2Job;
 use super::rejection::Rejection;
+use super::rooms::{RoomJob, pattern};
 
 /// Action that answers a request.
 #[derive(Debug)]
 pub(super) enum Plan<'r> {
     /// Reply with the greeting, which holds limits, names and nodes.
-    Welcome { frame_max: u64, all: bool, lean: bool },
+    Welcome { frame_max: u64, all: bool, lean: bool, rooms: bool },
     /// Reply that the request is done, without further work.
     Done,
     /// Propose a write under the device's own sequence number.
@@ -26,7 +27,7 @@ pub(super) enum Plan<'r> {
     /// Read the changes after a cursor.
     Sync(&'r request::Sync),
     /// Send the presence of these users from now on.
-    Watch(&'r [u64]),
+    Watch(&'r request::Watch),
     /// Run a job as a task of its own.
     Job(V2Job),
 }
@@ -80,8 +81,11 @@ wire::with_idempotent_writes!(idempotent_write);
 pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool, signup_open: bool) -> Result<Plan<'r>, Rejection> {
     let enter = |enter| Ok(Plan::Job(V2Job::Authenticate { enter, secure }));
     let account = |job| Ok(Plan::Job(V2Job::Account(job)));
+    let room = |job| Ok(Plan::Job(V2Job::Room(job)));
     match request {
-        Request::Hello(hello) => Ok(Plan::Welcome { frame_max: hello.frame_max, all: hello.all, lean: hello.lean }),
+        &Request::Hello(request::Hello { frame_max, all, lean, rooms, .. }) => {
+            Ok(Plan::Welcome { frame_max, all, lean, rooms })
+        }
         Request::Ping(_) => Ok(Plan::Done),
         Request::Signup(signup) => enter(Authenticate::SignUp {
             username: signup.username.to_owned(),
@@ -125,11 +129,20 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool, signup_open: bool
         Request::Typing(typing) => Ok(Plan::Job(V2Job::Typing { conversation: typing.conversation, on: typing.on })),
         Request::Watch(watch) => {
             check_list(&watch.users, WATCHED_MAX)?;
-            Ok(Plan::Watch(&watch.users))
+            Ok(Plan::Watch(watch))
         }
         Request::Users(users) => {
-            Ok(Plan::Job(V2Job::Users { pattern: users.pattern.to_owned(), skip: users.skip, limit: users.limit }))
+            Ok(Plan::Job(V2Job::Users { pattern: pattern(users.pattern)?, skip: users.skip, limit: users.limit }))
         }
+        Request::Rooms(rooms) => {
+            room(RoomJob::Directory { pattern: pattern(rooms.pattern)?, skip: rooms.skip, limit: rooms.limit })
+        }
+        Request::Members(members) => room(RoomJob::members(members)?),
+        Request::People(people) => {
+            check_list(&people.users, PEOPLE_PER_REPLY_MAX)?;
+            room(RoomJob::People(people.users.clone()))
+        }
+        Request::Revisions(revisions) => room(RoomJob::Revisions(revisions.clone())),
         Request::Account(_) => account(AccountJob::Show),
         Request::Password(password) => {
             account(AccountJob::Password { old: password.password.to_owned(), new: password.new_password.to_owned() })

@@ -17,12 +17,12 @@
 //! A stale node may not know the cursor: it lags, or the cursor is of another history. The feed then repeats the read
 //! until that is decided, and pushes nothing before.
 //!
-//! The rows are the only source of truth. Some changes have no event of their own: a new conversation, a nickname, or a
-//! message in a conversation with a backlog. For these, and for everything that was missed, the session reads the
-//! changes after its cursor, like a device that was offline.
+//! The rows are the only source of truth. Some changes concern one user and have no event of their own, such as a new
+//! conversation or role. For these, and for everything that was missed, the session reads the changes after its cursor,
+//! like a device that was offline. Changes that are applied during a read are replayed after it ([`super::recent`]).
 //!
-//! So nothing that is applied during a read needs to be kept. The feed only notes that there is something newer, and
-//! reads again.
+//! The read also yields what later pushes need: the user's rooms with their floors, and the summaries of conversations
+//! with a backlog. A change of the user's own membership stops all pushes until the next read has ended.
 //!
 //! A read leaves out the messages of a conversation that had a backlog when it began. If these messages are sent before
 //! the read ends, its result is discarded and the read is repeated.
@@ -32,10 +32,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use chat_state::effect::{Effect, EffectKind};
+use chat_state::effect::{Effect, EffectKind, Scope};
 use wire::v2::request;
 
-use crate::storage::query::sync::{SyncFrom, client_cursor};
+use crate::storage::query::conversations::Summary;
+use crate::storage::query::sync::{SyncChunk, SyncFrom, client_cursor};
 
 /// State of a session's feed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,6 +61,10 @@ pub(super) enum PushAction {
     Nothing,
     /// Push the change as an event of its own.
     Event,
+    /// Push the change in an update, because the client's cursor must stay before a withheld message.
+    Update,
+    /// Push the summary of this conversation, which has a backlog; see [`Feed::backlog_summary`].
+    Summary(u64),
     /// Read the changes after the cursor, and push the result.
     Read,
 }
@@ -67,8 +72,10 @@ pub(super) enum PushAction {
 /// Action after a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Next {
-    /// Wait for new changes, or for the client's next request.
+    /// Wait for the client's next request.
     Nothing,
+    /// Push the changes that were applied during the read, and then new ones.
+    Replay,
     /// Read the next changes, and push the result.
     Read,
     /// Drop the result, and repeat the read for the same request or push.
@@ -111,6 +118,21 @@ pub(super) struct Found {
     pub(super) resync: bool,
     /// Whether the node is stale and does not know the cursor.
     pub(super) is_undecided: bool,
+    /// Id and floor of each of the user's rooms, by ascending id.
+    pub(super) floors: Vec<(u64, u64)>,
+    /// Summaries that the read has sent of conversations with a backlog.
+    pub(super) summaries: Vec<Summary>,
+    /// Whether the read has sent receipts or names, which earlier summaries lack.
+    pub(super) outdates_summaries: bool,
+}
+
+impl Found {
+    pub(super) fn new(read: ReadNumber, chunk: SyncChunk) -> Found {
+        let SyncChunk { next, more, resync, is_undecided, floors, conversations: mut summaries, .. } = chunk;
+        summaries.retain(|summary| next.backlogs.contains(&summary.conversation));
+        let outdates_summaries = !chunk.receipts.is_empty() || !chunk.people.is_empty() || chunk.account.is_some();
+        Found { read, next, more, resync, is_undecided, floors, summaries, outdates_summaries }
+    }
 }
 
 /// Position of one session in the stream of changes.
@@ -126,6 +148,12 @@ pub(super) struct Feed {
     unread_left: Option<u32>,
     /// Highest number of an applied change that this feed has seen.
     newest: u64,
+    /// Whether effects were dropped since the read in flight began.
+    has_gap: bool,
+    /// Id and floor of each of the user's rooms, by ascending id.
+    floors: Vec<(u64, u64)>,
+    /// Summaries of some conversations with a backlog, as of `cursor`.
+    summaries: BTreeMap<u64, Summary>,
     /// Conversations with a backlog, each with a change number up to which it may have messages. New messages wait
     /// until the client has fetched the old ones.
     backlogs: BTreeMap<u64, u64>,
@@ -150,6 +178,9 @@ impl Feed {
             since: 0,
             unread_left: None,
             newest: 0,
+            has_gap: false,
+            floors: Vec::new(),
+            summaries: BTreeMap::new(),
             backlogs: BTreeMap::new(),
             withheld: BTreeMap::new(),
             seen: 0,
@@ -186,6 +217,35 @@ impl Feed {
         client_cursor(self.cursor, &self.withheld)
     }
 
+    /// Number of the last change that the client has received, except withheld messages.
+    pub(super) fn position(&self) -> u64 {
+        self.cursor
+    }
+
+    /// Whether a change above the position was applied while the feed could not push it.
+    pub(super) fn has_skipped_changes(&self) -> bool {
+        self.newest > self.cursor
+    }
+
+    /// Ids of the user's rooms as of the last read, ascending.
+    pub(super) fn rooms(&self) -> Vec<u64> {
+        self.floors.iter().map(|&(room, _)| room).collect()
+    }
+
+    /// Whether the changes of a room are being pushed.
+    pub(super) fn follows(&self, room: u64) -> bool {
+        self.phase == Phase::Live && self.floor(room).is_some()
+    }
+
+    fn floor(&self, room: u64) -> Option<u64> {
+        self.floors.binary_search_by_key(&room, |&(room, _)| room).ok().map(|at| self.floors[at].1)
+    }
+
+    /// The current summary of a conversation with a backlog, if the feed has it.
+    pub(super) fn backlog_summary(&self, conversation: u64) -> Option<&Summary> {
+        self.summaries.get(&conversation)
+    }
+
     /// Number of changes that the read for `request` may return; 0 means as many as the node permits.
     pub(super) fn limit(&self, request: Option<u64>) -> u64 {
         if request.is_some() { self.limit } else { 0 }
@@ -205,6 +265,7 @@ impl Feed {
             self.withheld.clear();
         }
         self.begin(Some(request));
+        self.summaries.clear();
         (self.limit, self.stores_behind) = (limit, stores_behind);
         // A first sync replaces everything anyway.
         self.seen = if cursor == 0 { 0 } else { seen };
@@ -215,28 +276,74 @@ impl Feed {
         true
     }
 
-    /// Handles an applied change that the session's user may see.
-    pub(super) fn applied(&mut self, effect: &Effect) -> PushAction {
+    /// Handles an applied change for `user`, whose session this is, or for the members of some room.
+    pub(super) fn applied(&mut self, effect: &Effect, user: u64) -> PushAction {
+        if matches!(effect.kind, EffectKind::DeviceRevoked { .. } | EffectKind::MembersChanged) {
+            return PushAction::Nothing;
+        }
         self.newest = self.newest.max(effect.id);
-        let conversation = match effect.kind {
-            EffectKind::Message { conversation, .. } => {
-                if let Some(newest) = self.backlogs.get_mut(&conversation) {
-                    *newest = effect.id;
-                }
-                Some(conversation)
-            }
-            EffectKind::Deleted { conversation, .. } | EffectKind::Receipts { conversation, .. } => Some(conversation),
-            _ => None,
-        };
+        if let EffectKind::Message { conversation, .. } = effect.kind
+            && let Some(newest) = self.backlogs.get_mut(&conversation)
+        {
+            *newest = effect.id.max(*newest);
+        }
         if self.phase != Phase::Live || effect.id <= self.cursor {
             return PushAction::Nothing;
         }
-        match conversation {
-            Some(conversation) if self.withheld.is_empty() && !self.backlogs.contains_key(&conversation) => {
-                self.cursor = effect.id;
+        let action = match effect.scope {
+            Scope::Room(room) => self.applied_in_room(&effect.kind, room),
+            Scope::Audience | Scope::Everybody => self.applied_to_user(&effect.kind, user),
+        };
+        match action {
+            PushAction::Nothing => return action,
+            PushAction::Read => return self.read(),
+            _ => self.cursor = effect.id,
+        }
+        if action == PushAction::Event && !self.withheld.is_empty() { PushAction::Update } else { action }
+    }
+
+    fn applied_in_room(&self, kind: &EffectKind, room: u64) -> PushAction {
+        let Some(floor) = self.floor(room) else { return PushAction::Nothing };
+        match *kind {
+            EffectKind::Message { number, .. } | EffectKind::Deleted { number, .. } if number <= floor => {
+                PushAction::Nothing
+            }
+            EffectKind::Message { .. } => PushAction::Event,
+            // An update has no place for the deletions or settings of a room, except in its summary.
+            _ if self.withheld.is_empty() => PushAction::Event,
+            _ => PushAction::Read,
+        }
+    }
+
+    /// Keeps the summaries current. Changes whose effect on the unread count only the rows show are read.
+    fn applied_to_user(&mut self, kind: &EffectKind, own: u64) -> PushAction {
+        let has_backlog = |conversation| self.backlogs.contains_key(&conversation);
+        match *kind {
+            EffectKind::Message { conversation, number, sender, .. } if has_backlog(conversation) => {
+                let Some(summary) = self.summaries.get_mut(&conversation) else { return PushAction::Read };
+                (summary.last_number, summary.unread) = (number, summary.unread + u64::from(sender != own));
+                PushAction::Summary(conversation)
+            }
+            EffectKind::Deleted { conversation, .. } if has_backlog(conversation) => PushAction::Read,
+            EffectKind::Receipts { conversation, user, .. } if has_backlog(conversation) && user == own => {
+                PushAction::Read
+            }
+            EffectKind::Receipts { conversation, user, delivered, read } => {
+                let members = self.summaries.get_mut(&conversation).into_iter().flat_map(|one| &mut one.members);
+                for member in members.filter(|member| member.person.user == user) {
+                    (member.delivered, member.read) = (delivered, read);
+                }
                 PushAction::Event
             }
-            _ => self.read(),
+            EffectKind::Person(ref person) if person.user != own => {
+                let members = self.summaries.values_mut().flat_map(|one| &mut one.members);
+                members
+                    .filter(|member| member.person.user == person.user)
+                    .for_each(|member| member.person.clone_from(person));
+                PushAction::Event
+            }
+            EffectKind::Message { .. } | EffectKind::Deleted { .. } | EffectKind::RoomRead { .. } => PushAction::Event,
+            _ => PushAction::Read,
         }
     }
 
@@ -246,7 +353,7 @@ impl Feed {
             Phase::Live => self.read(),
             // The read in flight may have begun before the gap, so another one follows it.
             Phase::Reading { .. } => {
-                self.newest = u64::MAX;
+                self.has_gap = true;
                 PushAction::Nothing
             }
             Phase::Off | Phase::Waiting => PushAction::Nothing,
@@ -262,7 +369,7 @@ impl Feed {
     fn begin(&mut self, request: Option<u64>) {
         self.phase = Phase::Reading { request };
         self.read = ReadNumber(self.read.0.wrapping_add(1));
-        (self.is_overtaken, self.to_retry) = (false, false);
+        (self.is_overtaken, self.to_retry, self.has_gap) = (false, false, false);
     }
 
     /// Whether the feed waits for this read, made for `request`.
@@ -271,7 +378,7 @@ impl Feed {
     }
 
     /// Handles the result of a read for `request`. Returns `None` if the result is void, and otherwise the next action.
-    pub(super) fn found(&mut self, request: Option<u64>, found: &Found) -> Option<Next> {
+    pub(super) fn found(&mut self, request: Option<u64>, found: Found) -> Option<Next> {
         if !self.awaits(request, found.read) {
             return None;
         }
@@ -290,19 +397,24 @@ impl Feed {
         for &conversation in backlogs {
             self.backlogs.entry(conversation).or_insert(*cursor);
         }
+        self.floors = found.floors;
+        // The summaries of a part that is not the last may be newer than its cursor.
+        let is_current = !found.more && !found.outdates_summaries && !found.resync;
+        self.summaries.retain(|conversation, _| is_current && backlogs.contains(conversation));
+        if !found.more {
+            self.summaries.extend(found.summaries.into_iter().map(|summary| (summary.conversation, summary)));
+        }
         (self.since, self.unread_left) = if found.more { (*since, Some(*unread_left)) } else { (0, None) };
         if found.more && request.is_some() {
             self.phase = Phase::Waiting;
             return Some(Next::Nothing);
         }
-        if found.more || self.newest > self.cursor {
-            // `newest` may come from a replaced history, or stand for a gap. Resetting it avoids endless reads.
-            self.newest = self.cursor;
+        if found.more || self.has_gap {
             self.read();
             return Some(Next::Read);
         }
         self.phase = Phase::Live;
-        Some(Next::Nothing)
+        Some(Next::Replay)
     }
 
     /// Handles a failed read. Returns whether the session must repeat it; a client repeats its own request itself.
@@ -332,6 +444,7 @@ impl Feed {
             Some(_) => {
                 self.backlogs.remove(&conversation);
                 self.withheld.remove(&conversation);
+                self.summaries.remove(&conversation);
                 self.is_overtaken |= matches!(self.phase, Phase::Reading { .. });
                 false
             }
@@ -341,199 +454,4 @@ impl Feed {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn message(id: u64, conversation: u64) -> Effect {
-        let (text, number) = ("x".into(), id);
-        let kind = EffectKind::Message { conversation, number, sender: 1, time_ms: 0, text, device: 1, seq: 1 };
-        Effect { id, audience: vec![1].into(), kind }
-    }
-
-    fn person(id: u64) -> Effect {
-        Effect { id, audience: vec![1].into(), kind: EffectKind::Person { user: 2 } }
-    }
-
-    fn found(read: ReadNumber, cursor: u64, more: bool, backlogs: &[u64]) -> Found {
-        let backlogs = backlogs.iter().copied().collect();
-        let next = SyncFrom { first: false, backlogs, ..SyncFrom::cursor(cursor, 3) };
-        Found { read, next, more, resync: false, is_undecided: false }
-    }
-
-    impl Feed {
-        fn asks(&mut self, request: u64, (cursor, limit): (u64, u64), backlogs: &[u64]) -> bool {
-            self.ask(request, &request::Sync { cursor, limit, behind: backlogs.to_vec(), ..Default::default() })
-        }
-
-        /// Ends the newest read.
-        fn finds(&mut self, request: Option<u64>, cursor: u64, more: bool, backlogs: &[u64]) -> Option<Next> {
-            self.found(request, &found(self.read, cursor, more, backlogs))
-        }
-    }
-
-    /// Creates a feed whose client has received all changes up to `cursor`.
-    fn live(cursor: u64, backlogs: &[u64]) -> Feed {
-        let mut feed = Feed::new();
-        assert!(feed.asks(1, (0, 0), backlogs));
-        assert_eq!(feed.finds(Some(1), cursor, false, backlogs), Some(Next::Nothing));
-        feed
-    }
-
-    #[test]
-    fn pushes_start_only_after_a_sync() {
-        let mut feed = Feed::new();
-        assert_eq!(feed.applied(&message(5, 9)), PushAction::Nothing);
-        assert_eq!(feed.missed(), PushAction::Nothing);
-        let mut feed = live(5, &[]);
-        assert_eq!(feed.applied(&message(5, 9)), PushAction::Nothing, "already sent");
-        assert_eq!(feed.applied(&message(6, 9)), PushAction::Event);
-        assert_eq!(feed.from().cursor, 6);
-    }
-
-    #[test]
-    fn multi_part_sync_remembers_the_backlog() {
-        let mut feed = Feed::new();
-        assert!(feed.asks(1, (0, 0), &[]));
-        assert_eq!(feed.finds(Some(1), 4, true, &[9]), Some(Next::Nothing));
-        assert!(feed.asks(2, (4, 0), &[8]));
-        assert_eq!(feed.from().backlogs, [8, 9].into());
-        assert_eq!(feed.finds(Some(2), 5, false, &[8, 9]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(6, 9)), PushAction::Read, "its older messages were not handed over");
-        // A different cursor starts a new sync, in which the device names its backlogs.
-        assert!(feed.asks(3, (0, 0), &[]));
-        assert_eq!(feed.from().backlogs, [].into());
-    }
-
-    #[test]
-    fn changes_during_a_read_trigger_another_read() {
-        let mut feed = Feed::new();
-        assert!(feed.asks(1, (0, 0), &[]));
-        assert!(!feed.asks(2, (0, 0), &[]), "one at a time");
-        assert_eq!(feed.applied(&message(8, 9)), PushAction::Nothing);
-        assert_eq!(feed.finds(Some(1), 7, false, &[]), Some(Next::Read));
-        assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(9, 9)), PushAction::Event);
-    }
-
-    #[test]
-    fn superseded_read_is_not_mistaken_for_a_later_one() {
-        let mut feed = live(5, &[]);
-        assert_eq!(feed.applied(&person(6)), PushAction::Read);
-        let overtaken = feed.from().read;
-        assert!(feed.asks(2, (5, 0), &[]));
-        assert_eq!(feed.applied(&message(7, 9)), PushAction::Nothing);
-        assert_eq!(feed.finds(Some(2), 6, false, &[]), Some(Next::Read));
-        assert_eq!(feed.found(None, &found(overtaken, 6, false, &[])), None, "it lacks the message");
-        assert!(!feed.failed(None, overtaken));
-        assert_eq!(feed.finds(None, 7, false, &[]), Some(Next::Nothing));
-    }
-
-    #[test]
-    fn read_of_an_earlier_login_is_discarded() {
-        let mut feed = Feed::new();
-        assert!(feed.asks(1, (0, 0), &[]));
-        let earlier = feed.from().read;
-        feed.reset();
-        assert!(feed.asks(1, (0, 0), &[]));
-        assert_eq!(feed.found(Some(1), &found(earlier, 6, false, &[])), None);
-    }
-
-    #[test]
-    fn partial_sync_waits_for_the_next_request() {
-        let mut feed = Feed::new();
-        assert!(feed.asks(1, (0, 0), &[]));
-        assert_eq!(feed.finds(Some(1), 4, true, &[]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(9, 9)), PushAction::Nothing);
-        assert!(feed.asks(2, (4, 0), &[]));
-        assert_eq!(feed.from().unread_left, Some(3), "it goes on with what was left");
-        assert_eq!(feed.finds(Some(1), 9, false, &[]), None, "of another request");
-        assert!(!feed.failed(Some(2), feed.read), "the client asks again itself");
-        assert!(feed.asks(3, (0, 0), &[]));
-        assert_eq!(feed.from().unread_left, None, "a new sync starts");
-    }
-
-    #[test]
-    fn changes_without_an_event_trigger_a_read() {
-        let mut feed = live(5, &[9]);
-        assert_eq!(feed.applied(&person(6)), PushAction::Read);
-        assert_eq!(feed.finds(None, 6, false, &[9]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(7, 9)), PushAction::Read, "it has a backlog");
-        assert_eq!(feed.finds(None, 7, false, &[9]), Some(Next::Nothing));
-        assert_eq!(feed.missed(), PushAction::Read);
-        assert_eq!(feed.missed(), PushAction::Nothing);
-        assert_eq!(feed.finds(None, 7, false, &[]), Some(Next::Read), "once more, for what was missed meanwhile");
-        assert_eq!(feed.finds(None, 7, false, &[]), Some(Next::Nothing));
-    }
-
-    #[test]
-    fn failed_read_is_retried_only_for_a_push() {
-        let mut feed = live(5, &[]);
-        assert_eq!(feed.applied(&person(6)), PushAction::Read);
-        assert!(feed.failed(None, feed.read));
-        assert!(feed.retry() && !feed.retry());
-        let mut feed = Feed::new();
-        assert!(feed.asks(1, (0, 0), &[]));
-        assert!(!feed.failed(Some(1), feed.read) && !feed.retry());
-    }
-
-    #[test]
-    fn read_is_repeated_if_a_backlog_was_fetched_meanwhile() {
-        let mut feed = live(5, &[9]);
-        assert_eq!(feed.applied(&person(6)), PushAction::Read);
-        assert!(!feed.handed_over(9, 6, 0));
-        assert_eq!(feed.finds(None, 6, false, &[9]), Some(Next::Again));
-        assert_eq!((feed.from().cursor, feed.from().backlogs.len()), (5, 0));
-        assert_eq!(feed.finds(None, 6, false, &[]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(7, 9)), PushAction::Event, "its backlog is gone");
-        // The same happens when a client requests a sync and unread messages at once.
-        let mut feed = Feed::new();
-        assert!(feed.asks(1, (5, 7), &[8, 9]));
-        assert!(feed.handed_over(8, 6, 1), "this one keeps its backlog");
-        assert!(!feed.handed_over(9, 6, 0));
-        assert_eq!(feed.finds(Some(1), 6, true, &[8, 9]), Some(Next::Again));
-        assert_eq!((feed.limit(Some(1)), feed.from().backlogs), (7, BTreeSet::from([8])));
-        assert_eq!(feed.finds(Some(1), 6, false, &[8]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(7, 9)), PushAction::Event);
-        // Messages that are handed over between two reads make no result void.
-        assert!(!feed.handed_over(8, 7, 0));
-        assert_eq!(feed.applied(&person(8)), PushAction::Read);
-        assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Nothing));
-    }
-
-    #[test]
-    fn reading_on_another_device_clears_the_backlog() {
-        let mut feed = live(5, &[8, 9]);
-        assert_eq!(feed.applied(&message(6, 9)), PushAction::Read);
-        assert_eq!(feed.finds(None, 6, false, &[8]), Some(Next::Nothing));
-        assert_eq!(feed.applied(&message(7, 9)), PushAction::Event);
-        // A message that arrives during a read has a higher change number than the result.
-        assert_eq!(feed.applied(&message(8, 8)), PushAction::Read);
-        assert_eq!(feed.applied(&message(9, 8)), PushAction::Nothing);
-        assert_eq!(feed.finds(None, 8, false, &[]), Some(Next::Read));
-        assert_eq!((feed.from().cursor, feed.from().backlogs.len()), (8, 0));
-    }
-
-    #[test]
-    fn node_lagging_the_cursor_does_not_clear_the_backlog() {
-        let mut feed = Feed::new();
-        assert!(feed.asks(1, (100, 0), &[9]));
-        assert_eq!(feed.finds(Some(1), 100, false, &[9]), Some(Next::Nothing));
-        assert!(feed.handed_over(9, 90, 0));
-        assert!(!feed.handed_over(9, 100, 0));
-        // The cursor of another history says nothing about this one.
-        assert!(feed.asks(2, (100, 0), &[9]));
-        feed.found(Some(2), &Found { resync: true, ..found(feed.read, 50, false, &[9]) });
-        assert!(!feed.handed_over(9, 50, 0));
-    }
-
-    #[test]
-    fn backlog_remains_until_all_messages_are_fetched() {
-        let mut feed = live(5, &[9]);
-        assert!(feed.handed_over(9, 5, 2), "some were left");
-        feed.applied(&message(6, 9));
-        assert!(feed.handed_over(9, 5, 0), "one came meanwhile");
-        assert!(!feed.handed_over(9, 6, 0));
-        assert_eq!(feed.from().backlogs.len(), 0);
-        assert!(!feed.handed_over(7, 6, 0));
-    }
-}
+mod tests;

@@ -52,6 +52,9 @@ impl Form {
         let whole = self.encode(&message);
         let Some(max) = self.frame_max.filter(|max| whole.len() > *max) else { return whole };
         while !self.fits(&message) && halve_list(&mut message) {}
+        if !self.fits(&message) {
+            leave_out_topics(&mut message);
+        }
         if !self.fits(&cut(&message, max / TEXT_SHARE)) {
             leave_out_names(&mut message);
         }
@@ -105,6 +108,7 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
     match message {
         reply!(Reply::Conversations(page)) => halve(&mut page.conversations, 1, &mut page.more),
         reply!(Reply::Devices(page)) => halve(&mut page.devices, 1, &mut page.more),
+        reply!(Reply::Members(page)) => halve(&mut page.members, 1, &mut page.more),
         reply!(Reply::Users(page)) => halve(&mut page.people, 1, &mut false),
         reply!(Reply::Welcome(Welcome { nodes, .. })) | FromNode::Event(Some(Event::Nodes(Nodes { nodes, .. }))) => {
             halve(nodes, 0, &mut false)
@@ -113,23 +117,45 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
     }
 }
 
+/// The summaries in a message.
+fn summaries<'m, 'a>(message: &'m mut FromNode<'a>) -> &'m mut [Conversation<'a>] {
+    match message {
+        reply!(Reply::Changes(changes)) | FromNode::Event(Some(Event::Update(changes))) => &mut changes.conversations,
+        reply!(Reply::Conversations(page)) => &mut page.conversations,
+        reply!(Reply::Opened(opened)) => std::slice::from_mut(opened),
+        _ => &mut [],
+    }
+}
+
+/// Leaves out the topics and previews of rooms, so that they never shorten a message.
+fn leave_out_topics(message: &mut FromNode<'_>) {
+    for summary in summaries(message) {
+        if let Some(room) = &mut summary.room {
+            (room.topic, summary.newest) = ("", None);
+        }
+    }
+    if let FromNode::Event(Some(Event::Room(changed))) = message {
+        changed.room.topic = "";
+    }
+}
+
 /// Leaves out names and previews. A name is never cut, because its beginning may be the name of somebody else.
 fn leave_out_names(message: &mut FromNode<'_>) {
     fn person(person: &mut Person<'_>) {
         (person.username, person.nickname) = ("", "");
     }
-    fn summary(summary: &mut Conversation<'_>) {
+    for summary in summaries(message) {
         summary.members.iter_mut().for_each(|member| person(&mut member.person));
+        summary.room.iter_mut().for_each(|room| room.name = "");
         summary.newest = None;
     }
     match message {
         reply!(Reply::Changes(changes)) | FromNode::Event(Some(Event::Update(changes))) => {
-            changes.conversations.iter_mut().for_each(summary);
             changes.people.iter_mut().for_each(person);
             changes.account.iter_mut().for_each(|account| (account.username, account.nickname) = ("", ""));
         }
-        reply!(Reply::Conversations(page)) => page.conversations.iter_mut().for_each(summary),
-        reply!(Reply::Opened(opened)) => summary(opened),
+        reply!(Reply::Members(page)) => page.members.iter_mut().for_each(|member| person(&mut member.person)),
+        FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
         reply!(Reply::Users(page)) => page.people.iter_mut().for_each(person),
         reply!(
             Reply::Session(Session { username, nickname, .. }) | Reply::Profile(Account { username, nickname, .. })
@@ -166,9 +192,10 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
 
 #[cfg(test)]
 mod tests {
-    use wire::limits::FRAME_BYTES_MIN;
+    use wire::limits::{FRAME_BYTES_MIN, TOPIC_BYTES_MAX};
     use wire::v2::item::{Member, Node, Record};
     use wire::v2::reply::Changes;
+    use wire::v2::room::{Notice, Room};
 
     use super::*;
 
@@ -176,17 +203,46 @@ mod tests {
     fn the_largest_single_items_fit_the_smallest_frame() {
         let (name, text, big) = (&*"𠀀".repeat(64), &*"\"".repeat(65_536), 9_999_999_999);
         let person = Person { user: big, username: name, nickname: name, gone: true };
-        let message =
-            Message { id: big, conversation: big, number: big, sender: big, time_ms: big, text, seq: big, length: 0 };
+        let message = Message {
+            id: big,
+            conversation: big,
+            number: big,
+            sender: big,
+            time_ms: big,
+            text,
+            seq: big,
+            length: 0,
+            notice: None,
+        };
         let summary = Conversation {
             conversation: big,
-            members: vec![Member { person, delivered: big, read: big }; 2],
+            members: vec![Member { person, delivered: big, read: big, role: 0 }; 2],
             last_number: big,
             unread: big,
             cleared: big,
             newest: Some(Message { text: name, ..message }),
             ..Conversation::default()
         };
+        let settings = Room {
+            name,
+            topic: &text[..TOPIC_BYTES_MAX],
+            public: true,
+            history: true,
+            announce: true,
+            archived: true,
+            gone: false,
+            size: big,
+            changed: big,
+        };
+        let room = Conversation {
+            members: summary.members[..1].to_vec(),
+            room: Some(settings),
+            role: 5,
+            revised: big,
+            ..summary.clone()
+        };
+        let notice =
+            Message { notice: Some(Notice { act: 13, by: big, user: big, count: 128 }), sender: 0, seq: 0, ..message };
         let account = Account { user: big, username: name, nickname: name, view_limit: 100_000, stale: false };
         let first = Changes { account: Some(account.clone()), cursor: big, more: true, ..Changes::default() };
         let table = &*"t".repeat(chat_state::records::NAME_BYTES_MAX);
@@ -194,6 +250,14 @@ mod tests {
         let replies = [
             Reply::Changes(Changes { records, ..first.clone() }),
             Reply::Changes(Changes { conversations: vec![summary.clone()], ..first.clone() }),
+            Reply::Changes(Changes { conversations: vec![room.clone()], ..first.clone() }),
+            Reply::Changes(Changes {
+                conversations: vec![room],
+                messages: vec![notice],
+                cursor: big,
+                more: true,
+                ..Changes::default()
+            }),
             Reply::Changes(Changes { messages: vec![message], ..first }),
             Reply::Opened(summary),
             Reply::Profile(account),

@@ -9,9 +9,10 @@ use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
 use wire::limits::{
     CONVERSATIONS_PER_REPLY_MAX, MESSAGE_TEXT_BYTES_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_COUNTED_MAX,
-    PEOPLE_PER_REPLY_MAX, PREVIEW_BYTES_MAX, REPLY_CONTENT_BYTES_MAX, SEARCH_PATTERN_BYTES_MAX, VIEW_LIMIT_DEFAULT,
+    PEOPLE_PER_REPLY_MAX, PREVIEW_BYTES_MAX, REPLY_CONTENT_BYTES_MAX, VIEW_LIMIT_DEFAULT,
 };
 use wire::names::Pattern;
+use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 use wire::v2::item::Conversation;
 use wire::v2::{reply, request};
@@ -22,11 +23,12 @@ use super::feed::{Found, From};
 use super::rejection::Rejection;
 use super::render;
 use super::requester::{ANONYMOUS, Done, Opening, Requester, Update};
+use super::rooms::{self, RoomJob, at_most};
 use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read};
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::Search;
-use crate::storage::query::sync::SyncFrom;
+use crate::storage::query::sync::{RoomSync, SyncFrom};
 use crate::storage::query::timeline::{HistoryPage, Span};
 use crate::storage::query::{QueryError, StateReader};
 use wire::replication::command::{Outcome, Refusal};
@@ -46,9 +48,11 @@ pub(super) enum V2Job {
         secure: bool,
     },
     Account(AccountJob),
+    Room(RoomJob),
     /// Reads the changes after a cursor, for a reply, or for an event if no request waits.
     Sync {
         from: From,
+        rooms: RoomSync,
         limit: u64,
     },
     Conversations(request::Page),
@@ -59,7 +63,7 @@ pub(super) enum V2Job {
     Next(request::Next),
     History(request::History),
     Users {
-        pattern: String,
+        pattern: Pattern,
         skip: u64,
         limit: u64,
     },
@@ -68,9 +72,10 @@ pub(super) enum V2Job {
         conversation: u64,
         on: bool,
     },
-    /// Finds out which of these users share a conversation with the user.
+    /// Finds out which of these users share a direct conversation or `room` with the user.
     Watch {
         users: Box<[u64]>,
+        room: u64,
     },
     /// Checks whether a message would create a conversation while that is rate limited.
     MayOpen(Box<Opening>),
@@ -84,7 +89,9 @@ impl V2Job {
     pub(super) fn answer_bytes(&self) -> usize {
         match self {
             V2Job::Sync { .. } | V2Job::Next(_) | V2Job::History(_) => REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX,
-            V2Job::Conversations(_) | V2Job::Users { .. } => CONVERSATIONS_PER_REPLY_MAX * 2 * PREVIEW_BYTES_MAX,
+            V2Job::Conversations(_) | V2Job::Users { .. } | V2Job::Room(_) => {
+                CONVERSATIONS_PER_REPLY_MAX * 2 * PREVIEW_BYTES_MAX
+            }
             _ => SMALL_ANSWER_BYTES,
         }
     }
@@ -115,14 +122,6 @@ impl V2Job {
     }
 }
 
-/// Number of items to return when a client requests `asked`, where 0 means `max`.
-fn at_most(asked: u64, max: usize) -> usize {
-    match usize::try_from(asked) {
-        Ok(0) | Err(_) => max,
-        Ok(asked) => asked.min(max),
-    }
-}
-
 /// Runs a job to its end, for the account that was logged in when the job began.
 pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: Requester) -> Done {
     let undone = job.undone();
@@ -135,7 +134,8 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
             return Done { requester, frame, update: Update::Nothing };
         }
         V2Job::Account(job) => accounts::run(&backend, job, requester).await,
-        V2Job::Sync { from, limit } => sync(&backend, requester, from, limit).await,
+        V2Job::Room(job) => rooms::run(&backend, job, requester).await,
+        V2Job::Sync { from, rooms, limit } => sync(&backend, requester, from, rooms, limit).await,
         V2Job::Conversations(page) => conversations(&backend, requester, page).await,
         V2Job::Unread => unread(&backend, requester).await,
         V2Job::Open { username } => open(&backend, requester, username).await,
@@ -143,7 +143,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
         V2Job::History(history) => self::history(&backend, requester, history).await,
         V2Job::Users { pattern, skip, limit } => users(&backend, requester, pattern, (skip, limit)).await,
         V2Job::Typing { conversation, on } => typing(&backend, requester, conversation, on).await,
-        V2Job::Watch { users } => watch(&backend, requester, users).await,
+        V2Job::Watch { users, room } => watch(&backend, requester, users, room).await,
         V2Job::MayOpen(opening) => may_open(&backend, requester, opening).await,
         V2Job::Recheck => {
             let update = recheck(&backend, requester.who).await;
@@ -157,6 +157,7 @@ async fn sync<C: Cluster>(
     backend: &Backend<C>,
     requester: Requester,
     from: From,
+    rooms: RoomSync,
     limit: u64,
 ) -> Result<Done, Rejection> {
     let (Requester { form, who, .. }, limit) = (requester, at_most(limit, MESSAGES_PER_REPLY_MAX));
@@ -167,7 +168,7 @@ async fn sync<C: Cluster>(
             Some(left) => left,
             None => view_limit(reader, who)?,
         };
-        let from = SyncFrom { cursor, first, since, unread_left, backlogs, withheld, seen };
+        let from = SyncFrom { cursor, first, since, unread_left, backlogs, withheld, seen, rooms };
         let read_chunk = |limit| {
             let mut chunk = reader.sync(who.user, &from, limit, stale)?;
             if stores_behind {
@@ -186,9 +187,7 @@ async fn sync<C: Cluster>(
             Some(id) => answer::reply(form, id, Reply::Changes(reply)),
             None => answer::event(form, Event::Update(reply)),
         };
-        let found =
-            Found { read, next: chunk.next, more: chunk.more, resync: chunk.resync, is_undecided: chunk.is_undecided };
-        Ok(Done { requester, frame: Some(frame), update: Update::Synced(found) })
+        Ok(Done { requester, frame: Some(frame), update: Update::Synced(Box::new(Found::new(read, chunk))) })
     });
     Ok(read.await?.value)
 }
@@ -205,7 +204,10 @@ async fn conversations<C: Cluster>(
 ) -> Result<Done, Rejection> {
     let (who, count) = (requester.who, at_most(page.limit, CONVERSATIONS_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
-        let (summaries, more) = reader.summaries(who.user, page.skip, count as u32)?;
+        let (summaries, more) = match page.conversation {
+            0 => reader.summaries(who.user, page.skip, count as u32, requester.has_rooms)?,
+            one => (reader.summary(who.user, one)?.into_iter().collect(), false),
+        };
         let reply = render::conversations(&summaries, who.device, more, stale);
         Ok(requester.reply(Reply::Conversations(reply)))
     });
@@ -243,7 +245,7 @@ async fn open<C: Cluster>(backend: &Backend<C>, requester: Requester, username: 
     };
     let read = backend.read(who, move |reader, _| reader.summary(who.user, conversation));
     let Read { value: summary, stale } = read.await?;
-    let summary = summary.ok_or_else(|| no_such_conversation(stale))?;
+    let summary = summary.ok_or_else(|| Rejection::no_such_conversation(stale))?;
     let opened = Conversation { stale, ..render::summary(&summary, false, who.device) };
     Ok(requester.reply(Reply::Opened(opened)))
 }
@@ -299,9 +301,10 @@ async fn next<C: Cluster>(backend: &Backend<C>, requester: Requester, next: requ
         )
     });
     let Read { value: handed, stale } = read.await?;
-    let handed = handed.ok_or_else(|| no_such_conversation(stale))?;
+    let handed = handed.ok_or_else(|| Rejection::no_such_conversation(stale))?;
     let (change, left) = (handed.change, handed.unread);
-    let shown = render::MessageRows { messages: handed.messages, device: who.device, stale };
+    let cursor = if handed.is_room { change } else { 0 };
+    let shown = render::MessageRows { messages: handed.messages, cursor, device: who.device, stale };
     // A stale node cannot know that it has the newest message.
     let more = handed.more || stale;
     Ok(Done { requester, frame: None, update: Update::HandedOver { conversation, change, more, left, shown } })
@@ -332,29 +335,17 @@ async fn history<C: Cluster>(
         Ok(page.map(|page| requester.reply(Reply::Messages(render::page(&page, offset, who.device, stale)))))
     });
     let Read { value: done, stale } = read.await?;
-    done.ok_or_else(|| no_such_conversation(stale))
-}
-
-/// Refusal for a conversation that was not found. After a `stale` read the conversation may still exist.
-fn no_such_conversation(stale: bool) -> Rejection {
-    if stale {
-        Rejection::unconfirmed("you have this conversation")
-    } else {
-        Rejection::new(Code::NoSuchConversation, "you have no such conversation")
-    }
+    done.ok_or_else(|| Rejection::no_such_conversation(stale))
 }
 
 async fn users<C: Cluster>(
     backend: &Backend<C>,
     requester: Requester,
-    pattern: String,
+    pattern: Pattern,
     (skip, limit): (u64, u64),
 ) -> Result<Done, Rejection> {
-    if pattern.len() > SEARCH_PATTERN_BYTES_MAX {
-        return Err(Rejection::new(Code::Malformed, "this pattern is too long"));
-    }
     let count = at_most(limit, PEOPLE_PER_REPLY_MAX);
-    let search = Search { counted_after: PEOPLE_COUNTED_MAX, ..Search::new(Pattern::parse(&pattern), skip, count) };
+    let search = Search { counted_after: PEOPLE_COUNTED_MAX, ..Search::new(pattern, skip, count) };
     let Read { value: Search { people, total, .. }, stale } = backend.search(requester.who, search).await?;
     Ok(requester.reply(Reply::Users(render::people(&people, total, stale))))
 }
@@ -367,27 +358,46 @@ async fn typing<C: Cluster>(
 ) -> Result<Done, Rejection> {
     let look = || {
         backend.queries.run(move |reader| {
-            let members = reader.conversation(conversation)?.map(|found| found.members.clone());
-            Ok(members.filter(|members| members.contains(&requester.who.user)))
+            let user = requester.who.user;
+            Ok(match reader.conversation(conversation)? {
+                Some(direct) if direct.members.contains(&user) => {
+                    Some(GossipEvent::Typing { conversation, user, on, audience: direct.members.clone() })
+                }
+                _ => reader.is_in_room(user, conversation)?.then_some(GossipEvent::RoomTyping {
+                    room: conversation,
+                    user,
+                    on,
+                }),
+            })
         })
     };
     // This node's state is recent enough for an event that is worthless a moment later. Only a missing conversation is
     // worth the barrier.
-    let audience = match look().await? {
-        Some(audience) => audience,
+    let item = match look().await? {
+        Some(item) => item,
         None => {
             let stale = backend.cluster.barrier().await == Freshness::Stale;
-            look().await?.ok_or_else(|| no_such_conversation(stale))?
+            look().await?.ok_or_else(|| Rejection::no_such_conversation(stale))?
         }
     };
-    Ok(Done { update: Update::Types { conversation, on, audience }, ..requester.reply(answer::done()) })
+    Ok(Done { update: Update::Types(item), ..requester.reply(answer::done()) })
 }
 
 /// Finds the users whose presence the user may see. This node's state is recent enough, because the session repeats the
 /// search when a new conversation appears.
-async fn watch<C: Cluster>(backend: &Backend<C>, requester: Requester, users: Box<[u64]>) -> Result<Done, Rejection> {
-    let contacts = backend.queries.run(move |reader| reader.contacts(requester.who.user)).await?;
-    let known = users.iter().copied().filter(|user| contacts.binary_search(user).is_ok()).collect();
+async fn watch<C: Cluster>(
+    backend: &Backend<C>,
+    requester: Requester,
+    users: Box<[u64]>,
+    room: u64,
+) -> Result<Done, Rejection> {
+    let found = backend.queries.run(move |reader| {
+        let user = requester.who.user;
+        let (contacts, members) = (reader.contacts(user)?, reader.fellow_members(user, room, &users)?);
+        let is_known = |other: &u64| contacts.binary_search(other).is_ok() || members.binary_search(other).is_ok();
+        Ok((users.iter().copied().filter(is_known).collect(), users))
+    });
+    let (known, users) = found.await?;
     Ok(Done { update: Update::Watches { users, known }, ..requester.reply(answer::done()) })
 }
 

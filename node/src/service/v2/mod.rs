@@ -8,10 +8,11 @@
 //! * [`requester`]: sender of a request, and the result of its job.
 //! * [`shared`]: state of all sessions, and the methods for one session at a time.
 //! * [`feed`]: position of a session in the stream of changes.
+//! * [`push`], [`recent`]: fan-out of effects, and the ring buffer that replays them after a read.
 //! * [`receipts`]: batches receipts before they are written.
 //! * [`retries`]: retried messages while the disk or quota is full.
 //! * [`presence`]: who is online, over all nodes; never stored.
-//! * [`job`], [`accounts`]: requests that run as tasks of their own.
+//! * [`job`], [`accounts`], [`rooms`]: requests that run as tasks of their own.
 //! * [`render`], [`answer`]: convert rows and outcomes to messages.
 //! * [`form`]: encodes messages within the client's maximum frame size.
 //! * [`rejection`]: error codes and texts for failed requests.
@@ -27,18 +28,21 @@ mod feed;
 mod form;
 mod job;
 mod presence;
+mod push;
 mod receipts;
+mod recent;
 mod rejection;
 mod render;
 mod requester;
 mod retries;
+mod rooms;
 pub(super) mod session;
 mod shared;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat_state::effect::{Applied, Audience, Effect};
+use chat_state::effect::Audience;
 use chat_state::state::Revocation;
 use wire::DecodeError;
 use wire::frame;
@@ -50,13 +54,14 @@ use wire::v2::{Code, Event, FromClient, Reply};
 
 use self::feed::{Next, PushAction};
 use self::presence::Presence;
+use self::recent::RecentEffects;
 use self::session::V2Session;
-use self::shared::{Encoded, Write, node_list};
+use self::shared::{Write, node_list};
 use super::backend::{Backend, Cluster, NodeNames};
 use super::sessions::Sessions;
 use super::stall::StallDetector;
 use super::work::{Client, SessionTicket, Work};
-use crate::bridge::{AnswerMemory, Outgoing};
+use crate::bridge::{AnswerMemory, CallOptions, Outgoing};
 use crate::raft::io::propose::ProposeError;
 use rejection::Rejection;
 use requester::{Done, Opening, Requester, Update};
@@ -76,6 +81,8 @@ impl<C: Cluster> V2<C> {
             node_names,
             audience,
             by_user: BTreeMap::new(),
+            by_room: BTreeMap::new(),
+            recent: RecentEffects::default(),
             used_numbers: UsedNumbers::default(),
             deadlines: BTreeSet::new(),
             presence: Presence::default(),
@@ -88,8 +95,15 @@ impl<C: Cluster> V2<C> {
     // ---- connections and their frames ----
 
     /// Begins a session for a gRPC call. A call that `listens` receives events from now on.
-    pub(super) fn called(&mut self, client: Client, secure: bool, who: Option<Identity>, listens: bool) -> V2Session {
+    pub(super) fn called(
+        &mut self,
+        client: Client,
+        secure: bool,
+        who: Option<Identity>,
+        CallOptions { listens, rooms, all }: CallOptions,
+    ) -> V2Session {
         let mut session = V2Session::new(client, secure, self.work.now());
+        (session.has_rooms, session.takes_all) = (rooms, all);
         // Without TLS a call may send passwords, like a connection, but receives no token.
         session.machine = Server::for_call(true, who);
         if let Some(who) = who.filter(|_| listens) {
@@ -153,9 +167,17 @@ impl<C: Cluster> V2<C> {
             Err(error) => Err(Rejection::from(error)),
         };
         match write {
-            Write::Request { conn, id, device, seq, opener, wrong } => {
-                if let (Some(opener), Ok(Outcome::Sent { number: 1, conversation, .. })) = (opener, result) {
-                    self.work.backend.rate_limits.opened(opener, *conversation);
+            Write::Request { conn, id, who: Identity { user, device, .. }, seq, cost, wrong } => {
+                let rate_limits = &self.work.backend.rate_limits;
+                if let Ok(
+                    Outcome::Sent { number: 1, conversation, .. } | Outcome::Posted { number: 1, conversation, .. },
+                ) = result
+                    && cost.may_open_conversation
+                {
+                    rate_limits.opened(user, *conversation);
+                }
+                if let Ok(Outcome::Posted { reach, .. } | Outcome::RoomChanged(reach)) = result {
+                    rate_limits.reached(user, cost.text_bytes, *reach);
                 }
                 let Some(session) = sessions.v2(conn) else { return };
                 // A request that is wrong has only used up its sequence number, with a write that apply calls
@@ -191,14 +213,14 @@ impl<C: Cluster> V2<C> {
     pub(super) fn job_done(&mut self, sessions: &mut Sessions, done: Done, held: Option<AnswerMemory>) {
         let Done { requester: requester @ Requester { conn, id, who, .. }, mut frame, update } = done;
         let Some(session) = sessions.v2(conn) else { return };
-        let (mut read_again, mut types, mut watches, mut slows) = (false, None, None, false);
+        let (mut next, mut types, mut watches, mut slows) = (None, None, None, false);
         let is_outdated = session.who().is_some_and(|present| requester.is_replaced_by(present));
         match update {
             Update::Nothing => {}
             // The refusal of a request ends any login for the client, so it must do that here too.
             Update::LoggedOut if is_outdated && id.is_none() => {}
             Update::Revoked(_)
-            | Update::Types { .. }
+            | Update::Types(_)
             | Update::Watches { .. }
             | Update::Rechecked { .. }
             | Update::Held { .. }
@@ -213,14 +235,17 @@ impl<C: Cluster> V2<C> {
             Update::LoggedOut => self.log_out(session),
             Update::Revoked(why) => self.revoked(session, *why),
             Update::AccountDeleted => self.end(session, Rejection::revoked(Revocation::AccountDeleted)),
-            Update::Synced(found) => match session.feed.found(id, &found) {
-                Some(Next::Read) => read_again = true,
-                Some(Next::Again) => return self.read(session, id),
-                Some(Next::Nothing) => {}
-                // Another login or a newer request has made this result void. Only a request still needs its reply.
-                None if id.is_none() => frame = None,
-                None => {}
-            },
+            Update::Synced(found) => {
+                let followed = session.feed.rooms();
+                next = session.feed.found(id, *found);
+                self.follow(session, &followed);
+                match next {
+                    Some(Next::Again) => return self.read(session, id),
+                    // Another login or a newer request has made this result void. Only a request still needs its reply.
+                    None if id.is_none() => frame = None,
+                    _ => {}
+                }
+            }
             Update::NotSynced(read) => {
                 if session.feed.failed(id, read) {
                     let at = self.work.now() + FEED_RETRY_INTERVAL;
@@ -231,14 +256,14 @@ impl<C: Cluster> V2<C> {
                 let cursor = session.feed.client_cursor();
                 let more = more || (!is_outdated && session.feed.handed_over(conversation, change, left));
                 // An update tells the client its new cursor, so that its next connection does not repeat the backlog.
-                read_again = session.feed.client_cursor() != cursor && session.feed.missed() == PushAction::Read;
+                if session.feed.client_cursor() != cursor && session.feed.missed() == PushAction::Read {
+                    next = Some(Next::Read);
+                }
                 if let Some(id) = id {
                     frame = Some(answer::reply(session.form, id, Reply::Messages(shown.reply(more, left))));
                 }
             }
-            Update::Types { conversation, on, audience } => {
-                types = session.who().map(|who| GossipEvent::Typing { conversation, user: who.user, on, audience });
-            }
+            Update::Types(item) => types = session.who().map(|_| item),
             Update::Watches { users, known } => watches = Some((users, known)),
             Update::Rechecked { writable } => {
                 session.rechecking = false;
@@ -270,8 +295,10 @@ impl<C: Cluster> V2<C> {
         if let Some((users, known)) = watches {
             self.watch_known(session, &users, known);
         }
-        if read_again {
-            self.read(session, None);
+        match next {
+            Some(Next::Read) => self.read(session, None),
+            Some(Next::Replay) => self.replay(session),
+            _ => {}
         }
         if let Some(item) = types {
             self.push_typing(sessions, &item);
@@ -279,45 +306,7 @@ impl<C: Cluster> V2<C> {
         }
     }
 
-    // ---- changes and gossip for clients ----
-
-    /// Sends effects of applied entries to the sessions that may see them.
-    pub(super) fn applied(&mut self, sessions: &mut Sessions, applied: &Applied) {
-        match applied {
-            Applied::Effects(effects) => self.effects(sessions, effects),
-            Applied::Missed(users) => {
-                for user in users {
-                    self.missed(sessions, |who| who.user == *user);
-                }
-            }
-            Applied::Replaced => self.missed(sessions, |_| true),
-        }
-    }
-
-    fn effects(&mut self, sessions: &mut Sessions, effects: &[Effect]) {
-        for effect in effects {
-            let mut encoded = Encoded::default();
-            for user in effect.audience.iter() {
-                for conn in self.by_user.get(user).cloned().unwrap_or_default() {
-                    if let Some(session) = sessions.v2(conn) {
-                        self.effect(session, effect, &mut encoded);
-                    }
-                }
-            }
-        }
-    }
-
-    /// Makes the sessions that `affects` selects read from their cursors, because effects for them were dropped.
-    pub(super) fn missed(&mut self, sessions: &mut Sessions, affects: impl Fn(Identity) -> bool) {
-        for session in sessions.all_v2() {
-            if session.who().is_some_and(&affects) {
-                self.refresh_watched(session);
-                if session.feed.missed() == PushAction::Read {
-                    self.read(session, None);
-                }
-            }
-        }
-    }
+    // ---- gossip for clients ----
 
     /// Handles gossip from another node about presence and typing.
     pub(super) fn handle_gossip(&mut self, sessions: &mut Sessions, node: u64, gossip: &[GossipEvent]) {
@@ -327,20 +316,6 @@ impl<C: Cluster> V2<C> {
             self.push_typing(sessions, item);
         }
         self.push_presence(sessions);
-    }
-
-    /// Sends a typing event to the other members of the conversation, as far as they are connected to this node.
-    fn push_typing(&mut self, sessions: &mut Sessions, item: &GossipEvent) {
-        let GossipEvent::Typing { conversation, user, on, audience } = item else { return };
-        let typing = event::Typing { conversation: *conversation, user: *user, on: *on };
-        for other in audience.iter().filter(|other| *other != user) {
-            for conn in self.by_user.get(other).into_iter().flatten() {
-                if let Some(session) = sessions.v2(*conn) {
-                    let frame = answer::event(session.form, Event::Typing(typing.clone()));
-                    self.work.out.push(Outgoing::ephemeral(*conn, frame));
-                }
-            }
-        }
     }
 
     /// Sends changes of presence to the clients that watch these users.

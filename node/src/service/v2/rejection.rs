@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use chat_state::op::Invalid;
 use chat_state::state::Revocation;
-use wire::limits::DEVICES_PER_USER_MAX;
-use wire::replication::command::Refusal;
+use wire::limits::{DEVICES_PER_USER_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX};
+use wire::replication::command::{Refusal, RoomRefusal};
 use wire::v2::reply::Error;
 use wire::v2::{Code, Reply};
 
@@ -77,6 +77,15 @@ impl Rejection {
         Rejection::later(Code::Unavailable, text, RETRY_LATER_MS)
     }
 
+    /// Refusal for a conversation that was not found. After a `stale` read the conversation may still exist.
+    pub(super) fn no_such_conversation(stale: bool) -> Rejection {
+        if stale {
+            Rejection::unconfirmed("you have this conversation")
+        } else {
+            Rejection::from(&Refusal::NoSuchConversation)
+        }
+    }
+
     /// Refusal of a write because an earlier one of the same device has to wait for `after`.
     pub(super) fn blocked_by_earlier_write(after: Duration) -> Rejection {
         Rejection::later(Code::OutOfOrder, "a write before this one has to wait", millis(after))
@@ -111,6 +120,7 @@ impl From<&Refusal> for Rejection {
             Refusal::NoSuchConversation => (Code::NoSuchConversation, "you have no such conversation".into()),
             Refusal::PeerGone { name } => (Code::PeerGone, format!("{name} has deleted the account").into()),
             Refusal::UnknownName { name } => return Rejection::nobody(name),
+            Refusal::Room(refusal) => return refusal.into(),
             Refusal::NotYours => (Code::NotYours, "people delete what they sent themselves".into()),
             Refusal::DeviceSequenceGap => (Code::OutOfOrder, "a write before this one has not arrived".into()),
             Refusal::AlreadyApplied => (Code::AlreadyDone, "this was done long ago".into()),
@@ -153,6 +163,37 @@ impl From<&Refusal> for Rejection {
     }
 }
 
+impl From<&RoomRefusal> for Rejection {
+    fn from(refusal: &RoomRefusal) -> Rejection {
+        let not_allowed = |text: &str| (Code::NotAllowed, text.to_owned());
+        let (code, text) = match refusal {
+            RoomRefusal::NotMember => not_allowed("you are not a member of this room"),
+            RoomRefusal::Deleted => not_allowed("this room was deleted"),
+            RoomRefusal::Archived => not_allowed("this room is archived: an owner can unarchive it"),
+            RoomRefusal::AnnouncementsOnly => not_allowed("only moderators and owners can post in this room"),
+            RoomRefusal::NeedsModerator => not_allowed("only moderators and owners of the room can do this"),
+            RoomRefusal::NeedsOwner => not_allowed("only owners of the room can do this"),
+            RoomRefusal::NeedsHigherRole => not_allowed("you can do this only to people with a lower role than yours"),
+            RoomRefusal::LastOwner => {
+                not_allowed("you are the only owner of this room: make somebody else an owner first")
+            }
+            RoomRefusal::Banned(name) => {
+                not_allowed(&format!("{name} is banned from this room: a moderator can lift the ban"))
+            }
+            RoomRefusal::NotAdded(name) => not_allowed(&format!("{name} is not a member of this room: add them first")),
+            RoomRefusal::Outdated => {
+                (Code::Outdated, "the settings of this room have changed meanwhile: check them and try again".into())
+            }
+            RoomRefusal::Full => (Code::RoomFull, format!("a room has at most {ROOM_MEMBERS_MAX} members")),
+            RoomRefusal::TooManyRooms(name) => {
+                (Code::RoomFull, format!("{name} is in {ROOMS_PER_USER_MAX} rooms, and must leave one first"))
+            }
+            RoomRefusal::UnknownUser(user) => (Code::NoSuchUser, format!("no account has the user id {user}")),
+        };
+        Rejection::new(code, text)
+    }
+}
+
 impl From<&ProposeError> for Rejection {
     fn from(error: &ProposeError) -> Rejection {
         match error {
@@ -188,7 +229,9 @@ impl From<RateLimited> for Rejection {
     fn from(RateLimited { kind, after }: RateLimited) -> Rejection {
         let text = match kind {
             RateKind::Signups => "many people have signed up from this address in a short time: try again later",
-            RateKind::Conversations => "you have begun many conversations in a short time: begin this one later",
+            RateKind::Conversations => {
+                "you have begun many conversations or added many people in a short time: try again later"
+            }
             RateKind::Writes => "you write faster than one account may: try again in a moment",
             RateKind::Requests => "you ask for more than one account may: try again in a moment",
         };

@@ -1,11 +1,14 @@
 //! Conversion of rows into messages of the protocol, which borrow their texts from the rows.
 
+use chat_state::room::RoomState;
 use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Person, Record};
-use wire::v2::reply::{Account, Changes, Conversations, Devices, Messages, Users};
+use wire::v2::reply::{Account, Changes, Conversations, Devices, Members, Messages, Revisions, Users};
+use wire::v2::room::{Notice, Role, Room};
 
 use crate::storage::query::conversations::Summary;
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::{self, Profile};
+use crate::storage::query::rooms::{self, ListedRoom, MemberPage};
 use crate::storage::query::sync::{ChangedReceipts, Deletion, SyncChunk, client_cursor};
 use crate::storage::query::timeline::{HistoryPage, StoredMessage};
 
@@ -16,7 +19,12 @@ pub(super) fn summary(summary: &Summary, has_backlog: bool, device: u64) -> Conv
         members: summary
             .members
             .iter()
-            .map(|member| Member { person: person(&member.person), delivered: member.delivered, read: member.read })
+            .map(|member| Member {
+                person: person(&member.person),
+                delivered: member.delivered,
+                read: member.read,
+                role: 0,
+            })
             .collect(),
         last_number: summary.last_number,
         unread: summary.unread,
@@ -25,7 +33,55 @@ pub(super) fn summary(summary: &Summary, has_backlog: bool, device: u64) -> Conv
         newest: summary.newest.as_ref().map(|newest| message(newest, device)),
         // The whole reply has its own `stale` flag.
         stale: false,
+        room: summary.room.as_ref().map(room),
+        role: summary.role.map_or(0, Role::number),
+        revised: summary.revised,
     }
+}
+
+pub(super) fn room(room: &chat_state::room::Room) -> Room<'_> {
+    if room.state == RoomState::Gone {
+        return Room { gone: true, ..Room::default() };
+    }
+    Room {
+        name: &room.name,
+        topic: &room.topic,
+        public: room.public,
+        history: room.history_from.is_some(),
+        announce: room.announce,
+        archived: room.state == RoomState::Archived,
+        gone: false,
+        size: room.size,
+        changed: room.changed,
+    }
+}
+
+pub(super) fn notice(chat_state::room::Notice { act, by, user, count }: chat_state::room::Notice) -> Notice {
+    Notice { act: act.number(), by, user, count }
+}
+
+pub(super) fn directory(rooms: &[ListedRoom], more: bool, stale: bool) -> Conversations<'_> {
+    let conversations = rooms.iter().map(|listed| Conversation {
+        conversation: listed.id,
+        room: Some(room(&listed.room)),
+        role: listed.role.number(),
+        ..Conversation::default()
+    });
+    Conversations { conversations: conversations.collect(), more, stale }
+}
+
+pub(super) fn members(page: &MemberPage, stale: bool) -> Members<'_> {
+    let members =
+        page.members.iter().map(|(one, role)| Member { person: person(one), role: role.number(), ..Member::default() });
+    Members { members: members.collect(), total: page.total, more: page.more, stale }
+}
+
+pub(super) fn revisions(found: &rooms::Revisions, stale: bool) -> Revisions {
+    Revisions { deleted: found.deleted.iter().map(deleted).collect(), cursor: found.cursor, more: found.more, stale }
+}
+
+fn deleted(&Deletion { id, conversation, number }: &Deletion) -> Deleted {
+    Deleted { id, conversation, number }
 }
 
 pub(super) fn conversations(summaries: &[Summary], device: u64, more: bool, stale: bool) -> Conversations<'_> {
@@ -41,11 +97,7 @@ pub(super) fn changes(chunk: &SyncChunk, device: u64, stale: bool) -> Changes<'_
     Changes {
         conversations: chunk.conversations.iter().map(|one| summary(one, backlog(one.conversation), device)).collect(),
         messages: chunk.messages.iter().map(|one| message(one, device)).collect(),
-        deleted: chunk
-            .deleted
-            .iter()
-            .map(|&Deletion { id, conversation, number }| Deleted { id, conversation, number })
-            .collect(),
+        deleted: chunk.deleted.iter().map(deleted).collect(),
         marks: chunk
             .receipts
             .iter()
@@ -77,7 +129,7 @@ pub(super) fn account(profile: &Profile, stale: bool) -> Account<'_> {
     }
 }
 
-fn person(person: &people::Person) -> Person<'_> {
+pub(super) fn person(person: &people::Person) -> Person<'_> {
     Person {
         user: person.user,
         username: &person.username,
@@ -111,6 +163,7 @@ fn message(message: &StoredMessage, device: u64) -> Message<'_> {
         text: &message.text,
         seq: message.seq_for(device),
         length: 0,
+        notice: message.notice.map(notice),
     }
 }
 
@@ -121,13 +174,21 @@ pub(super) fn page(page: &HistoryPage, offset: u64, device: u64, stale: bool) ->
         first.length = first.text.len() as u64;
         first.text = &first.text[first.text.floor_char_boundary(offset.min(first.length) as usize)..];
     }
-    Messages { messages, more: page.more, unread: page.unread, stale }
+    Messages {
+        messages,
+        more: page.more,
+        unread: page.unread,
+        stale,
+        cursor: if page.is_room { page.change } else { 0 },
+    }
 }
 
 /// Messages for the reply to `next`.
 #[derive(Debug)]
 pub(super) struct MessageRows {
     pub(super) messages: Vec<StoredMessage>,
+    /// Change number at which the messages of a room were read; 0 for a direct conversation.
+    pub(super) cursor: u64,
     /// Device that receives the reply. Only messages that it wrote show their sequence number.
     pub(super) device: u64,
     pub(super) stale: bool,
@@ -136,6 +197,6 @@ pub(super) struct MessageRows {
 impl MessageRows {
     pub(super) fn reply(&self, more: bool, unread: u64) -> Messages<'_> {
         let messages = self.messages.iter().map(|one| message(one, self.device)).collect();
-        Messages { messages, more, unread, stale: self.stale }
+        Messages { messages, more, unread, stale: self.stale, cursor: self.cursor }
     }
 }

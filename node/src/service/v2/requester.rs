@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use chat_state::op::EncodedOp;
+use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 use wire::v2::{Code, Reply};
 
@@ -22,6 +23,8 @@ pub(super) const ANONYMOUS: Identity = Identity { user: 0, device: 0, read_only:
 pub(super) struct Requester {
     pub(super) conn: ConnId,
     pub(super) form: Form,
+    /// Whether lists include rooms.
+    pub(super) has_rooms: bool,
     /// Id of the request; `None` for work of the session itself, which has no reply.
     pub(super) id: Option<u64>,
     /// Account and device that are logged in, or [`ANONYMOUS`].
@@ -79,7 +82,7 @@ pub(super) enum Update {
     Revoked(Box<Rejection>),
     /// The account is deleted, and the connection ends after the reply.
     AccountDeleted,
-    Synced(Found),
+    Synced(Box<Found>),
     NotSynced(ReadNumber),
     /// Unread messages of a conversation were read as of change number `change`; `left` of them remain. The session
     /// makes the reply, because only the session knows whether more have arrived meanwhile.
@@ -90,11 +93,7 @@ pub(super) enum Update {
         left: u64,
         shown: render::MessageRows,
     },
-    Types {
-        conversation: u64,
-        on: bool,
-        audience: Vec<u64>,
-    },
+    Types(GossipEvent),
     Watches {
         users: Box<[u64]>,
         known: Vec<u64>,

@@ -26,6 +26,8 @@ pub(in crate::service) struct V2Session {
     pub(super) takes_all: bool,
     /// Whether the hello has declined the list of nodes, the pin, and the pushes of the device's own messages.
     pub(super) is_lean: bool,
+    /// Whether the hello has asked for rooms.
+    pub(super) has_rooms: bool,
     /// Device whose key has opened this serial link; `None` on other connections.
     pub(super) serial_device: Option<u64>,
     /// Protocol state, which decides which requests are permitted now.
@@ -41,9 +43,11 @@ pub(in crate::service) struct V2Session {
     pub(super) noted_deadline: Option<Instant>,
     /// Users whose presence the client wants, sorted by id.
     pub(super) wanted: Box<[u64]>,
-    /// Users from `wanted` who share a conversation with the session's user. The client receives the presence of these
+    /// Users from `wanted` who share a conversation or the room in view with the session's user. The client receives the presence of these
     /// only.
     pub(super) watched: Box<[u64]>,
+    /// Room whose typing events the client wants, and whose members it may watch; 0 for none.
+    pub(super) room_in_view: u64,
     /// Reason for the end of the connection, sent in the last event; `None` while the connection goes on.
     pub(super) ending: Option<Box<Rejection>>,
     /// Whether the session is logging out its own device. The reply reports that logout, so no event does.
@@ -64,6 +68,7 @@ impl V2Session {
             form: Form { codec: client.codec, frame_max: None },
             takes_all: false,
             is_lean: false,
+            has_rooms: false,
             serial_device: None,
             client,
             secure,
@@ -75,6 +80,7 @@ impl V2Session {
             noted_deadline: None,
             wanted: Box::default(),
             watched: Box::default(),
+            room_in_view: 0,
             ending: None,
             logging_out: false,
             opened: now,
@@ -102,7 +108,13 @@ impl V2Session {
 
     /// Sender of request `id`; `None` for work of the session itself.
     pub(super) fn requester(&self, id: Option<u64>) -> Requester {
-        Requester { conn: self.client.conn, form: self.form, id, who: self.who().unwrap_or(ANONYMOUS) }
+        Requester {
+            conn: self.client.conn,
+            form: self.form,
+            has_rooms: self.has_rooms,
+            id,
+            who: self.who().unwrap_or(ANONYMOUS),
+        }
     }
 
     /// Creates the message with the reply to request `id`.

@@ -4,26 +4,25 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chat_state::effect::{Audience, Effect, EffectKind};
+use chat_state::effect::Audience;
 use chat_state::features::AdvanceReceipts;
-use chat_state::op::EncodedOp;
+use chat_state::op::{Cost, EncodedOp};
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION};
 use wire::replication::op::Auth;
 use wire::session::server::{Identity, Step};
 use wire::v2::code::Remedy;
 use wire::v2::event::{self, Bye};
-use wire::v2::item::{Deleted, Mark, Message, Node};
-use wire::v2::reply::{Changes, Welcome};
-use wire::v2::{Code, Event, List, Reply};
+use wire::v2::item::Node;
+use wire::v2::reply::Welcome;
+use wire::v2::{Code, Event, List, Reply, request};
 
 use super::accounts::Authenticate;
 use super::answer;
 use super::dispatch::{self, IdempotentWrite, Plan};
-use super::feed::PushAction;
-use super::form::Form;
 use super::job::{self, V2Job};
 use super::presence::Presence;
 use super::receipts::ReceiptBatch;
+use super::recent::RecentEffects;
 use super::rejection::Rejection;
 use super::requester::{ANONYMOUS, Done, Opening};
 use super::retries::UsedNumbers;
@@ -35,6 +34,7 @@ use crate::raft::io::propose::ProposeError;
 use crate::service::backend::{Cluster, NodeAddress, NodeNames};
 use crate::service::stall::StallDetector;
 use crate::service::work::Work;
+use crate::storage::query::sync::RoomSync;
 use crate::tunables::tunables;
 
 /// Retry-after hint, in milliseconds, for a write on a read-only session.
@@ -46,9 +46,8 @@ const WATCHED_PER_REQUEST: usize = 16;
 /// Origin of an in-flight write, to find its session when the outcome arrives.
 #[derive(Debug)]
 pub(in crate::service) enum Write {
-    /// Write for a request of a client. `wrong` is sent in place of the outcome. `opener` is the user whose new
-    /// conversation this write may open.
-    Request { conn: ConnId, id: u64, device: u64, seq: u64, opener: Option<u64>, wrong: Option<Rejection> },
+    /// Write for a request of a client. `wrong` is sent in place of the outcome.
+    Request { conn: ConnId, id: u64, who: Identity, seq: u64, cost: Cost, wrong: Option<Rejection> },
     /// Write of batched receipts, perhaps for several requests.
     Receipts { conn: ConnId },
 }
@@ -60,6 +59,9 @@ pub(in crate::service) struct V2<C> {
     pub(super) audience: Audience,
     /// Connections by the user who is logged in on them.
     pub(super) by_user: BTreeMap<u64, Vec<ConnId>>,
+    /// Connections by the rooms that their feeds follow.
+    pub(super) by_room: BTreeMap<u64, BTreeSet<ConnId>>,
+    pub(super) recent: RecentEffects,
     /// Deadlines of connections, at which batched receipts are written or a failed read is retried.
     pub(super) deadlines: BTreeSet<(Instant, ConnId)>,
     pub(super) presence: Presence,
@@ -69,50 +71,6 @@ pub(in crate::service) struct V2<C> {
     pub(super) pin: String,
     pub(super) stall_detector: StallDetector,
     pub(super) used_numbers: UsedNumbers,
-}
-
-/// One event in each codec, encoded when the first session needs it.
-#[derive(Default)]
-pub(super) struct Encoded {
-    by_codec: BTreeMap<u8, Vec<u8>>,
-}
-
-impl Encoded {
-    fn get(&mut self, form: Form, effect: &Effect) -> Vec<u8> {
-        let unbounded = Form { frame_max: None, ..form };
-        let whole = self.by_codec.entry(form.codec as u8).or_insert_with(|| encode(unbounded, effect, 0));
-        if form.takes(whole.len()) { whole.clone() } else { encode(form, effect, 0) }
-    }
-}
-
-/// Encodes a change that is pushed as an event of its own. A message holds its sequence number only if `device` has
-/// written it.
-fn encode(form: Form, effect: &Effect, device: u64) -> Vec<u8> {
-    let id = effect.id;
-    let event = match &effect.kind {
-        EffectKind::Message { conversation, number, sender, time_ms, text, device: by, seq } => {
-            Event::Message(Message {
-                id,
-                conversation: *conversation,
-                number: *number,
-                sender: *sender,
-                time_ms: *time_ms,
-                text,
-                seq: if device != 0 && *by == device { *seq } else { 0 },
-                length: 0,
-            })
-        }
-        EffectKind::Deleted { conversation, number } => {
-            Event::Deleted(Deleted { id, conversation: *conversation, number: *number })
-        }
-        EffectKind::Receipts { conversation, user, delivered, read } => {
-            let mark = Mark { conversation: *conversation, user: *user, delivered: *delivered, read: *read };
-            Event::Mark(event::Moved { id, mark })
-        }
-        // Sessions read all other changes from the rows.
-        _ => return Vec::new(),
-    };
-    answer::event(form, event)
 }
 
 pub(super) fn node_list(nodes: &[NodeAddress]) -> List<'_, Node<'_>> {
@@ -146,9 +104,9 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn execute(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
         match plan {
-            Plan::Welcome { frame_max, all, lean } => {
+            Plan::Welcome { frame_max, all, lean, rooms } => {
                 session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
-                (session.takes_all, session.is_lean) = (all, lean);
+                (session.takes_all, session.is_lean, session.has_rooms) = (all, lean, rooms);
                 let welcome = Reply::Welcome(Welcome {
                     samira: session.machine.version().unwrap_or(PROTOCOL_VERSION),
                     cluster: &self.node_names.cluster,
@@ -159,6 +117,7 @@ impl<C: Cluster> V2<C> {
                     pipeline: PIPELINE_MAX as u64,
                     nodes: if lean { List::new() } else { node_list(&self.nodes) },
                     pin: if lean { "" } else { &self.pin },
+                    rooms,
                 });
                 let reply =
                     session.reply(id, welcome).with_idle_timeout(Duration::from_millis(tunables().silence_ms_max));
@@ -183,8 +142,8 @@ impl<C: Cluster> V2<C> {
                     self.answer(session, id, &Err(Rejection::new(Code::OutOfPlace, "this is being answered already")));
                 }
             }
-            Plan::Watch(users) => {
-                if let Err(limited) = self.watch_asked(session, id, users) {
+            Plan::Watch(watch) => {
+                if let Err(limited) = self.watch_asked(session, id, watch) {
                     self.answer(session, id, &Err(Rejection::from(limited)));
                 }
             }
@@ -256,7 +215,7 @@ impl<C: Cluster> V2<C> {
     /// # Errors
     /// [`Rejection`] when the write is refused before the cluster receives it. Its sequence number is then still free.
     fn try_propose(&mut self, session: &mut V2Session, id: u64, write: IdempotentWrite) -> Result<(), Rejection> {
-        let (Identity { user, device, .. }, seq) = (session.who().unwrap_or(ANONYMOUS), write.seq);
+        let (who @ Identity { user, device, .. }, seq) = (session.who().unwrap_or(ANONYMOUS), write.seq);
         if let Some(after) = session.held_for(seq, self.work.now()) {
             return Err(Rejection::blocked_by_earlier_write(after));
         }
@@ -267,8 +226,7 @@ impl<C: Cluster> V2<C> {
             admitted => admitted,
         };
         let mut submit = |IdempotentWrite { op, wrong, .. }| {
-            let opener = op.cost().may_open_conversation.then_some(user);
-            let waiting = Write::Request { conn: session.client.conn, id, device, seq, opener, wrong };
+            let waiting = Write::Request { conn: session.client.conn, id, who, seq, cost: op.cost(), wrong };
             self.work.submit(&op.command(Auth::Sequenced { device, seq }), waiting)
         };
         Ok(match admitted.and_then(|()| submit(write)) {
@@ -300,10 +258,15 @@ impl<C: Cluster> V2<C> {
     /// Begins a read of the changes after the session's cursor, for a request or for a push.
     pub(super) fn read(&mut self, session: &mut V2Session, request: Option<u64>) {
         let mut from = session.feed.from();
+        let rooms = match (session.has_rooms, session.takes_all) {
+            (false, _) => RoomSync::Off,
+            (true, false) => RoomSync::Summaries,
+            (true, true) => RoomSync::All,
+        };
         if session.takes_all {
             from.unread_left = Some(u32::MAX);
         }
-        let job = V2Job::Sync { from, limit: session.feed.limit(request) };
+        let job = V2Job::Sync { from, rooms, limit: session.feed.limit(request) };
         self.spawn(session, request, job);
     }
 
@@ -369,16 +332,22 @@ impl<C: Cluster> V2<C> {
     ///
     /// # Errors
     /// [`RateLimited`] when the account sends too many requests.
-    fn watch_asked(&mut self, session: &mut V2Session, id: u64, users: &[u64]) -> Result<(), RateLimited> {
+    fn watch_asked(&mut self, session: &mut V2Session, id: u64, watch: &request::Watch) -> Result<(), RateLimited> {
+        let users = &watch.users;
         let units = 1 + u32::try_from(users.len() / WATCHED_PER_REQUEST).expect("a request has a bound");
         self.work.backend.rate_limits.request(session.who().map_or(0, |who| who.user), units)?;
         let mut users = users.to_vec();
         users.sort_unstable();
         users.dedup();
-        session.wanted = users.into();
-        let users = session.wanted.clone();
-        self.spawn(session, Some(id), V2Job::Watch { users });
+        (session.wanted, session.room_in_view) = (users.into(), watch.conversation);
+        self.find_watched(session, Some(id));
         Ok(())
+    }
+
+    /// Begins the search for the wanted users whose presence the session may see.
+    pub(super) fn find_watched(&mut self, session: &mut V2Session, id: Option<u64>) {
+        let job = V2Job::Watch { users: session.wanted.clone(), room: session.room_in_view };
+        self.spawn(session, id, job);
     }
 
     /// Replaces the users that a connection watches. Their ids must be sorted.
@@ -404,8 +373,7 @@ impl<C: Cluster> V2<C> {
     /// Repeats the search if some wanted users shared no conversation with the user so far.
     pub(super) fn refresh_watched(&mut self, session: &mut V2Session) {
         if session.wanted != session.watched {
-            let users = session.wanted.clone();
-            self.spawn(session, None, V2Job::Watch { users });
+            self.find_watched(session, None);
         }
     }
 
@@ -443,39 +411,24 @@ impl<C: Cluster> V2<C> {
         }
         self.audience.leave(user);
         self.presence.left(user, self.work.now());
-        session.wanted = Box::default();
+        self.follow(session, &session.feed.rooms());
+        (session.wanted, session.room_in_view) = Default::default();
         self.watch(session, Box::default());
     }
 
-    // ---- changes for one session ----
-
-    pub(super) fn effect(&mut self, session: &mut V2Session, effect: &Effect, encoded: &mut Encoded) {
-        let Some(who) = session.who() else { return };
-        if let EffectKind::DeviceRevoked { device, why, .. } = effect.kind {
-            if device == who.device {
-                self.revoked(session, Rejection::revoked(why));
+    /// Updates `by_room` for a session that followed the rooms `before`. One that has left follows none.
+    pub(super) fn follow(&mut self, session: &V2Session, before: &[u64]) {
+        let (conn, now) = (session.client.conn, session.entered.map(|_| session.feed.rooms()).unwrap_or_default());
+        for room in before.iter().filter(|room| now.binary_search(room).is_err()) {
+            if let Some(conns) = self.by_room.get_mut(room)
+                && conns.remove(&conn)
+                && conns.is_empty()
+            {
+                self.by_room.remove(room);
             }
-            return;
         }
-        if let EffectKind::Conversation { .. } = effect.kind {
-            self.refresh_watched(session);
-        }
-        match session.feed.applied(effect) {
-            PushAction::Nothing => {}
-            PushAction::Read => self.read(session, None),
-            PushAction::Event => {
-                let (conn, form) = (session.client.conn, session.form);
-                let own = matches!(effect.kind, EffectKind::Message { device, .. } if device == who.device);
-                let bytes = match (own, session.is_lean) {
-                    // The device has the text, and needs only its new cursor.
-                    (true, true) => {
-                        answer::event(form, Event::Update(Changes { cursor: effect.id, ..Changes::default() }))
-                    }
-                    (true, false) => encode(form, effect, who.device),
-                    (false, _) => encoded.get(form, effect),
-                };
-                self.work.out.push(Outgoing::push(conn, bytes));
-            }
+        for &room in now.iter().filter(|room| before.binary_search(room).is_err()) {
+            self.by_room.entry(room).or_default().insert(conn);
         }
     }
 

@@ -1,0 +1,215 @@
+//! Fan-out: pushes effects to the sessions that may see them (docs/adr/0048).
+//!
+//! A push is built from the effect alone. Its frame is encoded once per codec, and shared by all receivers.
+
+use std::sync::Arc;
+
+use chat_state::effect::{Applied, Effect, EffectKind, Scope};
+use wire::codec::Codec;
+use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
+use wire::replication::rpc::GossipEvent;
+use wire::session::server::Identity;
+use wire::v2::Event;
+use wire::v2::event::{self, RoomChanged};
+use wire::v2::item::{Deleted, Mark, Message};
+use wire::v2::reply::Changes;
+
+use super::feed::PushAction;
+use super::form::Form;
+use super::rejection::Rejection;
+use super::session::V2Session;
+use super::shared::V2;
+use super::{answer, render};
+use crate::bridge::{ConnId, Outgoing};
+use crate::service::backend::Cluster;
+use crate::service::sessions::Sessions;
+
+/// The frames of one event, each encoded when the first session needs it.
+#[derive(Default)]
+struct Frames(Vec<(Variant, Arc<[u8]>)>);
+
+/// What makes two frames of an event differ: the codec, the largest frame, and whether long texts are whole.
+type Variant = (Codec, Option<usize>, bool);
+
+impl Frames {
+    fn get<'e>(&mut self, form: Form, is_whole: bool, event: impl FnOnce() -> Event<'e>) -> Arc<[u8]> {
+        let variant = (form.codec, form.frame_max, is_whole);
+        if let Some((_, frame)) = self.0.iter().find(|(known, _)| *known == variant) {
+            return Arc::clone(frame);
+        }
+        let frame: Arc<[u8]> = answer::event(form, event()).into();
+        // Clients choose `frame_max`, so they must not be able to make the search long.
+        if form.frame_max.is_none() || self.0.len() < 16 {
+            self.0.push((variant, Arc::clone(&frame)));
+        }
+        frame
+    }
+}
+
+impl<C: Cluster> V2<C> {
+    /// Sends effects of applied entries to the sessions that may see them.
+    pub(in crate::service) fn applied(&mut self, sessions: &mut Sessions, applied: Applied) {
+        match applied {
+            Applied::Effects(effects) => effects.into_iter().for_each(|effect| self.fan_out(sessions, effect)),
+            Applied::Missed(users) => self.missed(sessions, |who| users.binary_search(&who.user).is_ok()),
+            Applied::Replaced => self.missed(sessions, |_| true),
+        }
+    }
+
+    fn fan_out(&mut self, sessions: &mut Sessions, effect: Effect) {
+        let conns: Vec<ConnId> = match effect.scope {
+            Scope::Audience => {
+                effect.audience.iter().filter_map(|user| self.by_user.get(user)).flatten().copied().collect()
+            }
+            Scope::Room(room) => self.by_room.get(&room).into_iter().flatten().copied().collect(),
+            Scope::Everybody => self.by_user.values().flatten().copied().collect(),
+        };
+        let mut frames = Frames::default();
+        for conn in conns {
+            let Some(session) = sessions.v2(conn) else { continue };
+            match effect.kind {
+                EffectKind::DeviceRevoked { device, why, .. }
+                    if session.who().is_some_and(|who| who.device == device) =>
+                {
+                    self.revoked(session, Rejection::revoked(why));
+                }
+                EffectKind::Conversation { .. } => self.refresh_watched(session),
+                EffectKind::Membership { conversation } if conversation == session.room_in_view => {
+                    self.find_watched(session, None);
+                }
+                _ => {}
+            }
+            self.push(session, &effect, &mut frames);
+        }
+        self.recent.push(effect);
+    }
+
+    /// Pushes the effects that were applied during the session's last read, or reads again if some were evicted.
+    pub(super) fn replay(&mut self, session: &mut V2Session) {
+        let cursor = session.feed.position();
+        let is_evicted = (self.recent.evicted > cursor && session.feed.has_skipped_changes())
+            || (self.recent.evicted_shared > cursor && session.has_rooms);
+        if is_evicted && session.feed.missed() == PushAction::Read {
+            return self.read(session, None);
+        }
+        let recent = std::mem::take(&mut self.recent);
+        recent.above(cursor).for_each(|effect| self.push(session, effect, &mut Frames::default()));
+        self.recent = recent;
+    }
+
+    /// Pushes an effect to a session, if it is for that session.
+    fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: &mut Frames) {
+        let Some(who) = session.who().filter(|who| is_receiver(effect, who.user, session.has_rooms)) else { return };
+        let (conn, form) = (session.client.conn, session.form);
+        let is_own = matches!(effect.kind, EffectKind::Message { device, .. } if device == who.device && device != 0);
+        let is_whole = is_own || session.takes_all || !matches!(effect.scope, Scope::Room(_));
+        let event = || event(effect, who, is_whole);
+        let outgoing = match session.feed.applied(effect, who.user) {
+            PushAction::Nothing => return,
+            PushAction::Read => return self.read(session, None),
+            // The device has the text, and needs only its new cursor.
+            PushAction::Event if is_own && session.is_lean => {
+                session.event(Event::Update(Changes { cursor: effect.id, ..Changes::default() }))
+            }
+            PushAction::Event if is_own => session.event(event()),
+            PushAction::Event => Outgoing::push_shared(conn, frames.get(form, is_whole, event)),
+            PushAction::Update => session.event(as_update(event(), session.feed.client_cursor())),
+            PushAction::Summary(conversation) => {
+                let summary = session.feed.backlog_summary(conversation);
+                let conversations = summary.map(|one| render::summary(one, true, who.device)).into_iter().collect();
+                let cursor = session.feed.client_cursor();
+                session.event(Event::Update(Changes { conversations, cursor, ..Changes::default() }))
+            }
+        };
+        self.work.out.push(outgoing);
+    }
+
+    /// Makes the sessions that `affects` selects read from their cursors, because effects for them were dropped.
+    pub(in crate::service) fn missed(&mut self, sessions: &mut Sessions, affects: impl Fn(Identity) -> bool) {
+        for session in sessions.all_v2() {
+            if session.who().is_some_and(&affects) {
+                self.refresh_watched(session);
+                if session.feed.missed() == PushAction::Read {
+                    self.read(session, None);
+                }
+            }
+        }
+    }
+
+    /// Sends a typing event to the other members on this node. In a room, only those who have it in view get it.
+    pub(super) fn push_typing(&mut self, sessions: &mut Sessions, item: &GossipEvent) {
+        let (conversation, user, on, conns): (_, _, _, Vec<ConnId>) = match *item {
+            GossipEvent::Typing { conversation, user, on, ref audience } => (
+                conversation,
+                user,
+                on,
+                audience.iter().filter_map(|user| self.by_user.get(user)).flatten().copied().collect(),
+            ),
+            GossipEvent::RoomTyping { room, user, on } if self.work.backend.rate_limits.allow_room_typing(room) => {
+                let has_in_view = |conn: &ConnId| {
+                    sessions.v2(*conn).is_some_and(|session| session.room_in_view == room && session.feed.follows(room))
+                };
+                (room, user, on, self.by_room.get(&room).into_iter().flatten().copied().filter(has_in_view).collect())
+            }
+            _ => return,
+        };
+        for conn in conns {
+            if let Some(session) = sessions.v2(conn).filter(|session| session.entered != Some(user)) {
+                let frame = answer::event(session.form, Event::Typing(event::Typing { conversation, user, on }));
+                self.work.out.push(Outgoing::ephemeral(conn, frame));
+            }
+        }
+    }
+}
+
+/// Whether an effect may be for a session of `user`. The feed knows which rooms the session follows.
+fn is_receiver(effect: &Effect, user: u64, has_rooms: bool) -> bool {
+    let is_in_audience = || effect.audience.binary_search(&user).is_ok();
+    match (effect.scope, &effect.kind) {
+        (Scope::Audience, EffectKind::Membership { .. } | EffectKind::RoomRead { .. }) => has_rooms && is_in_audience(),
+        (Scope::Audience, _) => is_in_audience(),
+        (Scope::Room(_), _) => has_rooms,
+        (Scope::Everybody, _) => has_rooms || is_in_audience(),
+    }
+}
+
+/// The event of an effect. A message has its sequence number only if the device of `who` has written it.
+fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
+    let id = effect.id;
+    match effect.kind {
+        EffectKind::Message { conversation, number, sender, time_ms, ref text, device, seq, notice } => {
+            let end = if is_whole { text.len() } else { text.floor_char_boundary(ROOM_PUSH_TEXT_BYTES_MAX) };
+            let length = if end < text.len() { text.len() as u64 } else { 0 };
+            let (text, seq, notice) =
+                (&text[..end], if device == who.device { seq } else { 0 }, notice.map(render::notice));
+            Event::Message(Message { id, conversation, number, sender, time_ms, text, seq, length, notice })
+        }
+        EffectKind::Deleted { conversation, number } => Event::Deleted(Deleted { id, conversation, number }),
+        EffectKind::Receipts { conversation, user, delivered, read } => {
+            Event::Mark(event::Moved { id, mark: Mark { conversation, user, delivered, read } })
+        }
+        EffectKind::RoomRead { conversation, read } => {
+            Event::Mark(event::Moved { id, mark: Mark { conversation, user: who.user, delivered: 0, read } })
+        }
+        EffectKind::Room { conversation, ref room } => {
+            Event::Room(RoomChanged { id, conversation, room: render::room(room) })
+        }
+        EffectKind::Person(ref person) => {
+            Event::Update(Changes { people: vec![render::person(person)], cursor: id, ..Changes::default() })
+        }
+        // The feed has these read from the rows.
+        _ => Event::Update(Changes::default()),
+    }
+}
+
+/// An event as an update with this cursor, for a client whose cursor must not advance to the event's id.
+fn as_update(event: Event<'_>, cursor: u64) -> Event<'_> {
+    let none = Changes { cursor, ..Changes::default() };
+    Event::Update(match event {
+        Event::Message(message) => Changes { messages: vec![message], ..none },
+        Event::Deleted(deleted) => Changes { deleted: vec![deleted], ..none },
+        Event::Mark(moved) => Changes { marks: vec![moved.mark], ..none },
+        Event::Update(changes) => Changes { cursor, ..changes },
+        _ => none,
+    })
+}

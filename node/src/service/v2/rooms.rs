@@ -1,0 +1,98 @@
+//! The reads that only rooms need: the directory, members, names of senders, and revisions.
+
+use wire::limits::{
+    CONVERSATIONS_PER_REPLY_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_PATTERN_BYTES_MAX,
+};
+use wire::names::Pattern;
+use wire::replication::command::RoomRefusal;
+use wire::v2::room::Role;
+use wire::v2::{Code, Reply, request};
+
+use super::rejection::Rejection;
+use super::render;
+use super::requester::{Done, Requester};
+use crate::service::backend::{Backend, Cluster, Read};
+use crate::storage::query::QueryError;
+use crate::storage::query::rooms::{MemberFilter, NotListed};
+
+/// A read about rooms, with its arguments checked.
+#[derive(Debug)]
+pub(super) enum RoomJob {
+    Directory { pattern: Pattern, skip: u64, limit: u64 },
+    Members { room: u64, filter: MemberFilter },
+    People(Vec<u64>),
+    Revisions(request::Revisions),
+}
+
+/// Number of items to return when a client requests `asked`, where 0 means `max`.
+pub(super) fn at_most(asked: u64, max: usize) -> usize {
+    match usize::try_from(asked) {
+        Ok(0) | Err(_) => max,
+        Ok(asked) => asked.min(max),
+    }
+}
+
+/// Parses the search pattern of a request.
+pub(super) fn pattern(text: &str) -> Result<Pattern, Rejection> {
+    if text.len() > SEARCH_PATTERN_BYTES_MAX {
+        return Err(Rejection::new(Code::Malformed, "this pattern is too long"));
+    }
+    Ok(Pattern::parse(text))
+}
+
+impl RoomJob {
+    pub(super) fn members(request: &request::Members<'_>) -> Result<RoomJob, Rejection> {
+        let &request::Members { conversation: room, after, limit, role, read, .. } = request;
+        let role = match Role::from_number(role) {
+            Some(role) if role != Role::Out => Some(role),
+            None if role == 0 => None,
+            _ => return Err(Rejection::new(Code::Malformed, "role is 1, 3, 4 or 5, or left out")),
+        };
+        let (read, count) = ((read != 0).then_some(read), at_most(limit, PEOPLE_PER_REPLY_MAX));
+        Ok(RoomJob::Members {
+            room,
+            filter: MemberFilter { pattern: pattern(request.pattern)?, role, read, after, count },
+        })
+    }
+}
+
+pub(super) async fn run<C: Cluster>(
+    backend: &Backend<C>,
+    job: RoomJob,
+    requester: Requester,
+) -> Result<Done, Rejection> {
+    let user = requester.who.user;
+    let read = backend.read(requester.who, move |reader, stale| {
+        Ok(match job {
+            RoomJob::Directory { pattern, skip, limit } => {
+                let (rooms, more) =
+                    reader.directory(user, &pattern, skip, at_most(limit, CONVERSATIONS_PER_REPLY_MAX))?;
+                Ok(requester.reply(Reply::Conversations(render::directory(&rooms, more, stale))))
+            }
+            RoomJob::Members { room, filter } => {
+                let page = reader.room_members(user, room, &filter)?;
+                page.map(|page| requester.reply(Reply::Members(render::members(&page, stale))))
+            }
+            RoomJob::People(users) => {
+                let found = users.into_iter().filter_map(|user| reader.person(user).transpose());
+                let people = found.collect::<Result<Vec<_>, QueryError>>()?;
+                Ok(requester.reply(Reply::Users(render::people(&people, people.len() as u64, stale))))
+            }
+            RoomJob::Revisions(request::Revisions { conversation, after, limit }) => {
+                let found = requester.form.most_that_fit(
+                    at_most(limit, MESSAGES_PER_REPLY_MAX),
+                    |count| reader.revisions(user, conversation, after, count),
+                    |found| Some(Reply::Revisions(render::revisions(found.as_ref()?, stale))),
+                )?;
+                let done = found.map(|found| requester.reply(Reply::Revisions(render::revisions(&found, stale))));
+                done.ok_or(NotListed::NoSuchRoom)
+            }
+        })
+    });
+    let Read { value, stale } = read.await?;
+    value.map_err(|why| match why {
+        NotListed::NoSuchRoom => Rejection::no_such_conversation(stale),
+        NotListed::NeedsModerator => Rejection::from(&RoomRefusal::NeedsModerator),
+        NotListed::NotOwnMessage => Rejection::new(Code::NotYours, "only its sender can see who has read a message"),
+    })
+}
