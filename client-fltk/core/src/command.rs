@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 use wire::v2::item;
 use zeroize::Zeroizing;
 
-use crate::model::{Delta, Message, Model, Person, Refusal, Target, Text, Write};
+use crate::model::{Delta, Message, Model, Person, Refusal, Role, RoomSettings, Target, Text, Write};
 
 /// Lowercase hex SHA-256 of a password, as sent on the wire. Redacted in debug output and zeroized on drop.
 #[derive(Clone, PartialEq, Eq)]
@@ -80,7 +80,8 @@ pub enum Command {
         key: u64,
     },
     /// Queues any idempotent write in the outbox. Answered once the cluster has applied it: with [`Answer::Count`] if
-    /// the reply is `removed`, and otherwise with [`Answer::Done`].
+    /// the reply is `removed`, with [`Answer::Stored`] for a new room, and otherwise with [`Answer::Done`]. The answer to
+    /// a write that changes a room waits until the model shows the result.
     Write(Write),
     /// Marks messages as read. The model changes immediately, and the read receipt is sent soon after. Answered with
     /// [`Answer::Done`] immediately.
@@ -100,6 +101,10 @@ pub enum Command {
     /// Sets the users whose presence the nodes report, by id, on this connection and later ones. Ids beyond
     /// [`wire::limits::WATCHED_MAX`] are ignored. Answered with [`Answer::Done`] immediately.
     Watch(Vec<u64>),
+    /// Sets the conversation in view, on this connection and later ones. If it is a room, the node reports who types in
+    /// it, [`Command::Watch`] may name its members, and its cut texts are fetched. A change also sends the read receipts
+    /// of rooms without delay. Answered with [`Answer::Done`] immediately.
+    View(Option<u64>),
     /// Saves a draft; an empty text deletes it. Answered with [`Answer::Done`] once it is on disk.
     Draft {
         /// Id of the conversation.
@@ -122,6 +127,36 @@ pub enum Command {
         /// Maximum number of messages.
         limit: u64,
     },
+    /// Fetches the messages of a room above a number from the node, oldest first. Answered with [`Answer::After`].
+    After {
+        /// Id of the room.
+        conversation: u64,
+        /// Exclusive lower bound on message numbers.
+        after: u64,
+    },
+    /// Searches the directory of public rooms. Answered with [`Answer::Rooms`].
+    Rooms {
+        /// Pattern for the name, as in [`Command::Users`].
+        pattern: String,
+        /// Number of matches to skip.
+        skip: u64,
+        /// Maximum number of matches; 0 uses the node's default.
+        limit: u64,
+    },
+    /// Lists members of a room, and adds them to the model's people. Answered with [`Answer::Members`].
+    Members {
+        /// Id of the room.
+        conversation: u64,
+        /// Which members to list.
+        filter: MemberFilter,
+        /// The page begins above this user id.
+        after: u64,
+        /// Maximum number of members; 0 uses the node's default.
+        limit: u64,
+    },
+    /// Fetches people by id, and adds them to the model. Ids beyond [`wire::limits::PEOPLE_PER_REPLY_MAX`] and unknown
+    /// ones are skipped. Answered with [`Answer::People`].
+    People(Vec<u64>),
     /// Searches for people. Answered with [`Answer::People`].
     Users {
         /// Part of a name, or a whole name with the wildcards `*` and `?`; an empty pattern finds everybody.
@@ -164,6 +199,37 @@ pub enum Command {
     ConnectNow,
 }
 
+/// Conditions that a listed member must all meet. The default lists every member.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct MemberFilter {
+    /// Pattern for the user name or nickname, as in [`Command::Users`].
+    pub pattern: String,
+    /// The only role to list. Moderators may list [`Role::Banned`].
+    pub role: Option<Role>,
+    /// Number of one of the user's own messages, to list the others who have read it; 0 for none.
+    pub read: u64,
+}
+
+/// Member of a room.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListedMember {
+    /// Id and names of the member.
+    pub person: Person,
+    /// Role of the member.
+    pub role: Role,
+}
+
+/// Room in the public directory.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListedRoom {
+    /// Id of the room.
+    pub conversation: u64,
+    /// Settings and size of the room.
+    pub settings: RoomSettings,
+    /// The user's own role; [`Role::Out`] if the user may join.
+    pub role: Role,
+}
+
 /// Device that is logged in to this account.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct ListedDevice {
@@ -196,7 +262,7 @@ impl From<&item::Device<'_>> for ListedDevice {
 pub enum Answer {
     /// The command succeeded and has no result.
     Done,
-    /// The cluster has stored the message.
+    /// The cluster has stored the message, or created the room with its first notice.
     Stored {
         /// Id of the conversation; 0 if this device does not know it.
         conversation: u64,
@@ -214,6 +280,33 @@ pub enum Answer {
         /// Messages of one page, without deleted ones.
         messages: Vec<Message>,
         /// True if more messages follow in the same direction.
+        more: bool,
+        /// True if no majority of the nodes confirmed the answer, which may be outdated then.
+        stale: bool,
+    },
+    /// Messages of a room that follow a number. The model holds them too.
+    After {
+        /// All messages up to `upto` that are not deleted, oldest first and with their whole texts.
+        messages: Vec<Message>,
+        /// Number up to which the answer is complete, and the `after` of the next command.
+        upto: u64,
+    },
+    /// Public rooms that a search found.
+    Rooms {
+        /// One page of matches, in the order of their names.
+        rooms: Vec<ListedRoom>,
+        /// True if more matches follow.
+        more: bool,
+        /// True if no majority of the nodes confirmed the answer, which may be outdated then.
+        stale: bool,
+    },
+    /// Members of a room.
+    Members {
+        /// One page of members, by ascending user id.
+        members: Vec<ListedMember>,
+        /// Number of all members who pass the filter.
+        total: u64,
+        /// True if more members follow.
         more: bool,
         /// True if no majority of the nodes confirmed the answer, which may be outdated then.
         stale: bool,

@@ -38,6 +38,9 @@ pub const MAJORITY_PROBE_MS: u64 = 2_000;
 /// Time for which receipts are batched. Nodes batch them for as long (section 17 of docs/wire.md).
 pub const RECEIPT_BATCH_MS: u64 = 250;
 
+/// Minimum interval between read receipts for rooms. Each is a write, and a large room has many readers.
+pub const ROOM_RECEIPT_INTERVAL_MS: u64 = 5_000;
+
 /// Maximum length of a name or pattern in a command. Nodes have lower limits; this one only bounds the frame size.
 pub const FIELD_BYTES_MAX: usize = 1024;
 

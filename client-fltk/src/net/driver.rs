@@ -49,6 +49,8 @@ pub struct Settings {
     /// Lets other programs of the same user attach to this driver (see [`super::sharing`]). Meant for programs that run
     /// for long.
     pub shares_profile: bool,
+    /// Asks nodes to deliver every message in order, as [`Options::all`] describes.
+    pub all: bool,
 }
 
 impl Default for Settings {
@@ -61,6 +63,7 @@ impl Default for Settings {
             plaintext_any: false,
             device_name,
             shares_profile: false,
+            all: false,
         }
     }
 }
@@ -144,6 +147,7 @@ impl Driver {
             plaintext_any: settings.plaintext_any,
             addresses,
             incarnation: random(),
+            all: settings.all,
         };
         let dialler = Dialler::new(link_pin, &store.setting(DNS_CACHE_SETTING)?.unwrap_or_default());
         let engine = Engine::new(options, store.identity().clone(), &store.addresses()?, model, clock.now());
@@ -471,6 +475,7 @@ impl Worker {
         let deadline = self.clock.monotonic().after(SHUTDOWN_MS_MAX);
         let mut events = Events::with_capacity(16);
         self.take_commands()?;
+        self.engine.flush_receipts();
         loop {
             self.turn()?;
             let unsent = self.connection().is_some_and(|socket| socket.unsent() > 0);

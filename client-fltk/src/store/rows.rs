@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use client_core::model::orphaned::{ORPHANED_ID_MIN, next_range};
 use client_core::model::{
-    Account, Conversation, Message, Model, Outgoing, Person, Receipts, Record, Refusal, Text, Write, WriteState,
-    is_orphaned,
+    Account, Conversation, Message, Model, Notice, Outgoing, Person, Receipts, Record, Refusal, Role, Room,
+    RoomSettings, Text, Write, WriteState, is_orphaned,
 };
 use client_core::store::Identity;
 use rusqlite::{Connection, Params, Row, Transaction, params};
@@ -29,7 +29,7 @@ pub(super) fn number(row: &Row<'_>, column: usize) -> rusqlite::Result<u64> {
 pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> rusqlite::Result<()> {
     if touched.wipe {
         to.execute_batch(
-            "DELETE FROM outbox; DELETE FROM drafts; DELETE FROM people; DELETE FROM records;
+            "DELETE FROM outbox; DELETE FROM drafts; DELETE FROM people; DELETE FROM records; DELETE FROM rooms;
              DELETE FROM conversations; DELETE FROM members; DELETE FROM messages; DELETE FROM spans;",
         )?;
     }
@@ -42,20 +42,25 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
         execute(to, "UPDATE identity SET user = ?1, username = ?2, nickname = ?3, view_limit = ?4", row)?;
     }
     if touched.cursor {
-        execute(to, "UPDATE identity SET cursor = ?1", [integer(model.cursor)])?;
+        let row = params![integer(model.cursor), model.rooms_skipped];
+        execute(to, "UPDATE identity SET cursor = ?1, rooms_skipped = ?2", row)?;
     }
     for person in touched.people.iter().filter_map(|user| model.people.get(user)) {
         write_person(to, person)?;
     }
-    for conversation in touched.conversations.iter().filter_map(|id| model.conversations.get(id)) {
-        write_conversation(to, conversation)?;
+    for &id in &touched.conversations {
+        match model.conversations.get(&id) {
+            Some(conversation) => write_conversation(to, conversation, model.me())?,
+            None => delete_conversation(to, id, model)?,
+        }
     }
     for &(id, number) in &touched.messages {
         if let Some(message) = model.conversations.get(&id).and_then(|found| found.messages.get(&number)) {
             write_message(to, id, message)?;
         } else {
             // A deleted message that is not in memory may still be on disk.
-            let sql = "UPDATE messages SET deleted = 1, text = '' WHERE conversation = ?1 AND number = ?2";
+            let sql = "UPDATE messages SET deleted = 1, text = '', length = 0, notice_act = NULL
+                       WHERE conversation = ?1 AND number = ?2";
             execute(to, sql, [integer(id), integer(number)])?;
         }
     }
@@ -103,20 +108,22 @@ fn orphan_history(to: &Transaction<'_>, touched: &Touched, model: &Model) -> rus
     execute(
         to,
         "UPDATE OR IGNORE messages SET conversation = conversation + ?3,
-            sender = CASE WHEN sender = ?2 OR sender >= ?1 THEN sender ELSE sender + ?3 END
+            sender = sender + iif(sender IN (0, ?2) OR sender >= ?1, 0, ?3),
+            notice_by = notice_by + iif(notice_by IN (0, ?2) OR notice_by >= ?1, 0, ?3),
+            notice_user = notice_user + iif(notice_user IN (0, ?2) OR notice_user >= ?1, 0, ?3)
          WHERE conversation < ?1",
         [orphaned_min, me, range],
     )?;
     execute(to, "DELETE FROM messages WHERE conversation < ?1", [orphaned_min])?;
     to.execute_batch(
-        "DELETE FROM people; DELETE FROM conversations; DELETE FROM members; DELETE FROM spans;
+        "DELETE FROM people; DELETE FROM conversations; DELETE FROM members; DELETE FROM spans; DELETE FROM rooms;
          DELETE FROM records; DELETE FROM outbox WHERE state = 'stored';",
     )?;
     for person in model.people.values().filter(|person| is_orphaned(person.user)) {
         write_person(to, person)?;
     }
     for conversation in model.conversations.values().filter(|conversation| is_orphaned(conversation.id)) {
-        write_conversation(to, conversation)?;
+        write_conversation(to, conversation, model.me())?;
         for message in conversation.messages.values() {
             write_message(to, conversation.id, message)?;
         }
@@ -133,9 +140,44 @@ fn execute(to: &Transaction<'_>, sql: &str, params: impl Params) -> rusqlite::Re
     to.prepare_cached(sql)?.execute(params).map(drop)
 }
 
-fn write_conversation(to: &Transaction<'_>, conversation: &Conversation) -> rusqlite::Result<()> {
+/// Deletes everything of a room that the model has dropped.
+fn delete_conversation(to: &Transaction<'_>, id: u64, model: &Model) -> rusqlite::Result<()> {
+    let draft = (!model.drafts.contains_key(&id)).then_some("drafts");
+    for table in ["conversations", "rooms", "members", "messages", "spans"].into_iter().chain(draft) {
+        execute(to, &format!("DELETE FROM {table} WHERE conversation = ?1"), [integer(id)])?;
+    }
+    Ok(())
+}
+
+fn write_room(to: &Transaction<'_>, conversation: i64, room: &Room) -> rusqlite::Result<()> {
+    let RoomSettings { name, topic, public, history, announce, archived, size, changed } = &room.settings;
+    execute(
+        to,
+        "INSERT OR REPLACE INTO rooms VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)",
+        params![
+            conversation,
+            name,
+            &**topic,
+            public,
+            history,
+            announce,
+            archived,
+            integer(*size),
+            integer(*changed),
+            integer(room.role.number()),
+            integer(room.revised),
+            integer(room.known),
+            room.outdated,
+        ],
+    )
+}
+
+fn write_conversation(to: &Transaction<'_>, conversation: &Conversation, me: u64) -> rusqlite::Result<()> {
     let id = integer(conversation.id);
-    let preview = conversation.preview.as_ref();
+    let (unheld, announced, preview) = conversation.without_old_messages(me);
+    if let Some(room) = &conversation.room {
+        write_room(to, id, room)?;
+    }
     execute(
         to,
         "INSERT OR REPLACE INTO conversations VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)",
@@ -146,8 +188,8 @@ fn write_conversation(to: &Transaction<'_>, conversation: &Conversation) -> rusq
             conversation.backlog,
             integer(conversation.received),
             integer(conversation.read_here),
-            integer(conversation.unheld),
-            integer(conversation.announced),
+            integer(unheld),
+            integer(announced),
             preview.map(|message| integer(message.number)),
             preview.map(|message| integer(message.id)),
             preview.map(|message| integer(message.sender)),
@@ -169,9 +211,10 @@ fn write_conversation(to: &Transaction<'_>, conversation: &Conversation) -> rusq
 }
 
 fn write_message(to: &Transaction<'_>, conversation: u64, message: &Message) -> rusqlite::Result<()> {
+    let notice = message.notice.unwrap_or_default();
     execute(
         to,
-        "INSERT OR REPLACE INTO messages VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",
+        "INSERT OR REPLACE INTO messages VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)",
         params![
             integer(conversation),
             integer(message.number),
@@ -181,6 +224,11 @@ fn write_message(to: &Transaction<'_>, conversation: u64, message: &Message) -> 
             &*message.text,
             message.deleted,
             integer(message.seq),
+            integer(message.length),
+            message.notice.map(|notice| integer(notice.act)),
+            integer(notice.by),
+            integer(notice.user),
+            integer(notice.count),
         ],
     )
 }
@@ -244,11 +292,12 @@ pub(super) fn parsed<T: FromStr>(from: &Connection, sql: &str) -> rusqlite::Resu
 
 pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
     let mut model = Model::default();
-    from.query_row("SELECT user, username, nickname, view_limit, cursor FROM identity", [], |row| {
+    from.query_row("SELECT user, username, nickname, view_limit, cursor, rooms_skipped FROM identity", [], |row| {
         let (user, view_limit) = (number(row, 0)?, number(row, 3)?);
         model.account =
             (user != 0).then_some(Account { user, username: row.get(1)?, nickname: row.get(2)?, view_limit });
         model.cursor = number(row, 4)?;
+        model.rooms_skipped = row.get(5)?;
         Ok(())
     })?;
     model.people = all(from, "SELECT user, username, nickname, gone FROM people", |row| {
@@ -257,6 +306,12 @@ pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
     })?;
     model.reindex_names();
     model.conversations = all(from, "SELECT * FROM conversations", |row| Ok((number(row, 0)?, conversation(row)?)))?;
+    all::<_, ()>(from, "SELECT * FROM rooms", |row| {
+        if let Some(conversation) = model.conversations.get_mut(&number(row, 0)?) {
+            conversation.room = Some(room(row)?);
+        }
+        Ok(())
+    })?;
     all::<_, ()>(from, "SELECT conversation, user, delivered, read FROM members", |row| {
         if let Some(conversation) = model.conversations.get_mut(&number(row, 0)?) {
             let receipts = Receipts { delivered: number(row, 2)?, read: number(row, 3)? };
@@ -320,11 +375,33 @@ fn conversation(row: &Row<'_>) -> rusqlite::Result<Conversation> {
     })
 }
 
+fn room(row: &Row<'_>) -> rusqlite::Result<Room> {
+    let settings = RoomSettings {
+        name: row.get(1)?,
+        topic: Text(row.get(2)?),
+        public: row.get(3)?,
+        history: row.get(4)?,
+        announce: row.get(5)?,
+        archived: row.get(6)?,
+        size: number(row, 7)?,
+        changed: number(row, 8)?,
+    };
+    let role = Role::from_number(number(row, 9)?).unwrap_or(Role::Member);
+    Ok(Room { settings, role, revised: number(row, 10)?, known: number(row, 11)?, outdated: row.get(12)? })
+}
+
 /// Columns of a message, without its sequence number. The write is done once its message is here, and the next device
 /// of this profile counts from 1 again.
-const MESSAGE: &str = "SELECT number, id, sender, time_ms, text, deleted FROM messages";
+const MESSAGE: &str = "SELECT number, id, sender, time_ms, text, deleted, length,
+                              notice_act, notice_by, notice_user, notice_count FROM messages";
 
 fn message(row: &Row<'_>) -> rusqlite::Result<Message> {
+    let notice = match row.get::<_, Option<i64>>(7)? {
+        None => None,
+        Some(_) => {
+            Some(Notice { act: number(row, 7)?, by: number(row, 8)?, user: number(row, 9)?, count: number(row, 10)? })
+        }
+    };
     Ok(Message {
         number: number(row, 0)?,
         id: number(row, 1)?,
@@ -333,6 +410,8 @@ fn message(row: &Row<'_>) -> rusqlite::Result<Message> {
         text: Text(row.get(4)?),
         deleted: row.get(5)?,
         seq: 0,
+        length: number(row, 6)?,
+        notice,
     })
 }
 

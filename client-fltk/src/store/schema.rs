@@ -14,6 +14,7 @@ const MIGRATIONS: &[Migration] = &[
     |to| Ok(to.execute_batch(BASELINE)?),
     |to| Ok(to.execute_batch("CREATE TABLE former_pins (pin TEXT PRIMARY KEY) STRICT, WITHOUT ROWID")?),
     add_records_and_encode_outbox,
+    |to| Ok(to.execute_batch(ROOMS)?),
 ];
 
 /// Schema version 1.
@@ -59,6 +60,24 @@ pub(super) const BASELINE: &str = "
     ) STRICT, WITHOUT ROWID;
     CREATE TABLE drafts (conversation INTEGER PRIMARY KEY, text TEXT NOT NULL) STRICT;
     CREATE TABLE settings (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID;
+";
+
+/// Adds rooms and their notices. An existing cursor has skipped the user's rooms. No message of a room is cached yet,
+/// so there is no `known` to reset.
+const ROOMS: &str = "
+    CREATE TABLE rooms (
+        conversation INTEGER PRIMARY KEY, name TEXT NOT NULL, topic TEXT NOT NULL, public INTEGER NOT NULL,
+        history INTEGER NOT NULL, announce INTEGER NOT NULL, archived INTEGER NOT NULL, size INTEGER NOT NULL,
+        changed INTEGER NOT NULL, role INTEGER NOT NULL, revised INTEGER NOT NULL, known INTEGER NOT NULL,
+        outdated INTEGER NOT NULL
+    ) STRICT;
+    ALTER TABLE messages ADD COLUMN length INTEGER NOT NULL DEFAULT 0;
+    ALTER TABLE messages ADD COLUMN notice_act INTEGER;
+    ALTER TABLE messages ADD COLUMN notice_by INTEGER NOT NULL DEFAULT 0;
+    ALTER TABLE messages ADD COLUMN notice_user INTEGER NOT NULL DEFAULT 0;
+    ALTER TABLE messages ADD COLUMN notice_count INTEGER NOT NULL DEFAULT 0;
+    ALTER TABLE identity ADD COLUMN rooms_skipped INTEGER NOT NULL DEFAULT 0;
+    UPDATE identity SET rooms_skipped = cursor > 0;
 ";
 
 /// Adds the records, and replaces the outbox's columns for each kind of write with the encoded request.

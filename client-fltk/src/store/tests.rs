@@ -2,7 +2,8 @@
 
 use client_core::link::Pin;
 use client_core::model::{
-    Account, MessageSource, Outgoing, Person, Receipts, Record, Refusal, Summary, Target, Text, Write, WriteState,
+    Account, MessageSource, Notice, Outgoing, Person, Receipts, Record, Refusal, Role, RoomChange, RoomSettings,
+    Summary, Target, Text, Write, WriteState,
 };
 use proptest::prelude::*;
 use tempfile::TempDir;
@@ -57,7 +58,21 @@ fn account() -> Delta {
 
 fn message(conversation: u64, number: u64, sender: u64, seq: u64) -> Delta {
     let (id, text) = (10 * number + conversation, format!("m{number}").into());
-    let message = Message { number, id, sender, time_ms: 5, text, deleted: false, seq };
+    let message = Message { number, id, sender, time_ms: 5, text, seq, ..Message::default() };
+    Delta::Message { conversation, message, source: MessageSource::Stream }
+}
+
+fn room(conversation: u64, role: Role, last_number: u64, unread: u64) -> Summary {
+    let (name, topic) = ("Lab".into(), "a topic".into());
+    let settings =
+        RoomSettings { name, topic, public: true, announce: true, size: 3, changed: 4, ..Default::default() };
+    let members = vec![(Person { user: ME, ..Person::default() }, Receipts::default())];
+    Summary { conversation, members, last_number, unread, room: Some(settings), role: Some(role), ..Summary::default() }
+}
+
+fn notice(conversation: u64, number: u64, user: u64) -> Delta {
+    let notice = Some(Notice { act: 2, by: 2, user, count: 3 });
+    let message = Message { number, id: 10 * number + conversation, notice, length: number % 2, ..Message::default() };
     Delta::Message { conversation, message, source: MessageSource::Stream }
 }
 
@@ -175,6 +190,53 @@ fn migration_keeps_queued_writes() {
 }
 
 #[test]
+fn migration_keeps_messages_and_records_that_the_cursor_has_skipped_rooms() {
+    let directory = tempfile::tempdir().unwrap();
+    let old = Connection::open(directory.path().join(FILE)).unwrap();
+    old.execute_batch(schema::BASELINE).unwrap();
+    old.execute_batch(
+        "UPDATE identity SET cursor = 13;
+         INSERT INTO conversations VALUES (3, 1, 0, 0, 1, 0, 0, 1, NULL, NULL, NULL, NULL, NULL);
+         INSERT INTO messages VALUES (3, 1, 13, 2, 5, 'm1', 0, 0);
+         PRAGMA user_version = 1;",
+    )
+    .unwrap();
+    drop(old);
+    let mut db = Db::open(directory);
+    let kept = Message { number: 1, id: 13, sender: 2, time_ms: 5, text: "m1".into(), ..Message::default() };
+    assert_eq!((db.model.conversations[&3].newest(), db.model.rooms_skipped), (Some(&kept), true));
+    db.commit(&[Delta::RoomsListed]);
+    assert!(!db.reopen().model.rooms_skipped);
+}
+
+#[test]
+fn room_keeps_its_unread_count_and_preview_when_old_messages_leave_memory() {
+    let mut db = Db::new();
+    let last = client_core::limits::MEMORY_MESSAGES_MAX as u64 + 10;
+    let mut deltas = vec![account(), Delta::Conversation(room(3, Role::Member, 0, 0))];
+    deltas.extend((1..=last).map(|number| if number <= 7 { message(3, number, 2, 0) } else { notice(3, number, 2) }));
+    db.commit(&deltas);
+    db.model.trim(None);
+    db = db.reopen_unchanged();
+    let found = &db.model.conversations[&3];
+    assert_eq!((found.messages.len(), found.unread(ME), found.newest().unwrap().number), (TAIL_MESSAGES, 7, 7));
+    // Reading one of them from disk does not count it twice.
+    let message = db.store.messages_before(3, 8, 1).unwrap().remove(0);
+    db.commit(&[Delta::Message { conversation: 3, message, source: MessageSource::History }]);
+    assert_eq!((db.model.unread(3), db.reopen().model.unread(3)), (7, 7));
+}
+
+#[test]
+fn deleted_room_leaves_nothing_on_disk() {
+    let mut db = Db::new();
+    let draft = Delta::Draft { conversation: 3, text: "begun".into() };
+    db.commit(&[account(), Delta::Conversation(room(3, Role::Owner, 0, 0)), message(3, 1, 2, 0), draft]);
+    db.commit(&[Delta::Conversation(Summary { gone: true, ..room(3, Role::Out, 0, 0) })]);
+    assert_eq!(db.store.messages_before(3, 0, 9).unwrap(), []);
+    assert!(db.reopen_unchanged().model.is_empty());
+}
+
+#[test]
 fn records_and_pending_records_round_trip_losslessly() {
     let mut db = Db::new();
     let write = Write::new(Request::ViewLimit(Default::default()), Some(record("pending", u64::MAX, 1 << 63)));
@@ -270,12 +332,20 @@ fn delta() -> impl Strategy<Value = Delta> {
             user,
             receipts: Receipts { delivered: upto, read: if read { upto } else { 0 } },
         }),
+        2 => (3_u64..5, 1_u64..30, 0_u64..9, 1_u64..6).prop_map(|(conversation, last, unread, role)| {
+            let summary = room(conversation, Role::from_number(role).unwrap(), last, unread);
+            Delta::Conversation(Summary { revised: 10 * last, gone: role == 2 && unread < 4, ..summary })
+        }),
+        2 => (3_u64..5, 1_u64..30, 0_u64..4).prop_map(|(conversation, number, user)| notice(conversation, number, user)),
+        1 => (3_u64..5, 0_u64..300, any::<bool>()).prop_map(|(conversation, id, is_push)| {
+            Delta::Room { conversation, change: if is_push { RoomChange::Revised(id) } else { RoomChange::ReadAt(id) } }
+        }),
         1 => place.clone().prop_map(|(conversation, upto)| Delta::Cleared { conversation, upto }),
         2 => place.clone().prop_map(|(conversation, upto)| Delta::ReadHere { conversation, upto }),
         1 => (place.clone(), 0_u64..9, any::<bool>()).prop_map(|((conversation, last_number), unread, backlog)| {
             let person = |user| Person { user, username: format!("u{user}"), nickname: format!("n{unread}"), gone: backlog };
             let members = vec![(person(1), Receipts::default()), (person(2), Receipts { delivered: 3, read: 2 })];
-            Delta::Conversation(Summary { conversation, members, last_number, unread, backlog, cleared: 0, newest: None })
+            Delta::Conversation(Summary { conversation, members, last_number, unread, backlog, ..Summary::default() })
         }),
         1 => (place.clone(), any::<bool>()).prop_map(|((conversation, last), more)| Delta::Next { conversation, last, more }),
         1 => place.clone().prop_map(|(conversation, last)| Delta::Covered { conversation, first: last / 2, last }),

@@ -56,7 +56,7 @@ impl Touched {
             Delta::Conversation(summary) | Delta::Opened(summary) => {
                 self.people.extend(summary.members.iter().map(|(person, _)| person.user));
                 self.conversations.insert(summary.conversation);
-                self.cleared.push((summary.conversation, summary.cleared));
+                self.cleared.push((summary.conversation, if summary.gone { u64::MAX } else { summary.cleared }));
                 self.prune_outbox = true;
             }
             Delta::Message { conversation, message, .. } => {
@@ -79,10 +79,11 @@ impl Touched {
                 self.prune_outbox = true;
             }
             Delta::Receipts { conversation, .. }
+            | Delta::Room { conversation, .. }
             | Delta::Next { conversation, .. }
             | Delta::ReadHere { conversation, .. } => _ = self.conversations.insert(*conversation),
             Delta::Record(record) => _ = self.records.insert((record.table.clone(), record.key)),
-            Delta::Cursor { .. } => self.cursor = true,
+            Delta::Cursor { .. } | Delta::RoomsListed => self.cursor = true,
             Delta::Queued(outgoing) => _ = self.outbox.insert(outgoing.key),
             Delta::WriteState { key, .. } | Delta::Dropped { key } => _ = self.outbox.insert(*key),
             Delta::Draft { conversation, .. } => _ = self.drafts.insert(*conversation),

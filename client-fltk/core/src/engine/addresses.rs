@@ -1,6 +1,8 @@
 //! Address book: which of the cluster's addresses are allowed, the order in which they are tried, and their
 //! persistence.
 
+use std::collections::BTreeSet;
+
 use wire::session::Candidates;
 use wire::v2::item::Node;
 
@@ -25,6 +27,8 @@ pub(super) struct Addresses {
     plaintext_any: bool,
     /// Whether there are nodes that may not be used, because this profile has no pin.
     pub(super) lacks_link: bool,
+    /// Addresses of nodes that were found to run a release without rooms.
+    without_rooms: BTreeSet<String>,
 }
 
 impl Addresses {
@@ -33,7 +37,7 @@ impl Addresses {
         let texts = |addresses: &[Address]| addresses.iter().map(Address::to_string).collect::<Vec<_>>();
         let given = texts(given);
         let candidates = build_candidates(&given, &texts(known));
-        Self { candidates, given, kept: Vec::new(), plaintext_any, lacks_link: false }
+        Self { candidates, given, kept: Vec::new(), plaintext_any, lacks_link: false, without_rooms: BTreeSet::new() }
     }
 
     /// Resets the backoff, so that the next attempt starts immediately.
@@ -56,6 +60,15 @@ impl Addresses {
         self.lacks_link = usable.len() < nodes.len();
         self.candidates.learn(&usable);
         self.keep(local);
+    }
+
+    /// Records that the current node lacks rooms. Returns whether to leave it for one that may have them, which happens
+    /// at most once for each address.
+    pub(super) fn skip_node_without_rooms(&mut self) -> bool {
+        let Self { candidates, without_rooms, .. } = self;
+        without_rooms.retain(|old| candidates.addresses().any(|address| address == old));
+        candidates.current().is_some_and(|current| without_rooms.insert(current.to_owned()))
+            && candidates.addresses().any(|address| !without_rooms.contains(address))
     }
 
     /// Stores the known addresses of the cluster.

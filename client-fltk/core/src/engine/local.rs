@@ -3,14 +3,19 @@
 //! A change is applied to the model immediately, committed to disk at the end of the turn, and only then reported.
 //! Answers also wait for the commit, so they never acknowledge anything that is not durable.
 
+use std::collections::BTreeSet;
 use std::mem;
 
 use wire::limits::MESSAGES_PER_REPLY_MAX;
 use wire::time::Millis;
+use wire::v2::reply;
 
-use crate::command::{Answer, Event, Failure, Ticket};
+use crate::command::{Answer, Command, Event, Failure, Ticket};
 use crate::limits::DELTAS_PER_EVENT_MAX;
-use crate::model::{Delta, Link, LinkState, MessageSource, Model, Outage};
+use crate::model::delta::of_history;
+use crate::model::{
+    Conversation, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Person, RoomChange, is_orphaned,
+};
 use crate::store::{Batch, Identity, Storage};
 
 /// Time of an input to the engine.
@@ -39,6 +44,8 @@ pub(super) struct Local {
     answers: Vec<(Ticket, Result<Answer, Failure>)>,
     /// Tickets and outbox keys of new writes, which are reported once `deltas` are on disk.
     pub(super) queued: Vec<(Ticket, u64)>,
+    /// Ids of users who appear in rooms, and whose names have to be fetched.
+    pub(super) unnamed: BTreeSet<u64>,
     /// Pages of history that are still to be read from disk.
     pages: Vec<PageRead>,
     /// Error to show during an outage: the last one in this round over all addresses, preferring one that came from a
@@ -60,7 +67,10 @@ struct PageRead {
 
 impl Local {
     pub(super) fn new(identity: Identity, model: Model, time: Now) -> Self {
-        Self { identity, model, time, ..Self::default() }
+        let mut local = Self { identity, model, time, ..Self::default() };
+        let rooms: Vec<_> = local.model.rooms().map(|(id, _)| id).collect();
+        rooms.into_iter().for_each(|room| local.want_names_in(room));
+        local
     }
 
     pub(super) fn now(&self) -> Millis {
@@ -70,7 +80,55 @@ impl Local {
     /// Applies a change to the model. The disk and the program receive it at the end of the turn.
     pub(super) fn change(&mut self, delta: Delta) {
         self.model.apply(&delta);
+        match &delta {
+            Delta::Message { conversation, message, .. } => self.want_names(*conversation, message.users()),
+            Delta::Typing { conversation, user, .. } => self.want_names(*conversation, [*user]),
+            Delta::Conversation(summary) if summary.role.is_some() => self.want_names_in(summary.conversation),
+            Delta::Room { conversation, change: RoomChange::Recounted(_) } => self.want_names_in(*conversation),
+            Delta::Person(person) => _ = self.unnamed.remove(&person.user),
+            Delta::Wipe | Delta::OrphanHistory => self.unnamed.clear(),
+            _ => {}
+        }
         self.deltas.push(delta);
+    }
+
+    /// Notes the unknown ones among users of a room. The summary of a direct conversation has all names.
+    fn want_names(&mut self, conversation: u64, users: impl IntoIterator<Item = u64>) {
+        if self.model.room(conversation).is_some() && !is_orphaned(conversation) {
+            self.unnamed.extend(users.into_iter().filter(|user| !self.model.people.contains_key(user)));
+        }
+    }
+
+    fn want_names_in(&mut self, room: u64) {
+        let Some(found) = self.model.conversations.get(&room) else { return };
+        let users: BTreeSet<_> = found.messages.values().chain(&found.preview).flat_map(Message::users).collect();
+        self.want_names(room, users);
+    }
+
+    /// Adds people from a confirmed reply. Known ones are skipped, because a push may have overtaken the reply.
+    pub(super) fn add_people(&mut self, people: impl IntoIterator<Item = Person>) {
+        for person in people {
+            if !self.model.people.contains_key(&person.user) && !is_orphaned(person.user) {
+                self.change(Delta::Person(person));
+            }
+        }
+    }
+
+    /// Applies the changes in a reply about a room, unless the room was deleted while the request was in flight.
+    pub(super) fn change_room(&mut self, conversation: u64, deltas: Vec<Delta>) {
+        if self.model.room(conversation).is_some() {
+            self.change_all(deltas);
+        }
+    }
+
+    /// Applies a reply to `history` with the upper bound `before`, or 0 for none.
+    pub(super) fn add_page(&mut self, conversation: u64, before: u64, messages: &reply::Messages<'_>) {
+        // A room's `last_number` may have risen since the page was read. Only replies for rooms have a cursor.
+        if messages.cursor != 0 {
+            return self.change_room(conversation, of_history(conversation, before, 0, messages));
+        }
+        let newest = self.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
+        self.change_all(of_history(conversation, before, newest, messages));
     }
 
     pub(super) fn change_all(&mut self, deltas: Vec<Delta>) {
@@ -192,34 +250,46 @@ impl Local {
         self.pages.push(PageRead { ticket, conversation, before, limit, stale });
     }
 
-    pub(super) async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<(), S::Error> {
+    /// Reads the queued pages. Returns the commands for those that have a cut text, which a node has to answer.
+    pub(super) async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<Vec<(Ticket, Command)>, S::Error> {
+        let mut incomplete = Vec::new();
         for read in mem::take(&mut self.pages) {
-            self.read_page(store, read).await?;
+            let PageRead { ticket, conversation, before, limit, .. } = read;
+            if !self.read_page(store, read).await? {
+                incomplete.push((ticket, Command::History { conversation, before, limit }));
+            }
         }
-        Ok(())
+        Ok(incomplete)
     }
 
-    async fn read_page<S: Storage>(&mut self, store: &S, read: PageRead) -> Result<(), S::Error> {
+    /// Returns false if the command is still unanswered.
+    async fn read_page<S: Storage>(&mut self, store: &S, read: PageRead) -> Result<bool, S::Error> {
         let PageRead { ticket, conversation, before, limit, stale } = read;
         let Some((first, last)) = self.page(conversation, before, limit) else {
             self.reject(ticket, "no such conversation on this device");
-            return Ok(());
+            return Ok(true);
         };
         let count = usize::try_from(limit.clamp(1, MESSAGES_PER_REPLY_MAX as u64)).unwrap_or(MESSAGES_PER_REPLY_MAX);
         let mut messages = store.read_page(conversation, last.saturating_add(1), count).await?;
         // Without a node, a page with gaps is better than none.
         messages.retain(|message| stale || message.number >= first);
+        if !stale && messages.iter().any(Message::is_cut) {
+            return Ok(false);
+        }
         let lowest = messages.last().map_or(first, |message| message.number.min(first));
-        let cleared = self.model.conversations.get(&conversation).map_or(0, |found| found.cleared);
+        let found = self.model.conversations.get(&conversation);
+        // The gaps of a room that the user has left are never filled.
+        let is_last = messages.len() < count && found.is_some_and(Conversation::is_left);
+        let more = !is_last && lowest > found.map_or(0, |found| found.cleared) + 1;
         for message in messages.iter().cloned() {
             // Programs receive these messages as changes of the model, like all others. The disk is only written with
-            // the same content.
-            self.change(Delta::Message { conversation, message, source: MessageSource::History });
+            // the same content. A message without a change number is a copy from the outbox, or a tombstone.
+            let source = if message.id == 0 { MessageSource::Outbox } else { MessageSource::History };
+            self.change(Delta::Message { conversation, message, source });
         }
         messages.retain(|message| !message.deleted);
-        let more = lowest > cleared + 1;
         self.answer(ticket, Ok(Answer::Messages { conversation, messages, more, stale }));
-        Ok(())
+        Ok(true)
     }
 }
 

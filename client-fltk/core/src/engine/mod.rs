@@ -10,15 +10,18 @@
 //!
 //! After a storage error, the caller drops the engine. The connection events come from a [`crate::dial::Dialler`].
 //!
-//! This file dispatches each input to the components, which have their own state and do not depend on the engine:
-//! [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`] (idempotent
-//! writes) and [`Addresses`]. All of them change the model and answer commands through [`Local`].
+//! This file and [`requests`] dispatch each input to the components, which have their own state and do not depend on
+//! the engine: [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`]
+//! (idempotent writes), [`RoomFetcher`] and [`Addresses`]. All of them change the model and answer commands through
+//! [`Local`].
 
 mod addresses;
 mod local;
 mod login;
 mod outbox;
 mod pending;
+mod requests;
+mod rooms;
 mod sync;
 #[cfg(test)]
 mod tests;
@@ -30,22 +33,23 @@ use ::wire::session::client::{Received, State};
 use ::wire::time::Millis;
 use ::wire::v2::code::Remedy;
 use ::wire::v2::event::Bye;
-use ::wire::v2::reply::{Changes, Error, Session, Welcome};
-use ::wire::v2::{Code, Event as NodeEvent, Reply, Request, request};
+use ::wire::v2::reply::{Error, Session, Welcome};
+use ::wire::v2::{Code, Event as NodeEvent, Reply, Request};
 
 use self::addresses::Addresses;
 use self::local::Local;
 pub use self::local::Now;
 use self::login::Login;
-use self::outbox::{GONE, Outbox};
+use self::outbox::Outbox;
 use self::pending::{PendingRequests, Purpose};
+use self::rooms::RoomFetcher;
 use self::sync::SyncState;
 pub(crate) use self::wire::Wire;
 use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
-use crate::limits::{ADDRESSES_MAX, FIELD_BYTES_MAX};
+use crate::limits::ADDRESSES_MAX;
 use crate::link::{Address, Pin};
-use crate::model::delta::{of_changes, of_event, of_history};
-use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal, Write, is_orphaned};
+use crate::model::delta::of_event;
+use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal};
 use crate::store::{Batch, Identity, Storage};
 
 /// State of one client: its profile, its connection and its open requests.
@@ -58,6 +62,7 @@ pub struct Engine {
     requests: PendingRequests,
     sync: SyncState,
     outbox: Outbox,
+    rooms: RoomFetcher,
     /// Whether the node closed the connection because it is shutting down.
     is_node_stopping: bool,
     /// Address to redial immediately, because the current connection is being closed although its node is healthy.
@@ -77,6 +82,8 @@ pub struct Options {
     pub addresses: Vec<Address>,
     /// Random number that tells this engine from earlier ones on the same profile.
     pub incarnation: u64,
+    /// Asks nodes to deliver every message in order and with its whole text (`hello.all`), without backlogs or gaps.
+    pub all: bool,
 }
 
 /// Output of a turn.
@@ -105,7 +112,9 @@ impl Engine {
             requests: PendingRequests::default(),
             sync: SyncState::default(),
             outbox,
+            rooms: RoomFetcher::default(),
         };
+        engine.wire.all = options.all;
         if !engine.wants_connection() {
             engine.need_account();
         }
@@ -165,7 +174,8 @@ impl Engine {
             if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
         let session = self.wire.client.poll_timeout();
-        [session, writes, receipts, probe, self.login.due_at, self.outbox.retry_at()].into_iter().flatten().min()
+        let retries = [self.login.due_at, self.outbox.retry_at(), self.rooms.poll_timeout()];
+        [session, writes, receipts, probe].into_iter().chain(retries).flatten().min()
     }
 
     /// Receipts refer to messages by number, so they wait until the node is known to have the same history.
@@ -173,7 +183,7 @@ impl Engine {
         self.wire.has_capacity() && !self.login.read_only && self.sync.is_confirmed
     }
 
-    /// Deletions wait for the same reason. Messages need not, which keeps a failover short.
+    /// Deletions and messages to rooms wait for the same reason. Other messages need not, which keeps a failover short.
     fn may_write(&self) -> bool {
         !self.login.read_only
             && (self.sync.is_confirmed || outbox::history_dependent(&self.local.model).next().is_none())
@@ -187,6 +197,7 @@ impl Engine {
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
         self.outbox.handle_timeout(now);
+        self.rooms.handle_timeout(now);
         if self.login.due_at.take_if(|at| now >= *at).is_some() {
             self.log_in();
         }
@@ -201,7 +212,11 @@ impl Engine {
     /// # Errors
     /// Those of [`Storage::read_page`].
     pub async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<(), S::Error> {
-        self.local.read_pages(store).await
+        for (ticket, command) in self.local.read_pages(store).await? {
+            self.requests.add(&mut self.local, ticket, command);
+        }
+        // Without a node, those commands have just been queued for the disk again, and now accept cut texts.
+        self.local.read_pages(store).await.map(drop)
     }
 
     /// Decides what to send, and returns the changes that must be durable first.
@@ -228,16 +243,20 @@ impl Engine {
         let now = self.local.now();
         self.wire.pump(now);
         if self.wire.has_capacity()
-            && let Some(request) = self.sync.poll_watch()
+            && let Some(request) = self.sync.poll_watch(&self.local.model)
         {
             self.ask(&request, Purpose::Watch);
         }
         if self.wire.has_capacity() && !self.sync.is_open && (self.sync.is_due || self.outbox.needs_sync()) {
             self.sync();
         }
-        self.requests.pump(&mut self.wire, &self.local.model, now);
+        self.requests.pump(&mut self.wire, &mut self.local);
+        self.fetch_for_rooms();
         if !self.wire.is_ready() || !self.may_write() {
             return;
+        }
+        if self.local.model.link.lacks_rooms {
+            self.outbox.refuse_room_writes(&mut self.local);
         }
         // A password change revokes this device, after which the outcome of its in-flight writes is unknowable.
         if !self.requests.is_changing_password() && !self.login.is_wanted() {
@@ -261,6 +280,11 @@ impl Engine {
     /// does not count, because it may end before the program has received the model.
     pub fn catch_up(&mut self) {
         self.sync.is_due = true;
+    }
+
+    /// Sends the read receipts of rooms without their usual delay. Call it before the program exits.
+    pub fn flush_receipts(&mut self) {
+        self.sync.flush_room_receipts();
     }
 
     fn ask(&mut self, request: &Request<'_>, purpose: Purpose) -> bool {
@@ -315,6 +339,7 @@ impl Engine {
         self.local.record_error(why, true);
         self.outbox.writes.handle_lost();
         self.sync.lost();
+        self.rooms = RoomFetcher::default();
         self.login.lost();
         for (ticket, command) in commands.into_iter().rev() {
             match command {
@@ -456,8 +481,12 @@ impl Engine {
         }
         let (node, address) = (welcome.node.to_owned(), address.unwrap_or_default().to_owned());
         self.learn_pin(welcome.pin);
+        let lacks_rooms = !welcome.rooms;
+        if lacks_rooms && rooms::are_needed(&self.local.model) && self.addresses.skip_node_without_rooms() {
+            return self.wire.hang_up(rooms::NO_ROOMS);
+        }
         self.addresses.candidates.succeeded(self.local.now());
-        self.local.change(Delta::Link(Link { node, address, ..self.local.model.link.clone() }));
+        self.local.change(Delta::Link(Link { node, address, lacks_rooms, ..self.local.model.link.clone() }));
         self.local.change(Delta::Nodes(welcome.nodes.iter().map(model::Node::from).collect()));
         self.addresses.learn(&welcome.nodes, &mut self.local);
         self.log_in();
@@ -600,174 +629,6 @@ impl Engine {
     fn fail_login(&mut self, failure: Failure) {
         if let Some(ticket) = self.login.give_up() {
             self.local.answer(ticket, Err(failure));
-        }
-    }
-
-    // ---- commands and replies ----------------------------------------------------------------------------------
-
-    /// Handles a command. It is done immediately, queued in the outbox, or sent to a node.
-    pub fn command(&mut self, ticket: Ticket, command: Command, now: Now) {
-        self.local.time = now;
-        if pending::has_long_field(&command) {
-            return self.local.reject(ticket, format!("input too long: at most {FIELD_BYTES_MAX} bytes"));
-        }
-        match command {
-            Command::Send { to, text } => return self.outbox.queue(&mut self.local, ticket, Write::Send { to, text }),
-            Command::Write(write) => return self.outbox.queue(&mut self.local, ticket, write),
-            Command::Discard { key } => return self.outbox.discard(&mut self.local, ticket, key),
-            Command::SignUp { username, nickname, password } => {
-                return self.want_login(ticket, username, password, Some(nickname));
-            }
-            Command::LogIn { username, password } => return self.want_login(ticket, username, password, None),
-            Command::LogOut if !self.wire.is_ready() => return self.log_out(ticket),
-            Command::History { conversation, before, limit }
-                if is_orphaned(conversation) || self.local.has_page(conversation, before, limit) =>
-            {
-                return self.local.answer_page(ticket, conversation, before, limit, is_orphaned(conversation));
-            }
-            Command::Next { conversation } if is_orphaned(conversation) => return self.local.reject(ticket, GONE),
-            Command::MarkRead { conversation, upto } => {
-                if self.local.model.conversations.get(&conversation).is_some_and(|found| found.read_here < upto) {
-                    self.local.change(Delta::ReadHere { conversation, upto });
-                }
-            }
-            Command::Draft { conversation, text } => self.local.change(Delta::Draft { conversation, text }),
-            Command::Typing { conversation, on } => {
-                // Typing notifications are ephemeral, so they are dropped while disconnected.
-                if self.wire.has_capacity() && !is_orphaned(conversation) {
-                    self.ask(&Request::Typing(request::Typing { conversation, on }), Purpose::Typing);
-                }
-            }
-            Command::Watch(users) => self.sync.watch(users),
-            Command::ConnectNow => {}
-            command => return self.requests.add(&mut self.local, ticket, command),
-        }
-        self.local.answer(ticket, Ok(Answer::Done));
-    }
-
-    /// Handles the reply to a request; `None` is a reply that this client does not know.
-    fn replied(&mut self, purpose: Purpose, reply: Option<&Reply<'_>>) {
-        match (purpose, reply) {
-            (Purpose::Write { seq, blank }, reply) => {
-                if self.outbox.answered(&mut self.local, seq, blank, reply) {
-                    self.fetch_missed_echoes();
-                }
-            }
-            (Purpose::Sync, Some(Reply::Changes(changes))) => self.synced(changes),
-            (Purpose::Sync, reply) => {
-                if let (Some(Reply::Error(error)), Some(address)) = (reply, self.addresses.candidates.current()) {
-                    self.login.back_off(address, error.retry_ms, self.local.now());
-                }
-                // Nothing is pushed before a `sync` has succeeded, so another node is tried.
-                self.sync.is_open = false;
-                self.wire.hang_up("sync failed");
-            }
-            (Purpose::Echo { conversation, number }, Some(Reply::Messages(messages))) => {
-                self.local.change_all(of_history(conversation, number + 1, 0, messages));
-            }
-            (Purpose::Receipts(receipts), reply) => {
-                let retry_ms = if let Some(Reply::Error(error)) = reply { Some(error.retry_ms) } else { None };
-                self.sync.handle_receipts_reply(retry_ms, self.local.now());
-                let user = self.local.model.me();
-                for (conversation, receipts) in receipts.into_iter().filter(|_| retry_ms.is_none()) {
-                    self.local.change(Delta::Receipts { conversation, user, receipts });
-                }
-            }
-            (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing, _) => {}
-            (Purpose::Next { ticket, conversation, after }, Some(Reply::Messages(messages))) => {
-                self.set_stale_if_changed(messages.stale);
-                let answer = pending::next_of(&mut self.local, conversation, after, messages);
-                self.local.answer(ticket, Ok(answer));
-            }
-            (Purpose::Next { ticket, conversation, .. }, reply) => {
-                self.answered(ticket, Command::Next { conversation }, reply);
-            }
-            (Purpose::Command(ticket, command), reply) => self.answered(ticket, command, reply),
-        }
-    }
-
-    fn answered(&mut self, ticket: Ticket, command: Command, reply: Option<&Reply<'_>>) {
-        match (&command, reply) {
-            // The engine logs in again by itself and then repeats the command.
-            (_, Some(Reply::Error(error))) if error.code == Code::NotLoggedIn => {
-                return self.requests.waiting.push_back((ticket, command));
-            }
-            (Command::ChangePassword { new, .. }, Some(Reply::Done(_))) => {
-                return self.log_in_after_password_change(ticket, new.clone());
-            }
-            (Command::LogOut, _) => self.leave("logged out"),
-            (Command::DeleteAccount { confirm: true, .. }, Some(Reply::Lost(_))) => {
-                self.leave("the account was deleted");
-            }
-            (Command::History { .. }, Some(Reply::Messages(messages))) => self.set_stale_if_changed(messages.stale),
-            (_, Some(Reply::Users(users))) => self.set_stale_if_changed(users.stale),
-            _ => {}
-        }
-        let outcome = pending::answer_of(&mut self.local, &command, reply);
-        self.local.answer(ticket, outcome);
-    }
-
-    // ---- sync --------------------------------------------------------------------------------------------------
-
-    fn sync(&mut self) {
-        let sent = self.ask(&sync::request_for(&self.local.model, self.outbox.acknowledged), Purpose::Sync);
-        self.sync.is_open = sent;
-        if sent {
-            self.sync.is_due = false;
-            self.outbox.sync_requested();
-        }
-    }
-
-    /// Handles the flags of a reply to `sync` or of an update, before its content is taken in.
-    fn handle_sync_flags(&mut self, changes: &Changes<'_>) {
-        if changes.resync && !changes.stale {
-            self.outbox.history_changed(&mut self.local);
-        }
-        self.sync.is_confirmed |= !changes.stale;
-        self.set_stale(changes.stale);
-    }
-
-    fn synced(&mut self, changes: &Changes<'_>) {
-        self.handle_sync_flags(changes);
-        self.local.change_all(of_changes(changes));
-        self.outbox.synced(&mut self.local, changes);
-        if changes.more {
-            self.sync();
-        } else {
-            self.sync.is_open = false;
-            self.fetch_missed_echoes();
-        }
-        if self.login.read_only && !changes.stale {
-            self.wire.hang_up("the cluster has a majority again");
-        }
-    }
-
-    /// Fetches our stored messages whose echo the node will not push.
-    fn fetch_missed_echoes(&mut self) {
-        if self.sync.is_open {
-            return;
-        }
-        for (conversation, number) in sync::missed(&self.local.model) {
-            let purpose = Purpose::Echo { conversation, number };
-            if !self.requests.is_open(&purpose) {
-                let wanted = request::History { conversation, after: 0, before: number + 1, limit: 1, offset: 0 };
-                // If there is no capacity, the next update or sync retries.
-                self.ask(&Request::History(wanted), purpose);
-            }
-        }
-    }
-
-    /// Records whether replies are stale, and schedules the next majority probe if they are.
-    fn set_stale(&mut self, stale: bool) {
-        if self.local.model.link.stale != stale {
-            self.local.change(Delta::Link(Link { stale, ..self.local.model.link.clone() }));
-        }
-        self.sync.set_majority_missing(stale || self.login.read_only || !self.sync.is_confirmed, self.local.now());
-    }
-
-    fn set_stale_if_changed(&mut self, stale: bool) {
-        if stale != self.local.model.link.stale {
-            self.set_stale(stale);
         }
     }
 }

@@ -9,7 +9,8 @@
 //!
 //! A write that carries a record stays after its reply, until a `sync` that began later has ended. Dropping it at once
 //! would show the old value until the push arrives. Storing its record could overwrite a newer value from another
-//! device, and waiting for the push would never end if the write changed nothing.
+//! device, and waiting for the push would never end if the write changed nothing. A write that changes a room
+//! stays as long and is only answered then, so that the program finds the result in its model.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -26,6 +27,7 @@ use wire::v2::{Code, Reply, Request};
 use super::local::Local;
 use super::login::login_prompt;
 use super::pending::Purpose;
+use super::rooms::NO_ROOMS;
 use crate::command::{Answer, Failure, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, OUTBOX_MAX, WRITES_MAX};
 use crate::model::{Delta, EncodedRequest, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};
@@ -54,6 +56,8 @@ pub(super) struct Outbox {
     applied: Vec<u64>,
     /// Outbox keys of applied writes that are dropped when a `sync` ends.
     syncing: Vec<u64>,
+    /// Answers that wait for that `sync`, by outbox key.
+    deferred: HashMap<u64, Answer>,
     next_key: u64,
     /// Change number of the last message that was acknowledged in this history; 0 for none since the start.
     pub(super) acknowledged: u64,
@@ -120,10 +124,23 @@ impl Outbox {
     /// Refuses the writes that refer to ids or message numbers, because the cluster's history has changed.
     pub(super) fn history_changed(&mut self, local: &mut Local) {
         self.acknowledged = 0;
-        let void: Vec<_> = history_dependent(&local.model).map(|outgoing| (outgoing.key, outgoing.seq)).collect();
-        for (key, seq) in void {
+        let void = history_dependent(&local.model).map(|outgoing| (outgoing.key, outgoing.seq)).collect();
+        self.refuse_all(local, void, Code::NoSuchConversation, GONE);
+    }
+
+    /// Refuses the writes that change rooms, because the node would not consume their sequence numbers. None of them
+    /// can have been applied: rooms exist only once every node supports them.
+    pub(super) fn refuse_room_writes(&mut self, local: &mut Local) {
+        let void = history_dependent(&local.model).filter(|outgoing| outgoing.write.changes_room());
+        let void = void.map(|outgoing| (outgoing.key, outgoing.seq)).collect();
+        self.refuse_all(local, void, Code::NotYet, NO_ROOMS);
+    }
+
+    /// Refuses writes, given by key and sequence number.
+    fn refuse_all(&mut self, local: &mut Local, writes: Vec<(u64, u64)>, code: Code, text: &str) {
+        for (key, seq) in writes {
             self.queued.remove(&key);
-            self.refused(local, key, seq, Refusal { code: Code::NoSuchConversation, text: GONE.to_owned() });
+            self.refused(local, key, seq, Refusal { code, text: text.to_owned() });
         }
     }
 
@@ -288,7 +305,12 @@ impl Outbox {
     /// Handles a reply to `sync` that is in the model. Drops the applied writes if their records have arrived with it.
     pub(super) fn synced(&mut self, local: &mut Local, changes: &Changes<'_>) {
         if !changes.more && !changes.stale {
-            self.syncing.drain(..).for_each(|key| local.change(Delta::Dropped { key }));
+            for key in std::mem::take(&mut self.syncing) {
+                local.change(Delta::Dropped { key });
+                if let Some(answer) = self.deferred.remove(&key) {
+                    self.answer_write(local, key, Ok(answer));
+                }
+            }
         }
     }
 
@@ -352,6 +374,10 @@ impl Outbox {
             (Some(Reply::Sent(sent)), None) => {
                 let (conversation, number) = (sent.conversation, sent.number);
                 self.acknowledged = self.acknowledged.max(sent.id);
+                if !is_message(&local.model, key) {
+                    self.done(local, key, seq, Answer::Stored { conversation, number });
+                    return false;
+                }
                 self.numbers.remove(&seq);
                 local.change(Delta::WriteState { key, seq, state: WriteState::Stored { conversation, number } });
                 self.answer_write(local, key, Ok(Answer::Stored { conversation, number }));
@@ -360,7 +386,10 @@ impl Outbox {
             (Some(Reply::Removed(removed)), None) => self.done(local, key, seq, Answer::Count(removed.count)),
             (_, None) => {
                 let request = local.model.outbox.get(&key).and_then(|outgoing| outgoing.write.request(seq));
-                if let Some(Request::Clear(clear)) = request {
+                // The conversation may be a room that was deleted since.
+                if let Some(Request::Clear(clear)) = request
+                    && local.model.conversations.contains_key(&clear.conversation)
+                {
                     local.change(Delta::Cleared { conversation: clear.conversation, upto: clear.upto });
                 }
                 self.done(local, key, seq, Answer::Done);
@@ -401,13 +430,19 @@ impl Outbox {
 
     fn done(&mut self, local: &mut Local, key: u64, seq: u64, answer: Answer) {
         self.numbers.remove(&seq);
-        if local.model.outbox.get(&key).is_some_and(|outgoing| outgoing.write.record().is_some()) {
+        let write = local.model.outbox.get(&key).map(|outgoing| &outgoing.write);
+        let changes_room = write.is_some_and(Write::changes_room);
+        if changes_room || write.and_then(Write::record).is_some() {
             self.applied.push(key);
             local.change(Delta::WriteState { key, seq, state: WriteState::Applied });
         } else {
             local.change(Delta::Dropped { key });
         }
-        self.answer_write(local, key, Ok(answer));
+        if changes_room {
+            self.deferred.insert(key, answer);
+        } else {
+            self.answer_write(local, key, Ok(answer));
+        }
     }
 
     /// Marks a write as permanently refused. A message stays visible until it is discarded, any other write until its
@@ -462,10 +497,15 @@ fn check_request(encoded: &EncodedRequest) -> Result<(), String> {
 }
 
 /// Unanswered writes that refer to ids or message numbers. After a history change they would hit the wrong ones.
+/// That includes messages to rooms, which cannot be addressed to an account instead.
 pub(super) fn history_dependent(model: &Model) -> impl Iterator<Item = &Outgoing> {
     model.outbox.values().filter(|outgoing| {
-        matches!(&outgoing.write, Write::Request { request, .. } if request.depends_on_history())
-            && matches!(outgoing.state, WriteState::Queued | WriteState::Sent)
+        matches!(outgoing.state, WriteState::Queued | WriteState::Sent)
+            && match &outgoing.write {
+                Write::Request { request, .. } => request.depends_on_history(),
+                Write::Send { to: Target::Conversation(id), .. } => model.room(*id).is_some(),
+                Write::Send { .. } => false,
+            }
     })
 }
 

@@ -3,15 +3,17 @@
 use std::collections::{HashMap, VecDeque};
 use std::mem;
 
+use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::time::Millis;
 use wire::v2::{Reply, Request, reply, request};
 
 use super::local::Local;
+use super::rooms::{Fetch, NO_ROOMS};
 use super::wire::Wire;
-use crate::command::{Answer, Command, Failure, ListedDevice, Password, Ticket};
+use crate::command::{Answer, Command, Failure, ListedDevice, ListedMember, ListedRoom, Password, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
-use crate::model::delta::{of_history, of_next};
-use crate::model::{Delta, LinkState, Message, Model, Person, Receipts, Refusal, Summary, Target, Write};
+use crate::model::delta::{of_history, of_history_after, of_next, role_of};
+use crate::model::{Delta, LinkState, Message, Person, Receipts, Refusal, Role, Summary, Target, Write};
 
 /// Requests and commands that the node has not answered.
 #[derive(Debug, Default)]
@@ -26,6 +28,11 @@ pub(super) struct PendingRequests {
 #[derive(Debug, PartialEq)]
 pub(super) enum Purpose {
     Sync,
+    /// Lists the conversations before a `sync`, for [`crate::model::Model::rooms_skipped`].
+    Listing {
+        skip: u64,
+    },
+    Fetch(Fetch),
     /// Fetches a stored message of ours whose echo never arrived ([`super::sync::missed`]).
     Echo {
         conversation: u64,
@@ -42,6 +49,13 @@ pub(super) enum Purpose {
         ticket: Ticket,
         conversation: u64,
         after: u64,
+    },
+    After {
+        ticket: Ticket,
+        conversation: u64,
+        after: u64,
+        /// Number of the room's newest message when the request was sent.
+        newest: u64,
     },
     Command(Ticket, Command),
 }
@@ -92,6 +106,9 @@ impl PendingRequests {
         let commands = tags.iter().filter_map(|tag| match open.remove(tag)? {
             Purpose::Command(ticket, command) => Some((ticket, command)),
             Purpose::Next { ticket, conversation, .. } => Some((ticket, Command::Next { conversation })),
+            Purpose::After { ticket, conversation, after, .. } => {
+                Some((ticket, Command::After { conversation, after }))
+            }
             _ => None,
         });
         commands.collect()
@@ -121,11 +138,26 @@ impl PendingRequests {
     }
 
     /// Sends queued commands while there is capacity.
-    pub(super) fn pump(&mut self, wire: &mut Wire, model: &Model, now: Millis) {
+    pub(super) fn pump(&mut self, wire: &mut Wire, local: &mut Local) {
         while wire.has_capacity()
             && let Some((ticket, command)) = self.waiting.pop_front()
         {
+            let model = &local.model;
             let (request, purpose) = match &command {
+                Command::After { .. } | Command::Rooms { .. } | Command::Members { .. } | Command::People(_)
+                    if model.link.lacks_rooms =>
+                {
+                    local.reject(ticket, NO_ROOMS);
+                    continue;
+                }
+                &Command::After { conversation, after } => {
+                    let newest = model.conversations.get(&conversation).map_or(0, |found| found.last_number);
+                    // On the wire, `after: 0` means no bound, so the first message is fetched by itself.
+                    let before = if after == 0 { 2 } else { 0 };
+                    let request =
+                        Request::History(request::History { conversation, after, before, limit: 0, offset: 0 });
+                    (request, Purpose::After { ticket, conversation, after, newest })
+                }
                 &Command::Next { conversation } => {
                     let after = model.conversations.get(&conversation).map_or(0, |found| found.next_after(model.me()));
                     let request = Request::Next(request::Next { conversation, after });
@@ -136,7 +168,7 @@ impl PendingRequests {
                     None => continue,
                 },
             };
-            let sent = self.ask(wire, &request, purpose, now);
+            let sent = self.ask(wire, &request, purpose, local.now());
             debug_assert!(sent, "there was capacity");
         }
     }
@@ -161,6 +193,14 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
             Request::History(request::History { conversation, after: 0, before, limit, offset: 0 })
         }
         &Command::Users { ref pattern, skip, limit } => Request::Users(request::Users { pattern, skip, limit }),
+        &Command::Rooms { ref pattern, skip, limit } => Request::Rooms(request::Users { pattern, skip, limit }),
+        &Command::Members { conversation, ref filter, after, limit } => {
+            let (pattern, role, read) = (&*filter.pattern, filter.role.map_or(0, Role::number), filter.read);
+            Request::Members(request::Members { conversation, after, limit, pattern, role, read })
+        }
+        Command::People(users) => {
+            Request::People(request::People { users: users.iter().copied().take(PEOPLE_PER_REPLY_MAX).collect() })
+        }
         Command::OpenConversation { username } => Request::Open(request::Open { username }),
         Command::Devices => Request::Devices(Default::default()),
         Command::Revoke { device } => Request::Revoke(request::Revoke { device: *device }),
@@ -184,19 +224,36 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         }
         (Command::DeleteAccount { .. }, Some(Reply::Lost(lost))) => Answer::Count(lost.count),
         (&Command::History { conversation, before, .. }, Some(Reply::Messages(messages))) => {
-            let newest = local.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
-            local.change_all(of_history(conversation, before, newest, messages));
+            local.add_page(conversation, before, messages);
             page(conversation, messages)
         }
         (_, Some(Reply::Opened(opened))) => {
             local.change(Delta::Opened(Summary::from(opened)));
             Answer::Opened(opened.conversation)
         }
-        (_, Some(Reply::Users(users))) => Answer::People {
-            people: users.people.iter().map(Person::from).collect(),
-            total: users.total,
-            stale: users.stale,
-        },
+        (_, Some(Reply::Users(users))) => {
+            let people: Vec<_> = users.people.iter().map(Person::from).collect();
+            if matches!(command, Command::People(_)) && !users.stale {
+                local.add_people(people.iter().cloned());
+            }
+            Answer::People { people, total: users.total, stale: users.stale }
+        }
+        (_, Some(Reply::Conversations(list))) => {
+            let rooms = list.conversations.iter().map(Summary::from).filter_map(|summary| {
+                Some(ListedRoom { conversation: summary.conversation, settings: summary.room?, role: summary.role? })
+            });
+            Answer::Rooms { rooms: rooms.collect(), more: list.more, stale: list.stale }
+        }
+        (_, Some(Reply::Members(list))) => {
+            let members = list.members.iter();
+            let members: Vec<_> = members
+                .map(|member| ListedMember { person: (&member.person).into(), role: role_of(member.role) })
+                .collect();
+            if !list.stale {
+                local.add_people(members.iter().map(|member| member.person.clone()));
+            }
+            Answer::Members { members, total: list.total, more: list.more, stale: list.stale }
+        }
         (_, Some(Reply::Devices(devices))) => Answer::Devices(devices.devices.iter().map(ListedDevice::from).collect()),
         _ => Answer::Done,
     })
@@ -206,6 +263,23 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
 pub(super) fn next_of(local: &mut Local, conversation: u64, after: u64, messages: &reply::Messages<'_>) -> Answer {
     local.change_all(of_next(conversation, after, messages));
     page(conversation, messages)
+}
+
+/// Applies the reply to [`Command::After`] and returns it as an answer.
+pub(super) fn after_of(
+    local: &mut Local,
+    conversation: u64,
+    after: u64,
+    newest: u64,
+    messages: &reply::Messages<'_>,
+) -> Answer {
+    let (deltas, upto) = match after {
+        0 if messages.stale && messages.messages.is_empty() => (Vec::new(), 0),
+        0 => (of_history(conversation, 2, 0, messages), 1),
+        _ => of_history_after(conversation, after, newest, messages),
+    };
+    local.change_room(conversation, deltas);
+    Answer::After { messages: messages.messages.iter().map(Message::from).collect(), upto }
 }
 
 fn page(conversation: u64, messages: &reply::Messages<'_>) -> Answer {
@@ -220,7 +294,8 @@ pub(super) fn has_long_field(command: &Command) -> bool {
         Command::LogIn { username, .. } | Command::OpenConversation { username } => [username, ""],
         Command::Send { to: Target::Username(username), .. }
         | Command::Write(Write::Send { to: Target::Username(username), .. }) => [username, ""],
-        Command::Users { pattern, .. } => [pattern, ""],
+        Command::Users { pattern, .. } | Command::Rooms { pattern, .. } => [pattern, ""],
+        Command::Members { filter, .. } => [&filter.pattern, ""],
         _ => return false,
     };
     fields.iter().any(|field| field.len() > FIELD_BYTES_MAX)
@@ -241,7 +316,7 @@ mod tests {
             requests.add(&mut local, ticket, command.clone());
         }
         assert!(requests.ask(&mut wire, &Request::Typing(request::Typing::default()), Purpose::Typing, NOW));
-        requests.pump(&mut wire, &local.model, NOW);
+        requests.pump(&mut wire, &mut local);
         let lost = requests.lost(&wire.lost());
         assert_eq!(lost, (1..).map(Ticket).zip(commands).collect::<Vec<_>>());
         assert!(!requests.is_open(&Purpose::Typing));

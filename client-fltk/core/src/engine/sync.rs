@@ -6,7 +6,7 @@ use wire::v2::item::{Mark, Node};
 use wire::v2::{Request, request};
 
 use super::pending::Purpose;
-use crate::limits::{MAJORITY_PROBE_MS, RECEIPT_BATCH_MS};
+use crate::limits::{MAJORITY_PROBE_MS, RECEIPT_BATCH_MS, ROOM_RECEIPT_INTERVAL_MS};
 use crate::model::{Model, Receipts, WriteState, is_orphaned};
 
 /// Sync state of the current session.
@@ -22,16 +22,23 @@ pub(super) struct SyncState {
     receipts_in_flight: bool,
     /// Earliest time for the next batch of receipts.
     next_receipts_at: Millis,
+    /// Earliest time for the next read receipts of rooms.
+    next_room_receipts_at: Millis,
     /// Time of the next check whether a majority has returned.
     pub(super) probe_at: Option<Millis>,
     watched: Vec<u64>,
     watch_due: bool,
+    /// Conversation in view, as the program has set it.
+    pub(super) view: Option<u64>,
+    /// Room that this session watches; 0 for none.
+    watched_room: u64,
 }
 
 impl SyncState {
     /// Handles a login. A new session has no presence subscriptions.
     pub(super) fn logged_in(&mut self) {
         self.watch_due = !self.watched.is_empty();
+        self.watched_room = 0;
     }
 
     /// Handles the end of the login.
@@ -51,8 +58,22 @@ impl SyncState {
 
     /// Time at which receipts are to be sent; `None` if there are none, or if a request has to be answered first.
     pub(super) fn receipts_deadline(&self, model: &Model) -> Option<Millis> {
-        let may_send_receipts = !self.receipts_in_flight && !self.is_open;
-        (may_send_receipts && model.receipts_due().next().is_some()).then_some(self.next_receipts_at)
+        if self.receipts_in_flight || self.is_open {
+            return None;
+        }
+        model.receipts_due().map(|(conversation, _)| self.receipts_at(model, conversation)).min()
+    }
+
+    fn receipts_at(&self, model: &Model, conversation: u64) -> Millis {
+        match model.room(conversation) {
+            Some(_) => self.next_receipts_at.max(self.next_room_receipts_at),
+            None => self.next_receipts_at,
+        }
+    }
+
+    /// Lets the read receipts of rooms go out with the next batch.
+    pub(super) fn flush_room_receipts(&mut self) {
+        self.next_room_receipts_at = Millis::default();
     }
 
     /// Whether the node has acknowledged all receipts.
@@ -63,7 +84,12 @@ impl SyncState {
     /// Returns the receipts that are due. The caller must have capacity for the request.
     pub(super) fn poll_receipts(&mut self, model: &Model, now: Millis) -> Option<(Request<'static>, Purpose)> {
         self.receipts_deadline(model).filter(|&from| now >= from)?;
-        let due: Vec<_> = model.receipts_due().take(ITEMS_PER_REQUEST_MAX).collect();
+        let due = model.receipts_due().filter(|&(conversation, _)| now >= self.receipts_at(model, conversation));
+        let due: Vec<_> = due.take(ITEMS_PER_REQUEST_MAX).collect();
+        // A full batch may have left some out.
+        if due.len() < ITEMS_PER_REQUEST_MAX && due.iter().any(|&(id, _)| model.room(id).is_some()) {
+            self.next_room_receipts_at = now.after(ROOM_RECEIPT_INTERVAL_MS);
+        }
         let receipts = due
             .iter()
             .map(|&(conversation, Receipts { delivered, read })| Mark { conversation, user: 0, delivered, read })
@@ -89,10 +115,20 @@ impl SyncState {
         self.watched = users;
     }
 
-    /// Returns the `watch` request if the set of users has changed. The caller must have capacity for it.
-    pub(super) fn poll_watch(&mut self) -> Option<Request<'static>> {
-        let is_due = std::mem::take(&mut self.watch_due);
-        is_due.then(|| Request::Watch(request::Watch { users: self.watched.clone() }))
+    pub(super) fn set_view(&mut self, view: Option<u64>) {
+        if std::mem::replace(&mut self.view, view) != view {
+            self.flush_room_receipts();
+        }
+    }
+
+    /// Returns the `watch` request if the set of users or the room in view has changed. The caller must have capacity
+    /// for it.
+    pub(super) fn poll_watch(&mut self, model: &Model) -> Option<Request<'static>> {
+        let is_joined = |&id: &u64| model.room(id).is_some_and(|room| room.role.is_member());
+        let conversation = self.view.filter(is_joined).filter(|_| !model.link.lacks_rooms).unwrap_or(0);
+        let is_due = std::mem::take(&mut self.watch_due) || conversation != self.watched_room;
+        self.watched_room = conversation;
+        is_due.then(|| Request::Watch(request::Watch { users: self.watched.clone(), conversation }))
     }
 
     // ---- majority probe ----------------------------------------------------------------------------------------
@@ -198,13 +234,13 @@ mod tests {
     fn people_are_watched_again_after_each_login() {
         let mut sync = SyncState::default();
         sync.logged_in();
-        assert!(sync.poll_watch().is_none(), "nobody is watched");
+        assert!(sync.poll_watch(&Model::default()).is_none(), "nobody is watched");
         sync.watch(vec![7]);
-        assert!(sync.poll_watch().is_some());
+        assert!(sync.poll_watch(&Model::default()).is_some());
         sync.watch(vec![7]);
-        assert!(sync.poll_watch().is_none(), "the node knows it");
+        assert!(sync.poll_watch(&Model::default()).is_none(), "the node knows it");
         sync.logged_in();
-        assert!(sync.poll_watch().is_some());
+        assert!(sync.poll_watch(&Model::default()).is_some());
     }
 
     #[test]

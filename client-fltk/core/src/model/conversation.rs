@@ -5,15 +5,17 @@
 //! As on the node, a message is unread if another member sent it, it is above the user's read receipt, and it is not
 //! deleted. Local messages are counted individually, so receipts, deletions and duplicates need no bookkeeping.
 //! `unheld` is the number of additional unread messages in the node's last summary, and decreases as they arrive.
+//! [`super::room`] has the differences for rooms.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use wire::limits::ROOM_UNREAD_MAX;
 
-use super::{Message, MessageSource, Receipts, Spans, Summary};
+use super::{Message, MessageSource, Receipts, Room, Spans, Summary, Text};
 use crate::limits::{MEMORY_MESSAGES_MAX, TAIL_MESSAGES};
 
-/// Delivery status of a sent message. In a group, the last two states apply once they are true for all other members.
+/// Delivery status of a sent message. Messages in rooms do not get beyond `Stored`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Delivery {
     /// The message is on this device alone.
@@ -31,11 +33,11 @@ pub enum Delivery {
 pub struct Conversation {
     /// Id that the cluster gave to the conversation.
     pub id: u64,
-    /// Members by user id, with their receipts. The user is one of them.
+    /// Members by user id, with their receipts. The user is one of them, and in a room the only one listed.
     pub members: BTreeMap<u64, Receipts>,
     /// Number of the newest message.
     pub last_number: u64,
-    /// Number up to which the user has cleared the conversation from view.
+    /// Number up to which the user has cleared the conversation from view. In a room, the user's floor.
     pub cleared: u64,
     /// The conversation has a backlog: the node holds new messages back until this device requests them.
     pub backlog: bool,
@@ -54,6 +56,8 @@ pub struct Conversation {
     /// Number of the newest message that `unheld` takes into account. A pushed message normally has the number after
     /// it.
     pub announced: u64,
+    /// Settings and role, if the conversation is a room.
+    pub room: Option<Room>,
 }
 
 impl Conversation {
@@ -75,17 +79,22 @@ impl Conversation {
         self.read_by(me).max(self.read_here)
     }
 
-    /// Number of messages that `me` has not read.
+    /// Number of messages that `me` has not read. A room counts up to [`ROOM_UNREAD_MAX`], and 0 once it is left.
     #[must_use]
     pub fn unread(&self, me: u64) -> u64 {
         let read = self.read(me);
-        self.held_unread(read, me) + if read >= self.last_number { 0 } else { self.unheld }
+        let count = self.held_unread(read, me).saturating_add(if read >= self.last_number { 0 } else { self.unheld });
+        match &self.room {
+            None => count,
+            Some(room) if room.role.is_member() => count.min(ROOM_UNREAD_MAX),
+            Some(_) => 0,
+        }
     }
 
-    /// Whether the node has unread messages that this device has yet to request.
+    /// Whether the node has unread messages that this device has yet to request. Never true for a room.
     #[must_use]
     pub fn has_backlog(&self) -> bool {
-        self.backlog || self.unheld > 0
+        self.room.is_none() && (self.backlog || self.unheld > 0)
     }
 
     /// Number after which the next unread messages begin, for the request `next`.
@@ -101,10 +110,10 @@ impl Conversation {
         if self.has_backlog() { self.received } else { self.last_number }
     }
 
-    /// Newest known message that is not deleted.
+    /// Newest known message that is neither deleted nor a notice.
     #[must_use]
     pub fn newest(&self) -> Option<&Message> {
-        let held = self.messages.values().rev().find(|message| !message.deleted);
+        let held = self.messages.values().rev().find(|message| message.is_written());
         match (held, &self.preview) {
             (Some(held), Some(preview)) if preview.number > held.number => Some(preview),
             (None, preview) => preview.as_ref(),
@@ -115,6 +124,9 @@ impl Conversation {
     /// Delivery status of a sent message. In a notebook there are no recipients, so it counts as read. People with a
     /// deleted account are not waited for, unless there is nobody else.
     pub(super) fn delivery(&self, number: u64, me: u64, is_gone: impl Fn(u64) -> bool) -> Delivery {
+        if self.room.is_some() {
+            return Delivery::Stored;
+        }
         let others = || self.members.iter().filter(|&(&user, _)| user != me);
         let awaited = others().filter(|&(&user, _)| !is_gone(user)).map(|(_, receipts)| match receipts {
             _ if receipts.read >= number => Delivery::Read,
@@ -128,6 +140,10 @@ impl Conversation {
     /// Receipts of `me` that the node does not know yet. In them, 0 stands for no change.
     pub(super) fn receipts_due(&self, me: u64) -> Option<Receipts> {
         let known = self.members.get(&me)?;
+        if let Some(room) = &self.room {
+            let is_due = room.role.is_member() && self.read_here > known.read;
+            return is_due.then_some(Receipts { delivered: 0, read: self.read_here });
+        }
         // The receipts of a notebook concern no other member.
         if self.members.len() == 1 {
             return None;
@@ -143,23 +159,28 @@ impl Conversation {
     }
 
     pub(super) fn message(&mut self, message: Message, source: MessageSource, me: u64) {
-        let number = message.number;
+        let (number, id) = (message.number, message.id);
         if number == 0 || number <= self.cleared {
             return;
         }
         let new = !self.messages.contains_key(&number);
-        let unread = message.sender != me && !message.deleted && number > self.read_by(me);
+        let unread = message.sender != me && message.is_written() && number > self.read_by(me);
         if new && unread && number <= self.announced {
             self.unheld = self.unheld.saturating_sub(1);
         }
-        // A deletion that came first is not undone by an older answer.
-        let deleted_before = self.messages.get(&number).is_some_and(|held| held.deleted);
-        if !deleted_before {
+        // A deletion that came first is not undone by an older answer, and a whole text is not replaced by a part.
+        let is_better = |held: &Message| held.deleted || (message.is_cut() && !held.is_cut());
+        if !self.messages.get(&number).is_some_and(is_better) {
             self.messages.insert(number, message);
         }
         self.last_number = self.last_number.max(number);
-        match source {
-            MessageSource::Stream => {
+        match (source, &mut self.room) {
+            // In a room, a skipped number is a gap and not a deletion.
+            (MessageSource::Stream, Some(room)) => {
+                room.read_at(id);
+                self.spans.add(number, number);
+            }
+            (MessageSource::Stream, None) => {
                 let before = if (1..number).contains(&self.announced) { self.announced } else { number - 1 };
                 self.announced = self.announced.max(number);
                 // In a first sync the summary comes before the messages that it counts, which come in order too.
@@ -170,26 +191,46 @@ impl Conversation {
                     self.spans.add(before + 1, number);
                 }
             }
-            MessageSource::Next { after } => {
+            (MessageSource::Next { after }, _) => {
                 self.received = self.received.max(number);
                 self.spans.add(after + 1, number);
             }
-            MessageSource::History => self.spans.add(number, number),
+            (MessageSource::History, _) => self.spans.add(number, number),
+            (MessageSource::Outbox, _) => {}
         }
+        self.settle_unread(me);
     }
 
     pub(super) fn deleted(&mut self, number: u64, me: u64) {
         self.last_number = self.last_number.max(number);
-        if let Some(message) = self.messages.get_mut(&number) {
-            message.deleted = true;
-            message.text.0.clear();
-        } else if number > self.cleared && number >= self.tail_from(me) {
+        if self.room.is_some() {
+            return self.room_deleted(number, me);
+        }
+        if !self.messages.contains_key(&number) && number > self.cleared && number >= self.tail_from(me) {
             // Keep a tombstone, so that a late reply cannot resurrect the message.
             self.spans.add(number, number);
             self.messages.insert(number, Message { number, deleted: true, ..Message::default() });
         }
+        self.erase(number);
+    }
+
+    /// Removes the text of a deleted message from memory.
+    pub(super) fn erase(&mut self, number: u64) {
+        if let Some(message) = self.messages.get_mut(&number) {
+            *message = Message { text: Text::default(), deleted: true, notice: None, length: 0, ..*message };
+        }
         if self.preview.as_ref().is_some_and(|preview| preview.number == number) {
             self.preview = None;
+        }
+    }
+
+    pub(super) fn receipts(&mut self, user: u64, receipts: Receipts, me: u64) {
+        if self.room.is_none() {
+            self.raise_receipts(user, receipts);
+        } else if user == me && receipts.read > self.read_by(me) {
+            self.raise_receipts(me, receipts);
+            self.settle_unread(me);
+            self.invalidate_unread(me);
         }
     }
 
@@ -224,17 +265,19 @@ impl Conversation {
 
     pub(super) fn clear(&mut self, upto: u64) {
         self.cleared = self.cleared.max(upto);
-        self.messages = self.messages.split_off(&(self.cleared + 1));
+        self.messages = self.messages.split_off(&self.cleared.saturating_add(1));
         self.spans.cut(self.cleared);
         if self.preview.as_ref().is_some_and(|preview| preview.number <= self.cleared) {
             self.preview = None;
         }
     }
 
-    /// Drops the oldest messages from memory once there are many. Unread messages and the newest [`TAIL_MESSAGES`]
-    /// stay.
+    /// Drops the oldest messages from memory once there are many. The newest [`TAIL_MESSAGES`] stay, and so do the
+    /// unread messages of a direct conversation. A room may have any number of those.
     pub(super) fn trim(&mut self, me: u64) {
         if self.messages.len() > MEMORY_MESSAGES_MAX {
+            let (unheld, announced, preview) = self.without_old_messages(me);
+            (self.unheld, self.announced, self.preview) = (unheld, announced, preview.cloned());
             let first = self.tail_from(me);
             self.messages = self.messages.split_off(&first);
         }
@@ -244,11 +287,16 @@ impl Conversation {
     #[must_use]
     pub fn tail_from(&self, me: u64) -> u64 {
         let tail = self.last_number.saturating_sub(TAIL_MESSAGES as u64);
-        tail.min(self.read_by(me).max(self.cleared)) + 1
+        if self.room.is_some() { tail + 1 } else { tail.min(self.read_by(me).max(self.cleared)) + 1 }
     }
 
     fn held_unread(&self, read: u64, me: u64) -> u64 {
-        let unread = |message: &&Message| message.sender != me && !message.deleted;
-        self.messages.range(read.saturating_add(1)..).map(|(_, message)| message).filter(unread).count() as u64
+        self.unread_above(read, me).count() as u64
+    }
+
+    /// Messages in memory that are unread if the read position is `read`.
+    pub(super) fn unread_above(&self, read: u64, me: u64) -> impl Iterator<Item = &Message> {
+        let above = self.messages.range(read.saturating_add(1)..).map(|(_, message)| message);
+        above.filter(move |message| message.sender != me && message.is_written())
     }
 }

@@ -3,9 +3,12 @@
 use serde::{Deserialize, Serialize};
 use wire::limits::TYPING_TTL_MS;
 use wire::v2::Event;
+use wire::v2::room::Role;
 use wire::v2::{item, reply};
 
-use super::{Account, Link, Message, Node, Outgoing, Person, Receipts, Record, Text, WriteState};
+use super::{
+    Account, Link, Message, Node, Outgoing, Person, Receipts, Record, RoomChange, RoomSettings, Text, WriteState,
+};
 
 /// How a message reached this device.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +22,9 @@ pub enum MessageSource {
     },
     /// On a page of old messages that the user looked at.
     History,
+    /// From the outbox, because the user left the room before the echo came. It has no change number and the local
+    /// time, so its number stays a gap.
+    Outbox,
 }
 
 /// The node's summary of a conversation.
@@ -38,6 +44,14 @@ pub struct Summary {
     pub backlog: bool,
     /// Newest message that is not deleted, shortened by the node.
     pub newest: Option<Message>,
+    /// Settings, if the conversation is a room that the user is in.
+    pub room: Option<RoomSettings>,
+    /// The user's role; `None` in a direct conversation.
+    pub role: Option<Role>,
+    /// Change number of the room's latest revision.
+    pub revised: u64,
+    /// True if the room was deleted.
+    pub gone: bool,
 }
 
 impl From<&item::Conversation<'_>> for Summary {
@@ -53,9 +67,18 @@ impl From<&item::Conversation<'_>> for Summary {
             unread: summary.unread,
             cleared: summary.cleared,
             backlog: summary.behind,
-            newest: summary.newest.as_ref().map(Message::from),
+            newest: summary.newest.as_ref().map(|newest| Message { length: 0, ..newest.into() }),
+            room: summary.room.as_ref().map(RoomSettings::from),
+            role: (summary.role != 0).then(|| role_of(summary.role)),
+            revised: summary.revised,
+            gone: summary.room.is_some_and(|room| room.gone),
         }
     }
+}
+
+/// The role with this number. One that only a newer release knows counts as an ordinary member.
+pub(crate) fn role_of(number: u64) -> Role {
+    Role::from_number(number).unwrap_or(Role::Member)
 }
 
 /// One change of the model.
@@ -124,6 +147,15 @@ pub enum Delta {
         /// Number of the last message to clear.
         upto: u64,
     },
+    /// Changes a room.
+    Room {
+        /// Id of the room.
+        conversation: u64,
+        /// What has changed.
+        change: RoomChange,
+    },
+    /// Reports that the rooms which the cursor had skipped were listed.
+    RoomsListed,
     /// Replaces a record, or deletes it if the value is 0.
     Record(Record),
     /// Raises the cursor, up to which everything is known.
@@ -205,7 +237,7 @@ impl Delta {
 }
 
 /// Converts a reply to `sync`, or an `update`, into changes. Messages come before the summaries, which count them
-/// already.
+/// already. Only the summaries of the user's rooms come first, because they decide which rules apply to the messages.
 #[must_use]
 pub fn of_changes(changes: &reply::Changes<'_>) -> Vec<Delta> {
     let mut deltas = Vec::new();
@@ -215,10 +247,13 @@ pub fn of_changes(changes: &reply::Changes<'_>) -> Vec<Delta> {
     }
     deltas.extend(changes.account.iter().map(|account| Delta::Account(account.into())));
     deltas.extend(changes.people.iter().map(|person| Delta::Person(person.into())));
+    let summaries = changes.conversations.iter().map(Summary::from);
+    let (joined, others): (Vec<_>, Vec<_>) = summaries.partition(|summary| summary.role.is_some_and(Role::is_member));
+    deltas.extend(joined.into_iter().map(Delta::Conversation));
     deltas.extend(changes.messages.iter().map(Delta::streamed));
     deltas.extend(changes.deleted.iter().map(Delta::deleted));
     deltas.extend(changes.marks.iter().map(Delta::receipts));
-    deltas.extend(changes.conversations.iter().map(|summary| Delta::Conversation(summary.into())));
+    deltas.extend(others.into_iter().map(Delta::Conversation));
     deltas.extend(changes.records.iter().map(|record| Delta::Record(record.into())));
     deltas.push(Delta::Cursor { cursor: changes.cursor, synced: !changes.more });
     deltas
@@ -230,7 +265,19 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
     let cursor = |id| Delta::Cursor { cursor: id, synced: false };
     match event {
         Event::Message(message) => vec![Delta::streamed(message), cursor(message.id)],
-        Event::Deleted(deleted) => vec![Delta::deleted(deleted), cursor(deleted.id)],
+        Event::Deleted(deleted) => {
+            let revised = Delta::Room { conversation: deleted.conversation, change: RoomChange::Revised(deleted.id) };
+            vec![Delta::deleted(deleted), revised, cursor(deleted.id)]
+        }
+        Event::Room(changed) if changed.room.gone => {
+            let (conversation, role) = (changed.conversation, Some(Role::Out));
+            let summary = Summary { conversation, role, gone: true, ..Summary::default() };
+            vec![Delta::Conversation(summary), cursor(changed.id)]
+        }
+        Event::Room(changed) => {
+            let change = RoomChange::Settings((&changed.room).into());
+            vec![Delta::Room { conversation: changed.conversation, change }, cursor(changed.id)]
+        }
         Event::Mark(moved) => vec![Delta::receipts(&moved.mark), cursor(moved.id)],
         Event::Update(changes) => of_changes(changes),
         Event::Typing(typing) => vec![Delta::Typing {
@@ -270,7 +317,34 @@ pub fn of_history(conversation: u64, before: u64, newest: u64, messages: &reply:
     deltas
 }
 
+/// Converts a reply to `history` with `after` into changes. `newest` is the number of the room's newest message at the
+/// time of the request. Also returns the number up to which the reply is complete.
+#[must_use]
+pub fn of_history_after(
+    conversation: u64,
+    after: u64,
+    newest: u64,
+    messages: &reply::Messages<'_>,
+) -> (Vec<Delta>, u64) {
+    let mut deltas = of_messages(conversation, messages, MessageSource::History);
+    let highest = messages.messages.iter().map(|message| message.number).fold(after, u64::max);
+    let last = if messages.more || messages.stale { highest } else { highest.max(newest) };
+    deltas.push(Delta::Covered { conversation, first: after.saturating_add(1), last });
+    (deltas, last)
+}
+
+/// Converts a reply to `revisions` into changes. `after` is the change number in the request.
+#[must_use]
+pub fn of_revisions(conversation: u64, after: u64, revisions: &reply::Revisions) -> Vec<Delta> {
+    let deleted = revisions.deleted.iter().map(|deleted| Delta::Deleted { conversation, number: deleted.number });
+    let change = RoomChange::Pulled { after, cursor: revisions.cursor };
+    deleted.chain([Delta::Room { conversation, change }]).collect()
+}
+
 fn of_messages(conversation: u64, messages: &reply::Messages<'_>, source: MessageSource) -> Vec<Delta> {
-    let messages = messages.messages.iter();
-    messages.map(|message| Delta::Message { conversation, message: message.into(), source }).collect()
+    let list = messages.messages.iter().map(|message| Delta::Message { conversation, message: message.into(), source });
+    // Only the replies for rooms have a cursor.
+    let has_cursor = messages.cursor != 0 && !messages.messages.is_empty();
+    list.chain(has_cursor.then_some(Delta::Room { conversation, change: RoomChange::ReadAt(messages.cursor) }))
+        .collect()
 }

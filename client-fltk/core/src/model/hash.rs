@@ -1,9 +1,13 @@
 //! Digest of the replicated data, to compare two devices of a user.
 
 use sha2::{Digest, Sha256};
+use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
 
-use super::{Model, is_orphaned};
+use super::{Model, Notice, RoomSettings, is_orphaned};
 use crate::limits::TAIL_MESSAGES;
+
+/// Bytes of a text in a room that every device has. A push ends at a character boundary, up to 3 bytes before its limit.
+const ROOM_TEXT_BYTES: usize = ROOM_PUSH_TEXT_BYTES_MAX - 3;
 
 impl Model {
     /// Computes a SHA-256 digest, which is equal on two devices that hold the same messages and have the same cursor.
@@ -12,6 +16,9 @@ impl Model {
     /// the newest and the cleared number, and the number of unread messages. Of the last [`TAIL_MESSAGES`] numbers it
     /// also covers the messages that this device holds. The outbox, drafts, presence, the connection and conversations
     /// that were orphaned are no part of it.
+    ///
+    /// Of a room it also covers the role and the settings, except the size, which is not always pushed. For the same
+    /// reason it covers only the length and the beginning of its texts. Rooms that the user has left are no part of it.
     ///
     /// A read receipt that the node does not know yet changes the number of unread messages here, and so the digest.
     #[must_use]
@@ -23,11 +30,20 @@ impl Model {
             hash.text(&account.nickname);
             hash.number(account.view_limit);
         }
-        for conversation in self.conversations.values().filter(|one| !is_orphaned(one.id)) {
+        for conversation in self.conversations.values().filter(|one| !is_orphaned(one.id) && !one.is_left()) {
             hash.number(conversation.id);
             hash.number(conversation.last_number);
             hash.number(conversation.cleared);
             hash.number(conversation.unread(self.me()));
+            if let Some(room) = &conversation.room {
+                let RoomSettings { name, topic, public, history, announce, archived, size: _, changed } =
+                    &room.settings;
+                hash.number(room.role.number());
+                hash.text(name);
+                hash.text(topic);
+                [public, history, announce, archived].into_iter().for_each(|&flag| hash.number(u64::from(flag)));
+                hash.number(*changed);
+            }
             hash.number(conversation.members.len() as u64);
             for (&user, receipts) in &conversation.members {
                 hash.number(user);
@@ -50,7 +66,14 @@ impl Model {
                 hash.number(message.id);
                 hash.number(message.sender);
                 hash.number(message.time_ms);
-                hash.text(&message.text);
+                if conversation.room.is_some() {
+                    let Notice { act, by, user, count } = message.notice.unwrap_or_default();
+                    let length = message.length.max(message.text.len() as u64);
+                    [act, by, user, count, length].into_iter().for_each(|number| hash.number(number));
+                    hash.0.update(&message.text.as_bytes()[..message.text.len().min(ROOM_TEXT_BYTES)]);
+                } else {
+                    hash.text(&message.text);
+                }
             }
         }
         for (table, key, value) in self.records.iter() {

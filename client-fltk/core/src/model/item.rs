@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
-use wire::v2::{item, reply};
+use wire::v2::{item, reply, room};
 
 /// User-written text. Debug output shows only its length, to keep it out of logs and test reports.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -131,7 +131,7 @@ pub struct Message {
     pub number: u64,
     /// Change number, unique in the cluster.
     pub id: u64,
-    /// User id of the sender.
+    /// User id of the sender; 0 for a notice.
     pub sender: u64,
     /// Time at which the cluster stored the message, in Unix milliseconds.
     pub time_ms: u64,
@@ -142,6 +142,29 @@ pub struct Message {
     /// Sequence number of the write, on the echo of a message from this device. It is 0 for messages from other
     /// devices, and once the message is in the model.
     pub seq: u64,
+    /// The event that this message reports, if it is a notice in a room.
+    pub notice: Option<Notice>,
+    /// Bytes of the whole text if `text` is only its beginning, and otherwise 0.
+    pub length: u64,
+}
+
+impl Message {
+    /// Whether the rest of the text has yet to be fetched.
+    #[must_use]
+    pub fn is_cut(&self) -> bool {
+        self.length != 0
+    }
+
+    /// Ids of the users whose names are shown with this message.
+    pub fn users(&self) -> impl Iterator<Item = u64> + use<> {
+        let (by, user) = self.notice.map_or((0, 0), |notice| (notice.by, notice.user));
+        [self.sender, by, user].into_iter().filter(|&user| user != 0)
+    }
+
+    /// Whether this is something that a person wrote, and so neither a tombstone nor a notice.
+    pub(super) fn is_written(&self) -> bool {
+        !self.deleted && self.notice.is_none()
+    }
 }
 
 impl From<&item::Message<'_>> for Message {
@@ -153,10 +176,25 @@ impl From<&item::Message<'_>> for Message {
             time_ms: message.time_ms,
             text: message.text.into(),
             // Servers refuse empty texts, so an empty one means that the message was deleted.
-            deleted: message.text.is_empty(),
+            deleted: message.text.is_empty() && message.notice.is_none(),
             seq: message.seq,
+            notice: message.notice.map(|room::Notice { act, by, user, count }| Notice { act, by, user, count }),
+            length: message.length,
         }
     }
+}
+
+/// Event in a room's timeline. [`Model::notice_text`](super::Model::notice_text) words it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Notice {
+    /// Number of an [`Act`](room::Act). Unknown ones are kept, because a later release may know them.
+    pub act: u64,
+    /// Id of the user who acted.
+    pub by: u64,
+    /// Id of the first user who was affected; 0 for none.
+    pub user: u64,
+    /// Number of users who were affected, including `user`.
+    pub count: u64,
 }
 
 /// One member's delivery and read receipts in a conversation.

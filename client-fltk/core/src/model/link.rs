@@ -59,6 +59,8 @@ pub struct Link {
     pub stale: bool,
     /// True if a node has answered a login with `busy` during the present outage. The client keeps retrying.
     pub busy: bool,
+    /// True if the node that answers, or answered last, runs a release without rooms.
+    pub lacks_rooms: bool,
 }
 
 impl Link {

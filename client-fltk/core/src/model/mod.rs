@@ -8,6 +8,7 @@
 //!
 //! * [`item`]: people, messages, receipts and records.
 //! * [`conversation`]: state of one conversation, with its [`spans`].
+//! * [`room`]: what rooms add to that, and `notice` for the wording of their notices.
 //! * [`orphaned`]: orphaned conversations, which the servers have lost.
 //! * [`outgoing`]: outbox entries, this device's pending writes.
 //! * [`records`]: small synced tables, with the pending writes to them.
@@ -28,9 +29,11 @@ pub mod hash;
 pub mod item;
 pub mod link;
 mod name_collisions;
+mod notice;
 pub mod orphaned;
 pub mod outgoing;
 pub mod records;
+pub mod room;
 pub mod spans;
 #[cfg(test)]
 pub(crate) mod tests;
@@ -39,12 +42,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use conversation::{Conversation, Delivery};
 pub use delta::{Delta, MessageSource, Summary};
-pub use item::{Account, Message, Node, Person, Receipts, Record, Text};
+pub use item::{Account, Message, Node, Notice, Person, Receipts, Record, Text};
 pub use link::{Link, LinkState, Outage};
 pub use orphaned::is_orphaned;
 pub use outgoing::{EncodedRequest, Outgoing, Refusal, Target, Write, WriteState};
 pub use records::Records;
+pub use room::{ReadOnly, Room, RoomChange, RoomSettings};
 pub use spans::Spans;
+pub use wire::v2::room::{Act, Role};
 
 use serde::{Deserialize, Serialize};
 
@@ -68,6 +73,8 @@ pub struct Model {
     pub drafts: BTreeMap<u64, Text>,
     /// Change number up to which this device knows everything.
     pub cursor: u64,
+    /// True if a release without rooms has moved the cursor, so that the user's rooms have to be listed once.
+    pub rooms_skipped: bool,
     /// True once this device has caught up, so that the node pushes every new change.
     pub synced: bool,
     /// State of the connection.
@@ -151,6 +158,7 @@ impl Model {
         self.conversations.values().find(|conversation| {
             let members = &conversation.members;
             !is_orphaned(conversation.id)
+                && conversation.room.is_none()
                 && members.len() == size
                 && members.contains_key(&me)
                 && members.contains_key(&user)
@@ -208,13 +216,17 @@ impl Model {
         if user != self.me() && self.is_gone(user) { format!("{name} (deleted)") } else { name }
     }
 
-    /// Title of a conversation, made of the names of its other members.
+    /// Title of a conversation, which is the name of a room, or the names of the other members.
     #[must_use]
     pub fn title(&self, conversation: u64) -> String {
         let me = self.me();
         let Some(found) = self.conversations.get(&conversation) else { return format!("#{conversation}") };
         let others: Vec<_> = found.members.keys().filter(|&&user| user != me).map(|&user| self.name(user)).collect();
-        let title = if others.is_empty() { NOTES.to_owned() } else { others.join(", ") };
+        let title = match &found.room {
+            Some(room) => room.settings.name.clone(),
+            None if others.is_empty() => NOTES.to_owned(),
+            None => others.join(", "),
+        };
         if is_orphaned(conversation) { format!("{title} (kept here)") } else { title }
     }
 
@@ -264,25 +276,36 @@ impl Model {
                 self.remove_confirmed(|stored| stored == (*conversation, *number));
             }
             Delta::Receipts { conversation, user, receipts } => {
-                self.conversation(*conversation).raise_receipts(*user, *receipts)
+                let me = self.me();
+                self.conversation(*conversation).receipts(*user, *receipts, me);
             }
             Delta::Covered { conversation, first, last } => {
-                self.conversation(*conversation).spans.add(*first, *last);
+                let me = self.me();
+                let found = self.conversation(*conversation);
+                found.spans.add(*first, *last);
+                found.settle_unread(me);
                 self.remove_confirmed(|(id, number)| id == *conversation && (*first..=*last).contains(&number));
             }
             Delta::Next { conversation, last, more } => self.conversation(*conversation).next_done(*last, *more),
             Delta::Cleared { conversation, upto } => {
-                self.conversation(*conversation).clear(*upto);
+                let me = self.me();
+                let found = self.conversation(*conversation);
+                found.clear(*upto);
+                found.settle_unread(me);
                 self.remove_confirmed(|(id, number)| id == *conversation && number <= *upto);
             }
+            Delta::Room { conversation, change } => self.room_change(*conversation, change),
+            Delta::RoomsListed => self.rooms_skipped = false,
             Delta::Record(record) => self.records.set(record),
             Delta::Cursor { cursor, synced } => {
                 self.cursor = self.cursor.max(*cursor);
                 self.synced |= *synced;
             }
             Delta::ReadHere { conversation, upto } => {
+                let me = self.me();
                 let conversation = self.conversation(*conversation);
                 conversation.read_here = conversation.read_here.max((*upto).min(conversation.last_number));
+                conversation.settle_unread(me);
             }
             Delta::Queued(outgoing) => _ = self.outbox.insert(outgoing.key, outgoing.clone()),
             Delta::WriteState { key, seq, state } => self.write_state(*key, *seq, state),
@@ -356,7 +379,10 @@ impl Model {
             self.person(person);
         }
         let me = self.me();
-        self.conversation(summary.conversation).summary(summary, me);
+        match summary.role {
+            Some(role) => self.room_summary(summary, role),
+            None => self.conversation(summary.conversation).summary(summary, me),
+        }
         let (id, upto) = (summary.conversation, summary.cleared);
         self.remove_confirmed(|(conversation, number)| conversation == id && number <= upto);
     }

@@ -6,7 +6,7 @@
 //! Servers may lose their history more than once, and reuse the same ids and numbers each time, so each orphaned
 //! history gets its own id range.
 
-use super::{Conversation, Message, Model, Person, Receipts, Records, Target, Write, WriteState};
+use super::{Conversation, Message, Model, Notice, Person, Receipts, Records, Role, Room, Target, Write, WriteState};
 
 /// Lowest id of orphaned conversations and people. A cluster counts from 1 and would need thousands of years to reach
 /// it. Such ids survive any JSON parser without rounding, and fit in the window's lists.
@@ -55,6 +55,7 @@ impl Model {
         }
         self.records = Records::default();
         self.cursor = 0;
+        self.rooms_skipped = false;
         self.synced = false;
     }
 
@@ -69,7 +70,7 @@ impl Model {
                 return true;
             };
             let (sender, time_ms, text) = (me, outgoing.created_ms, text.clone());
-            let message = Message { number, id: 0, sender, time_ms, text, deleted: false, seq: 0 };
+            let message = Message { number, sender, time_ms, text, ..Message::default() };
             // The conversation itself may not have come either.
             let other = if let Target::Account { user, .. } = to { Some(*user) } else { None };
             stored.push((conversation, other, message));
@@ -90,9 +91,12 @@ impl Model {
 impl Conversation {
     /// The orphaned copy of this conversation; `None` if it has no messages.
     fn orphan(self, me: u64, range: u64) -> Option<Self> {
-        let user = |user| if user == me { me } else { orphan(user, range) };
+        let user = |user| if user == me || user == 0 { user } else { orphan(user, range) };
         let messages = self.messages.into_iter().filter(|(_, message)| !message.deleted);
-        let messages = messages.map(|(number, message)| (number, Message { sender: user(message.sender), ..message }));
+        let messages = messages.map(|(number, message)| {
+            let notice = message.notice.map(|notice| Notice { by: user(notice.by), user: user(notice.user), ..notice });
+            (number, Message { sender: user(message.sender), notice, ..message })
+        });
         let last = self.last_number;
         let all_read = Receipts { delivered: last, read: last };
         let members =
@@ -107,14 +111,17 @@ impl Conversation {
             announced: last,
             messages: messages.collect(),
             spans: self.spans,
+            room: self.room.map(|room| Room::new(room.settings, Role::Out)),
             ..Self::default()
         };
-        (!kept.messages.is_empty()).then_some(kept)
+        // If the tail of a room is a gap, its messages are only on disk.
+        (!kept.messages.is_empty() || (kept.room.is_some() && !kept.spans.is_empty())).then_some(kept)
     }
 
     /// Merges a conversation that was orphaned later. Existing messages win.
     fn join(&mut self, later: Self) {
         let is_new = self.messages.is_empty();
+        self.room = self.room.take().or(later.room);
         self.cleared = if is_new { later.cleared } else { self.cleared.min(later.cleared) };
         for number in [&mut self.last_number, &mut self.received, &mut self.read_here, &mut self.announced] {
             *number = (*number).max(later.last_number);

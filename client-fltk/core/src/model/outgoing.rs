@@ -161,6 +161,13 @@ impl Write {
         }
     }
 
+    /// Whether the write creates a room, or changes its settings or members.
+    #[must_use]
+    pub fn changes_room(&self) -> bool {
+        let Self::Request { request, .. } = self else { return false };
+        matches!(request.decode(), Some(Request::Create(_) | Request::Configure(_) | Request::SetRole(_)))
+    }
+
     /// Whether the write is a message. Messages stay visible until they are in their conversation, or were cancelled.
     #[must_use]
     pub fn is_send(&self) -> bool {
@@ -191,7 +198,8 @@ pub enum WriteState {
         /// Number of the message in the conversation.
         number: u64,
     },
-    /// The cluster has applied a write that carries a [`Record`], and no `sync` has fetched the real record since.
+    /// The cluster has applied a write that carries a [`Record`] or changes a room, and no `sync` has fetched the result
+    /// since.
     Applied,
     /// The write was not applied. Only a message refused for lack of disk space may become `Queued` again.
     Refused(Refusal),

@@ -1,5 +1,7 @@
 //! Range sets of message numbers. They record which messages are known, and so where the timeline has gaps.
 
+use std::iter;
+
 use serde::{Deserialize, Serialize};
 
 /// Set of numbers, kept as ranges with both ends included. The ranges rise and do not touch each other.
@@ -47,6 +49,20 @@ impl Spans {
         first > last || self.ranges.iter().any(|&(start, end)| start <= first && last <= end)
     }
 
+    /// Whether the set has no number.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.ranges.is_empty()
+    }
+
+    /// Returns the ranges from `first` to `last` that the set lacks, in rising order.
+    pub fn missing(&self, first: u64, last: u64) -> impl Iterator<Item = (u64, u64)> {
+        let starts = iter::once(0).chain(self.iter().filter_map(|(_, end)| end.checked_add(1)));
+        let ends = self.iter().map(|(start, _)| start.checked_sub(1)).chain([Some(u64::MAX)]);
+        let between = starts.zip(ends).filter_map(move |(start, end)| Some((start.max(first), end?.min(last))));
+        between.filter(|(start, end)| start <= end)
+    }
+
     /// Returns the ranges in rising order.
     pub fn iter(&self) -> impl Iterator<Item = (u64, u64)> {
         self.ranges.iter().copied()
@@ -81,6 +97,8 @@ mod tests {
             for first in 0..46 {
                 for last in 0..46 {
                     prop_assert_eq!(spans.covers(first, last), (first..=last).all(|number| set.contains(&number)));
+                    let missing = spans.missing(first, last).flat_map(|(first, last)| first..=last);
+                    prop_assert!(missing.eq((first..=last).filter(|number| !set.contains(number))));
                 }
             }
             prop_assert_eq!(Spans::from_ranges(spans.iter()), spans);

@@ -32,7 +32,7 @@ pub(crate) fn summary(users: &[u64], last_number: u64, unread: u64) -> Summary {
 
 pub(crate) fn message(number: u64, sender: u64) -> Message {
     let text = Text(format!("text {number}"));
-    Message { number, id: 100 + number, sender, time_ms: 1, text, deleted: false, seq: 0 }
+    Message { number, id: 100 + number, sender, time_ms: 1, text, ..Message::default() }
 }
 
 pub(crate) fn streamed(number: u64, sender: u64) -> Delta {

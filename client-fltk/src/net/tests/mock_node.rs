@@ -376,7 +376,7 @@ impl ClusterState {
         let stored = &self.conversation(conversation).messages[number as usize - 1];
         let &StoredMessage { id, sender, ref text, .. } = stored;
         let seq = if stored.device == device { stored.seq } else { 0 };
-        item::Message { id, conversation, number, sender, time_ms: 1_000 + id, text, seq, length: 0 }
+        item::Message { id, conversation, number, sender, time_ms: 1_000 + id, text, seq, ..Default::default() }
     }
 
     fn summary(&self, conversation: u64, user: u64) -> item::Conversation<'_> {
@@ -387,6 +387,7 @@ impl ClusterState {
             person: self.person(mark.user),
             delivered: mark.delivered,
             read: mark.read,
+            role: 0,
         };
         let (members, last_number) = (members.iter().map(member).collect(), messages.len() as u64);
         item::Conversation { conversation, members, last_number, unread, ..Default::default() }

@@ -3,6 +3,7 @@
 mod mock_contract;
 mod mock_node;
 mod records;
+mod rooms;
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,0 +1,259 @@
+//! The engine's handling of commands, replies and `sync`.
+
+use wire::v2::reply::{Changes, Conversations};
+use wire::v2::{Code, Reply, Request, request};
+
+use super::outbox::GONE;
+use super::pending::{self, Purpose};
+use super::{Engine, Now, rooms, sync};
+use crate::command::{Answer, Command, Ticket};
+use crate::limits::FIELD_BYTES_MAX;
+use crate::model::delta::of_changes;
+use crate::model::{Delta, Link, Write, is_orphaned};
+
+impl Engine {
+    // ---- commands and replies ----------------------------------------------------------------------------------
+
+    /// Handles a command. It is done immediately, queued in the outbox, or sent to a node.
+    pub fn command(&mut self, ticket: Ticket, command: Command, now: Now) {
+        self.local.time = now;
+        if pending::has_long_field(&command) {
+            return self.local.reject(ticket, format!("input too long: at most {FIELD_BYTES_MAX} bytes"));
+        }
+        match command {
+            Command::Send { to, text } => return self.outbox.queue(&mut self.local, ticket, Write::Send { to, text }),
+            Command::Write(write) => return self.outbox.queue(&mut self.local, ticket, write),
+            Command::Discard { key } => return self.outbox.discard(&mut self.local, ticket, key),
+            Command::SignUp { username, nickname, password } => {
+                return self.want_login(ticket, username, password, Some(nickname));
+            }
+            Command::LogIn { username, password } => return self.want_login(ticket, username, password, None),
+            Command::LogOut if !self.wire.is_ready() => return self.log_out(ticket),
+            Command::History { conversation, before, limit } => {
+                return self.history(ticket, conversation, before, limit);
+            }
+            Command::Next { conversation }
+            | Command::After { conversation, .. }
+            | Command::Members { conversation, .. }
+                if is_orphaned(conversation) =>
+            {
+                return self.local.reject(ticket, GONE);
+            }
+            Command::MarkRead { conversation, upto } => {
+                if self.local.model.conversations.get(&conversation).is_some_and(|found| found.read_here < upto) {
+                    self.local.change(Delta::ReadHere { conversation, upto });
+                }
+            }
+            Command::Draft { conversation, text } => self.local.change(Delta::Draft { conversation, text }),
+            Command::Typing { conversation, on } => {
+                // Typing notifications are ephemeral, so they are dropped while disconnected.
+                if self.wire.has_capacity() && !is_orphaned(conversation) {
+                    self.ask(&Request::Typing(request::Typing { conversation, on }), Purpose::Typing);
+                }
+            }
+            Command::Watch(users) => self.sync.watch(users),
+            Command::View(view) => self.sync.set_view(view),
+            Command::ConnectNow => {}
+            command => return self.requests.add(&mut self.local, ticket, command),
+        }
+        self.local.answer(ticket, Ok(Answer::Done));
+    }
+
+    fn history(&mut self, ticket: Ticket, conversation: u64, mut before: u64, limit: u64) {
+        let model = &self.local.model;
+        let room = model.conversations.get(&conversation).filter(|found| found.room.is_some());
+        let is_local = is_orphaned(conversation) || room.is_some_and(|room| room.is_left());
+        // A page covers all numbers below its bound, so the bound must not be above numbers that have yet to be used.
+        if let Some(room) = room
+            && before.wrapping_sub(1) > room.last_number
+        {
+            before = if model.synced { room.last_number.saturating_add(1) } else { 0 };
+        }
+        if is_local || self.local.has_page(conversation, before, limit) {
+            self.local.answer_page(ticket, conversation, before, limit, is_local);
+        } else {
+            self.requests.add(&mut self.local, ticket, Command::History { conversation, before, limit });
+        }
+    }
+
+    /// Handles the reply to a request; `None` is a reply that this client does not know.
+    pub(super) fn replied(&mut self, purpose: Purpose, reply: Option<&Reply<'_>>) {
+        match (purpose, reply) {
+            (Purpose::Write { seq, blank }, reply) => {
+                if self.outbox.answered(&mut self.local, seq, blank, reply) {
+                    self.fetch_missed_echoes();
+                }
+            }
+            (Purpose::Sync, Some(Reply::Changes(changes))) => self.synced(changes),
+            (Purpose::Listing { skip }, Some(Reply::Conversations(list))) => self.listed(skip, list),
+            (Purpose::Sync | Purpose::Listing { .. }, reply) => {
+                if let (Some(Reply::Error(error)), Some(address)) = (reply, self.addresses.candidates.current()) {
+                    self.login.back_off(address, error.retry_ms, self.local.now());
+                }
+                // Nothing is pushed before a `sync` has succeeded, so another node is tried.
+                self.sync.is_open = false;
+                self.wire.hang_up("sync failed");
+            }
+            (Purpose::Echo { conversation, number }, Some(Reply::Messages(messages))) => {
+                self.local.add_page(conversation, number + 1, messages);
+            }
+            (Purpose::Fetch(fetch), reply) => self.rooms.handle_reply(&mut self.local, &fetch, reply, self.sync.view),
+            (Purpose::Receipts(receipts), reply) => {
+                let retry_ms = if let Some(Reply::Error(error)) = reply { Some(error.retry_ms) } else { None };
+                self.sync.handle_receipts_reply(retry_ms, self.local.now());
+                let user = self.local.model.me();
+                for (conversation, receipts) in receipts.into_iter().filter(|_| retry_ms.is_none()) {
+                    // It may be a room that was deleted since.
+                    if self.local.model.conversations.contains_key(&conversation) {
+                        self.local.change(Delta::Receipts { conversation, user, receipts });
+                    }
+                }
+            }
+            (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing, _) => {}
+            (Purpose::Next { ticket, conversation, after }, Some(Reply::Messages(messages))) => {
+                self.set_stale_if_changed(messages.stale);
+                let answer = pending::next_of(&mut self.local, conversation, after, messages);
+                self.local.answer(ticket, Ok(answer));
+            }
+            (Purpose::Next { ticket, conversation, .. }, reply) => {
+                self.answered(ticket, Command::Next { conversation }, reply);
+            }
+            (Purpose::After { ticket, conversation, after, newest }, Some(Reply::Messages(messages))) => {
+                self.set_stale_if_changed(messages.stale);
+                let answer = pending::after_of(&mut self.local, conversation, after, newest, messages);
+                self.local.answer(ticket, Ok(answer));
+            }
+            (Purpose::After { ticket, conversation, after, .. }, reply) => {
+                self.answered(ticket, Command::After { conversation, after }, reply);
+            }
+            (Purpose::Command(ticket, command), reply) => self.answered(ticket, command, reply),
+        }
+    }
+
+    fn answered(&mut self, ticket: Ticket, command: Command, reply: Option<&Reply<'_>>) {
+        match (&command, reply) {
+            // The engine logs in again by itself and then repeats the command.
+            (_, Some(Reply::Error(error))) if error.code == Code::NotLoggedIn => {
+                return self.requests.waiting.push_back((ticket, command));
+            }
+            (Command::ChangePassword { new, .. }, Some(Reply::Done(_))) => {
+                return self.log_in_after_password_change(ticket, new.clone());
+            }
+            (Command::LogOut, _) => self.leave("logged out"),
+            (Command::DeleteAccount { confirm: true, .. }, Some(Reply::Lost(_))) => {
+                self.leave("the account was deleted");
+            }
+            (Command::History { .. }, Some(Reply::Messages(messages))) => self.set_stale_if_changed(messages.stale),
+            (_, Some(Reply::Users(users))) => self.set_stale_if_changed(users.stale),
+            _ => {}
+        }
+        let outcome = pending::answer_of(&mut self.local, &command, reply);
+        self.local.answer(ticket, outcome);
+    }
+
+    // ---- sync --------------------------------------------------------------------------------------------------
+
+    pub(super) fn sync(&mut self) {
+        if self.must_list_rooms() { self.list_rooms(0) } else { self.request_changes() }
+    }
+
+    fn must_list_rooms(&self) -> bool {
+        self.local.model.rooms_skipped && !self.local.model.link.lacks_rooms
+    }
+
+    /// Lists the rooms that the cursor has skipped. This precedes the `sync`, which then corrects whatever has changed
+    /// in between.
+    fn list_rooms(&mut self, skip: u64) {
+        let request = Request::Conversations(request::Page { skip, ..Default::default() });
+        self.sync.is_open = self.ask(&request, Purpose::Listing { skip });
+        self.sync.is_due |= !self.sync.is_open;
+    }
+
+    fn listed(&mut self, skip: u64, list: &Conversations<'_>) {
+        if !list.stale {
+            rooms::add_listed(&mut self.local, list);
+            if list.more && !list.conversations.is_empty() {
+                return self.list_rooms(skip + list.conversations.len() as u64);
+            }
+            self.local.change(Delta::RoomsListed);
+        }
+        self.request_changes();
+    }
+
+    fn request_changes(&mut self) {
+        let sent = self.ask(&sync::request_for(&self.local.model, self.outbox.acknowledged), Purpose::Sync);
+        self.sync.is_open = sent;
+        if sent {
+            self.sync.is_due = false;
+            self.outbox.sync_requested();
+        }
+    }
+
+    /// Handles the flags of a reply to `sync` or of an update, before its content is taken in.
+    pub(super) fn handle_sync_flags(&mut self, changes: &Changes<'_>) {
+        if changes.resync && !changes.stale {
+            self.outbox.history_changed(&mut self.local);
+        }
+        self.sync.is_confirmed |= !changes.stale;
+        self.set_stale(changes.stale);
+    }
+
+    fn synced(&mut self, changes: &Changes<'_>) {
+        self.handle_sync_flags(changes);
+        self.local.change_all(of_changes(changes));
+        self.outbox.synced(&mut self.local, changes);
+        if changes.more {
+            self.request_changes();
+        } else {
+            self.sync.is_open = false;
+            self.sync.is_due |= !changes.stale && self.must_list_rooms();
+            self.fetch_missed_echoes();
+        }
+        if self.login.read_only && !changes.stale {
+            self.wire.hang_up("the cluster has a majority again");
+        }
+    }
+
+    /// Fetches our stored messages whose echo the node will not push.
+    pub(super) fn fetch_missed_echoes(&mut self) {
+        if self.sync.is_open {
+            return;
+        }
+        rooms::release_stored_messages(&mut self.local);
+        for (conversation, number) in sync::missed(&self.local.model) {
+            let purpose = Purpose::Echo { conversation, number };
+            if !self.requests.is_open(&purpose) {
+                let wanted = request::History { conversation, after: 0, before: number + 1, limit: 1, offset: 0 };
+                // If there is no capacity, the next update or sync retries.
+                self.ask(&Request::History(wanted), purpose);
+            }
+        }
+    }
+
+    /// Sends the background requests for rooms. They refer to ids and numbers, so they wait for a confirmed `sync`.
+    pub(super) fn fetch_for_rooms(&mut self) {
+        let link = &self.local.model.link;
+        if !self.sync.is_confirmed || self.sync.is_open || link.stale || link.lacks_rooms {
+            return;
+        }
+        for fetch in self.rooms.due(&self.local, self.sync.view) {
+            if self.wire.has_capacity() && self.ask(&fetch.request(), Purpose::Fetch(fetch.clone())) {
+                self.rooms.sent(&fetch);
+            }
+        }
+    }
+
+    /// Records whether replies are stale, and schedules the next majority probe if they are.
+    pub(super) fn set_stale(&mut self, stale: bool) {
+        if self.local.model.link.stale != stale {
+            self.local.change(Delta::Link(Link { stale, ..self.local.model.link.clone() }));
+        }
+        self.sync.set_majority_missing(stale || self.login.read_only || !self.sync.is_confirmed, self.local.now());
+    }
+
+    fn set_stale_if_changed(&mut self, stale: bool) {
+        if stale != self.local.model.link.stale {
+            self.set_stale(stale);
+        }
+    }
+}

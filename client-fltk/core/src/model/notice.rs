@@ -1,0 +1,69 @@
+//! English wording of the notices in a room's timeline.
+
+use wire::v2::room::Act;
+
+use super::{Message, Model, Notice};
+
+impl Model {
+    /// Words a notice, such as "Ann added Bob and 2 others". The result contains names and is not sanitized. `None`:
+    /// the message is no notice, or only a newer release knows its act, in which case programs hide it.
+    #[must_use]
+    pub fn notice_text(&self, message: &Message) -> Option<String> {
+        let Notice { act, by, user, count } = message.notice?;
+        let text = &*message.text;
+        let users = match count {
+            0 | 1 => self.name(user),
+            2 => format!("{} and 1 other", self.name(user)),
+            _ => format!("{} and {} others", self.name(user), count - 1),
+        };
+        let made = |one, several| format!("made {users} {}", if count > 1 { several } else { one });
+        let predicate = match Act::from_number(act)? {
+            Act::Created if user == 0 => format!("created the room \"{text}\""),
+            Act::Created => format!("created the room \"{text}\" with {users}"),
+            Act::Added => format!("added {users}"),
+            Act::Joined => "joined".to_owned(),
+            Act::Left => "left".to_owned(),
+            Act::Removed => format!("removed {users}"),
+            Act::Banned => format!("banned {users}"),
+            Act::MadeMember if user == by && count <= 1 => "is now an ordinary member".to_owned(),
+            Act::MadeModerator if user == by && count <= 1 => "is now a moderator".to_owned(),
+            Act::MadeMember => made("an ordinary member", "ordinary members"),
+            Act::MadeModerator => made("a moderator", "moderators"),
+            Act::MadeOwner => made("an owner", "owners"),
+            Act::Renamed => format!("renamed the room to \"{text}\""),
+            Act::SetTopic if text.is_empty() => "removed the topic".to_owned(),
+            Act::SetTopic => format!("set the topic to \"{text}\""),
+            Act::Archived => "archived the room".to_owned(),
+            Act::Unarchived => "unarchived the room".to_owned(),
+        };
+        Some(format!("{} {predicate}", self.name(by)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::Delta;
+    use crate::model::tests::{BO, ME, model, person};
+
+    #[test]
+    fn words_notices_and_hides_unknown_acts() {
+        let mut model = model();
+        model.apply(&Delta::Person(person(BO)));
+        let worded = |act: u64, user, count, text: &str| {
+            let notice = Some(Notice { act, by: ME, user, count });
+            model.notice_text(&Message { notice, text: text.into(), ..Message::default() })
+        };
+        for (act, user, count, text, expected) in [
+            (Act::Added, BO, 1, "", "al added U2"),
+            (Act::Added, BO, 2, "", "al added U2 and 1 other"),
+            (Act::MadeOwner, BO, 3, "", "al made U2 and 2 others owners"),
+            (Act::MadeMember, ME, 1, "", "al is now an ordinary member"),
+            (Act::Created, 0, 0, "Lab", "al created the room \"Lab\""),
+            (Act::SetTopic, 0, 0, "", "al removed the topic"),
+        ] {
+            assert_eq!(worded(act.number(), user, count, text).as_deref(), Some(expected));
+        }
+        assert_eq!(worded(99, BO, 1, ""), None);
+    }
+}

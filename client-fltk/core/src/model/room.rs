@@ -1,0 +1,336 @@
+//! Rooms: settings, the user's role, and the rules that keep a cache with gaps current (docs/adr/0048).
+//!
+//! # Revisions
+//!
+//! `sync` does not carry a room's deletions. The device pulls them while [`Room::known`] is below [`Room::revised`].
+//! Replies and events overtake each other, which the four numbered rules in this file allow for.
+//!
+//! # Unread
+//!
+//! The count is exact while all messages above the read position are known and in the tail. Otherwise `unheld` supplies
+//! the rest, and a deletion or a new read position makes the summary [`Room::outdated`].
+
+use serde::{Deserialize, Serialize};
+use wire::limits::ROOM_UNREAD_MAX;
+use wire::v2::room::{self, Role};
+
+use super::{Conversation, Message, Model, Spans, Summary, Text, is_orphaned};
+
+/// Settings of a room. [`room::Room`] describes the fields.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct RoomSettings {
+    /// Name, which need not be unique.
+    pub name: String,
+    /// Topic, one line.
+    pub topic: Text,
+    /// Whether the directory lists the room, and anybody may join it.
+    pub public: bool,
+    /// Whether new members can read earlier messages.
+    pub history: bool,
+    /// Whether only moderators and owners may post.
+    pub announce: bool,
+    /// Whether the room is read-only.
+    pub archived: bool,
+    /// Number of members. It may lag above [`wire::limits::SMALL_ROOM_MEMBERS_MAX`].
+    pub size: u64,
+    /// Change number of these settings.
+    pub changed: u64,
+}
+
+impl From<&room::Room<'_>> for RoomSettings {
+    fn from(room: &room::Room<'_>) -> Self {
+        let room::Room { name, topic, public, history, announce, archived, size, changed, gone: _ } = *room;
+        Self { name: name.to_owned(), topic: topic.into(), public, history, announce, archived, size, changed }
+    }
+}
+
+impl<'a> From<&'a RoomSettings> for room::Room<'a> {
+    fn from(settings: &'a RoomSettings) -> Self {
+        let RoomSettings { ref name, ref topic, public, history, announce, archived, size: _, changed } = *settings;
+        Self { name, topic, public, history, announce, archived, size: 0, changed, gone: false }
+    }
+}
+
+/// The part of a conversation that only rooms have.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Room {
+    /// Settings, as they were last reported while the user was a member.
+    pub settings: RoomSettings,
+    /// The user's role. Without membership the cached messages stay, but receive no more deletions.
+    pub role: Role,
+    /// Change number of the latest revision that this device has heard of.
+    pub revised: u64,
+    /// Change number up to which all cached messages are current.
+    pub known: u64,
+    /// Whether the unread count or the preview may be wrong until the summary is fetched again.
+    pub outdated: bool,
+}
+
+impl Room {
+    /// Creates a room without revisions.
+    #[must_use]
+    pub fn new(settings: RoomSettings, role: Role) -> Self {
+        Self { settings, role, revised: 0, known: 0, outdated: false }
+    }
+
+    /// Whether deletions have to be pulled.
+    #[must_use]
+    pub fn lacks_revisions(&self) -> bool {
+        self.role.is_member() && self.known < self.revised
+    }
+
+    /// Handles the `revised` of a summary.
+    fn summarized(&mut self, revised: u64, is_cache_empty: bool) {
+        // Rule 1: an empty cache lacks no revision.
+        self.revised = self.revised.max(revised);
+        if is_cache_empty {
+            self.known = self.revised;
+        }
+    }
+
+    /// Handles a pushed revision.
+    fn pushed(&mut self, id: u64) {
+        // Rule 2: pushes come in order, so a cache that was current stays current.
+        if self.known >= self.revised {
+            self.known = self.known.max(id);
+        }
+        self.revised = self.revised.max(id);
+    }
+
+    /// Handles messages that the node read at the change number `cursor`.
+    pub(super) fn read_at(&mut self, cursor: u64) {
+        if cursor < self.revised {
+            // Rule 3: they may lack a revision that was skipped while they were not cached.
+            self.known = self.known.min(cursor);
+        }
+    }
+
+    /// Handles a reply with the revisions from `after` to `cursor`.
+    fn pulled(&mut self, after: u64, cursor: u64) {
+        // Rule 4: if rule 3 has lowered `known` since the request, the reply does not reach back far enough.
+        if after <= self.known {
+            self.known = self.known.max(cursor);
+            self.revised = self.revised.max(cursor);
+        }
+    }
+}
+
+/// Change that only applies to rooms. Other conversations ignore it.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum RoomChange {
+    /// Replaces the settings.
+    Settings(RoomSettings),
+    /// Takes the unread count and the preview from a summary that was fetched. A push may have overtaken it, so its
+    /// role and settings are ignored.
+    Recounted(Box<Summary>),
+    /// A revision with this change number was pushed.
+    Revised(u64),
+    /// The messages before this change were read at this change number.
+    ReadAt(u64),
+    /// The deletions before this change are all revisions in a range of change numbers.
+    Pulled {
+        /// Exclusive start of the range.
+        after: u64,
+        /// Inclusive end of the range.
+        cursor: u64,
+    },
+}
+
+/// Why the user cannot post in a conversation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum ReadOnly {
+    /// The cluster's history has changed.
+    #[error("the servers no longer have this conversation")]
+    Orphaned,
+    /// The user has left the room or was removed.
+    #[error("you are no longer a member of this room")]
+    NotMember,
+    /// The user was banned.
+    #[error("you are banned from this room")]
+    Banned,
+    /// The room is archived.
+    #[error("this room is archived")]
+    Archived,
+    /// The room is for announcements, and the user is an ordinary member.
+    #[error("only moderators and owners can post in this room")]
+    AnnouncementsOnly,
+}
+
+impl Conversation {
+    /// Ranges of numbers above the floor that this device neither holds nor knows to be deleted, in rising order and
+    /// with both ends included.
+    pub fn gaps(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.spans.missing(self.cleared.saturating_add(1), self.last_number)
+    }
+
+    /// Whether this is a room that the user is no longer in.
+    #[must_use]
+    pub fn is_left(&self) -> bool {
+        self.room.as_ref().is_some_and(|room| !room.role.is_member())
+    }
+
+    /// Whether every number from `first` on is known, and its message is sure to be in memory.
+    fn is_complete_from(&self, first: u64, me: u64) -> bool {
+        first >= self.tail_from(me) && self.spans.covers(first, self.last_number)
+    }
+
+    fn has_exact_unread(&self, me: u64) -> bool {
+        self.is_complete_from(self.read(me).max(self.cleared).saturating_add(1), me)
+    }
+
+    /// Drops the node's unread count of a room once the local one is exact.
+    pub(super) fn settle_unread(&mut self, me: u64) {
+        if self.room.is_some() && self.unheld > 0 && self.has_exact_unread(me) {
+            self.unheld = 0;
+        }
+    }
+
+    /// Handles a change that may have affected unread messages of a room which this device does not hold.
+    pub(super) fn invalidate_unread(&mut self, me: u64) {
+        if self.room.is_some() && !self.has_exact_unread(me) {
+            self.invalidate_summary();
+        }
+    }
+
+    fn invalidate_summary(&mut self) {
+        if let Some(room) = &mut self.room {
+            room.outdated = true;
+        }
+    }
+
+    /// Deletes a message of a room. One that is not cached gets no tombstone, because rule 3 corrects a late reply.
+    pub(super) fn room_deleted(&mut self, number: u64, me: u64) {
+        let was_newest = self.newest().is_some_and(|newest| newest.number == number);
+        self.erase(number);
+        let newest = self.newest().map_or(self.cleared, |newest| newest.number);
+        if was_newest && !self.is_complete_from(newest.saturating_add(1), me) {
+            self.invalidate_summary();
+        }
+        if number > self.read_by(me) {
+            self.invalidate_unread(me);
+        }
+    }
+
+    /// Takes everything but the role and the settings from the summary of a room.
+    fn recount(&mut self, summary: &Summary, me: u64) {
+        let own = summary.members.iter().find(|(person, _)| person.user == me);
+        let receipts = own.map(|&(_, receipts)| receipts).unwrap_or_default();
+        self.raise_receipts(me, receipts);
+        self.clear(summary.cleared);
+        self.last_number = self.last_number.max(summary.last_number);
+        self.announced = self.announced.max(summary.last_number);
+        self.preview = summary.newest.clone().filter(|newest| newest.number > self.cleared);
+        let counted = self.unread_above(receipts.read, me).filter(|message| message.number <= summary.last_number);
+        self.unheld = summary.unread.saturating_sub(counted.count() as u64);
+        let is_cache_empty = self.messages.is_empty() && self.spans.is_empty();
+        if let Some(room) = &mut self.room {
+            room.summarized(summary.revised, is_cache_empty);
+            room.outdated = false;
+        }
+        self.settle_unread(me);
+        if receipts.read < self.read_by(me) {
+            self.invalidate_unread(me);
+        }
+    }
+
+    /// Handles the summary of a room that the user is in.
+    fn joined(&mut self, summary: &Summary, role: Role, me: u64) {
+        if self.room.is_none() {
+            // With `hello.all`, messages may come before the first summary. Skipped numbers were taken for deleted.
+            self.spans = Spans::from_ranges(self.messages.keys().map(|&number| (number, number)));
+        }
+        let room = self.room.get_or_insert_with(|| Room::new(RoomSettings::default(), role));
+        room.role = role;
+        if let Some(settings) = &summary.room {
+            room.settings.clone_from(settings);
+        }
+        self.recount(summary, me);
+    }
+
+    /// The fields `unheld`, `announced` and `preview` as they must be once only the tail is in memory. A store writes
+    /// these, because it loads only the tail.
+    #[must_use]
+    pub fn without_old_messages(&self, me: u64) -> (u64, u64, Option<&Message>) {
+        if self.room.is_none() {
+            return (self.unheld, self.announced, self.preview.as_ref());
+        }
+        let first = self.tail_from(me);
+        let dropped = self.unread_above(self.read(me), me).take_while(|message| message.number < first).count();
+        let preview = self.newest().filter(|newest| newest.number < first).or(self.preview.as_ref());
+        (self.unheld.saturating_add(dropped as u64), self.announced.max(first - 1), preview)
+    }
+}
+
+impl Model {
+    /// The room with this id; `None` for a direct or unknown conversation.
+    #[must_use]
+    pub fn room(&self, conversation: u64) -> Option<&Room> {
+        self.conversations.get(&conversation)?.room.as_ref()
+    }
+
+    /// All rooms by id, including orphaned ones and those that the user has left.
+    pub fn rooms(&self) -> impl Iterator<Item = (u64, &Room)> {
+        self.conversations.values().filter_map(|found| Some((found.id, found.room.as_ref()?)))
+    }
+
+    /// Unread count for display. It is "99+" where a room has stopped counting.
+    #[must_use]
+    pub fn unread_label(&self, conversation: u64) -> String {
+        match self.unread(conversation) {
+            ROOM_UNREAD_MAX if self.room(conversation).is_some() => format!("{}+", ROOM_UNREAD_MAX - 1),
+            count => count.to_string(),
+        }
+    }
+
+    /// Checks whether the user may post, as far as this device knows. The cluster has the last word.
+    ///
+    /// # Errors
+    /// The reason why the conversation is read-only.
+    pub fn may_post(&self, conversation: u64) -> Result<(), ReadOnly> {
+        match self.room(conversation) {
+            _ if is_orphaned(conversation) => Err(ReadOnly::Orphaned),
+            Some(room) if room.role == Role::Banned => Err(ReadOnly::Banned),
+            Some(room) if room.role == Role::Out => Err(ReadOnly::NotMember),
+            Some(room) if room.settings.archived => Err(ReadOnly::Archived),
+            Some(room) if room.settings.announce && room.role < Role::Moderator => Err(ReadOnly::AnnouncementsOnly),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// False while the engine has yet to pull the deletions of a room, or to fetch its summary again.
+    #[must_use]
+    pub fn is_settled(&self, conversation: u64) -> bool {
+        self.room(conversation).is_none_or(|room| !room.role.is_member() || !(room.lacks_revisions() || room.outdated))
+    }
+
+    pub(super) fn room_summary(&mut self, summary: &Summary, role: Role) {
+        let (id, me) = (summary.conversation, self.me());
+        if role.is_member() {
+            return self.conversation(id).joined(summary, role, me);
+        }
+        let Some(found) = self.conversations.get_mut(&id) else { return };
+        match &mut found.room {
+            Some(room) if !summary.gone => room.role = role,
+            // Without members, only messages of the room have come so far.
+            None if !found.members.is_empty() => {}
+            Some(_) | None => {
+                self.conversations.remove(&id);
+                self.drafts.remove(&id);
+                self.remove_confirmed(|(conversation, _)| conversation == id);
+            }
+        }
+    }
+
+    pub(super) fn room_change(&mut self, conversation: u64, change: &RoomChange) {
+        let me = self.me();
+        let Some(found) = self.conversations.get_mut(&conversation) else { return };
+        let Some(room) = &mut found.room else { return };
+        match change {
+            RoomChange::Settings(settings) => room.settings.clone_from(settings),
+            RoomChange::Recounted(summary) => found.recount(summary, me),
+            RoomChange::Revised(id) => room.pushed(*id),
+            RoomChange::ReadAt(cursor) => room.read_at(*cursor),
+            RoomChange::Pulled { after, cursor } => room.pulled(*after, *cursor),
+        }
+    }
+}
