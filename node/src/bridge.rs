@@ -8,6 +8,7 @@ use std::convert::Infallible;
 use std::fmt;
 use std::net::{SocketAddr, TcpStream};
 use std::ops::Range;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -23,9 +24,11 @@ use crate::fairness::reservation::{Reservations, Reserved};
 use crate::limits::{
     ANSWERS_BYTES_MAX, ANSWERS_PER_CONNECTION_MAX, ANSWERS_WAITING_MAX, OUTBOX_PUSH_BYTES_MAX, PUSHED_BYTES_MAX,
 };
+use crate::payload::CountedFrame;
 use crate::slot_pool::HeldSlots;
 
 pub use crate::origin::{ConnId, ConnKey, Origin};
+pub use crate::payload::Payload;
 
 /// Bytes of events that wait for all streams together, shared by networks. A stream whose event does not fit ends, and
 /// its caller continues from the cursor.
@@ -99,8 +102,8 @@ pub enum Event {
         secure: Security,
         /// Account and device that the token of the call has proved; `None` without a token.
         who: Option<Identity>,
-        /// Whether the call stays open and receives events.
-        listens: bool,
+        /// What the call receives.
+        options: CallOptions,
     },
     /// A device has authenticated on a serial link. Its frames are SAMIRA/2, and its replies are routed like those of a
     /// call.
@@ -185,7 +188,7 @@ pub struct Outgoing {
     /// Connection or call that receives the message.
     pub conn: ConnId,
     /// Encoded frame, written in one piece.
-    pub bytes: Vec<u8>,
+    pub bytes: Payload,
     /// Relation to the frames that came in.
     pub kind: OutgoingKind,
     /// Whether the connection is closed once the bytes are written.
@@ -208,7 +211,7 @@ impl Outgoing {
     pub fn reply(conn: ConnId, bytes: Vec<u8>) -> Self {
         Self {
             conn,
-            bytes,
+            bytes: bytes.into(),
             kind: OutgoingKind::Reply,
             close: false,
             silence_max: None,
@@ -222,6 +225,12 @@ impl Outgoing {
     /// Creates an event that no frame has requested.
     pub fn push(conn: ConnId, bytes: Vec<u8>) -> Self {
         Self { kind: OutgoingKind::Push, ..Self::reply(conn, bytes) }
+    }
+
+    /// Creates an event whose `frame` other connections receive too. The frame is not copied, and counts once against
+    /// the node's memory limits, but in full against the limit of each connection.
+    pub fn push_shared(conn: ConnId, frame: Arc<[u8]>) -> Self {
+        Self { bytes: Payload::Shared(frame), ..Self::push(conn, Vec::new()) }
     }
 
     /// Adds the memory that was reserved for the bytes, after reducing it to their real length.
@@ -270,11 +279,6 @@ impl Outgoing {
     pub fn slowing(self, too_often: bool) -> Self {
         Self { slows: too_often, ..self }
     }
-
-    /// Bytes of memory that the message takes while it waits.
-    fn cost(&self) -> usize {
-        size_of::<Self>() + self.bytes.len()
-    }
 }
 
 /// Queue of replies and events to the poll thread. Clones share it.
@@ -282,9 +286,9 @@ impl Outgoing {
 /// Replies need no bound here: each answers a frame, and the transport stops reading from a connection at
 /// [`crate::limits::PIPELINE_FRAMES_MAX`] unanswered frames.
 ///
-/// All pushes together may take [`PUSHED_BYTES_MAX`]. A connection whose push does not fit is closed, and its client
-/// requests the missed changes after reconnecting. Messages of [`OutgoingKind::Ephemeral`] may fill half of that and are
-/// dropped beyond it.
+/// All pushes together may take [`PUSHED_BYTES_MAX`], in which a shared frame counts once. A connection whose push does
+/// not fit is closed, and its client requests the missed changes after reconnecting. Messages of
+/// [`OutgoingKind::Ephemeral`] may fill half of that and are dropped beyond it.
 #[derive(Clone)]
 pub struct Replies {
     shared: Arc<Shared>,
@@ -293,6 +297,8 @@ pub struct Replies {
 struct Shared {
     queue: Mutex<Queue>,
     waker: mio::Waker,
+    /// Bytes of the shared frames in the queue and in all outboxes.
+    frame_bytes: Arc<AtomicUsize>,
 }
 
 /// Messages that wait for the poll thread.
@@ -304,11 +310,13 @@ pub(crate) struct Queue {
     pub(crate) lost: HashSet<ConnId>,
     /// Memory that the pushes in `outgoing` take.
     pushed_bytes: usize,
+    /// Shared frames in `outgoing`, by address.
+    frames: HashMap<usize, Arc<CountedFrame>>,
 }
 
 impl Queue {
-    fn add(&mut self, mut batch: Vec<Outgoing>) {
-        batch.retain(|outgoing| outgoing.kind == OutgoingKind::Reply || self.try_reserve(outgoing));
+    fn add(&mut self, mut batch: Vec<Outgoing>, frame_bytes: &Arc<AtomicUsize>) {
+        batch.retain_mut(|outgoing| outgoing.kind == OutgoingKind::Reply || self.try_reserve(outgoing, frame_bytes));
         if self.outgoing.is_empty() {
             self.outgoing = batch;
         } else {
@@ -316,16 +324,23 @@ impl Queue {
         }
     }
 
-    fn try_reserve(&mut self, push: &Outgoing) -> bool {
-        if push.kind == OutgoingKind::Ephemeral && self.pushed_bytes + push.cost() > PUSHED_BYTES_MAX / 2 {
+    fn try_reserve(&mut self, push: &mut Outgoing, frame_bytes: &Arc<AtomicUsize>) -> bool {
+        let address = push.bytes.as_ptr().addr();
+        let is_counted = matches!(push.bytes, Payload::Shared(_)) && self.frames.contains_key(&address);
+        let pushed_bytes = self.pushed_bytes + size_of::<Outgoing>() + if is_counted { 0 } else { push.bytes.len() };
+        if push.kind == OutgoingKind::Ephemeral && pushed_bytes > PUSHED_BYTES_MAX / 2 {
             return false;
         }
         // After a lost push no later one may arrive, because the client would not notice the gap.
-        if self.pushed_bytes + push.cost() > PUSHED_BYTES_MAX || self.lost.contains(&push.conn) {
+        if pushed_bytes > PUSHED_BYTES_MAX || self.lost.contains(&push.conn) {
             self.lost.insert(push.conn);
             return false;
         }
-        self.pushed_bytes += push.cost();
+        self.pushed_bytes = pushed_bytes;
+        if let Payload::Shared(frame) = &push.bytes {
+            let count = || Arc::new(CountedFrame::new(frame.clone(), frame_bytes.clone()));
+            push.bytes = Payload::Counted(self.frames.entry(address).or_insert_with(count).clone());
+        }
         true
     }
 
@@ -337,7 +352,7 @@ impl Queue {
 impl Replies {
     /// Creates a queue whose reader is woken through `waker`.
     pub(crate) fn new(waker: mio::Waker) -> Self {
-        Self { shared: Arc::new(Shared { queue: Mutex::default(), waker }) }
+        Self { shared: Arc::new(Shared { queue: Mutex::default(), waker, frame_bytes: Arc::default() }) }
     }
 
     /// Sends a batch to the poll thread and never blocks. Several batches may share one wake-up. Messages to one
@@ -349,7 +364,7 @@ impl Replies {
         let was_empty = {
             let mut queue = self.shared.queue.lock().unwrap_or_else(PoisonError::into_inner);
             let was_empty = queue.is_empty();
-            queue.add(batch);
+            queue.add(batch, &self.shared.frame_bytes);
             was_empty
         };
         // If the queue was not empty, a wake-up is already on its way.
@@ -365,10 +380,26 @@ impl Replies {
         }
     }
 
+    /// Bytes of the shared frames that some connection has not written yet, each counted once.
+    pub(crate) fn shared_frame_bytes(&self) -> usize {
+        self.shared.frame_bytes.load(Relaxed)
+    }
+
     /// Takes everything that was sent so far.
     pub(crate) fn take(&self) -> Queue {
         std::mem::take(&mut *self.shared.queue.lock().unwrap_or_else(PoisonError::into_inner))
     }
+}
+
+/// What a gRPC call receives. A connection chooses this in its hello, which a call does not have.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct CallOptions {
+    /// Whether the call stays open and receives events.
+    pub listens: bool,
+    /// As [`wire::v2::request::Hello::rooms`].
+    pub rooms: bool,
+    /// As [`wire::v2::request::Hello::all`].
+    pub all: bool,
 }
 
 /// Queues of replies and events to gRPC calls, one for each call. Clones share them.

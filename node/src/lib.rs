@@ -37,6 +37,7 @@ pub mod listen;
 pub mod operator;
 pub mod origin;
 pub mod os;
+pub mod payload;
 pub mod query_pool;
 pub mod quic;
 pub mod raft;

@@ -4,7 +4,7 @@
 //!
 //! * Input: [`Connection::read`] takes bytes from the socket, `decrypt` opens TLS records, and `handle_plaintext` gives
 //!   the result to the phase. The first bytes are sniffed, and later ones are split into frames for the service.
-//! * Output: [`Connection::send`] encrypts a message and queues it, and `flush` writes the queue to the socket.
+//! * Output: [`Connection::send`] queues a message, and `flush` encrypts the queue and writes it to the socket.
 //!
 //! Invariants:
 //!
@@ -30,7 +30,7 @@ use super::phase::{InputBuffer, Phase};
 use super::refusal::{Refusal, encode_close};
 use super::sniff::{Layer, Sniffed, sniff};
 use super::tls::{Tls, wants_http2};
-use crate::bridge::{AnswerMemory, ConnId, Event, HandedOver, InputBatch, Outgoing, OutgoingKind, Security};
+use crate::bridge::{AnswerMemory, ConnId, Event, HandedOver, InputBatch, Outgoing, OutgoingKind, Payload, Security};
 use crate::limits::{
     BYE_TIMEOUT, FRAME_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_PASS,
     TLS_RECORD_BYTES_MAX,
@@ -40,6 +40,9 @@ use crate::slot_pool::HeldSlots;
 /// Time for which bytes of a client are discarded after the server has shut its side of the connection. Closing with
 /// unread bytes would reset the connection, and could destroy the last reply on its way.
 const LINGER: Duration = Duration::from_secs(1);
+
+/// Bytes encrypted for one write. Encryption copies a shared frame, so it waits until the socket takes more.
+const ENCRYPT_AHEAD_BYTES: usize = 16 << 10;
 
 /// Resources of the poll loop that a connection uses while it is served.
 pub(super) struct Io<'a> {
@@ -161,10 +164,15 @@ impl Connection {
         Incoming { conn: self.id, address: self.peer.ip() }
     }
 
-    /// Heap bytes that the connection holds.
+    /// Heap bytes that the connection holds, without shared frames.
     pub(super) fn buffered_bytes(&self) -> usize {
         let records = self.tls.as_ref().map_or(0, |tls| tls.buffered_bytes());
-        records + self.phase.buffered_bytes() + self.outbox.bytes()
+        records + self.phase.buffered_bytes() + self.outbox.own_bytes()
+    }
+
+    /// Estimated part of this connection in the memory of shared frames, in bytes.
+    pub(super) fn share_of_frames(&self) -> usize {
+        self.outbox.share_of_frames()
     }
 
     /// Records readiness from the poller. Returns `true` if the connection has work.
@@ -253,7 +261,7 @@ impl Connection {
     pub(super) fn send_close_reason(&mut self, reason: CloseReason, now: Instant) -> bool {
         let codec = self.phase.exchange().and_then(|exchange| exchange.dialect);
         let Some(message) = codec.and_then(|codec| encode_close(codec, reason)) else { return false };
-        if self.send(message, None, now).is_err() {
+        if self.send(message.into(), None, now).is_err() {
             return false;
         }
         self.drain(now);
@@ -399,7 +407,7 @@ impl Connection {
             if !was_established {
                 *io.handshakes_left = io.handshakes_left.saturating_sub(1);
             }
-            self.outbox.push(received.answer, None, io.now)?;
+            self.outbox.push(received.answer.into(), None, io.now)?;
         }
         if received.closed {
             self.receiving = Receiving::Ended;
@@ -477,12 +485,12 @@ impl Connection {
         let mut frames = first;
         if codec == Codec::Samira2 {
             frames = &first[PREFACE.len()..];
-            self.send(PREFACE.to_vec(), None, io.now)?;
+            self.send(PREFACE.to_vec().into(), None, io.now)?;
         }
         let asks_for_v2 = layer == Layer::Inside { asks_for_v2: true };
         if let ConnectionKind::Refused(refusal, _) = self.kind {
             let codec = if asks_for_v2 && codec == Codec::Json { Codec::Json2 } else { codec };
-            self.send(refusal.encode(codec), None, io.now)?;
+            self.send(refusal.encode(codec).into(), None, io.now)?;
             self.drain(io.now);
             return Ok(());
         }
@@ -509,28 +517,30 @@ impl Connection {
     }
 
     /// Queues a message for the client, with the memory that is reserved for it.
-    fn send(&mut self, message: Vec<u8>, held: Option<AnswerMemory>, now: Instant) -> Result<(), CloseReason> {
-        // Records are encrypted now, not when the socket accepts them. Their encryption depends on their order, and
-        // that is the order of the outbox.
-        let bytes = match &mut self.tls {
-            Some(tls) => tls.encrypt(&message),
-            None => message,
-        };
-        self.outbox.push(bytes, held, now)
+    fn send(&mut self, message: Payload, held: Option<AnswerMemory>, now: Instant) -> Result<(), CloseReason> {
+        if self.tls.is_some() {
+            self.outbox.push_plain(message, held, now)
+        } else {
+            self.outbox.push(message, held, now)
+        }
     }
 
     fn flush(&mut self, now: Instant) -> Result<(), CloseReason> {
-        if self.writable && !self.outbox.is_empty() {
-            self.outbox.flush(&mut self.socket, now).map_err(|_| CloseReason::Reset)?;
-            self.writable = self.outbox.is_empty();
+        while self.writable && !self.outbox.is_empty() {
+            if let Some(tls) = &mut self.tls {
+                self.outbox.encrypt(ENCRYPT_AHEAD_BYTES, |plain| tls.encrypt(plain));
+            }
+            self.writable = self.outbox.flush(&mut self.socket, now).map_err(|_| CloseReason::Reset)?;
         }
         Ok(())
     }
 
     fn drain(&mut self, now: Instant) {
         if let Some(tls) = &mut self.tls {
+            // Nothing can be encrypted after `close_notify`.
+            self.outbox.encrypt(usize::MAX, |plain| tls.encrypt(plain));
             // If this does not fit, the client has stopped reading and will not miss it.
-            let _ = self.outbox.push(tls.close(), None, now);
+            let _ = self.outbox.push(tls.close().into(), None, now);
         }
         self.phase = Phase::Draining { deadline: None };
     }

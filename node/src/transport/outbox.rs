@@ -4,19 +4,21 @@
 //!
 //! * `bytes` is the sum of all queued pieces minus `head`.
 //! * `head` is smaller than the first piece.
+//! * The last `plain` pieces still have to be encrypted, and only those before them are written.
 //! * An empty outbox holds no heap memory, and has no `untaken_since`.
 //! * The reservation of a piece is released when the whole piece is written.
 
 use std::collections::VecDeque;
 use std::io::{self, IoSlice, Write};
+use std::sync::Arc;
 use std::time::Instant;
 
 use super::close_reason::CloseReason;
-use crate::bridge::AnswerMemory;
+use crate::bridge::{AnswerMemory, Payload};
 use crate::limits::OUTBOX_BYTES_MAX;
 
-/// Replies joined into one write. Linux takes at most 1024 pieces, and more than some dozens gain nothing.
-const WRITE_PIECES_MAX: usize = 64;
+/// Frames joined into one write. Linux takes at most 1024 pieces, and more than a few hundred gain nothing.
+const WRITE_PIECES_MAX: usize = 256;
 
 /// Encoded replies and events on their way to one client, in order.
 #[derive(Debug, Default)]
@@ -25,21 +27,49 @@ pub(super) struct Outbox {
     /// Bytes of the first piece that are already written.
     head: usize,
     bytes: usize,
+    /// Sum of [`Piece::shared_bytes`].
+    shared_bytes: usize,
+    /// Number of pieces at the end that wait for [`Outbox::encrypt`].
+    plain: usize,
     /// Time since which the client has taken none of the waiting bytes.
     untaken_since: Option<Instant>,
 }
 
 #[derive(Debug)]
 struct Piece {
-    bytes: Vec<u8>,
+    bytes: Payload,
     /// Memory reserved for the bytes, released together with them.
     held: Option<AnswerMemory>,
+}
+
+impl Piece {
+    /// Bytes that sharing saves this connection, which still pays for the entry in its queue.
+    fn shared_bytes(&self) -> usize {
+        match &self.bytes {
+            Payload::Counted(_) => self.bytes.len().saturating_sub(size_of::<Self>()),
+            Payload::Owned(_) | Payload::Shared(_) => 0,
+        }
+    }
 }
 
 impl Outbox {
     /// Bytes not written yet.
     pub(super) fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// Heap bytes of this outbox, without the shared frames, which are counted once for the whole node.
+    pub(super) fn own_bytes(&self) -> usize {
+        self.bytes.saturating_sub(self.shared_bytes)
+    }
+
+    /// Estimates this outbox's part of the shared frames, by the number of outboxes that hold its oldest one.
+    pub(super) fn share_of_frames(&self) -> usize {
+        let holders = self.pieces.iter().find_map(|piece| match &piece.bytes {
+            Payload::Counted(frame) => Some(Arc::strong_count(frame)),
+            Payload::Owned(_) | Payload::Shared(_) => None,
+        });
+        self.shared_bytes / holders.unwrap_or(1)
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -51,20 +81,64 @@ impl Outbox {
         self.untaken_since
     }
 
-    /// Queues one reply with the memory reserved for it. An empty reply is ignored.
+    /// Queues bytes that are ready for the socket, with the memory reserved for them. They go before all that is not
+    /// encrypted yet, because TLS records must be sent in the order of their encryption. Empty bytes are ignored.
     ///
     /// # Errors
     /// [`CloseReason::OutboxFull`] if more than [`OUTBOX_BYTES_MAX`] would wait. The queue is then unchanged.
-    pub(super) fn push(&mut self, reply: Vec<u8>, held: Option<AnswerMemory>, now: Instant) -> Result<(), CloseReason> {
-        if reply.len() > OUTBOX_BYTES_MAX - self.bytes {
+    pub(super) fn push(&mut self, bytes: Payload, held: Option<AnswerMemory>, now: Instant) -> Result<(), CloseReason> {
+        self.insert(self.ready(), Piece { bytes, held }, now)
+    }
+
+    /// Like [`Outbox::push`], for a frame that is written only after [`Outbox::encrypt`].
+    pub(super) fn push_plain(
+        &mut self,
+        bytes: Payload,
+        held: Option<AnswerMemory>,
+        now: Instant,
+    ) -> Result<(), CloseReason> {
+        let added = usize::from(!bytes.is_empty());
+        self.insert(self.pieces.len(), Piece { bytes, held }, now)?;
+        self.plain += added;
+        Ok(())
+    }
+
+    fn insert(&mut self, index: usize, piece: Piece, now: Instant) -> Result<(), CloseReason> {
+        if self.bytes + piece.bytes.len() > OUTBOX_BYTES_MAX {
             return Err(CloseReason::OutboxFull);
         }
-        if !reply.is_empty() {
-            self.bytes += reply.len();
+        if !piece.bytes.is_empty() {
+            self.bytes += piece.bytes.len();
+            self.shared_bytes += piece.shared_bytes();
             self.untaken_since.get_or_insert(now);
-            self.pieces.push_back(Piece { bytes: reply, held });
+            self.pieces.insert(index, piece);
         }
         Ok(())
+    }
+
+    /// Number of pieces that can be written.
+    fn ready(&self) -> usize {
+        self.pieces.len() - self.plain
+    }
+
+    /// Encrypts waiting frames until at least `ready_bytes` can be written. A frame for which `encrypt` returns nothing
+    /// is dropped.
+    pub(super) fn encrypt(&mut self, ready_bytes: usize, mut encrypt: impl FnMut(&[u8]) -> Vec<u8>) {
+        let mut ready: usize = self.pieces.range(..self.ready()).map(|piece| piece.bytes.len()).sum();
+        while self.plain > 0 && ready < ready_bytes {
+            let index = self.ready();
+            let piece = &mut self.pieces[index];
+            let records = encrypt(&piece.bytes);
+            ready += records.len();
+            self.bytes = self.bytes - piece.bytes.len() + records.len();
+            self.shared_bytes -= piece.shared_bytes();
+            self.plain -= 1;
+            piece.bytes = records.into();
+            if piece.bytes.is_empty() {
+                self.pieces.remove(index);
+            }
+        }
+        self.free_if_empty();
     }
 
     /// Drops all replies and returns the memory that was reserved for them.
@@ -72,20 +146,21 @@ impl Outbox {
         self.pieces.into_iter().filter_map(|piece| piece.held)
     }
 
-    /// Writes until the outbox is empty or the writer would block. A single reply goes out in one `write`, and several
-    /// are joined by `writev`. The outbox is not empty afterwards only if the writer would block.
+    /// Writes all pieces that are ready, and returns `false` if the writer would block before that. A single piece goes
+    /// out in one `write`, and several are joined by `writev`.
     ///
     /// # Errors
     /// Errors of the writer, except `WouldBlock` and `Interrupted`. A writer that takes nothing gives `WriteZero`.
-    pub(super) fn flush(&mut self, to: &mut impl Write, now: Instant) -> io::Result<()> {
-        while let Some(first) = self.pieces.front() {
-            let result = if self.pieces.len() == 1 {
+    pub(super) fn flush(&mut self, to: &mut impl Write, now: Instant) -> io::Result<bool> {
+        while self.ready() > 0 {
+            let first = &self.pieces[0];
+            let result = if self.ready() == 1 {
                 to.write(&first.bytes[self.head..])
             } else {
                 let mut slices = [IoSlice::new(&[]); WRITE_PIECES_MAX];
                 slices[0] = IoSlice::new(&first.bytes[self.head..]);
                 let mut count = 1;
-                for (slice, piece) in slices[1..].iter_mut().zip(self.pieces.iter().skip(1)) {
+                for (slice, piece) in slices[1..].iter_mut().zip(self.pieces.range(1..self.ready())) {
                     *slice = IoSlice::new(&piece.bytes);
                     count += 1;
                 }
@@ -94,12 +169,12 @@ impl Outbox {
             match result {
                 Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
                 Ok(taken) => self.advance(taken, now),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error),
             }
         }
-        Ok(())
+        Ok(true)
     }
 
     fn advance(&mut self, taken: usize, now: Instant) {
@@ -109,9 +184,14 @@ impl Outbox {
             && self.head >= first.bytes.len()
         {
             self.head -= first.bytes.len();
+            self.shared_bytes -= first.shared_bytes();
             self.pieces.pop_front();
         }
         self.untaken_since = Some(now);
+        self.free_if_empty();
+    }
+
+    fn free_if_empty(&mut self) {
         if self.pieces.is_empty() {
             *self = Self::default();
         }
@@ -166,7 +246,7 @@ mod tests {
     fn filled(replies: &[&[u8]]) -> Outbox {
         let mut outbox = Outbox::default();
         for reply in replies {
-            outbox.push(reply.to_vec(), None, now()).expect("fits");
+            outbox.push(reply.to_vec().into(), None, now()).expect("fits");
         }
         outbox
     }
@@ -207,10 +287,30 @@ mod tests {
     #[test]
     fn accepts_the_limit_and_rejects_one_byte_more() {
         let mut outbox = filled(&[b"x"]);
-        assert_eq!(outbox.push(vec![0; OUTBOX_BYTES_MAX], None, now()), Err(CloseReason::OutboxFull));
-        assert_eq!(outbox.push(vec![0; OUTBOX_BYTES_MAX - 1], None, now()), Ok(()));
-        assert_eq!(outbox.push(vec![0], None, now()), Err(CloseReason::OutboxFull));
+        assert_eq!(outbox.push(vec![0; OUTBOX_BYTES_MAX].into(), None, now()), Err(CloseReason::OutboxFull));
+        assert_eq!(outbox.push(vec![0; OUTBOX_BYTES_MAX - 1].into(), None, now()), Ok(()));
+        assert_eq!(outbox.push(vec![0].into(), None, now()), Err(CloseReason::OutboxFull));
         assert_eq!(outbox.bytes(), OUTBOX_BYTES_MAX);
+    }
+
+    #[test]
+    fn frames_are_encrypted_only_as_needed_and_written_in_that_order() {
+        let (mut outbox, mut to) = (Outbox::default(), Slow::new(100, 100));
+        for frame in ["one", "", "two", "three"] {
+            outbox.push_plain(frame.as_bytes().to_vec().into(), None, now()).unwrap();
+        }
+        let encrypt = |plain: &[u8]| [b"<", plain, b">"].concat();
+        outbox.encrypt(1, encrypt);
+        outbox.encrypt(1, encrypt);
+        outbox.push(b"<key>".to_vec().into(), None, now()).unwrap();
+        assert!(outbox.flush(&mut to, now()).unwrap());
+        assert_eq!((to.got.as_slice(), outbox.bytes()), (b"<one><key>".as_slice(), 8));
+        outbox.encrypt(1, encrypt);
+        outbox.flush(&mut to, now()).unwrap();
+        assert_eq!(to.got, b"<one><key><two>");
+        // TLS has ended.
+        outbox.encrypt(1, |_| Vec::new());
+        assert!(outbox.is_empty() && outbox.untaken_since().is_none());
     }
 
     #[test]

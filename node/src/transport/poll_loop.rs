@@ -89,7 +89,7 @@ pub(super) struct PollLoop {
     /// Number of TLS handshakes that may still continue in this pass.
     handshakes_left: usize,
     handshakes: HandshakeQueue,
-    /// Heap bytes that all connections hold.
+    /// Heap bytes that all connections hold, without shared frames.
     buffered_bytes: usize,
     /// Time of the next search for clients that do not read; `None` while little memory is held.
     stall_check_at: Option<Instant>,
@@ -374,30 +374,36 @@ impl PollLoop {
         self.buffered_bytes -= std::mem::replace(&mut connection.noted.bytes, bytes);
         self.buffered_bytes += bytes;
         self.publish();
-        if bytes > 0 && self.buffered_bytes > BUFFERED_BYTES_MAX {
+        if bytes > 0 && self.held_bytes() > BUFFERED_BYTES_MAX {
             self.shed_memory();
         }
+    }
+
+    /// Heap bytes that all connections hold, with each shared frame counted once.
+    fn held_bytes(&self) -> usize {
+        self.buffered_bytes + self.replies.shared_frame_bytes()
     }
 
     /// Closes connections until enough memory is free again. The network that holds most loses connections first,
     /// beginning with the largest.
     fn shed_memory(&mut self) {
-        while self.buffered_bytes > BUFFERED_BYTES_RESUME {
+        while self.held_bytes() > BUFFERED_BYTES_RESUME {
             let mut networks: HashMap<Network, (usize, Vec<(usize, u32)>)> = HashMap::new();
             for slot in self.table.slots() {
                 let Some(connection) = self.table.at(slot).filter(|connection| connection.noted.bytes > 0) else {
                     continue;
                 };
                 let (all, connections) = networks.entry(connection.peer.ip().into()).or_default();
-                *all += connection.noted.bytes;
-                connections.push((connection.noted.bytes, slot));
+                let bytes = connection.noted.bytes + connection.share_of_frames();
+                *all += bytes;
+                connections.push((bytes, slot));
             }
             let Some((network, (_, mut connections))) = networks.into_iter().max_by_key(|(_, (all, _))| *all) else {
                 return;
             };
             connections.sort_unstable();
-            tracing::warn!(%network, held = self.buffered_bytes, "client buffers exceed the memory limit; closing the largest");
-            while self.buffered_bytes > BUFFERED_BYTES_RESUME
+            tracing::warn!(%network, held = self.held_bytes(), "client buffers exceed the memory limit; closing the largest");
+            while self.held_bytes() > BUFFERED_BYTES_RESUME
                 && let Some((_, slot)) = connections.pop()
             {
                 self.remove(slot, CloseReason::MemoryFull);
@@ -407,7 +413,7 @@ impl PollLoop {
 
     /// Under memory pressure, closes clients that do not read after a shorter timeout than usual.
     pub(super) fn close_stalled(&mut self, now: Instant) {
-        if self.buffered_bytes < BUFFERED_BYTES_TIGHT {
+        if self.held_bytes() < BUFFERED_BYTES_TIGHT {
             self.stall_check_at = None;
             return;
         }
@@ -441,7 +447,7 @@ impl PollLoop {
         self.shared.clients.store(self.admission.client_count, Relaxed);
         self.shared.refused.store(self.admission.refusals, Relaxed);
         self.shared.displaced.store(self.admission.displaced.count, Relaxed);
-        self.shared.buffered_bytes.store(self.buffered_bytes, Relaxed);
+        self.shared.buffered_bytes.store(self.held_bytes(), Relaxed);
     }
 
     /// Removes a connection from the poller and from the loop's records.

@@ -90,6 +90,43 @@ fn push_queue_is_bounded_without_dropping_replies() {
 }
 
 #[test]
+fn shared_frame_counts_once_in_the_push_queue() {
+    let rig = Rig::new();
+    let (receivers, messages) = (1_000, 100);
+    for _ in 0..messages {
+        let frame: Arc<[u8]> = vec![0; 4 << 10].into();
+        let push = |slot| Outgoing::push_shared(ConnId { slot, generation: 0 }, frame.clone());
+        rig.replies.send((0..receivers).map(push).collect());
+    }
+    assert_eq!(rig.replies.shared_frame_bytes(), messages * (4 << 10));
+    let waiting = rig.replies.take();
+    assert_eq!((waiting.outgoing.len(), waiting.lost.len()), (messages * receivers as usize, 0));
+    drop(waiting);
+    assert_eq!(rig.replies.shared_frame_bytes(), 0);
+}
+
+#[test]
+fn slow_readers_share_their_frames_and_are_closed_at_their_own_limit() {
+    let mut rig = Rig::new();
+    let slow: Vec<_> = (0..4).map(|_| rig.connected()).collect();
+    let (mut healthy, fine) = rig.connected();
+    let mut held_max = 0;
+    for round in 0..u16::MAX {
+        let frame: Arc<[u8]> = round.to_be_bytes().repeat(OUTBOX_PUSH_BYTES_MAX / 64).into();
+        let receivers = slow.iter().map(|(_, conn)| *conn).chain([fine]);
+        rig.deliver(receivers.map(|conn| Outgoing::push_shared(conn, frame.clone())).collect());
+        rig.settle();
+        expect(&mut healthy, &frame);
+        held_max = held_max.max(rig.buffered_bytes());
+        if rig.clients() == 1 {
+            break;
+        }
+    }
+    assert!((OUTBOX_PUSH_BYTES_MAX / 2..2 * OUTBOX_PUSH_BYTES_MAX).contains(&held_max), "{held_max}");
+    assert_eq!(rig.replies.shared_frame_bytes(), 0);
+}
+
+#[test]
 fn push_can_close_the_connection() {
     let mut rig = Rig::new();
     let (mut client, conn) = rig.connected();
