@@ -1,20 +1,22 @@
 //! Blocking wrapper around the driver and its model.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::thread;
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Event, Failure, Ticket};
-use client_core::model::{Conversation, Delta, LinkState, Model, Target};
+use client_core::model::{Conversation, Delta, LinkState, Message, Model, Person, Target};
 use client_core::sanitize::for_line;
 use client_fltk::env::Clock;
 use client_fltk::net::driver::{Driver, Settings, StartError};
 use client_fltk::net::sharing::Attached;
 use client_fltk::profile::ProfileError;
+use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::v2::Code;
 
 use crate::CliError;
 use crate::output::warn;
+use crate::who::{Who, own_room, room_hint};
 
 /// Time to wait for a server when the profile holds what was asked for.
 const OFFLINE_FALLBACK_TIMEOUT: Duration = Duration::from_secs(3);
@@ -240,11 +242,14 @@ impl Client {
 
     /// Sends a write and waits until it is stored. Without an answer in time it is cancelled, if that is possible.
     pub(crate) fn write(&mut self, command: Command) -> Result<Answer, CliError> {
+        let ticket = self.write_unchecked(command)?;
+        self.answer(ticket)
+    }
+
+    /// Like [`Client::write`], but leaves the answer, which may be a refusal, for [`Client::answer`].
+    pub(crate) fn write_unchecked(&mut self, command: Command) -> Result<Ticket, CliError> {
         let ticket = self.send(command)?;
-        if self.wait(|client| Ok(client.has_answer(ticket)))? {
-            return self.answer(ticket);
-        }
-        Err(self.give_up(ticket))
+        if self.wait(|client| Ok(client.has_answer(ticket)))? { Ok(ticket) } else { Err(self.give_up(ticket)) }
     }
 
     /// Cancels a write that timed out, unless it may have been sent.
@@ -298,57 +303,75 @@ impl Client {
         }
     }
 
+    /// Whether a node is connected and has a majority.
+    pub(crate) fn is_current(&self) -> bool {
+        self.model.link.state == LinkState::Online && !self.model.link.stale
+    }
+
+    /// Waits until these rooms have their deletions and unread counts. After the timeout, the local data has to do.
+    pub(crate) fn settle(&mut self, rooms: &[u64]) -> Result<(), CliError> {
+        self.wait(|client| Ok(!client.is_current() || rooms.iter().all(|&id| client.model.is_settled(id)))).map(drop)
+    }
+
+    // ---- people ------------------------------------------------------------------------------------------------
+
+    /// All people who match a pattern, by user name.
+    pub(crate) fn users(&mut self, pattern: &str) -> Result<Vec<Person>, CliError> {
+        let mut all = Vec::new();
+        loop {
+            let ask = Command::Users { pattern: pattern.to_owned(), skip: all.len() as u64, limit: 0 };
+            let Answer::People { people, total, .. } = self.ask(ask)? else { return Ok(all) };
+            let is_empty = people.is_empty();
+            all.extend(people);
+            if is_empty || all.len() as u64 >= total {
+                return Ok(all);
+            }
+        }
+    }
+
+    /// Commands that fetch the names that these messages need and this device lacks. Empty while offline.
+    pub(crate) fn name_requests<'a>(&self, messages: impl IntoIterator<Item = &'a Message>) -> Vec<Command> {
+        let model = &self.model;
+        if model.link.state != LinkState::Online || model.link.lacks_rooms {
+            return Vec::new();
+        }
+        let is_unknown = |user: &u64| *user != model.me() && !model.people.contains_key(user);
+        let users: BTreeSet<_> = messages.into_iter().flat_map(Message::users).filter(is_unknown).collect();
+        Vec::from_iter(users).chunks(PEOPLE_PER_REPLY_MAX).map(|users| Command::People(users.to_vec())).collect()
+    }
+
+    /// Fetches the names that these messages need. If that fails, they are shown with user ids.
+    pub(crate) fn fetch_names(&mut self, messages: &[Message]) {
+        let _ = self.name_requests(messages).into_iter().try_for_each(|command| self.ask(command).map(drop));
+    }
+
     // ---- who ---------------------------------------------------------------------------------------------------
 
     /// Finds the recipient that WHO names.
     pub(crate) fn target(&self, who: &str) -> Result<Target, CliError> {
-        let who = Who::parse(who)?;
-        let held = match who {
-            Who::Conversation(_) => None,
-            Who::Person(name) => self.model.direct(name),
-        };
-        Ok(held.map_or_else(|| who.target(), |found| Target::Conversation(found.id)))
+        Ok(match Who::parse(who)? {
+            Who::Conversation(id) => Target::Conversation(id),
+            Who::Room(name) => Target::Conversation(own_room(&self.model, name)?),
+            Who::Person(name) => match self.model.direct(name) {
+                Some(found) => Target::Conversation(found.id),
+                // The node finds the person, however the name was typed.
+                None => Target::Username(name.to_owned()),
+            },
+        })
     }
 
     /// Finds the conversation that WHO names; an error if there is none.
     pub(crate) fn conversation(&self, who: &str) -> Result<&Conversation, CliError> {
         let found = match Who::parse(who)? {
             Who::Conversation(id) => self.model.conversations.get(&id),
+            Who::Room(name) => self.model.conversations.get(&own_room(&self.model, name)?),
             Who::Person(name) => self.model.direct_typed(name),
         };
-        found.ok_or_else(|| CliError::Refused(format!("there is no conversation with {who}: send something first, or use its #NUMBER from `chat conversations`")))
-    }
-}
-
-/// WHO on the command line: a person or a conversation.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Who<'a> {
-    /// `#7`, a conversation by its number.
-    Conversation(u64),
-    /// `@name`, a person by user name. The `@` may be left out, unless the name begins with `#` or `@`.
-    Person(&'a str),
-}
-
-impl<'a> Who<'a> {
-    pub(crate) fn parse(text: &'a str) -> Result<Self, CliError> {
-        if let Some(number) = text.strip_prefix('#') {
-            return number.parse().map(Who::Conversation).map_err(|_| {
-                let text = format!("{text} is no conversation number; for a user of that name, write @{text}");
-                CliError::Usage(text)
-            });
-        }
-        match text.strip_prefix('@').unwrap_or(text) {
-            "" => Err(CliError::Usage("missing name: expected NAME, @NAME or #NUMBER".to_owned())),
-            name => Ok(Who::Person(name)),
-        }
-    }
-
-    /// Recipient for a message without a known conversation. The node finds the person, however the name was typed.
-    fn target(&self) -> Target {
-        match *self {
-            Who::Conversation(id) => Target::Conversation(id),
-            Who::Person(name) => Target::Username(name.to_owned()),
-        }
+        found.ok_or_else(|| {
+            let hint = room_hint(&self.model, who);
+            let hint = hint.as_deref().unwrap_or("send something first, or use its #NUMBER from `chat conversations`");
+            CliError::Refused(format!("there is no conversation with {who}: {hint}"))
+        })
     }
 }
 
@@ -383,26 +406,5 @@ fn error_of(failure: Failure) -> CliError {
             CliError::Refused(format!("refused by the node ({:?})", refusal.code))
         }
         Failure::Refused(_) | Failure::TooLate | Failure::NotNow(_) | Failure::Busy(_) => CliError::Refused(text),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn recipient_argument_parses_unambiguously() {
-        let check = |text, expected: Option<Who<'_>>| assert_eq!(Who::parse(text).ok(), expected, "{text}");
-        check("#1", Some(Who::Conversation(1)));
-        check("ann", Some(Who::Person("ann")));
-        check("@ann", Some(Who::Person("ann")));
-        // Old accounts may have names that are refused today.
-        check("@#1", Some(Who::Person("#1")));
-        check("@@ann", Some(Who::Person("@ann")));
-        check("#", None);
-        check("#ann", None);
-        check("#-1", None);
-        check("@", None);
-        check("", None);
     }
 }

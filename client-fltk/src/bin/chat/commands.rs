@@ -6,7 +6,7 @@ use std::time::Duration;
 use client_core::app::conversations::{in_order, is_pinned, pin};
 use client_core::command::{Answer, Command, ListedDevice};
 use client_core::link::Link;
-use client_core::model::{LinkState, Model, Person, Target, Write, WriteState, is_orphaned};
+use client_core::model::{LinkState, Model, Role, Target, Write, WriteState, is_orphaned};
 use client_core::sanitize::{for_line, for_terminal};
 use client_fltk::net::driver::Settings;
 use wire::limits::VIEW_LIMIT_MAX;
@@ -15,8 +15,9 @@ use wire::v2::Code;
 use crate::client::Client;
 use crate::output::{Output, warn};
 use crate::password::Source;
-use crate::show::{Screen, local};
-use crate::{AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, input, json, tail};
+use crate::show::{self, Screen, listed, local};
+use crate::who::{Who, room_hint};
+use crate::{AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, input, json, room, tail};
 
 /// Time to wait for the echo of a stored message. If the connection breaks, the echo arrives on the next one.
 const ECHO_TIMEOUT: Duration = Duration::from_secs(1);
@@ -82,7 +83,12 @@ pub(crate) fn run(
             tail::run(open, who.as_deref(), keep_unread, out)?;
         }
         ChatCommand::History { who, number, before } => history(open()?, &who, number, before, out)?,
-        ChatCommand::Users { pattern } => users(connected()?, &pattern, out)?,
+        ChatCommand::Users { pattern } => {
+            for person in connected()?.users(&pattern)? {
+                out.either(&json::person(&person), &listed(&person));
+            }
+        }
+        ChatCommand::Room { command } => room::run(command, open()?, out)?,
         ChatCommand::Conversations => conversations(open()?, out)?,
         ChatCommand::Read { who } => {
             let mut client = connected()?;
@@ -101,8 +107,7 @@ pub(crate) fn run(
             let mut client = connected()?;
             let conversation = client.conversation(&who)?.id;
             if let Answer::Count(count) = client.write(Command::delete(conversation, numbers))? {
-                let plural = if count == 1 { "" } else { "s" };
-                out.either(&json::count("deleted", count), &format!("{count} message{plural} deleted"));
+                out.either(&json::count("deleted", count), &format!("{} deleted", show::count(count, "message")));
             }
         }
         ChatCommand::Devices { command: None } => {
@@ -176,6 +181,7 @@ fn outbox(client: &Client, out: &mut Output) {
     for outgoing in model.outbox.values() {
         let Write::Send { to, text } = &outgoing.write else { continue };
         let to = match to {
+            Target::Conversation(id) if model.room(*id).is_some() => format!("#{}", model.title(*id)),
             Target::Conversation(id) => model.title(*id),
             Target::Username(username) | Target::Account { username, .. } => format!("@{username}"),
         };
@@ -229,17 +235,26 @@ fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliEr
 }
 
 /// Error for a message that was refused. An empty reason means that there is nobody of that name.
-fn refused(who: &str, why: String) -> CliError {
-    match why.is_empty() {
-        true => CliError::Refused(format!("there is no user called {who}: `chat users` lists them")),
-        false => CliError::Refused(why),
-    }
+fn refused(model: &Model, who: &str, why: String) -> CliError {
+    CliError::Refused(match room_hint(model, who) {
+        Some(hint) if why.is_empty() => format!("there is no user called {who}: {hint}"),
+        Some(hint) => format!("{why}; {hint}"),
+        None if why.is_empty() => format!("there is no user called {who}: `chat users` lists them"),
+        None => why,
+    })
 }
 
 fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Output) -> Result<(), CliError> {
     if client.model.account.is_none() {
         // This fails, and the error has the reason.
         client.connect()?;
+    }
+    if matches!(Who::parse(who)?, Who::Room(_)) {
+        // Only this device resolves the names of rooms, and they may have changed since it last synced.
+        let is_known = client.target(who).is_ok();
+        if !(queue && is_known) {
+            client.connect_unless(is_known)?;
+        }
     }
     let to = client.target(who)?;
     let ticket = client.send(Command::Send { to: to.clone(), text: text.into() })?;
@@ -281,7 +296,7 @@ fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Outp
                 let _ = client.ask(Command::Discard { key });
             }
             Err(match (stop, &to) {
-                (CliError::Refused(text), Target::Username(name)) => refused(name, text),
+                (CliError::Refused(text), Target::Username(name)) => refused(&client.model, name, text),
                 (CliError::Refused(text), _) => CliError::Refused(format!("not sent: {text}")),
                 (stop, _) => stop,
             })
@@ -293,7 +308,9 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
     client.connect_or_use_local()?;
     // Messages that the servers have lost can still be read.
     let kept = || client.model.orphaned_with(who.strip_prefix('@').unwrap_or(who));
-    let conversation = client.conversation(who).or_else(|stop| kept().ok_or(stop))?.id;
+    let (conversation, last_number) =
+        client.conversation(who).or_else(|stop| kept().ok_or(stop)).map(|found| (found.id, found.last_number))?;
+    client.settle(&[conversation])?;
     let (mut found, mut next) = (Vec::new(), before);
     while (found.len() as u64) < number {
         let limit = number - found.len() as u64;
@@ -305,6 +322,7 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
         match messages.last() {
             Some(last) => next = last.number,
             // The page has only deleted messages.
+            None if more && next == 0 => next = (last_number + 1).saturating_sub(limit).max(1),
             None if more => next = next.saturating_sub(limit).max(1),
             None => {}
         }
@@ -313,42 +331,20 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
             break;
         }
     }
+    client.fetch_names(&found);
     let mut screen = Screen::new();
     for message in found.iter().rev() {
-        if out.json {
-            out.object(&json::message(&client.model, conversation, message));
-        } else {
-            out.line(&screen.message(&client.model, conversation, message, false));
-        }
+        screen.print(out, &client.model, conversation, message, false);
     }
     Ok(())
 }
 
-fn users(mut client: Client, pattern: &str, out: &mut Output) -> Result<(), CliError> {
-    let mut skip = 0;
-    loop {
-        let ask = Command::Users { pattern: pattern.to_owned(), skip, limit: 0 };
-        let Answer::People { people, total, .. } = client.ask(ask)? else { return Ok(()) };
-        for person in &people {
-            out.either(&json::person(person), &listed(person));
-        }
-        skip += people.len() as u64;
-        if people.is_empty() || skip >= total {
-            return Ok(());
-        }
-    }
-}
-
-/// A person as `users` lists them: the user name, and the nickname in brackets if it differs. A user name with a bracket is
-/// quoted, or it could look like that of somebody else.
-fn listed(person: &Person) -> String {
-    let (username, nickname) = (for_line(&person.username), for_line(&person.nickname));
-    let username = if username.contains('(') { format!("{username:?}") } else { username };
-    if person.nickname == person.username { username } else { format!("{username} ({nickname})") }
-}
-
 fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     client.connect_or_use_local()?;
+    let rooms: Vec<_> = client.model.rooms().map(|(id, _)| id).collect();
+    client.settle(&rooms)?;
+    let previews = rooms.iter().filter_map(|id| client.model.conversations.get(id)?.newest().cloned());
+    client.fetch_names(&previews.collect::<Vec<_>>());
     let model = &client.model;
     for id in in_order(model) {
         let found = &model.conversations[&id];
@@ -358,15 +354,30 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
         }
         let unread = match model.unread(id) {
             0 => String::new(),
-            unread => format!(" ({unread} unread)"),
+            _ => format!(" ({} unread)", model.unread_label(id)),
         };
-        let newest = found.newest().map_or_else(String::new, |newest| format!("  {}", beginning(&newest.text)));
+        let newest = found.newest().map_or_else(String::new, |newest| match found.room {
+            Some(_) => {
+                format!("  {}: {}", show::quoted(&for_line(&model.name(newest.sender))), beginning(&newest.text))
+            }
+            None => format!("  {}", beginning(&newest.text)),
+        });
+        let state = match &found.room {
+            Some(room) if room.role == Role::Banned => " (banned)",
+            Some(room) if room.role == Role::Out => " (not a member)",
+            Some(room) if room.settings.archived => " (archived)",
+            _ => "",
+        };
         // The view limit leaves a backlog until the first messages are read. The one shown may be part of it.
-        let more = if found.unheld > 0 { format!("  ({} not fetched yet)", found.unheld) } else { String::new() };
+        let more = if found.unheld > 0 && found.room.is_none() {
+            format!("  ({} not fetched yet)", found.unheld)
+        } else {
+            String::new()
+        };
         let day = found.newest().filter(|_| is_orphaned(id)).and_then(|newest| local(newest.time_ms));
         let until = day.map_or_else(String::new, |day| format!(" until {}", day.format("%Y-%m-%d %H:%M")));
         let pinned = if is_pinned(model, id) { " (pinned)" } else { "" };
-        out.line(&format!("#{id:<4} {}{pinned}{until}{unread}{newest}{more}", for_line(&model.title(id))));
+        out.line(&format!("#{id:<4} {}{state}{pinned}{until}{unread}{newest}{more}", show::title(model, id)));
     }
     Ok(())
 }
@@ -441,19 +452,4 @@ fn status(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let (node, address) = (for_line(&model.link.node), for_line(&model.link.address));
     out.line(&format!("connected      to {node} at {address} ({lock}{stale})"));
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn user_list_quotes_names_that_could_spoof() {
-        let person = |username: &str, nickname: &str| {
-            listed(&Person { user: 1, username: username.into(), nickname: nickname.into(), gone: false })
-        };
-        assert_eq!(person("ann", "ann"), "ann");
-        assert_eq!(person("ann", "Ann Smith"), "ann (Ann Smith)");
-        assert_eq!(person("ann (Ann Smith)", "ann (Ann Smith)"), "\"ann (Ann Smith)\"");
-    }
 }

@@ -1,8 +1,8 @@
 //! `--json` output, one object per line. Existing keys are stable, and new ones may be added.
 
 use client_core::app::conversations::is_pinned;
-use client_core::command::ListedDevice;
-use client_core::model::{Conversation, Delivery, LinkState, Message, Model, Person};
+use client_core::command::{ListedDevice, ListedMember};
+use client_core::model::{Act, Conversation, Delivery, LinkState, Message, Model, Notice, Person, Role, RoomSettings};
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
@@ -25,7 +25,73 @@ pub(crate) fn message(model: &Model, conversation: u64, message: &Message) -> Va
     if own {
         value["delivery"] = json!(delivery(model.delivery(conversation, message.number)));
     }
+    if let Some(room) = model.room(conversation) {
+        value["room"] = json!(room.settings.name);
+    }
+    if message.is_cut() {
+        value["length"] = json!(message.length);
+    }
     value
+}
+
+/// A notice has a type of its own, so that a bot does not take it for somebody's message. `None` if its act is unknown.
+pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice: Notice) -> Option<Value> {
+    let act = match Act::from_number(notice.act)? {
+        Act::Created => "created",
+        Act::Added => "added",
+        Act::Joined => "joined",
+        Act::Left => "left",
+        Act::Removed => "removed",
+        Act::Banned => "banned",
+        Act::MadeMember => "made_member",
+        Act::MadeModerator => "made_moderator",
+        Act::MadeOwner => "made_owner",
+        Act::Renamed => "renamed",
+        Act::SetTopic => "set_topic",
+        Act::Archived => "archived",
+        Act::Unarchived => "unarchived",
+    };
+    Some(json!({
+        "type": "notice",
+        "conversation": conversation,
+        "room": model.room(conversation).map(|room| &room.settings.name),
+        "number": message.number,
+        "time_ms": message.time_ms,
+        "act": act,
+        "by": username(model, notice.by),
+        "by_id": notice.by,
+        "user": username(model, notice.user),
+        "user_id": (notice.user != 0).then_some(notice.user),
+        "count": notice.count,
+        "value": &*message.text,
+        "text": model.notice_text(message)?,
+    }))
+}
+
+pub(crate) fn room(id: u64, settings: &RoomSettings, own_role: Role) -> Value {
+    json!({
+        "type": "room", "conversation": id, "name": settings.name, "topic": &*settings.topic, "public": settings.public,
+        "history": settings.history, "announce": settings.announce, "archived": settings.archived,
+        "size": settings.size, "role": role(own_role),
+    })
+}
+
+pub(crate) fn member(conversation: u64, member: &ListedMember) -> Value {
+    let Person { user, username, nickname, .. } = &member.person;
+    json!({
+        "type": "member", "conversation": conversation, "user_id": user, "username": username, "nickname": nickname,
+        "role": role(member.role),
+    })
+}
+
+pub(crate) fn role(role: Role) -> &'static str {
+    match role {
+        Role::Banned => "banned",
+        Role::Out => "out",
+        Role::Member => "member",
+        Role::Moderator => "moderator",
+        Role::Owner => "owner",
+    }
 }
 
 fn username(model: &Model, user: u64) -> Option<&str> {
@@ -85,7 +151,7 @@ pub(crate) fn conversation(model: &Model, conversation: &Conversation) -> Value 
         let username = username(model, user);
         json!({"user_id": user, "username": username, "delivered": receipts.delivered, "read": receipts.read})
     });
-    json!({
+    let mut value = json!({
         "type": "conversation",
         "conversation": conversation.id,
         "title": model.title(conversation.id),
@@ -95,7 +161,11 @@ pub(crate) fn conversation(model: &Model, conversation: &Conversation) -> Value 
         "last_number": conversation.last_number,
         "behind": conversation.has_backlog(),
         "newest": conversation.newest().map(|newest| message(model, conversation.id, newest)),
-    })
+    });
+    if let Some(found) = &conversation.room {
+        value["room"] = room(conversation.id, &found.settings, found.role);
+    }
+    value
 }
 
 pub(crate) fn status(model: &Model) -> Value {

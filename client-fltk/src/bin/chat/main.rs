@@ -1,8 +1,8 @@
 //! `chat`: a client for terminals, scripts and bots, on the same library as the desktop client.
 //!
 //! `main` reads the command line and sets the exit code. `client` waits for the driver, `commands` runs the commands,
-//! and `tail` follows conversations. `show` prints for people, `json` for programs. `password` reads passwords,
-//! `input` reads messages, and `output` owns standard output and standard error.
+//! `room` manages rooms, and `tail` follows conversations. `show` prints for people, `json` for programs. `password`
+//! reads passwords, `input` reads messages, `who` reads names, and `output` owns standard output and standard error.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
@@ -13,12 +13,15 @@ mod input;
 mod json;
 mod output;
 mod password;
+mod room;
 mod show;
 mod tail;
+mod who;
 
 use std::process::ExitCode;
 use std::time::Duration;
 
+use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Parser, Subcommand, ValueEnum};
 use client_fltk::net::driver::Settings;
 use client_fltk::options::Options;
@@ -26,8 +29,8 @@ use wire::codec::Codec;
 
 /// Command-line client for a Samira cluster
 ///
-/// WHO is a user name, or a conversation number such as #7 (quoted, so that the shell does not treat it as a comment).
-/// @NAME always means a user, even one whose name begins with # or @. Passwords are prompted for, or read from
+/// WHO is a user name, room:NAME for a room, or a conversation number such as '#7'. '#NAME' is a room too; quote it, or
+/// the shell treats it as a comment. @NAME always means a user. Passwords are prompted for, or read from
 /// SAMIRA_PASSWORD or, with --password-stdin, from standard input.
 #[derive(Debug, Parser)]
 #[command(
@@ -86,7 +89,7 @@ enum ChatCommand {
     },
     /// Send a message and wait until the cluster has stored it
     Send {
-        /// User name, or `#N` for conversation N
+        /// User name, room:NAME, or '#N' for conversation N
         who: String,
         /// The message. With - or no text, read standard input. Put -- before a text that begins with a dash
         text: Vec<String>,
@@ -99,7 +102,7 @@ enum ChatCommand {
     },
     /// Print unread messages, then follow new ones
     Tail {
-        /// Only this conversation
+        /// Only this conversation: a user name, room:NAME, or '#N'
         who: Option<String>,
         /// Do not mark messages as read
         #[arg(long)]
@@ -107,7 +110,7 @@ enum ChatCommand {
     },
     /// Print earlier messages
     History {
-        /// User name, or `#N` for conversation N
+        /// User name, room:NAME, or '#N' for conversation N
         who: String,
         /// Maximum number of messages
         #[arg(short, long, value_name = "N", default_value_t = 20)]
@@ -124,24 +127,32 @@ enum ChatCommand {
     },
     /// List conversations: pinned ones first, then by newest message
     Conversations,
+    /// Create, find, join and manage rooms
+    ///
+    /// To talk in a room, use send, tail and history with room:NAME, as in `chat send room:lab hello`.
+    #[command(disable_help_subcommand = true)]
+    Room {
+        #[command(subcommand)]
+        command: room::RoomCommand,
+    },
     /// Keep a conversation at the top of the list, on all your devices
     Pin {
-        /// User name, or `#N` for conversation N
+        /// User name, room:NAME, or '#N' for conversation N
         who: String,
     },
     /// Return a pinned conversation to its usual place
     Unpin {
-        /// User name, or `#N` for conversation N
+        /// User name, room:NAME, or '#N' for conversation N
         who: String,
     },
     /// Mark everything in a conversation as read
     Read {
-        /// User name, or `#N` for conversation N
+        /// User name, room:NAME, or '#N' for conversation N
         who: String,
     },
-    /// Delete your own messages for everybody
+    /// Delete messages for everybody: your own, or as a moderator of a room those of lower roles
     Delete {
-        /// User name, or `#N` for conversation N
+        /// User name, room:NAME, or '#N' for conversation N
         who: String,
         /// Message numbers, as shown by history
         #[arg(required = true)]
@@ -269,7 +280,12 @@ fn main() -> ExitCode {
             out.json = cli.json;
             run(cli, &mut out)
         }
-        Err(usage) if usage.use_stderr() => usage.exit(),
+        Err(mut usage) if usage.use_stderr() => {
+            if usage.kind() == ErrorKind::MissingRequiredArgument {
+                add_comment_tip(&mut usage);
+            }
+            usage.exit()
+        }
         // clap itself would exit with 0 even if the help or the version cannot be written.
         Err(help) => {
             out.line(help.to_string().trim_end());
@@ -285,6 +301,18 @@ fn main() -> ExitCode {
             ExitCode::from(stop.code())
         }
     }
+}
+
+/// Explains a missing WHO or ROOM, which is what a shell makes of `chat send #lab hello`.
+fn add_comment_tip(usage: &mut clap::Error) {
+    let Some(ContextValue::Strings(missing)) = usage.get(ContextKind::InvalidArg) else { return };
+    let instead = match missing.first().map(String::as_str) {
+        Some("<WHO>") => "write room:NAME or quote it",
+        Some("<ROOM>") => "leave it out",
+        _ => return,
+    };
+    let tip = format!("a shell treats # as the start of a comment; {instead}");
+    usage.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![tip.into()]));
 }
 
 fn run(cli: Cli, out: &mut output::Output) -> Result<(), CliError> {

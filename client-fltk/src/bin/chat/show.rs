@@ -4,11 +4,14 @@ use std::io::{self, IsTerminal};
 use std::ops::Range;
 
 use chrono::{DateTime, Local, NaiveDate};
-use client_core::model::{Delivery, Message, Model};
+use client_core::model::{Delivery, Message, Model, Person, RoomSettings};
 use client_core::sanitize::{for_line, for_terminal};
 use textwrap::WordSeparator;
 use textwrap::core::{Word, display_width};
 use textwrap::wrap_algorithms::wrap_first_fit;
+
+use crate::json;
+use crate::output::Output;
 
 /// Columns of a terminal that does not report its width.
 const WIDTH_DEFAULT: usize = 80;
@@ -38,14 +41,29 @@ impl Screen {
         Self { width: io::stdout().is_terminal().then(columns), is_styled, day: None }
     }
 
-    /// Formats a message, preceded by its date if that changed. `show_recipient` adds the conversation.
-    pub(crate) fn message(
+    /// Prints a message or a notice, as text or as JSON. `show_recipient` adds the conversation to the text.
+    pub(crate) fn print(
         &mut self,
+        out: &mut Output,
         model: &Model,
         conversation: u64,
         message: &Message,
         show_recipient: bool,
-    ) -> String {
+    ) {
+        let value = match message.notice {
+            Some(notice) => json::notice(model, conversation, message, notice),
+            None => Some(json::message(model, conversation, message)),
+        };
+        // A notice of a newer release has no wording here.
+        match value {
+            Some(value) if out.json => out.object(&value),
+            Some(_) => out.line(&self.message(model, conversation, message, show_recipient)),
+            None => {}
+        }
+    }
+
+    /// Formats a message, preceded by its date if that changed.
+    fn message(&mut self, model: &Model, conversation: u64, message: &Message, show_recipient: bool) -> String {
         let text = message_text(model, conversation, message, show_recipient, self.width);
         // `message_text` has replaced every escape character of other people.
         let text = if self.is_styled { text } else { text.replace(BOLD, "").replace(PLAIN, "") };
@@ -70,8 +88,10 @@ fn message_text(
     let name = quoted(&for_line(&model.name(message.sender)));
     let clock = local(message.time_ms).map_or_else(|| "     ".to_owned(), |time| time.format("%H:%M").to_string());
     let members = model.conversations.get(&conversation).map_or(0, |found| found.members.len());
+    let place = if show_recipient && model.room(conversation).is_some() {
+        format!(" in {}", title(model, conversation))
     // In a direct conversation the sender's name already shows which one it is.
-    let place = if show_recipient && (own || members > 2) {
+    } else if show_recipient && (own || members > 2) {
         format!(" to {}", for_line(&others(model, conversation, message.sender)))
     } else {
         String::new()
@@ -79,16 +99,53 @@ fn message_text(
     // Code and long words are not wrapped, so a text can go on in the first column, where messages begin. But only `chat`
     // writes in bold.
     let [bold, plain] = if width.is_some() { [BOLD, PLAIN] } else { [""; 2] };
-    let head = format!("{bold}{clock} {:>5} {name}{place}:{plain} ", format!("#{}", message.number));
+    let start = format!("{bold}{clock} {:>5}", format!("#{}", message.number));
+    if let Some(notice) = model.notice_text(message) {
+        return wrap(&format!("{start} *{plain} "), &format!("{}{place}", for_line(&notice)), width);
+    }
+    let head = format!("{start} {name}{place}:{plain} ");
+    let cut = if message.is_cut() { format!(" [cut: {} bytes in all]", message.length) } else { String::new() };
     let delivery_icon =
         if own { format!(" {}", delivery_icon(model.delivery(conversation, message.number))) } else { String::new() };
-    wrap(&head, &format!("{}{delivery_icon}", for_terminal(&message.text)), width)
+    wrap(&head, &format!("{}{cut}{delivery_icon}", for_terminal(&message.text)), width)
 }
 
 /// A name as printed before a colon. A name with a colon in it is quoted, or its owner could write lines that seem to
-/// be somebody else's.
-fn quoted(name: &str) -> String {
-    if name.contains(':') { format!("{name:?}") } else { name.to_owned() }
+/// be somebody else's. So is one that seems to name a room.
+pub(crate) fn quoted(name: &str) -> String {
+    if name.contains(':') || name.contains(" in #") { format!("{name:?}") } else { name.to_owned() }
+}
+
+/// The name of a room as `#name`, which no person's name looks like.
+pub(crate) fn room_label(name: &str) -> String {
+    format!("#{}", quoted(&for_line(name)))
+}
+
+/// Sanitized title of a direct conversation or a room.
+pub(crate) fn title(model: &Model, conversation: u64) -> String {
+    let title = model.title(conversation);
+    if model.room(conversation).is_some() { room_label(&title) } else { for_line(&title) }
+}
+
+/// The settings of a room in a few words, such as "public, 3 members".
+pub(crate) fn room_state(settings: &RoomSettings) -> String {
+    let access = if settings.public { "public" } else { "private" };
+    let announce = if settings.announce { ", announcements only" } else { "" };
+    let archived = if settings.archived { ", archived" } else { "" };
+    format!("{access}, {}{announce}{archived}", count(settings.size, "member"))
+}
+
+/// A number with a noun whose plural ends in s.
+pub(crate) fn count(number: u64, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// A person as lists show them: the user name, and the nickname in brackets if it differs. A user name with a bracket is
+/// quoted, or it could look like that of somebody else.
+pub(crate) fn listed(person: &Person) -> String {
+    let (username, nickname) = (for_line(&person.username), for_line(&person.nickname));
+    let username = if username.contains('(') { format!("{username:?}") } else { username };
+    if person.nickname == person.username { username } else { format!("{username} ({nickname})") }
 }
 
 fn others(model: &Model, conversation: u64, sender: u64) -> String {
@@ -197,7 +254,7 @@ pub(crate) fn local(time_ms: u64) -> Option<DateTime<Local>> {
 #[cfg(test)]
 mod tests {
     use client_core::model::delta::Summary;
-    use client_core::model::{Account, Delta, Person, Receipts};
+    use client_core::model::{Account, Act, Delta, Notice, Receipts, Role};
 
     use super::*;
 
@@ -270,6 +327,35 @@ mod tests {
         assert!(head.starts_with("\u{1b}[1m") && head.ends_with(':') && !head.contains("bob"), "{shown:?}");
         assert!(!rest.contains('\u{1b}'), "{shown:?}");
         assert!(!message_text(&Model::default(), 7, &message, false, None).contains('\u{1b}'));
+    }
+
+    #[test]
+    fn room_names_and_notices_are_sanitized() {
+        let mut model = Model::default();
+        let room = Some(RoomSettings { name: "a: \u{1b}[2J\n".into(), ..RoomSettings::default() });
+        model.apply(&Delta::Conversation(Summary {
+            conversation: 7,
+            room,
+            role: Some(Role::Member),
+            ..Summary::default()
+        }));
+        let message = Message { number: 1, sender: 2, text: "x".into(), ..Message::default() };
+        let line = message_text(&model, 7, &message, true, None);
+        assert!(line.ends_with("#1 user 2 in #\"a: \u{fffd}[2J\u{fffd}\": x"), "{line}");
+        let notice = Some(Notice { act: Act::SetTopic.number(), by: 2, user: 0, count: 0 });
+        let message = Message { number: 2, notice, text: "x\u{202e}\ny".into(), ..Message::default() };
+        let line = message_text(&model, 7, &message, false, None);
+        assert!(line.contains("#2 * user 2") && line.contains("x\u{fffd}\u{fffd}y"), "{line}");
+    }
+
+    #[test]
+    fn user_list_quotes_names_that_could_spoof() {
+        let person = |username: &str, nickname: &str| {
+            listed(&Person { user: 1, username: username.into(), nickname: nickname.into(), gone: false })
+        };
+        assert_eq!(person("ann", "ann"), "ann");
+        assert_eq!(person("ann", "Ann Smith"), "ann (Ann Smith)");
+        assert_eq!(person("ann (Ann Smith)", "ann (Ann Smith)"), "\"ann (Ann Smith)\"");
     }
 
     #[test]

@@ -1,16 +1,16 @@
 //! `chat tail`: prints unread messages, then new ones as they come.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Ticket};
-use client_core::model::{Conversation, Delta, Link, LinkState, is_orphaned};
+use client_core::model::{Conversation, Delta, Link, LinkState, Message, is_orphaned};
 use client_core::sanitize::for_line;
 
 use crate::client::Client;
 use crate::output::{self, Output, warn};
-use crate::show::Screen;
-use crate::{CliError, json};
+use crate::show::{Screen, title};
+use crate::{CliError, json, room};
 
 /// Longest time that an idle `tail` outlives the reader of its output.
 const CLOSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -22,6 +22,10 @@ struct Tail<'a> {
     out: &'a mut Output,
     /// Number of the last message shown, by conversation.
     shown: BTreeMap<u64, u64>,
+    /// Titles of the followed rooms that the user is in, by id, to report when that ends.
+    joined: BTreeMap<u64, String>,
+    /// Deletions in rooms, as (room, number). The same one may arrive several times.
+    deleted: BTreeSet<(u64, u64)>,
     /// Pending request for more of the backlog.
     next: Option<Ticket>,
     /// Whether the last such request brought nothing. Without a majority another would bring nothing either.
@@ -47,12 +51,20 @@ pub(crate) fn run(
         keep_unread,
         out,
         shown: client.model.conversations.values().map(|found| (found.id, found.read(me))).collect(),
+        joined: BTreeMap::new(),
+        deleted: BTreeSet::new(),
         next: None,
         was_empty: false,
         online: true,
         stale: false,
         screen: Screen::new(),
     };
+    if let Some((id, room)) = tail.only.and_then(|id| Some((id, client.model.room(id)?)))
+        && !room.role.is_member()
+    {
+        return Err(room::not_a_member(id, room));
+    }
+    tail.report_lost_rooms(&client)?;
     loop {
         match tail.follow(&mut client) {
             // The profile is free now, or has another owner.
@@ -66,20 +78,128 @@ impl Tail<'_> {
     fn follow(&mut self, client: &mut Client) -> Result<(), CliError> {
         let link = client.model.link.clone();
         self.link(&link)?;
-        while !output::is_closed() {
+        loop {
+            let has_advanced = self.show_rooms(client)?;
             self.show_new(client)?;
-            for delta in client.next_changes(CLOSED_CHECK_INTERVAL)? {
-                self.print_change(client, &delta)?;
+            // A busy room would otherwise fill the memory.
+            client.model.trim(None);
+            if !has_advanced {
+                self.report_lost_rooms(client)?;
+                self.wait(client)?;
             }
         }
-        Err(CliError::OutputClosed)
+    }
+
+    /// Waits for the next event, and prints its changes.
+    fn wait(&mut self, client: &mut Client) -> Result<(), CliError> {
+        if output::is_closed() {
+            return Err(CliError::OutputClosed);
+        }
+        client.next_changes(CLOSED_CHECK_INTERVAL)?.iter().try_for_each(|delta| self.print_change(client, delta))
+    }
+
+    /// Sends a command and waits for its answer; `None` if it fails. Unlike [`Client::ask`], this misses no change.
+    fn ask(&mut self, client: &mut Client, command: Command) -> Result<Option<Answer>, CliError> {
+        let ticket = client.send(command)?;
+        while !client.has_answer(ticket) {
+            self.wait(client)?;
+        }
+        Ok(client.take_answer(ticket).and_then(Result::ok))
     }
 
     fn is_followed(&self, conversation: u64) -> bool {
         self.only.is_none_or(|only| only == conversation)
     }
 
-    /// Prints new messages in order, and fetches more if there is a backlog.
+    /// Prints the next page of each room. Returns whether any room has advanced, and so may have more.
+    fn show_rooms(&mut self, client: &mut Client) -> Result<bool, CliError> {
+        let rooms = client.model.rooms().map(|(id, _)| id);
+        let rooms: Vec<_> = rooms.filter(|&id| !is_orphaned(id) && self.is_followed(id)).collect();
+        let mut has_advanced = false;
+        for conversation in rooms {
+            let Some(found) = client.model.conversations.get(&conversation) else { continue };
+            let shown = self.shown.entry(conversation).or_insert_with(|| found.read(client.model.me()));
+            *shown = found.cleared.max(*shown);
+            let after = *shown;
+            let Some((messages, upto)) = self.room_page(client, conversation, after)? else { continue };
+            for command in client.name_requests(&messages) {
+                self.ask(client, command)?;
+            }
+            // During the requests the room may have been deleted, or the history replaced.
+            if self.shown.get(&conversation) != Some(&after) || client.model.room(conversation).is_none() {
+                continue;
+            }
+            for message in messages.iter().filter(|message| !self.deleted.contains(&(conversation, message.number))) {
+                self.screen.print(self.out, &client.model, conversation, message, self.only.is_none());
+            }
+            self.shown.insert(conversation, upto);
+            has_advanced = true;
+            // A message counts as read only after it was written.
+            self.out.flush()?;
+            if !self.keep_unread {
+                client.send(Command::MarkRead { conversation, upto })?;
+            }
+        }
+        Ok(has_advanced)
+    }
+
+    /// The undeleted messages of a room that follow `after` without a gap, and the number that they reach. `None` if
+    /// there are none, or if they cannot be fetched now.
+    fn room_page(
+        &mut self,
+        client: &mut Client,
+        conversation: u64,
+        after: u64,
+    ) -> Result<Option<(Vec<Message>, u64)>, CliError> {
+        let Some(found) = client.model.conversations.get(&conversation) else { return Ok(None) };
+        let Some(room) = found.room.as_ref().filter(|_| after < found.last_number) else { return Ok(None) };
+        let held = found.messages.range(after + 1..).map(|(_, message)| message);
+        if !room.role.is_member() {
+            // The servers send nothing more, so this is all that there is.
+            return Ok(Some((held.filter(|message| !message.deleted).cloned().collect(), found.last_number)));
+        }
+        // Until the deletions have been pulled, the cache may hold deleted messages.
+        if room.known >= room.revised {
+            let run =
+                held.zip(after + 1..).take_while(|(message, number)| message.number == *number && !message.is_cut());
+            let run: Vec<_> = run.map(|(message, _)| message).collect();
+            if let Some(upto) = run.last().map(|message| message.number) {
+                return Ok(Some((run.into_iter().filter(|message| !message.deleted).cloned().collect(), upto)));
+            }
+        }
+        if client.model.link.state != LinkState::Online {
+            return Ok(None);
+        }
+        Ok(match self.ask(client, Command::After { conversation, after })? {
+            Some(Answer::After { messages, upto }) if upto > after => Some((messages, upto)),
+            // Removed meanwhile. The next round prints the messages that arrived before that.
+            _ if client.model.room(conversation).is_some_and(|room| !room.role.is_member()) => {
+                Some((Vec::new(), after))
+            }
+            _ => None,
+        })
+    }
+
+    /// Reports rooms that the user is no longer in. That is an error if no other conversation is followed.
+    fn report_lost_rooms(&mut self, client: &Client) -> Result<(), CliError> {
+        let model = &client.model;
+        let rooms = model.rooms().filter(|&(id, room)| room.role.is_member() && self.is_followed(id));
+        let joined: BTreeMap<_, _> = rooms.map(|(id, _)| (id, title(model, id))).collect();
+        for (id, title) in std::mem::replace(&mut self.joined, joined) {
+            let error = match model.room(id) {
+                Some(room) if room.role.is_member() => continue,
+                Some(room) => room::not_a_member(id, room),
+                None => CliError::Refused(format!("{title} was deleted")),
+            };
+            if self.only.is_some() {
+                return Err(error);
+            }
+            warn(error.text());
+        }
+        Ok(())
+    }
+
+    /// Prints new direct messages in order, and fetches more if there is a backlog.
     fn show_new(&mut self, client: &mut Client) -> Result<(), CliError> {
         if let Some(ticket) = self.next
             && client.has_answer(ticket)
@@ -89,19 +209,16 @@ impl Tail<'_> {
             self.next = None;
         }
         let (mut read, mut with_backlog) = (Vec::new(), None);
-        let is_followed =
-            |found: &&Conversation| !is_orphaned(found.id) && self.only.is_none_or(|only| only == found.id);
+        let is_followed = |found: &&Conversation| {
+            found.room.is_none() && !is_orphaned(found.id) && self.only.is_none_or(|only| only == found.id)
+        };
         for found in client.model.conversations.values().filter(is_followed) {
             let from = self.shown.entry(found.id).or_insert(0);
             let upto = found.readable();
             if upto > *from {
                 let new = found.messages.range(*from + 1..=upto).map(|(_, message)| message);
                 for message in new.filter(|message| !message.deleted) {
-                    if self.out.json {
-                        self.out.object(&json::message(&client.model, found.id, message));
-                    } else {
-                        self.out.line(&self.screen.message(&client.model, found.id, message, self.only.is_none()));
-                    }
+                    self.screen.print(self.out, &client.model, found.id, message, self.only.is_none());
                 }
                 *from = upto;
                 read.push((found.id, upto));
@@ -131,15 +248,25 @@ impl Tail<'_> {
     fn print_change(&mut self, client: &Client, delta: &Delta) -> Result<(), CliError> {
         match delta {
             Delta::Deleted { conversation, number } if self.is_followed(*conversation) => {
-                let title = for_line(&client.model.title(*conversation));
-                let text = format!("      #{number} with {title} was deleted");
+                let is_room = client.model.room(*conversation).is_some();
+                // A room also reports deletions of messages that this device never had.
+                let is_shown = self.shown.get(conversation).is_some_and(|shown| number <= shown);
+                if is_room && !(self.deleted.insert((*conversation, *number)) && is_shown) {
+                    return Ok(());
+                }
+                let (place, title) = (if is_room { "in" } else { "with" }, title(&client.model, *conversation));
+                let text = format!("      #{number} {place} {title} was deleted");
                 self.out.either(&json::deleted(*conversation, *number), &text);
             }
             Delta::Receipts { conversation, user, receipts } if self.out.json && self.is_followed(*conversation) => {
                 self.out.object(&json::mark(*conversation, *user, receipts.delivered, receipts.read));
             }
             // The new history gives the same numbers to other messages.
-            Delta::OrphanHistory => self.shown.clear(),
+            Delta::OrphanHistory => {
+                self.shown.clear();
+                self.joined.clear();
+                self.deleted.clear();
+            }
             Delta::Link(link) => self.link(link)?,
             _ => {}
         }

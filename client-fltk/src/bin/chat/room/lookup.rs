@@ -1,0 +1,97 @@
+//! Finds the rooms and the people that the arguments of `chat room` name.
+
+use client_core::command::{Answer, Command, ListedRoom, MemberFilter};
+use client_core::model::{Delta, Model, Person, Role, Room};
+
+use crate::CliError;
+use crate::client::Client;
+use crate::who::{self, Who};
+
+/// Finds a room on this device, which the user may have left.
+pub(super) fn known_room(client: &Client, room: &str) -> Result<(u64, Room), CliError> {
+    let id = match Who::parse_room(room)? {
+        Who::Conversation(id) => id,
+        Who::Room(name) | Who::Person(name) => who::own_room(&client.model, name)?,
+    };
+    client.model.room(id).map(|found| (id, found.clone())).ok_or_else(|| who::no_room(room))
+}
+
+/// Finds a room that the user is a member of.
+pub(super) fn joined_room(client: &Client, room: &str) -> Result<(u64, Room), CliError> {
+    let (id, found) = known_room(client, room)?;
+    if found.role.is_member() { Ok((id, found)) } else { Err(not_a_member(id, &found)) }
+}
+
+/// Error for a room that the user has left or was removed from.
+pub(crate) fn not_a_member(id: u64, room: &Room) -> CliError {
+    let name = &room.settings.name;
+    CliError::Refused(match room.role {
+        Role::Banned => format!("you are banned from #{name}: only a moderator can lift the ban"),
+        _ if room.settings.public => format!("you are no longer in #{name}: `chat room join {id}` joins it again"),
+        _ => format!("you are no longer in #{name}: ask a moderator to add you again"),
+    })
+}
+
+/// Finds a room to join: by name in the directory, or by id.
+pub(super) fn public_room(client: &mut Client, room: &str) -> Result<u64, CliError> {
+    let name = match Who::parse_room(room)? {
+        Who::Conversation(id) => return Ok(id),
+        Who::Room(name) | Who::Person(name) => name,
+    };
+    // The directory cannot be searched by id.
+    let listed = directory(client, if who::id(name).is_some() { "" } else { name })?;
+    let found = who::only_room(name, listed.iter().map(|room| (room.conversation, &room.settings)))?;
+    found.or_else(|| Some(joined_room(client, room).ok()?.0)).ok_or_else(|| {
+        CliError::Refused(format!(
+            "there is no public room \"{name}\": `chat room list --public` lists them. To enter a private room, ask \
+             one of its moderators to add you"
+        ))
+    })
+}
+
+/// All public rooms that match a pattern, by name.
+pub(super) fn directory(client: &mut Client, pattern: &str) -> Result<Vec<ListedRoom>, CliError> {
+    let mut all = Vec::new();
+    loop {
+        let ask = Command::Rooms { pattern: pattern.to_owned(), skip: all.len() as u64, limit: 0 };
+        let Answer::Rooms { rooms, more, .. } = client.ask(ask)? else { return Ok(all) };
+        let is_last = !more || rooms.is_empty();
+        all.extend(rooms);
+        if is_last {
+            return Ok(all);
+        }
+    }
+}
+
+/// Finds people by user name, by the same rules as the recipient of a message.
+pub(super) fn people(client: &mut Client, names: &[String]) -> Result<Vec<Person>, CliError> {
+    let mut people = Vec::new();
+    for name in names {
+        let person = person(client, name.strip_prefix('@').unwrap_or(name))?;
+        if !people.contains(&person) {
+            people.push(person);
+        }
+    }
+    Ok(people)
+}
+
+fn person(client: &mut Client, name: &str) -> Result<Person, CliError> {
+    if let Some(person) = client.model.person_named(name) {
+        return Ok(person.clone());
+    }
+    // A loose match must be the only one in the cluster, not only among the people on this device.
+    let mut found = Model::default();
+    if !name.is_empty() {
+        client.users(name)?.into_iter().for_each(|person| found.apply(&Delta::Person(person)));
+    }
+    let unknown = || CliError::Refused(format!("there is no user called {name}: `chat users` lists them"));
+    found.person_typed(name).cloned().ok_or_else(unknown)
+}
+
+/// Whether a user is in a room, or with `role` has that role in it.
+pub(super) fn is_listed(client: &mut Client, room: u64, user: u64, role: Option<Role>) -> Result<bool, CliError> {
+    let filter = MemberFilter { role, ..MemberFilter::default() };
+    let answer =
+        client.ask(Command::Members { conversation: room, filter, after: user.saturating_sub(1), limit: 1 })?;
+    Ok(matches!(answer, Answer::Members { members, .. } if members.iter().any(|member| member.person.user == user)))
+}

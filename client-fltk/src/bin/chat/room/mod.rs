@@ -1,0 +1,315 @@
+//! `chat room`: creates, finds and manages rooms. Their messages use the same commands as direct ones.
+
+mod args;
+mod lookup;
+
+use std::io::{self, IsTerminal, Write as _};
+
+use client_core::app::conversations::in_order;
+use client_core::command::{Answer, Command, MemberFilter};
+use client_core::model::{Person, Role, Room, RoomSettings};
+use client_core::sanitize::for_line;
+use wire::v2::Code;
+
+pub(crate) use args::RoomCommand;
+use args::{RoomArg, SettingsArgs, UsersArgs, room_name};
+pub(crate) use lookup::not_a_member;
+use lookup::{joined_room, known_room};
+
+use crate::client::Client;
+use crate::output::{Output, warn};
+use crate::show::{count, listed, room_label, room_state};
+use crate::{CliError, json, who};
+
+pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) -> Result<(), CliError> {
+    let client = &mut client;
+    match command {
+        RoomCommand::List { pattern: None, public: false } | RoomCommand::Show(_) => client.connect_or_use_local()?,
+        _ => client.connect()?,
+    }
+    match command {
+        RoomCommand::Create { name, users, settings } => create(client, &name, &users, settings, out),
+        RoomCommand::List { pattern: None, public: false } => list_own(client, out),
+        RoomCommand::List { pattern, .. } => list_public(client, &pattern.unwrap_or_default(), out),
+        RoomCommand::Show(RoomArg { room }) => known_room(client, &room).map(|(id, room)| show(id, &room, out)),
+        RoomCommand::Join(RoomArg { room }) => join(client, &room, out),
+        RoomCommand::Leave { room: RoomArg { room }, yes } => leave(client, &room, yes, out),
+        RoomCommand::Add(UsersArgs { room, users }) => set_role(client, &room, &users, Change::Add, out),
+        RoomCommand::Remove { users: UsersArgs { room, users }, ban } => {
+            set_role(client, &room, &users, if ban { Change::Ban } else { Change::Remove }, out)
+        }
+        RoomCommand::Unban(UsersArgs { room, users }) => set_role(client, &room, &users, Change::Unban, out),
+        RoomCommand::Role { room: RoomArg { room }, user, role } => {
+            set_role(client, &room, &[user], Change::Appoint(role.into()), out)
+        }
+        RoomCommand::Members { room: RoomArg { room }, pattern, role, banned, read } => {
+            let role = if banned { Some(Role::Banned) } else { role.map(Role::from) };
+            let filter = MemberFilter { pattern: pattern.unwrap_or_default(), role, read: read.unwrap_or(0) };
+            members(client, &room, &filter, out)
+        }
+        RoomCommand::Set { name: None, settings, .. } if settings == SettingsArgs::default() => Err(CliError::Usage(
+            "nothing to change: `chat room set --help` lists the settings, and `chat room show` prints them".to_owned(),
+        )),
+        RoomCommand::Set { room: RoomArg { room }, name, settings } => configure(client, &room, out, |old| {
+            let name = name.map_or(old.name, |name| room_name(&name));
+            settings.applied_to(RoomSettings { name, ..old })
+        }),
+        RoomCommand::Archive(RoomArg { room }) => {
+            configure(client, &room, out, |old| RoomSettings { archived: true, ..old })
+        }
+        RoomCommand::Unarchive(RoomArg { room }) => {
+            configure(client, &room, out, |old| RoomSettings { archived: false, ..old })
+        }
+        RoomCommand::Delete { room: RoomArg { room }, yes } => delete(client, &room, yes, out),
+    }
+}
+
+fn create(
+    client: &mut Client,
+    name: &str,
+    users: &[String],
+    args: SettingsArgs,
+    out: &mut Output,
+) -> Result<(), CliError> {
+    let defaults = RoomSettings { name: room_name(name), history: args.public, ..RoomSettings::default() };
+    let settings = args.applied_to(defaults);
+    let users = ids(&lookup::people(client, users)?);
+    let Answer::Stored { conversation, .. } = client.write(Command::create_room(&settings, users))? else {
+        out.done("created; `chat room list` shows its id");
+        return Ok(());
+    };
+    report(client, conversation, "created", out);
+    if who::own_room(&client.model, &settings.name).is_err() {
+        warn(format_args!(
+            "you are in another room of that name: use the id, as in room:{conversation}, or rename this one with \
+             `chat room set {conversation} --name NAME`"
+        ));
+    }
+    Ok(())
+}
+
+/// Confirms a command with the resulting state of the room.
+fn report(client: &Client, id: u64, verb: &str, out: &mut Output) {
+    match client.model.room(id) {
+        Some(Room { settings, role, .. }) => {
+            let text = format!("{verb} {} (id {id}, {})", room_label(&settings.name), room_state(settings));
+            out.either(&json::room(id, settings, *role), &text);
+        }
+        None => out.done(verb),
+    }
+}
+
+fn list_own(client: &Client, out: &mut Output) -> Result<(), CliError> {
+    let model = &client.model;
+    let rooms = in_order(model).into_iter().filter_map(|id| Some((id, model.room(id)?)));
+    let rooms: Vec<_> = rooms.filter(|(_, room)| room.role.is_member()).collect();
+    for (id, room) in &rooms {
+        list_row(*id, &room.settings, room.role, out);
+    }
+    if rooms.is_empty() && !out.json {
+        warn("you are in no room: `chat room list --public` lists those you can join, `chat room create` makes one");
+    }
+    Ok(())
+}
+
+fn list_public(client: &mut Client, pattern: &str, out: &mut Output) -> Result<(), CliError> {
+    let rooms = lookup::directory(client, pattern.strip_prefix('#').unwrap_or(pattern))?;
+    for room in &rooms {
+        list_row(room.conversation, &room.settings, room.role, out);
+    }
+    if rooms.is_empty() && !out.json {
+        warn("no public room found: `chat room create NAME --public` makes one");
+    }
+    Ok(())
+}
+
+fn list_row(id: u64, settings: &RoomSettings, role: Role, out: &mut Output) {
+    let own = if role == Role::Out { String::new() } else { format!("; you: {}", json::role(role)) };
+    let (name, topic) = (room_label(&settings.name), for_line(&settings.topic));
+    let text = format!("#{id:<4} {name} ({}{own})  {topic}", room_state(settings));
+    out.either(&json::room(id, settings, role), text.trim_end());
+}
+
+fn show(id: u64, Room { settings, role, .. }: &Room, out: &mut Output) {
+    if out.json {
+        return out.object(&json::room(id, settings, *role));
+    }
+    let either = |is_on, on: &str, off: &str| if is_on { on } else { off }.to_owned();
+    let posting = either(settings.announce, "moderators and owners", "all members");
+    for (key, value) in [
+        ("name", for_line(&settings.name)),
+        ("id", id.to_string()),
+        ("topic", for_line(&settings.topic)),
+        ("access", either(settings.public, "public", "private")),
+        ("history", either(settings.history, "visible to new members", "hidden from new members")),
+        ("posting", either(settings.archived, "nobody (archived)", &posting)),
+        ("members", settings.size.to_string()),
+        ("your role", if *role == Role::Out { "not a member" } else { json::role(*role) }.to_owned()),
+    ] {
+        out.line(format!("{key:<10} {value}").trim_end());
+    }
+}
+
+fn join(client: &mut Client, room: &str, out: &mut Output) -> Result<(), CliError> {
+    let id = lookup::public_room(client, room)?;
+    if client.model.room(id).is_some_and(|room| room.role.is_member()) {
+        report(client, id, "already in", out);
+    } else {
+        client.write(Command::set_role(id, Vec::new(), Role::Member))?;
+        report(client, id, "joined", out);
+    }
+    Ok(())
+}
+
+fn leave(client: &mut Client, room: &str, yes: bool, out: &mut Output) -> Result<(), CliError> {
+    let (id, room) = joined_room(client, room)?;
+    let name = room_label(&room.settings.name);
+    if room.settings.size == 1 && !yes {
+        let loss = format!("you are the last member of {name}: leaving archives it, and nobody can enter it again");
+        confirm(&loss, "leave", &room.settings.name)?;
+    }
+    let ticket = client.write_unchecked(Command::set_role(id, Vec::new(), Role::Out))?;
+    let is_last_owner = room.role == Role::Owner && client.is_refused_with(ticket, Code::NotAllowed);
+    client.answer(ticket).map_err(|error| match error {
+        CliError::Refused(text) if is_last_owner => {
+            CliError::Refused(format!("{text} (chat room role {id} USER owner)"))
+        }
+        error => error,
+    })?;
+    out.done(&format!("left {name}"));
+    Ok(())
+}
+
+/// What a command does to other users.
+#[derive(Clone, Copy)]
+enum Change {
+    Add,
+    Remove,
+    Ban,
+    Unban,
+    Appoint(Role),
+}
+
+fn set_role(
+    client: &mut Client,
+    room: &str,
+    users: &[String],
+    change: Change,
+    out: &mut Output,
+) -> Result<(), CliError> {
+    let (id, room) = joined_room(client, room)?;
+    let name = room_label(&room.settings.name);
+    let people = lookup::people(client, users)?;
+    // The protocol only sets roles. Unchecked, `unban` would remove a member, `remove` would lift a ban, and `role`
+    // would add somebody.
+    for Person { user, username, .. } in &people {
+        let problem = match change {
+            Change::Remove | Change::Ban if *user == client.model.me() => {
+                format!("you cannot remove yourself: use `chat room leave {id}`")
+            }
+            Change::Remove | Change::Appoint(_) if !lookup::is_listed(client, id, *user, None)? => {
+                format!("{username} is not in {name}: `chat room members {id}` lists who is")
+            }
+            Change::Unban if !lookup::is_listed(client, id, *user, Some(Role::Banned))? => {
+                format!("{username} is not banned from {name}: `chat room members {id} --banned` lists who is")
+            }
+            _ => continue,
+        };
+        return Err(CliError::Refused(problem));
+    }
+    let names = people.iter().map(|person| for_line(&person.username)).collect::<Vec<_>>().join(", ");
+    let set = |role| Command::set_role(id, ids(&people), role);
+    let (command, text) = match change {
+        Change::Add => (set(Role::Member), format!("added {names} to {name}")),
+        Change::Remove => (set(Role::Out), format!("removed {names} from {name}")),
+        Change::Ban => (set(Role::Banned), format!("banned {names} from {name}")),
+        Change::Unban => (set(Role::Out), format!("unbanned {names} from {name}")),
+        Change::Appoint(role) => {
+            let command = if role == Role::Member { Command::demote(id, ids(&people)) } else { set(role) };
+            (command, format!("the role of {names} in {name} is now {}", json::role(role)))
+        }
+    };
+    client.write(command)?;
+    out.done(&text);
+    if matches!(change, Change::Remove) && room.settings.public && !out.json {
+        warn("anybody can join a public room again; --ban prevents that");
+    }
+    Ok(())
+}
+
+fn ids(people: &[Person]) -> Vec<u64> {
+    people.iter().map(|person| person.user).collect()
+}
+
+fn members(client: &mut Client, room: &str, filter: &MemberFilter, out: &mut Output) -> Result<(), CliError> {
+    let (conversation, _) = joined_room(client, room)?;
+    let mut after = 0;
+    loop {
+        let ask = Command::Members { conversation, filter: filter.clone(), after, limit: 0 };
+        let Answer::Members { members, more, .. } = client.ask(ask)? else { return Ok(()) };
+        for member in &members {
+            let text = format!("{:<10} {}", json::role(member.role), listed(&member.person));
+            out.either(&json::member(conversation, member), &text);
+        }
+        match members.last() {
+            Some(last) if more => after = last.person.user,
+            None if after == 0 && !out.json => {
+                warn(if filter.read == 0 { "nobody matches" } else { "nobody has read it yet" });
+                return Ok(());
+            }
+            _ => return Ok(()),
+        }
+    }
+}
+
+fn configure(
+    client: &mut Client,
+    room: &str,
+    out: &mut Output,
+    edit: impl FnOnce(RoomSettings) -> RoomSettings,
+) -> Result<(), CliError> {
+    let (id, room) = joined_room(client, room)?;
+    let settings = edit(room.settings.clone());
+    if settings != room.settings {
+        client.write(Command::configure_room(id, &settings))?;
+    }
+    match client.model.room(id) {
+        Some(room) => show(id, room, out),
+        None => out.done("changed"),
+    }
+    Ok(())
+}
+
+fn delete(client: &mut Client, room: &str, yes: bool, out: &mut Output) -> Result<(), CliError> {
+    let (id, Room { settings, role, .. }) = joined_room(client, room)?;
+    let name = room_label(&settings.name);
+    // The cluster checks this too, but only after the question.
+    if role != Role::Owner {
+        return Err(CliError::Refused(format!("only an owner can delete {name}: `chat room leave {id}` leaves it")));
+    }
+    // Notices and deleted messages have numbers too, so this is an upper bound.
+    let messages = count(client.model.conversations.get(&id).map_or(0, |found| found.last_number), "message");
+    let contents = format!("{name} (id {id}) with up to {messages}, for {}", count(settings.size, "member"));
+    if !yes {
+        let loss = format!("this permanently deletes {contents}; `chat room archive {id}` would keep it readable");
+        confirm(&loss, "delete it", &settings.name)?;
+    }
+    client.write(Command::delete_room(id, &settings))?;
+    out.done(&format!("deleted {contents}"));
+    Ok(())
+}
+
+/// Shows what would be lost, and fails unless the user types the name of the room.
+fn confirm(loss: &str, action: &str, name: &str) -> Result<(), CliError> {
+    if !io::stdin().is_terminal() {
+        return Err(CliError::Usage(format!("{loss}. Pass --yes to {action}")));
+    }
+    warn(loss);
+    // The question works without its prompt too.
+    let _ = write!(io::stderr(), "Type the name of the room to {action}: ");
+    let mut typed = String::new();
+    if io::stdin().read_line(&mut typed).is_err() || room_name(&typed) != name {
+        return Err(CliError::Refused("that is not the name of the room; nothing was changed".to_owned()));
+    }
+    Ok(())
+}
