@@ -48,11 +48,13 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
     for person in touched.people.iter().filter_map(|user| model.people.get(user)) {
         write_person(to, person)?;
     }
-    for &id in &touched.conversations {
-        match model.conversations.get(&id) {
-            Some(conversation) => write_conversation(to, conversation, model.me())?,
-            None => delete_conversation(to, id, model)?,
+    for &id in &touched.gone {
+        for table in ["conversations", "rooms", "members", "messages", "spans"] {
+            execute(to, &format!("DELETE FROM {table} WHERE conversation = ?1"), [integer(id)])?;
         }
+    }
+    for conversation in touched.conversations.iter().filter_map(|id| model.conversations.get(id)) {
+        write_conversation(to, conversation, model.me())?;
     }
     for &(id, number) in &touched.messages {
         if let Some(message) = model.conversations.get(&id).and_then(|found| found.messages.get(&number)) {
@@ -138,15 +140,6 @@ fn write_person(to: &Transaction<'_>, person: &Person) -> rusqlite::Result<()> {
 
 fn execute(to: &Transaction<'_>, sql: &str, params: impl Params) -> rusqlite::Result<()> {
     to.prepare_cached(sql)?.execute(params).map(drop)
-}
-
-/// Deletes everything of a room that the model has dropped.
-fn delete_conversation(to: &Transaction<'_>, id: u64, model: &Model) -> rusqlite::Result<()> {
-    let draft = (!model.drafts.contains_key(&id)).then_some("drafts");
-    for table in ["conversations", "rooms", "members", "messages", "spans"].into_iter().chain(draft) {
-        execute(to, &format!("DELETE FROM {table} WHERE conversation = ?1"), [integer(id)])?;
-    }
-    Ok(())
 }
 
 fn write_room(to: &Transaction<'_>, conversation: i64, room: &Room) -> rusqlite::Result<()> {

@@ -21,6 +21,8 @@ pub(super) struct Touched {
     pub(super) cursor: bool,
     pub(super) people: BTreeSet<u64>,
     pub(super) conversations: BTreeSet<u64>,
+    /// Rooms that were deleted. Their rows are removed before the conversations are written.
+    pub(super) gone: BTreeSet<u64>,
     pub(super) messages: BTreeSet<(u64, u64)>,
     /// Table and key of each record.
     pub(super) records: BTreeSet<(String, u64)>,
@@ -48,6 +50,7 @@ impl Touched {
                 self.cursor = true;
                 self.people.clear();
                 self.conversations.clear();
+                self.gone.clear();
                 self.messages_before.append(&mut self.messages);
                 self.cleared_before.append(&mut self.cleared);
             }
@@ -57,6 +60,10 @@ impl Touched {
                 self.people.extend(summary.members.iter().map(|(person, _)| person.user));
                 self.conversations.insert(summary.conversation);
                 self.cleared.push((summary.conversation, if summary.gone { u64::MAX } else { summary.cleared }));
+                if summary.gone {
+                    self.gone.insert(summary.conversation);
+                    self.drafts.insert(summary.conversation);
+                }
                 self.prune_outbox = true;
             }
             Delta::Message { conversation, message, .. } => {

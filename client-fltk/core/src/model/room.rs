@@ -233,18 +233,18 @@ impl Conversation {
         }
     }
 
-    /// Handles the summary of a room that the user is in.
-    fn joined(&mut self, summary: &Summary, role: Role, me: u64) {
+    /// Takes the role and the settings from a summary, which makes this conversation a room if it was none.
+    fn set_role(&mut self, role: Role, settings: Option<&RoomSettings>) {
         if self.room.is_none() {
             // With `hello.all`, messages may come before the first summary. Skipped numbers were taken for deleted.
             self.spans = Spans::from_ranges(self.messages.keys().map(|&number| (number, number)));
         }
-        let room = self.room.get_or_insert_with(|| Room::new(RoomSettings::default(), role));
+        let unnamed = || RoomSettings { name: format!("#{}", self.id), ..RoomSettings::default() };
+        let room = self.room.get_or_insert_with(|| Room::new(unnamed(), role));
         room.role = role;
-        if let Some(settings) = &summary.room {
+        if let Some(settings) = settings {
             room.settings.clone_from(settings);
         }
-        self.recount(summary, me);
     }
 
     /// The fields `unheld`, `announced` and `preview` as they must be once only the tail is in memory. A store writes
@@ -305,19 +305,16 @@ impl Model {
 
     pub(super) fn room_summary(&mut self, summary: &Summary, role: Role) {
         let (id, me) = (summary.conversation, self.me());
-        if role.is_member() {
-            return self.conversation(id).joined(summary, role, me);
-        }
-        let Some(found) = self.conversations.get_mut(&id) else { return };
-        match &mut found.room {
-            Some(room) if !summary.gone => room.role = role,
-            // Without members, only messages of the room have come so far.
-            None if !found.members.is_empty() => {}
-            Some(_) | None => {
-                self.conversations.remove(&id);
-                self.drafts.remove(&id);
-                self.remove_confirmed(|(conversation, _)| conversation == id);
-            }
+        if summary.gone {
+            self.conversations.remove(&id);
+            self.drafts.remove(&id);
+            self.remove_confirmed(|(conversation, _)| conversation == id);
+        } else if role.is_member() {
+            let found = self.conversation(id);
+            found.set_role(role, summary.room.as_ref());
+            found.recount(summary, me);
+        } else if let Some(found) = self.conversations.get_mut(&id) {
+            found.set_role(role, None);
         }
     }
 
