@@ -56,6 +56,9 @@ pub(crate) struct Cluster {
     /// Highest cluster version that the initial servers support.
     pub(crate) cluster_version: u16,
     pub(crate) scale: Tunables,
+    /// Whether the workload includes rooms ([`crate::users::rooms`]).
+    #[serde(default)]
+    pub(crate) rooms: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -236,7 +239,8 @@ impl Cluster {
         let rng = &mut Rng::with_seed(!seed).fork();
         let nodes = nodes.unwrap_or(pick(rng, &[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]));
         let cluster_version = if rng.u8(..8) == 0 { CLUSTER_VERSION - 1 } else { CLUSTER_VERSION };
-        Cluster { seed, nodes, cluster_version, scale: small_tunables(rng) }
+        // Races need a dense workload, so half of the clusters have all of it. Alternating puts some into any 100 seeds.
+        Cluster { seed, nodes, cluster_version, scale: small_tunables(rng), rooms: seed.is_multiple_of(2) }
     }
 }
 

@@ -14,9 +14,9 @@ use fastrand::Rng;
 use crate::plan::pick;
 use crate::run_outcome::count;
 use crate::time::{STAGE_TIMEOUT, ms, retry_until};
-use crate::users::bot;
 use crate::users::device::Device;
 use crate::users::workload::{PEOPLE, messages};
+use crate::users::{bot, rooms};
 use crate::{servers, watch};
 
 /// Takes the snapshot, writes a history, rolls back, and writes a second one. Some clients are offline for all of the
@@ -24,13 +24,13 @@ use crate::{servers, watch};
 pub(crate) fn cause(devices: &[Arc<Device>], rng: &mut Rng) -> Vec<BTreeSet<String>> {
     messages().ignore_positions();
     let mut writer = rng.fork();
-    let (disks, consensus) = thread::scope(|scope| {
+    let (disks, record) = thread::scope(|scope| {
         // The snapshot has entries in every stage from appended to applied.
         scope.spawn(move || write(writer.u8(..3), &mut writer));
         sleep(ms(rng.u64(..60)));
         sim_os::log("SNAPSHOT of all servers");
         let disks: Vec<_> = servers::all().into_iter().map(|server| (server.machine.snapshot(), server)).collect();
-        (disks, watch::consensus())
+        (disks, watch::record())
     });
     if rng.bool() {
         // The lost history then has the term that the first election after the rollback reaches again.
@@ -40,6 +40,7 @@ pub(crate) fn cause(devices: &[Arc<Device>], rng: &mut Rng) -> Vec<BTreeSet<Stri
     let lost = rng.u8(1..4);
     write(lost, rng);
     bot::catch_up(rng);
+    rooms::catch_up(rng);
     sleep(ms(rng.u64(..300)));
 
     let asleep: Vec<_> = devices.iter().filter(|_| rng.bool()).collect();
@@ -50,7 +51,7 @@ pub(crate) fn cause(devices: &[Arc<Device>], rng: &mut Rng) -> Vec<BTreeSet<Stri
         server.keep_down(ms(rng.u64(..1000)));
         server.machine.replace_disk(disk);
     }
-    watch::roll_back(consensus);
+    watch::roll_back(record);
     bot::history_lost();
     let shown = devices.iter().map(|device| texts(&device.shown())).collect();
 
@@ -68,10 +69,12 @@ pub(crate) fn is_readable(device: &Device, shown: &BTreeSet<String>) -> Result<(
     Ok(())
 }
 
-/// Sends `count` messages to each account whose clients are checked.
+/// Sends `count` messages to each account whose clients are checked, and one to some rooms.
 fn write(count: u8, rng: &mut Rng) {
     retry_until(sim_os::now() + STAGE_TIMEOUT, "the cluster takes writes around a rollback", || {
-        let mut client = bot::log_in(pick(rng, &servers::all()).address(), pick(rng, &bot::SENDERS))?;
+        let address = pick(rng, &servers::all()).address();
+        rooms::post_everywhere(address)?;
+        let mut client = bot::log_in(address, pick(rng, &bot::SENDERS))?;
         let mut receivers = (0..count).flat_map(|_| [PEOPLE[0], PEOPLE[1], bot::ACCOUNT]);
         receivers.try_for_each(|receiver| bot::send(&mut client, receiver))
     });
@@ -79,5 +82,6 @@ fn write(count: u8, rng: &mut Rng) {
 
 fn texts(model: &Model) -> BTreeSet<String> {
     let held = model.conversations.values().flat_map(|conversation| conversation.messages.values());
-    held.filter(|message| !message.deleted).map(|message| message.text.0.clone()).collect()
+    // The padding of a text may be cut off in one model and whole in the other.
+    held.filter(|message| !message.deleted).map(|message| message.text.trim_end_matches('.').to_owned()).collect()
 }

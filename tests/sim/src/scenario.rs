@@ -11,6 +11,7 @@ use sim_os::{Machine, Observation};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
+use crate::checks::caches;
 use crate::checks::messages::Position;
 use crate::plan::{Cluster, DEVICES, Plan, pick};
 use crate::run_outcome::{self, RunOutcome, count, fail, lock, require};
@@ -19,7 +20,7 @@ use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::workload::{self, PEOPLE, messages};
-use crate::users::{bot, legacy, lifecycle, test_client};
+use crate::users::{bot, legacy, lifecycle, rooms, test_client};
 use crate::{faults, recovery, rollback, watch};
 
 /// Virtual time after which a run counts as stuck in a wait without a deadline.
@@ -35,6 +36,7 @@ static EXTRA_TIME: Mutex<Duration> = Mutex::new(Duration::ZERO);
 pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOutcome {
     cluster.scale.install();
     node::trace_hooks::set_hook(watch::step);
+    node::storage::machine::change_hook::set_hook(watch::changed);
     let lines = tracing_subscriber::fmt().with_max_level(LevelFilter::TRACE).without_time().with_ansi(false);
     lines.with_writer(std::io::stderr).finish().with(filter).init();
     std::panic::set_hook(Box::new(|panic| fail(format_args!("nothing panics: {panic}"))));
@@ -50,11 +52,18 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
         });
         form(cluster);
         let devices = require(create_accounts(&mut Rng::with_seed(cluster.seed).fork()).context("people can sign up"));
+        if cluster.rooms {
+            require(rooms::set_up(servers::all()[0].address()).context("people can create rooms"));
+        }
         let plan = branch(plans);
         let rng = &mut Rng::with_seed(plan.seed).fork();
         inject_faults(&plan, &devices, rng);
         recover(&devices);
-        let stored = compare(&devices, rng);
+        let mut stored = compare(&devices, rng);
+        for (position, text) in watch::rooms().texts() {
+            require(messages().found_at(position, &text));
+            stored.insert(position, text);
+        }
         require(messages().settle(&stored));
         count("messages", stored.len());
         if plan.rolls_back {
@@ -148,6 +157,11 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
         let mut rng = rng.fork();
         Machine::new(name).start(move || workload::visit_servers(&mut rng, visit));
     }
+    if plan.cluster.rooms {
+        let rng = &mut Rng::with_seed(plan.seed.reverse_bits()).fork();
+        devices.iter().for_each(|device| device.use_rooms(rng.fork()));
+        rooms::start(rng);
+    }
     if let Some(persistent) = plan.persistent {
         *lock(&EXTRA_TIME) = persistent.time_max();
         persistent.run(devices);
@@ -198,6 +212,13 @@ fn compare(devices: &[Arc<Device>], rng: &mut Rng) -> BTreeMap<Position, String>
         stored.extend(state.texts());
     }
     bot::catch_up(rng);
+    rooms::catch_up(rng);
+    for device in devices {
+        retry_until(sim_os::now() + STAGE_TIMEOUT, "devices show what their rooms have", || {
+            let (shown, rooms) = (device.shown(), watch::rooms());
+            caches::compare(&rooms, &shown).and_then(|()| caches::compare_list(&rooms, &shown)).context(device.name)
+        });
+    }
     stored
 }
 

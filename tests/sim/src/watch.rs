@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::mpsc::{Sender, channel};
-use std::sync::{LazyLock, Mutex};
+use std::sync::{LazyLock, Mutex, MutexGuard};
 use std::time::Duration;
 
+use chat_state::state::Change;
 use node::trace_hooks::Step;
 use sim_os::Machine;
 use wire::replication::command::{Batch, Command};
@@ -14,6 +15,7 @@ use wire::replication::entry::{Entry, Payload};
 use wire::replication::op::OPS;
 
 use crate::checks::consensus::Consensus;
+use crate::checks::rooms::{Rooms, Row};
 use crate::plan::Moment;
 use crate::run_outcome::{count, fail, lock, require};
 
@@ -22,6 +24,8 @@ struct Watch {
     consensus: Consensus,
     /// Id of the node on each machine.
     nodes: BTreeMap<Machine, u64>,
+    /// Rows that each machine has changed for the entry that it is applying.
+    rows: BTreeMap<Machine, Vec<Row>>,
     triggers: Vec<Trigger>,
     /// Machines whose node has fenced itself because its data directory was rolled back.
     stale: BTreeSet<Machine>,
@@ -34,6 +38,16 @@ struct Trigger {
 }
 
 static WATCH: LazyLock<Mutex<Watch>> = LazyLock::new(Mutex::default);
+static ROOMS: LazyLock<Mutex<Rooms>> = LazyLock::new(Mutex::default);
+
+/// The rooms as of the newest entry that any node has applied.
+pub(crate) fn rooms() -> MutexGuard<'static, Rooms> {
+    lock(&ROOMS)
+}
+
+pub(crate) fn changed(change: &Change<'_>) {
+    lock(&WATCH).rows.entry(Machine::current()).or_default().extend(Row::of(change));
+}
 
 pub(crate) fn step(step: Step<'_>) {
     let (mut watch, machine) = (lock(&WATCH), Machine::current());
@@ -47,6 +61,12 @@ pub(crate) fn step(step: Step<'_>) {
         && watch.nodes.insert(machine, node).is_some_and(|before| before != node)
     {
         fail("a server starts from its own directory: this one has rejoined, and nobody has touched its files");
+    }
+    if matches!(step, Step::Began(_) | Step::Applied(..)) {
+        let rows = watch.rows.remove(&machine).unwrap_or_default();
+        if matches!(step, Step::Applied(id, _) if id.index == watch.consensus.commits() as u64) {
+            require(rooms().apply(rows));
+        }
     }
     let node = watch.nodes[&machine];
     require(watch.consensus.step(node, step));
@@ -132,14 +152,14 @@ pub(crate) fn end() {
     lock(&WATCH).has_ended = true;
 }
 
-/// Copies the record of all logs and votes, for [`roll_back`].
-pub(crate) fn consensus() -> Consensus {
-    lock(&WATCH).consensus.clone()
+/// Copies the record of all logs, votes and rooms, for [`roll_back`].
+pub(crate) fn record() -> (Consensus, Rooms) {
+    (lock(&WATCH).consensus.clone(), rooms().clone())
 }
 
 /// Replaces the record by a copy from the instant to which all disks were rolled back.
-pub(crate) fn roll_back(consensus: Consensus) {
-    lock(&WATCH).consensus = consensus;
+pub(crate) fn roll_back(record: (Consensus, Rooms)) {
+    (lock(&WATCH).consensus, *rooms()) = record;
 }
 
 /// Number of leaders so far.

@@ -22,7 +22,7 @@ pub(crate) enum WriteStatus {
 #[derive(Debug)]
 struct Written {
     device: &'static str,
-    /// The author's account, and the recipient's.
+    /// The author's account, and the recipient's. The readers of a room are checked in [`super::visibility`].
     between: [&'static str; 2],
     text: String,
     status: WriteStatus,
@@ -80,7 +80,13 @@ impl Messages {
         if self.ignores_positions {
             return Ok(());
         }
-        let index = self.shown_to(account, text)?;
+        self.shown_to(account, text)?;
+        self.found_at(position, text)
+    }
+
+    /// Records the position of a text, whoever may see it.
+    pub(crate) fn found_at(&mut self, position: Position, text: &str) -> Result<()> {
+        let index = self.find(text)?;
         let message = &mut self.written[index];
         let first = *message.position.get_or_insert(position);
         ensure!(
@@ -133,7 +139,7 @@ impl Messages {
             }
             ensure!(message.status != WriteStatus::Refused, "a refused write is not stored: message {index}");
             if must_be_stored {
-                let before = newest.insert((message.device, message.between), position);
+                let before = newest.insert((message.device, position.0), position);
                 ensure!(
                     before < Some(position),
                     "a device's messages keep their order: {index} has overtaken {before:?}"

@@ -3,5 +3,8 @@
 //! Each error starts with the name of the invariant and a colon. Nothing here depends on the simulated OS.
 
 pub(crate) mod accounts;
+pub(crate) mod caches;
 pub(crate) mod consensus;
 pub(crate) mod messages;
+pub(crate) mod rooms;
+pub(crate) mod visibility;

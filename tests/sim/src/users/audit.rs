@@ -97,9 +97,9 @@ impl AccountState {
             .flat_map(|(summary, held)| held.values().map(|it| ((summary.conversation, it.number), it.text.0.clone())))
     }
 
-    /// Compares a device of the same account: its conversations, pins, receipts, unread counts and messages.
+    /// Compares a device of the same account: its direct conversations, pins, receipts, unread counts and messages.
     pub(crate) fn compare(&self, shown: &Model) -> Result<()> {
-        for id in shown.conversations.keys().filter(|id| !is_orphaned(**id)) {
+        for id in shown.conversations.keys().filter(|id| !is_orphaned(**id) && shown.room(**id).is_none()) {
             ensure!(
                 self.conversations.iter().any(|(summary, _)| summary.conversation == *id),
                 "it knows of foreign conversation {id}"

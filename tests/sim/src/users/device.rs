@@ -9,18 +9,23 @@ use anyhow::{Result, bail, ensure};
 use client_core::app::conversations::pin;
 use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
 use client_core::link::Link;
-use client_core::model::{Delta, LinkState, Model, Target, Write, WriteState};
+use client_core::model::{Delta, LinkState, MessageSource, Model, Target, Write, WriteState};
 use client_fltk::net::driver::{Driver, Settings};
 use fastrand::Rng;
 use sim_os::{Machine, Process};
 use wire::codec::Codec;
 use wire::v2::{Code, Request};
 
+use super::rooms::actions::Actor;
+use super::rooms::session::REFUSALS;
 use super::workload::{PEOPLE, is_workload_running, messages, think_time};
+use crate::checks::caches;
 use crate::checks::messages::WriteStatus;
+use crate::checks::visibility::Viewer;
 use crate::plan::pick;
 use crate::run_outcome::{count, has_counted, lock, require};
 use crate::time::ms;
+use crate::watch;
 
 pub(crate) struct Device {
     pub(crate) name: &'static str,
@@ -33,6 +38,8 @@ pub(crate) struct Device {
 /// What the user remembers, which survives client restarts.
 struct Person {
     rng: Rng,
+    /// Source of the choices in rooms; `None` if the user does nothing there.
+    room_rng: Option<Rng>,
     process: Option<Process>,
     shown: Model,
     /// Commands of the running program that have no answer yet.
@@ -56,8 +63,14 @@ impl Device {
             device_name: name.to_owned(),
             ..Settings::default()
         };
-        let person =
-            Person { rng, process: None, shown: Model::default(), asked: BTreeMap::new(), has_old_profile: false };
+        let person = Person {
+            rng,
+            room_rng: None,
+            process: None,
+            shown: Model::default(),
+            asked: BTreeMap::new(),
+            has_old_profile: false,
+        };
         let device =
             Arc::new(Device { name, account, machine: Machine::new(name), settings, person: Mutex::new(person) });
         let sign_up =
@@ -69,6 +82,11 @@ impl Device {
     /// Replaces the user's random number generator.
     pub(crate) fn choose_by(&self, rng: Rng) {
         self.person().rng = rng;
+    }
+
+    /// Lets the user act in rooms too.
+    pub(crate) fn use_rooms(&self, rng: Rng) {
+        self.person().room_rng = Some(rng);
     }
 
     pub(crate) fn shown(&self) -> Model {
@@ -135,7 +153,10 @@ impl Device {
             let person = &mut *self.person();
             match event {
                 Some(Event::Model(model)) => self.reopened(person, *model)?,
-                Some(Event::Changed(deltas)) => deltas.iter().try_for_each(|delta| self.changed(person, delta))?,
+                Some(Event::Changed(deltas)) => {
+                    deltas.iter().try_for_each(|delta| self.changed(person, delta))?;
+                    caches::check_known(&watch::rooms(), &person.shown)?;
+                }
                 Some(Event::Answer { ticket, outcome }) => self.answered(person.asked.remove(&ticket), outcome)?,
                 Some(Event::Queued { .. }) => {}
                 Some(Event::Broken(why)) => bail!("a client goes on: {why}"),
@@ -145,13 +166,24 @@ impl Device {
     }
 
     /// Chooses the user's next commands.
-    fn choose(&self, Person { rng, shown, asked, .. }: &mut Person) -> Vec<Command> {
+    fn choose(&self, Person { rng, room_rng, shown, asked, .. }: &mut Person) -> Vec<Command> {
         if matches!(shown.link.state, LinkState::LogInNeeded { .. }) {
             return Vec::from_iter(Some(self.log_in()).filter(|login| asked.values().all(|other| other != login)));
         }
         if !is_workload_running() {
             return Vec::new();
         }
+        let mut commands = self.choose_direct(shown, rng);
+        if let Some(rng) = room_rng {
+            commands.extend(Actor { device: self.name, account: self.account }.choose(rng));
+            commands.extend(
+                rng.choice(shown.conversations.keys()).filter(|_| rng.u8(..8) == 0).map(|&id| Command::View(Some(id))),
+            );
+        }
+        commands
+    }
+
+    fn choose_direct(&self, shown: &Model, rng: &mut Rng) -> Vec<Command> {
         let to = pick(rng, &PEOPLE);
         let send = |rng: &mut Rng| {
             let text = messages().write(self.name, [self.account, to], pick(rng, &[0, 0, 0, 0, 0, 100, 100, 3000]));
@@ -177,7 +209,9 @@ impl Device {
 
     /// Compares the model loaded from disk with the one that was shown before the client exited.
     fn reopened(&self, person: &mut Person, model: Model) -> Result<()> {
-        for (id, before) in &person.shown.conversations {
+        caches::check_kept(&watch::rooms(), &person.shown, &model)?;
+        caches::check_known(&watch::rooms(), &model)?;
+        for (id, before) in person.shown.conversations.iter().filter(|(_, talk)| talk.room.is_none()) {
             for message in before.messages.values().filter(|message| !message.deleted) {
                 match model.conversations.get(id).and_then(|talk| talk.messages.get(&message.number)) {
                     Some(held) if held.deleted => messages().missed((*id, message.number))?,
@@ -186,7 +220,7 @@ impl Device {
             }
         }
         // The client may have exited between storing a message and showing it.
-        for (id, talk) in &model.conversations {
+        for (id, talk) in model.conversations.iter().filter(|(_, talk)| talk.room.is_none()) {
             let mut held = talk.messages.values().filter(|message| !message.deleted);
             held.try_for_each(|message| messages().seen(self.account, (*id, message.number), &message.text))?;
         }
@@ -210,6 +244,9 @@ impl Device {
         }
         person.shown.apply(delta);
         match delta {
+            Delta::Message { conversation, .. } | Delta::Deleted { conversation, .. } if is_room(*conversation) => {
+                check_room_delta(person.shown.me(), delta)?
+            }
             Delta::OrphanHistory if has_counted("fault Rollback") => count("histories orphaned", 1),
             Delta::Wipe | Delta::OrphanHistory => ensure!(was_empty, "a client keeps what it has shown: {delta:?}"),
             Delta::Message { conversation, message, .. } if message.deleted => {
@@ -251,10 +288,12 @@ impl Device {
         tracing::debug!(?command, ?outcome);
         match (command, outcome) {
             (None, _) => bail!("a command has one answer: {} has received another", self.name),
-            (Some(Command::Send { text, .. }), Ok(Answer::Stored { conversation, number })) => {
+            (Some(Command::Send { to, text }), Ok(Answer::Stored { conversation, number })) => {
                 // Only with small tunables can a device have more writes in flight than outcomes are retained. A
                 // forgotten outcome may have been a refusal, or another write.
-                let is_certain = number != 0 || !["fault FullDisk", "fault OldProfile"].into_iter().any(has_counted);
+                let may_be_refused =
+                    is_to_room(&to) || ["fault FullDisk", "fault OldProfile"].into_iter().any(has_counted);
+                let is_certain = number != 0 || !may_be_refused;
                 messages().set_status(&text, if is_certain { WriteStatus::Stored } else { WriteStatus::Unknown })?;
                 match number {
                     0 => count("outcomes forgotten", 1),
@@ -263,7 +302,9 @@ impl Device {
             }
             (Some(Command::Write(_)), Ok(Answer::Done)) if has_counted("fault OldProfile") => {}
             (Some(Command::Write(write)), Ok(_)) => {
-                if let Some(Request::Delete(delete)) = write.request(0) {
+                if let Some(Request::Delete(delete)) = write.request(0)
+                    && !is_room(delete.conversation)
+                {
                     messages().set_deletion((delete.conversation, delete.numbers[0]), WriteStatus::Stored);
                 }
             }
@@ -281,11 +322,35 @@ impl Device {
     }
 }
 
+fn is_room(conversation: u64) -> bool {
+    watch::rooms().all.contains_key(&conversation)
+}
+
+fn is_to_room(to: &Target) -> bool {
+    matches!(to, Target::Conversation(id) if is_room(*id))
+}
+
+/// Checks that `user` may see a message or a deletion in a room.
+fn check_room_delta(user: u64, delta: &Delta) -> Result<()> {
+    let viewer = Viewer { rooms: &watch::rooms(), user, has_rooms: true };
+    match delta {
+        // A frame of the lost history may still be under way.
+        _ if has_counted("fault Rollback") => Ok(()),
+        Delta::Message { source: MessageSource::Outbox, .. } => Ok(()),
+        Delta::Message { conversation, message, .. } if !message.deleted => {
+            viewer.text((*conversation, message.number), &message.text, 0)
+        }
+        Delta::Deleted { conversation, number } => viewer.deletion((*conversation, *number)),
+        _ => Ok(()),
+    }
+}
+
 /// Records the status that the outbox shows for a message.
 fn record_status(shown: &Model, key: u64) -> Result<()> {
     let Some(outgoing) = shown.outbox.get(&key) else { return Ok(()) };
-    let Write::Send { text, .. } = &outgoing.write else { return Ok(()) };
+    let Write::Send { to, text } = &outgoing.write else { return Ok(()) };
     let status = match &outgoing.state {
+        WriteState::Refused(refusal) if is_to_room(to) && REFUSALS.contains(&refusal.code) => WriteStatus::Refused,
         WriteState::Refused(refusal) if refusal.text.contains("disk") && has_counted("fault FullDisk") => {
             WriteStatus::Refused
         }
@@ -296,6 +361,8 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
             WriteStatus::Refused
         }
         WriteState::Refused(refusal) => bail!("a message is refused only for a reason: {refusal:?}"),
+        // A room may refuse any message, so only an acknowledgement promises something.
+        _ if is_to_room(to) => return Ok(()),
         _ => WriteStatus::Queued,
     };
     messages().set_status(text, status)

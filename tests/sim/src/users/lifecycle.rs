@@ -10,6 +10,7 @@ use fastrand::Rng;
 use wire::v2::request::{Clear, DeleteAccount, History, Login, Nothing, Password, Revoke, ViewLimit};
 use wire::v2::{Reply, Request};
 
+use super::rooms;
 use super::workload::{greet, think_and_continue};
 use crate::plan::pick;
 use crate::run_outcome::{fail, has_counted};
@@ -27,6 +28,7 @@ pub(crate) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     owner.ask(Request::ViewLimit(ViewLimit { view_limit: 0, seq }), expect_reply!(Error(_) => ()))?;
     let seq = owner.take_seq();
     owner.ask(Request::Clear(Clear { conversation, upto, seq }), expect_reply!(Done(_) => ()))?;
+    rooms::create_to_bequeath(&mut owner)?;
 
     let (_, Session { device, .. }) = enter(next_node(rng)?, login(name, old))?;
     let again = Login { username: name, password: old, device, ..Login::default() };

@@ -5,6 +5,7 @@
 //! * [`test_client`]: raw v2 requests for a setting and for accounts, sent to any node.
 //! * [`lifecycle`]: one account after another, from sign-up to deletion.
 //! * [`bot`]: a v2 client that stores only its cursor.
+//! * [`rooms`]: what devices do in rooms, and further raw clients for them.
 //! * [`audit`]: the final comparison of all clients with the cluster.
 
 pub(crate) mod audit;
@@ -12,5 +13,6 @@ pub(crate) mod bot;
 pub(crate) mod device;
 pub(crate) mod legacy;
 pub(crate) mod lifecycle;
+pub(crate) mod rooms;
 pub(crate) mod test_client;
 pub(crate) mod workload;

@@ -1,0 +1,108 @@
+//! Compares the rooms in a client's model with their history.
+//!
+//! A former member keeps a read-only cache and misses later deletions, so only the role of such a room is compared.
+
+use anyhow::{Context, Result, ensure};
+use chat_state::room::RoomState;
+use client_core::model::{Conversation, Model, RoomSettings, is_orphaned};
+use wire::limits::ROOM_UNREAD_MAX;
+
+use super::rooms::{RoomHistory, Rooms};
+
+/// Checks what must hold at any time: a client that is current up to `known` holds no message deleted by then.
+pub(crate) fn check_known(rooms: &Rooms, model: &Model) -> Result<()> {
+    for (id, cached) in model.rooms().filter(|(_, cached)| cached.role.is_member()) {
+        let (Some(room), talk) = (rooms.all.get(&id), &model.conversations[&id]) else { continue };
+        for message in talk.messages.values().filter(|message| !message.deleted) {
+            let deleted = room.message(message.number).and_then(|posted| posted.deleted);
+            ensure!(
+                deleted.is_none_or(|deleted| deleted > cached.known),
+                "a cache misses no deletion: user {} holds {} of {id}, deleted at {deleted:?}, and knows up to {}",
+                model.me(),
+                message.number,
+                cached.known
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Checks that a client has lost no message of a room between two of its models, unless the cluster has withdrawn it.
+pub(crate) fn check_kept(rooms: &Rooms, before: &Model, after: &Model) -> Result<()> {
+    for (id, talk) in &before.conversations {
+        let Some(room) = rooms.all.get(id).filter(|room| !room.is_gone()) else { continue };
+        let holds = |talk: &Conversation, number| talk.messages.get(&number).is_some_and(|held| !held.deleted);
+        for number in room.visible(before.me()).map(|posted| posted.number).filter(|&number| holds(talk, number)) {
+            let is_kept = after.conversations.get(id).is_some_and(|talk| holds(talk, number));
+            ensure!(is_kept, "a client keeps what it has shown: {number} of room {id} is gone");
+        }
+    }
+    Ok(())
+}
+
+/// Compares a client at rest: its rooms, roles, settings, floors, read positions and messages.
+pub(crate) fn compare(rooms: &Rooms, model: &Model) -> Result<()> {
+    let me = model.me();
+    for talk in model.conversations.values().filter(|talk| talk.room.is_none()) {
+        ensure!(!rooms.all.contains_key(&talk.id), "it holds a room as a direct conversation: {talk:?}");
+    }
+    for (id, cached) in model.rooms().filter(|(id, _)| !is_orphaned(*id)) {
+        let room = rooms.all.get(&id).with_context(|| format!("it knows of foreign room {id}"))?;
+        let role = room.membership(me).role;
+        ensure!(!(room.is_gone() && role.is_member()), "it holds the deleted room {id}");
+        // Nobody is told of a ban from a room that has since been deleted.
+        let is_alike = cached.role == role || (room.is_gone() && !cached.role.is_member());
+        ensure!(is_alike, "its role in {id} is {:?}, not {role:?}", cached.role);
+    }
+    rooms.of(me).try_for_each(|(id, room)| {
+        let talk = model.conversations.get(&id).with_context(|| format!("it lacks room {id}"))?;
+        compare_room(room, talk, me).with_context(|| format!("room {id}"))
+    })
+}
+
+/// Compares the unread counts of a client at rest, and the previews in its list.
+pub(crate) fn compare_list(rooms: &Rooms, model: &Model) -> Result<()> {
+    let me = model.me();
+    for (id, room) in rooms.of(me) {
+        let talk = model.conversations.get(&id).with_context(|| format!("it lacks room {id}"))?;
+        let posts = || room.visible(me).filter(|posted| posted.sender != 0);
+        // The device may still hold its read receipt back.
+        let unread = posts().filter(|posted| posted.sender != me && posted.number > talk.read(me)).count() as u64;
+        let here = (model.unread(id), talk.newest().map(|message| message.number));
+        let there = (unread.min(ROOM_UNREAD_MAX), posts().next_back().map(|posted| posted.number));
+        ensure!(here == there, "unread count and preview of room {id} are {here:?}, not {there:?}");
+    }
+    Ok(())
+}
+
+/// The settings of a room as clients hold them.
+pub(crate) fn settings(RoomHistory { row, .. }: &RoomHistory) -> RoomSettings {
+    RoomSettings {
+        name: row.name.clone(),
+        topic: row.topic.as_str().into(),
+        public: row.public,
+        history: row.history_from.is_some(),
+        announce: row.announce,
+        archived: row.state == RoomState::Archived,
+        size: row.size,
+        changed: row.changed,
+    }
+}
+
+fn compare_room(room: &RoomHistory, talk: &Conversation, me: u64) -> Result<()> {
+    let (cached, own) = (talk.room.as_ref().context("it is no room")?, room.membership(me));
+    ensure!(cached.settings == settings(room), "the settings are {:?}, not {:?}", cached.settings, room.row);
+    let (here, there) = ((talk.last_number, talk.cleared, talk.read_by(me)), (room.last_number(), own.floor, own.read));
+    ensure!(here == there, "last number, floor and read position are {here:?}, not {there:?}");
+    ensure!(talk.messages.keys().all(|number| (own.floor + 1..=room.last_number()).contains(number)), "{talk:?}");
+    for posted in &room.messages[own.floor as usize..] {
+        let is_right = match talk.messages.get(&posted.number).filter(|message| !message.deleted) {
+            Some(held) if posted.deleted.is_some() || held.sender != posted.sender => false,
+            Some(held) if held.is_cut() => held.length == posted.text.len() as u64,
+            Some(held) => held.text.0 == posted.text,
+            None => posted.deleted.is_some() || !talk.spans.covers(posted.number, posted.number),
+        };
+        ensure!(is_right, "message {} is {:?}, with {cached:?}", posted.number, talk.messages.get(&posted.number));
+    }
+    Ok(())
+}

@@ -1,0 +1,227 @@
+//! The history of all rooms, built from the rows that applied entries have changed, and the invariants of those rows.
+//!
+//! No query of a node contributes to it. So it is the oracle for what nodes send ([`super::visibility`]), and for what
+//! clients hold ([`super::caches`]).
+
+use std::collections::BTreeMap;
+
+use anyhow::{Result, ensure};
+use chat_state::room::{Membership, Room, RoomState};
+use chat_state::state::Change;
+use wire::v2::room::Role;
+
+use super::messages::Position;
+
+/// The part of a [`Change`] that concerns rooms.
+#[derive(Debug)]
+pub(crate) enum Row {
+    User { id: u64, name: String },
+    Room { id: u64, room: Room },
+    Membership { room: u64, user: u64, membership: Membership, changed: u64 },
+    Read { room: u64, user: u64, read: u64 },
+    Message { conversation: u64, message: Posted },
+    Deletion { conversation: u64, number: u64, changed: u64 },
+}
+
+impl Row {
+    pub(crate) fn of(change: &Change<'_>) -> Option<Row> {
+        let posted = |id, number, sender, text: &str| Posted { id, number, sender, text: text.into(), deleted: None };
+        Some(match *change {
+            Change::UserAdded { id, name, .. } => Row::User { id, name: name.into() },
+            Change::RoomSet { id, room, .. } => Row::Room { id, room: room.clone() },
+            Change::MembershipSet { room, user, membership, changed } => {
+                Row::Membership { room, user, membership, changed }
+            }
+            Change::RoomRead { room, user, read, .. } => Row::Read { room, user, read },
+            Change::MessageAdded { id, conversation, number, sender, text, .. } => {
+                Row::Message { conversation, message: posted(id, number, sender, text) }
+            }
+            Change::NoticeAdded { id, room, number, text, .. } => {
+                Row::Message { conversation: room, message: posted(id, number, 0, text) }
+            }
+            Change::MessageDeleted { conversation, number, changed } => Row::Deletion { conversation, number, changed },
+            _ => return None,
+        })
+    }
+}
+
+/// A message, or a notice if `sender` is 0.
+#[derive(Debug, Clone)]
+pub(crate) struct Posted {
+    pub(crate) id: u64,
+    pub(crate) number: u64,
+    pub(crate) sender: u64,
+    pub(crate) text: String,
+    /// Change number of its deletion.
+    pub(crate) deleted: Option<u64>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct RoomHistory {
+    /// Current settings and size.
+    pub(crate) row: Room,
+    /// All messages, from number 1 on.
+    pub(crate) messages: Vec<Posted>,
+    /// For each user, every membership with the change number from which it held.
+    memberships: BTreeMap<u64, Vec<(u64, Membership)>>,
+    /// Number of messages at the time when the history was opened to new members; `None` while it is closed.
+    opened_at: Option<u64>,
+}
+
+impl RoomHistory {
+    pub(crate) fn is_gone(&self) -> bool {
+        self.row.state == RoomState::Gone
+    }
+
+    pub(crate) fn last_number(&self) -> u64 {
+        self.messages.len() as u64
+    }
+
+    pub(crate) fn message(&self, number: u64) -> Option<&Posted> {
+        self.messages.get(number.checked_sub(1)? as usize)
+    }
+
+    pub(crate) fn membership(&self, user: u64) -> Membership {
+        self.memberships.get(&user).and_then(|all| all.last()).map_or(Membership::NONE, |(_, last)| *last)
+    }
+
+    /// Current members with their roles, by ascending id.
+    pub(crate) fn members(&self) -> impl Iterator<Item = (u64, Role)> {
+        self.memberships.keys().map(|&user| (user, self.membership(user).role)).filter(|(_, role)| role.is_member())
+    }
+
+    /// Messages above the floor of `user` that are not deleted.
+    pub(crate) fn visible(&self, user: u64) -> impl DoubleEndedIterator<Item = &Posted> {
+        self.messages[self.membership(user).floor as usize..].iter().filter(|message| message.deleted.is_none())
+    }
+
+    /// Whether `user` was a member with a floor below `number` at some change number in `from..until`.
+    pub(crate) fn could_see(&self, user: u64, number: u64, from: u64, until: u64) -> bool {
+        let until = if self.is_gone() { until.min(self.row.changed) } else { until };
+        let all = self.memberships.get(&user).map_or(&[][..], Vec::as_slice);
+        let ends = all.iter().skip(1).map(|(changed, _)| *changed).chain([u64::MAX]);
+        all.iter().zip(ends).any(|(&(start, membership), end)| {
+            membership.role.is_member() && membership.floor < number && start.max(from) < end.min(until)
+        })
+    }
+
+    fn set_membership(&mut self, user: u64, membership: Membership, changed: u64) -> Result<()> {
+        let was = self.membership(user);
+        let joins = membership.role.is_member() && !was.role.is_member();
+        ensure!(!joins || was.role != Role::Banned, "a ban keeps a user out: {user} has joined");
+        let floor_min = if joins { self.opened_at.unwrap_or(self.last_number()).max(was.floor) } else { was.floor };
+        ensure!(membership.floor >= floor_min, "a floor hides closed history: {user} has {membership:?} after {was:?}");
+        self.memberships.entry(user).or_default().push((changed, membership));
+        Ok(())
+    }
+
+    fn check_members(&self, id: u64) -> Result<()> {
+        let roles: Vec<Role> = self.members().map(|(_, role)| role).collect();
+        ensure!(self.row.size == roles.len() as u64, "size counts the members: {id} has {roles:?} in {:?}", self.row);
+        let is_managed = roles.contains(&Role::Owner) || (roles.is_empty() && self.row.state == RoomState::Archived);
+        ensure!(is_managed, "a room has an owner: {id} has {roles:?}");
+        Ok(())
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Rooms {
+    /// All rooms by id, including deleted ones.
+    pub(crate) all: BTreeMap<u64, RoomHistory>,
+    /// User ids by name.
+    pub(crate) users: BTreeMap<String, u64>,
+}
+
+impl Rooms {
+    /// Records the rows of the next log entry, and checks the rooms afterwards.
+    pub(crate) fn apply(&mut self, rows: Vec<Row>) -> Result<()> {
+        rows.into_iter().try_for_each(|row| self.record(row))?;
+        self.all.iter().filter(|(_, room)| !room.is_gone()).try_for_each(|(&id, room)| room.check_members(id))
+    }
+
+    /// The rooms of which `user` is a member.
+    pub(crate) fn of(&self, user: u64) -> impl Iterator<Item = (u64, &RoomHistory)> {
+        let all = self.all.iter().map(|(&id, room)| (id, room));
+        all.filter(move |(_, room)| !room.is_gone() && room.membership(user).role.is_member())
+    }
+
+    /// The texts that users have ever posted.
+    pub(crate) fn texts(&self) -> impl Iterator<Item = (Position, String)> {
+        self.all.iter().flat_map(|(&id, room)| {
+            room.messages.iter().filter(|it| it.sender != 0).map(move |it| ((id, it.number), it.text.clone()))
+        })
+    }
+
+    fn record(&mut self, row: Row) -> Result<()> {
+        match row {
+            Row::User { id, name } => _ = self.users.insert(name, id),
+            Row::Room { id, room: row } => {
+                let room = self.all.entry(id).or_default();
+                room.opened_at = row.history_from.map(|_| room.opened_at.unwrap_or(room.last_number()));
+                room.row = row;
+            }
+            Row::Membership { room, user, membership, changed } => {
+                self.all.entry(room).or_default().set_membership(user, membership, changed)?
+            }
+            Row::Read { room, user, read } => {
+                let all = self.all.get_mut(&room).and_then(|room| room.memberships.get_mut(&user));
+                all.and_then(|all| all.last_mut()).expect("only members read").1.read = read;
+            }
+            Row::Message { conversation, message } => {
+                let Some(room) = self.all.get_mut(&conversation) else { return Ok(()) };
+                ensure!(message.number == room.last_number() + 1, "numbers are dense: {message:?} in {conversation}");
+                let role_min = if room.row.announce { Role::Moderator } else { Role::Member };
+                let may_post = room.row.state == RoomState::Live && room.membership(message.sender).role >= role_min;
+                ensure!(message.sender == 0 || may_post, "only members post: {message:?} in {:?}", room.row);
+                room.messages.push(message);
+            }
+            Row::Deletion { conversation, number, changed } => {
+                let Some(room) = self.all.get_mut(&conversation) else { return Ok(()) };
+                room.messages[number as usize - 1].deleted = Some(changed);
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+
+    pub(in crate::checks) const ROOM: u64 = 9;
+
+    fn sized(size: u64) -> Row {
+        Row::Room { id: ROOM, room: Room { state: RoomState::Live, size, ..Room::default() } }
+    }
+
+    fn member(user: u64, role: Role, floor: u64, changed: u64) -> Row {
+        Row::Membership { room: ROOM, user, membership: Membership { role, floor, read: floor, joined: 0 }, changed }
+    }
+
+    /// User 1 owns a room and posts the numbers 1 to 3, at the change numbers 10, 20 and 30. User 2 is a member from
+    /// 15 to 25. The numbers 1 and 2 are deleted at 21 and 22.
+    pub(in crate::checks) fn example() -> Rooms {
+        let post = |number| {
+            let message = Posted { id: 10 * number, number, sender: 1, text: "text".into(), deleted: None };
+            Row::Message { conversation: ROOM, message }
+        };
+        let delete = |number| Row::Deletion { conversation: ROOM, number, changed: 20 + number };
+        let mut rooms = Rooms::default();
+        rooms.apply(vec![sized(1), member(1, Role::Owner, 0, 1), post(1)]).unwrap();
+        rooms.apply(vec![sized(2), member(2, Role::Member, 1, 15), post(2), delete(1), delete(2)]).unwrap();
+        rooms.apply(vec![sized(1), member(2, Role::Out, 1, 25), post(3)]).unwrap();
+        rooms
+    }
+
+    #[test]
+    fn detects_a_wrong_size_a_missing_owner_and_a_low_floor() {
+        let table = [
+            (vec![sized(2)], "size"),
+            (vec![member(1, Role::Member, 0, 40)], "owner"),
+            (vec![sized(2), member(2, Role::Member, 2, 40)], "floor"),
+        ];
+        for (rows, word) in table {
+            assert!(example().apply(rows).unwrap_err().to_string().contains(word), "{word}");
+        }
+    }
+}

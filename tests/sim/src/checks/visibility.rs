@@ -1,0 +1,132 @@
+//! Checks that no frame reveals anything of a room that its receiver may not see.
+//!
+//! A node may lag, so the current state is no measure. A frame must have been permitted in some state, at or after the
+//! change number that the frame itself gives.
+
+use anyhow::{Context, Result, ensure};
+use wire::v2::item::{Conversation, Deleted, Message};
+use wire::v2::reply::Changes;
+use wire::v2::{Event, Reply};
+
+use super::messages::Position;
+use super::rooms::{RoomHistory, Rooms};
+
+/// The receiver of frames.
+#[derive(Clone, Copy)]
+pub(crate) struct Viewer<'a> {
+    pub(crate) rooms: &'a Rooms,
+    pub(crate) user: u64,
+    /// Whether the session has sent `hello.rooms`. If not, it must name no room in its requests.
+    pub(crate) has_rooms: bool,
+}
+
+impl<'a> Viewer<'a> {
+    pub(crate) fn reply(self, reply: &Reply<'_>) -> Result<()> {
+        match reply {
+            Reply::Changes(changes) => self.changes(changes),
+            Reply::Conversations(list) => list.conversations.iter().try_for_each(|summary| self.summary(summary, 0)),
+            Reply::Messages(page) => page.messages.iter().try_for_each(|message| self.message(message, page.cursor)),
+            Reply::Revisions(page) => page.deleted.iter().try_for_each(|deleted| self.deleted(deleted)),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn event(self, event: &Event<'_>) -> Result<()> {
+        match event {
+            Event::Update(changes) => self.changes(changes),
+            Event::Message(message) => self.message(message, 0),
+            Event::Deleted(deleted) => self.deleted(deleted),
+            Event::Room(changed) => {
+                let Some(room) = self.room(changed.conversation)? else { return Ok(()) };
+                // The room ends with the change that deletes it.
+                let was_member = room.could_see(self.user, u64::MAX, changed.id - 1, u64::MAX);
+                ensure!(was_member, "only members see a room: {} has {changed:?}", self.user);
+                Ok(())
+            }
+            Event::Mark(moved) => self.receipt(moved.mark.conversation, moved.mark.user),
+            _ => Ok(()),
+        }
+    }
+
+    /// Checks a text, or its beginning, that was read at the change number `read_at` or later.
+    pub(crate) fn text(self, (id, number): Position, text: &str, read_at: u64) -> Result<()> {
+        let Some(room) = self.room(id)? else { return Ok(()) };
+        let posted = room.message(number).filter(|posted| posted.text.starts_with(text.trim_end_matches('…')));
+        let posted =
+            posted.with_context(|| format!("texts arrive as they were written: {number} of {id}: {text:.60}"))?;
+        ensure!(
+            room.could_see(self.user, number, read_at.max(posted.id), posted.deleted.unwrap_or(u64::MAX)),
+            "a room reveals only what a member may see: {} has message {number} of {id}, read at {read_at}",
+            self.user
+        );
+        Ok(())
+    }
+
+    /// Checks the news that a message was deleted.
+    pub(crate) fn deletion(self, (id, number): Position) -> Result<()> {
+        let Some(room) = self.room(id)? else { return Ok(()) };
+        let deleted = room.message(number).and_then(|posted| posted.deleted);
+        let deleted = deleted.with_context(|| format!("numbers are dense: nobody has deleted {number} of {id}"))?;
+        ensure!(
+            room.could_see(self.user, number, deleted, u64::MAX),
+            "a room reveals only what a member may see: {} has the deletion of {number} of {id}",
+            self.user
+        );
+        Ok(())
+    }
+
+    fn changes(self, changes: &Changes<'_>) -> Result<()> {
+        changes.conversations.iter().try_for_each(|summary| self.summary(summary, changes.cursor))?;
+        changes.messages.iter().try_for_each(|message| self.message(message, changes.cursor))?;
+        changes.marks.iter().try_for_each(|mark| self.receipt(mark.conversation, mark.user))?;
+        changes.deleted.iter().try_for_each(|deleted| self.deleted(deleted))
+    }
+
+    fn summary(self, summary: &Conversation<'_>, read_at: u64) -> Result<()> {
+        let Some(room) = self.room(summary.conversation)? else { return Ok(()) };
+        let is_bare = summary.last_number == 0 && summary.room.is_none_or(|room| room.gone);
+        let is_member = room.could_see(self.user, u64::MAX, read_at, u64::MAX);
+        ensure!(is_bare || is_member, "only members see a room: {} has {summary:?}", self.user);
+        summary.members.iter().try_for_each(|member| self.receipt(summary.conversation, member.person.user))?;
+        summary.newest.iter().try_for_each(|it| self.text((summary.conversation, it.number), it.text, read_at))
+    }
+
+    fn message(self, message: &Message<'_>, read_at: u64) -> Result<()> {
+        self.text((message.conversation, message.number), message.text, read_at)
+    }
+
+    fn deleted(self, deleted: &Deleted) -> Result<()> {
+        self.deletion((deleted.conversation, deleted.number))
+    }
+
+    fn receipt(self, id: u64, user: u64) -> Result<()> {
+        let is_private = self.room(id)?.is_none() || user == self.user;
+        ensure!(is_private, "read positions in a room are private: {} has that of {user} in {id}", self.user);
+        Ok(())
+    }
+
+    /// The room with this id; `None` for a direct conversation.
+    fn room(self, id: u64) -> Result<Option<&'a RoomHistory>> {
+        let room = self.rooms.all.get(&id);
+        ensure!(room.is_none() || self.has_rooms, "only sessions that ask get rooms: {} has {id}", self.user);
+        Ok(room)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::rooms::tests::{ROOM, example};
+    use super::*;
+
+    #[test]
+    fn detects_leaks_below_the_floor_after_a_deletion_and_after_leaving() {
+        let rooms = &example();
+        let viewer = Viewer { rooms, user: 2, has_rooms: true };
+        for (number, read_at, may_see) in [(1, 0, false), (2, 0, true), (2, 21, true), (2, 22, false), (3, 0, false)] {
+            assert_eq!(viewer.text((ROOM, number), "text", read_at).is_ok(), may_see, "{number} at {read_at}");
+        }
+        viewer.deletion((ROOM, 2)).unwrap();
+        viewer.deletion((ROOM, 1)).unwrap_err();
+        Viewer { has_rooms: false, ..viewer }.deletion((ROOM, 2)).unwrap_err();
+    }
+}
