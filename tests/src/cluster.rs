@@ -75,6 +75,8 @@ pub struct Node {
     pub name: String,
     /// Data directory of the node.
     pub dir: PathBuf,
+    /// Absolute path of another release to start, in place of the `node` built here.
+    pub program: Option<PathBuf>,
     /// Further arguments of every start.
     pub args: Vec<String>,
     /// Further environment variables of every start.
@@ -98,7 +100,11 @@ pub struct Node {
 /// # Panics
 /// When the program has not been built.
 pub fn program(name: &'static str) -> Command {
-    let mut command = Command::new(built(name));
+    program_at(&built(name))
+}
+
+fn program_at(path: &Path) -> Command {
+    let mut command = Command::new(path);
     for (key, _) in std::env::vars_os() {
         if key.to_str().is_some_and(|key| key.starts_with("SAMIRA_")) {
             command.env_remove(key);
@@ -159,6 +165,7 @@ impl Node {
         Self {
             name: name.into(),
             dir: cluster_dir.join(name),
+            program: None,
             args: Vec::new(),
             env: Vec::new(),
             rate_limited: false,
@@ -199,7 +206,8 @@ impl Node {
     /// The command that starts the node. The caller decides where its output goes.
     pub fn command(&self, join: Option<&Join>) -> Command {
         fs::create_dir_all(&self.dir).expect("the test's directory can be written");
-        let mut command = bare_command();
+        let mut command = program_at(&self.program.clone().unwrap_or_else(|| built("node")));
+        die_with_parent(&mut command);
         let listen = *self.address.lock().unwrap_or_else(PoisonError::into_inner);
         let listen = listen.map_or_else(|| "127.0.0.1:0".into(), |address| address.to_string());
         match &self.typed {

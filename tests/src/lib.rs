@@ -23,6 +23,7 @@
 //! * [`gui::desktop`], [`gui::accessibility`]: the real desktop client on a virtual display, and a screen reader.
 //! * [`terminal`], [`python`]: a pseudo-terminal, and the Python clients.
 //! * [`origin`]: connections from several loopback addresses.
+//! * [`rooms`]: requests that create and fill rooms.
 //! * [`load`]: a background write load.
 //! * [`gui::long_conversation`]: a profile with a very long conversation.
 //!
@@ -52,6 +53,7 @@ pub mod netns;
 pub mod oracle;
 pub mod origin;
 pub mod python;
+pub mod rooms;
 pub mod terminal;
 
 pub use contract::client as v2_client;

@@ -103,6 +103,14 @@ impl Client {
     /// # Errors
     /// When the connection fails, or the node answers something else.
     pub fn greet(stream: TcpStream, codec: Codec) -> Result<Self> {
+        Self::greet_with(stream, codec, Hello::default())
+    }
+
+    /// Exchanges the greeting like [`Client::greet`], with the options of `hello`.
+    ///
+    /// # Errors
+    /// When the connection fails, or the node answers something else.
+    pub fn greet_with(stream: TcpStream, codec: Codec, hello: Hello<'_>) -> Result<Self> {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(REPLY_TIMEOUT))?;
         let splitter = Splitter::of_node(codec);
@@ -116,8 +124,7 @@ impl Client {
                 bail!("the node answers with the preface {preface:02x?}");
             }
         }
-        let hello =
-            Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "tests", ..Default::default() });
+        let hello = Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "tests", ..hello });
         client.leader = client.ask(hello, expect_reply!(Welcome(welcome) => leader_of(&welcome.nodes)))?;
         Ok(client)
     }
@@ -227,6 +234,11 @@ impl Client {
                 return Ok(found);
             }
         }
+    }
+
+    /// Continues after the last write of a device that has resumed its session.
+    pub fn continue_after(&mut self, last_seq: u64) {
+        self.next_seq = last_seq + 1;
     }
 
     /// Takes the sequence number for this device's next write.

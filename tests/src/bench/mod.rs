@@ -11,7 +11,8 @@
 //! * [`growth`]: the same requests against a growing state.
 //! * [`latency`]: the time until a message reaches another client.
 //! * [`links`]: a cluster over slow, narrow and lossy links.
-//! * [`rolling`]: the effect of a rolling restart on users.
+//! * [`rolling`]: the effect of a rolling restart or upgrade on users.
+//! * [`rooms`]: rooms, beside ejabberd and ngIRCd. [`fan_out`] is the load on one room.
 //! * [`usage`]: CPU usage and disk cache flushes.
 //!
 //! Clusters are measured as in the comparisons of `docs/performance.md`. Client and servers share the machine, and the
@@ -27,6 +28,7 @@ pub mod codec;
 pub mod comparison;
 pub mod connections;
 pub mod failover;
+pub mod fan_out;
 pub mod growth;
 pub mod grpc_loop;
 pub mod latency;
@@ -34,6 +36,7 @@ pub mod links;
 mod plot;
 mod producer;
 pub mod rolling;
+pub mod rooms;
 pub mod usage;
 
 use wire::codec::Codec;

@@ -2,20 +2,24 @@
 //!
 //! The users run the desktop client's library, so the delays are those seen in the window.
 
+use std::net::Ipv4Addr;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::thread;
 use std::time::Duration;
 
+use anyhow::{Context, Result};
 use client_core::command::{Answer, Command};
 use client_core::model::Target;
 use serde::Serialize;
+use wire::v2::Event;
 
 use super::acks::AckTracker;
 use super::usage::milliseconds;
 use crate::cluster::Cluster;
 use crate::device::Device;
-use crate::{SetOnDrop, now};
+use crate::v2_client::{password, signup};
+use crate::{SetOnDrop, now, rooms, wait_for};
 
 /// Number of people, each with one message in flight. They are spread over all nodes.
 const PEOPLE: usize = 8;
@@ -86,4 +90,32 @@ pub fn run(cluster: &Cluster, rounds: usize) -> Rolled {
         longest_gap_ms: milliseconds(acks.take_longest_gap(), 0),
         longest_stop_ms: milliseconds(longest_stop, 0),
     }
+}
+
+/// Checks that an upgraded cluster has rooms: a message in a new room must be pushed to a member on each node.
+///
+/// # Errors
+/// When a connection fails, or a node refuses.
+///
+/// # Panics
+/// When no room can be created in time.
+pub fn use_room(cluster: &Cluster) -> Result<()> {
+    let (mut members, mut users) = (Vec::new(), Vec::new());
+    for node in &cluster.nodes {
+        let (mut member, name) = (rooms::greet(Ipv4Addr::LOCALHOST, node.address())?, format!("member-{}", node.name));
+        users.push(member.authenticate(signup(&name, &password(&name)))?.ok().context("the sign-up was refused")?.user);
+        rooms::sync(&mut member, 0)?;
+        members.push(member);
+    }
+    let mut owner = rooms::greet(Ipv4Addr::LOCALHOST, cluster.nodes[0].address())?.into_user("owner")?;
+    // Rooms are refused until the leader has raised the cluster version.
+    let room = wait_for("a room to be created", || rooms::create(&mut owner, "upgraded").ok());
+    rooms::add(&mut owner, room, &users)?;
+    for member in &mut members {
+        member.wait_event(|event| matches!(event, Event::Update(_)).then_some(()))?;
+    }
+    let number = owner.send_text(room, "it works")?;
+    members.iter_mut().try_for_each(|member| {
+        member.wait_event(|event| matches!(event, Event::Message(it) if it.number == number).then_some(()))
+    })
 }

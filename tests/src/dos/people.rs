@@ -1,18 +1,60 @@
 //! Thousands of accounts, written into the databases of a stopped cluster. Signing them up would take minutes, because
 //! each password is hashed.
 
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow, ensure};
 use rusqlite::{Connection, params};
+use sha2::{Digest, Sha256};
 use wire::codec::Codec;
+use wire::limits::TOKEN_BYTES;
 use wire::names::{Keys, search_key};
+use wire::v2::Request;
+use wire::v2::item::Token;
+use wire::v2::request::Resume;
 
 use crate::cluster::Cluster;
+use crate::rooms;
 use crate::v2_client::Client;
 
 /// Name of the account from which the others copy their password.
 pub const MODEL: &str = "model";
+
+/// Number of added accounts that have a device, see [`Login`].
+pub const DEVICES_MAX: usize = 5_000;
+
+/// Device of an added account, with its current token. It logs in without the cost of a password check.
+#[derive(Debug)]
+pub struct Login {
+    device: u32,
+    token: Token,
+}
+
+impl Login {
+    /// The device of the account with this number, which must be below [`DEVICES_MAX`], as [`add`] has written it.
+    pub fn of(number: usize) -> Self {
+        let device = u32::try_from(1_000_000 + number).expect("few accounts have a device");
+        let mut token = Token([0; TOKEN_BYTES]);
+        token.0[..4].copy_from_slice(&device.to_be_bytes());
+        Self { device, token }
+    }
+
+    /// Connects as a client with rooms and resumes the session. Returns the client and the id of its user. Ids are
+    /// consecutive, in the order of the accounts' numbers.
+    ///
+    /// # Errors
+    /// When the connection fails, or the node refuses or has no quorum.
+    pub fn resume(&mut self, from: Ipv4Addr, to: SocketAddr) -> Result<(Client, u64)> {
+        let mut client = rooms::greet(from, to)?;
+        let resume = Resume { device: self.device.into(), token: Some(self.token), ..Resume::default() };
+        let session = client.authenticate(Request::Resume(resume))?.map_err(|code| anyhow!("refused: {code:?}"))?;
+        self.token = session.token.unwrap_or(self.token);
+        ensure!(!session.stale, "the node has no quorum");
+        client.continue_after(session.last_seq);
+        Ok((client, session.user))
+    }
+}
 
 /// Name of an added account. Its last four letters are spread over the alphabet.
 pub fn name(number: usize) -> String {
@@ -58,6 +100,14 @@ fn write(path: &Path, count: usize) -> rusqlite::Result<()> {
         let (name, nickname) = (name(number), format!("Pupil {number}"));
         let (keys, nickname_search) = (Keys::of(&name), search_key(&nickname));
         insert.execute(params![id, name, nickname, keys.fold, keys.skeleton, keys.search, nickname_search, model])?;
+        if number < DEVICES_MAX {
+            let Login { device, token } = Login::of(number);
+            let add_device = "INSERT INTO devices (id, user, name, created_ms, seen_ms)
+                              SELECT ?1, id, '', created_ms, created_ms FROM users WHERE id = ?2";
+            transaction.prepare_cached(add_device)?.execute(params![device, id])?;
+            let add_token = "INSERT INTO device_tokens (hash, device, role, rank) VALUES (?1, ?2, 0, 0)";
+            transaction.prepare_cached(add_token)?.execute(params![Sha256::digest(token.0).to_vec(), device])?;
+        }
         id += 1;
     }
     drop(insert);

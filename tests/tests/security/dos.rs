@@ -64,6 +64,11 @@ fn typing_flood_does_not_disconnect_other_clients() {
 }
 
 #[test]
+fn floods_in_the_largest_room_do_not_disconnect_other_clients() {
+    withstand("largest-room");
+}
+
+#[test]
 fn a_client_hello_flood_is_rate_limited_and_locks_nobody_out() {
     withstand("client-hellos");
 }

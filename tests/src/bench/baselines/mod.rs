@@ -1,14 +1,17 @@
-//! Baselines for comparison: three-server clusters that fsync on a majority before they acknowledge.
+//! Baselines for comparison. They run on loopback, in a temporary directory.
 //!
-//! They run with their packages' default settings, on loopback, in a temporary directory. Their clients connect to the
-//! leader, as Samira's do.
+//! etcd and RabbitMQ are three-server clusters that fsync on a majority before they acknowledge. They have their
+//! packages' default settings, and their clients connect to the leader, as Samira's do. ejabberd and ngIRCd are single
+//! servers with rooms.
 
 mod amqp;
+pub(super) mod ejabberd;
 pub(super) mod etcd;
+pub(super) mod ngircd;
 pub(super) mod rabbitmq;
 
 use std::fs::{self, File};
-use std::net::{SocketAddr, TcpListener};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -18,7 +21,7 @@ use tempfile::TempDir;
 
 use super::closed_loop::Plan;
 use super::usage::Meter;
-use crate::{Running, WAIT_TIMEOUT};
+use crate::{Running, WAIT_TIMEOUT, read_some};
 
 /// Most messages in flight per connection. Both baselines are faster with several connections than with more on one.
 const WINDOW_MAX: usize = 64;
@@ -66,9 +69,27 @@ impl Servers {
         bail!("timed out waiting for {what}:\n{}", lines[lines.len().saturating_sub(LOG_TAIL_LINES)..].join("\n"))
     }
 
+    /// Process id of the first server.
+    fn pid(&self) -> u32 {
+        self.processes[0].0.id()
+    }
+
     fn meter(&self) -> Meter {
         Meter::start(self.processes.iter().map(|process| process.0.id()), self.dir())
     }
+}
+
+/// Reads from a server with a text protocol until `expected` has arrived. Bytes that arrive with it are dropped.
+fn read_until(stream: &mut TcpStream, expected: &str) -> Result<()> {
+    stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
+    let (mut received, mut chunk) = (String::new(), [0; 16 << 10]);
+    while !received.contains(expected) {
+        match read_some(stream, &mut chunk) {
+            Ok(count @ 1..) => received.push_str(&String::from_utf8_lossy(&chunk[..count])),
+            ended => bail!("expected {expected:?}, but received {received:?} and then {ended:?}"),
+        }
+    }
+    Ok(())
 }
 
 /// The same number of messages in flight, with at most [`WINDOW_MAX`] on a connection.
@@ -77,7 +98,7 @@ fn spread(plan: Plan) -> Plan {
     Plan { connections: plan.connections * parts, window: plan.window / parts, ..plan }
 }
 
-/// Distinct loopback addresses that were free a moment ago. Neither baseline can be started with port 0.
+/// Distinct loopback addresses that were free a moment ago. No baseline can be started with port 0.
 fn free_addresses<const N: usize>() -> Result<[SocketAddr; N]> {
     let listeners = (0..N).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<Vec<_>, _>>()?;
     let addresses = listeners.iter().map(TcpListener::local_addr).collect::<Result<Vec<_>, _>>()?;

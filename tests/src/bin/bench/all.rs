@@ -26,7 +26,7 @@ struct Part {
 }
 
 /// `failover` is a part of `cluster`. The longest come last.
-const PARTS: [Part; 10] = [
+const PARTS: [Part; 11] = [
     Part { name: "codec", quick: "", has_plot: true },
     Part { name: "cluster", quick: "--seconds 1 --warm 0 --trials 1", has_plot: false },
     Part { name: "latency", quick: "--seconds 1", has_plot: false },
@@ -35,6 +35,7 @@ const PARTS: [Part; 10] = [
     Part { name: "client", quick: "--idle 1", has_plot: false },
     Part { name: "backup", quick: "--messages 10000 --seconds 1", has_plot: false },
     Part { name: "links", quick: "--seconds 1", has_plot: false },
+    Part { name: "rooms", quick: "--sizes 10/10 --seconds 1", has_plot: false },
     Part { name: "compare", quick: "--runs 1 --seconds 1", has_plot: true },
     Part { name: "growth", quick: "--messages 1000,10000", has_plot: false },
 ];

@@ -3,6 +3,7 @@
 
 mod all;
 mod compare;
+mod rooms;
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -71,6 +72,8 @@ enum Bench {
         #[arg(long, default_value_t = 8)]
         seconds: u64,
     },
+    /// Fan-out in rooms, beside ejabberd and ngIRCd where they are installed; reconnection and idle syncs
+    Rooms(rooms::Args),
     /// Memory of a node per idle connection
     Connections {
         /// Protocol of the clients
@@ -85,6 +88,9 @@ enum Bench {
         /// How often every node is restarted
         #[arg(long, default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..))]
         rounds: u16,
+        /// Start with this older `node`, so that the first round is an upgrade, and use a room at the end
+        #[arg(long, value_name = "PROGRAM")]
+        from: Option<PathBuf>,
     },
     /// Writes while a backup of a large state is made, and the time to restore it
     Backup {
@@ -165,7 +171,8 @@ fn main() -> Result<()> {
         }
         Bench::Latency { protocol, seconds } => ("latency", latency(protocol, secs(seconds))?),
         Bench::Connections { protocol, idle } => ("connections", connections(protocol, idle as usize)?),
-        Bench::Rolling { rounds } => ("rolling", rolling(rounds.into())),
+        Bench::Rooms(args) => ("rooms", rooms::run(&args)?),
+        Bench::Rolling { rounds, from } => ("rolling", rolling(rounds.into(), from.as_deref())?),
         Bench::Backup { messages, seconds } => ("backup", backup(messages, secs(seconds))?),
         Bench::Growth { messages, accounts } => ("growth", growth(&messages, accounts as usize)?),
         Bench::Links { seconds } => ("links", links(secs(seconds))?),
@@ -229,12 +236,18 @@ fn connections(protocol: Protocol, idle: usize) -> Result<Value> {
     Ok(with_protocol(json!(found), protocol))
 }
 
-fn rolling(rounds: usize) -> Value {
-    let cluster = Cluster::start(3);
+fn rolling(rounds: usize, from: Option<&Path>) -> Result<Value> {
+    let older = from.map(Path::canonicalize).transpose().context("cannot find the older program")?;
+    let mut cluster = Cluster::start_prepared(3, |node| node.program.clone_from(&older));
+    cluster.nodes.iter_mut().for_each(|node| node.program = None);
     let found = rolling::run(&cluster, rounds);
-    cluster.stop();
     Table::start("restarts messages failed longest_wait_ms longest_gap_ms longest_stop_ms").row(&found);
-    json!(found)
+    if older.is_some() {
+        rolling::use_room(&cluster)?;
+        println!("after the upgrade, a message in a new room has reached members on all nodes");
+    }
+    cluster.finish();
+    Ok(json!(found))
 }
 
 fn backup(messages: u64, measure: Duration) -> Result<Value> {

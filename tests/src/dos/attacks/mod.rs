@@ -6,6 +6,7 @@ mod connection_slots;
 mod half_calls;
 pub mod handshakes;
 pub mod joins;
+mod largest_room;
 mod passwords;
 mod request_floods;
 mod typing;
@@ -48,6 +49,7 @@ pub const ALL: &[Attack] = &[
     request_floods::SIGN_UPS,
     request_floods::CONVERSATIONS,
     request_floods::MESSAGES,
+    largest_room::ATTACK,
     client_hellos::ATTACK,
     handshakes::ATTACK,
     joins::IDLE,

@@ -84,7 +84,7 @@ fn search(number: u64, send: Sink<'_>) {
 
 fn watch(number: u64, send: Sink<'_>) {
     let users = (number..number + WATCHED_MAX as u64).map(|user| user % 1_000 + 1).collect();
-    send(Request::Watch(Watch { users }));
+    send(Request::Watch(Watch { users, ..Watch::default() }));
 }
 
 fn open(number: u64, send: Sink<'_>) {

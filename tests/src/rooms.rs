@@ -1,0 +1,60 @@
+//! Requests about rooms on a [`Client`], for benchmarks and DoS tests.
+
+use std::net::{Ipv4Addr, SocketAddr};
+
+use anyhow::{Context, Result};
+use wire::codec::Codec;
+use wire::limits::ITEMS_PER_REQUEST_MAX;
+use wire::v2::Request;
+use wire::v2::request::{Create, Hello, SetRole, Sync};
+use wire::v2::room::{Role, Room};
+
+use crate::expect_reply;
+use crate::origin::dial;
+use crate::v2_client::Client;
+
+/// Connects from an address with SAMIRA/2, as a client that supports rooms.
+///
+/// # Errors
+/// When the connection fails, or the node answers something else.
+pub fn greet(from: Ipv4Addr, to: SocketAddr) -> Result<Client> {
+    let hello = Hello { rooms: true, ..Hello::default() };
+    Client::greet_with(dial(from, to).context("connecting")?, Codec::Samira2, hello)
+}
+
+/// Creates a public room, and returns its id.
+///
+/// # Errors
+/// When the connection fails, or the node refuses.
+pub fn create(client: &mut Client, name: &str) -> Result<u64> {
+    let room = Room { name, public: true, history: true, ..Room::default() };
+    let create = Create { room, seq: client.take_seq(), ..Create::default() };
+    client.ask(Request::Create(create), expect_reply!(Sent(sent) => sent.conversation))
+}
+
+/// Adds users to a room, in as many requests as needed.
+///
+/// # Errors
+/// When the connection fails, or the node refuses.
+pub fn add(client: &mut Client, conversation: u64, users: &[u64]) -> Result<()> {
+    users.chunks(ITEMS_PER_REQUEST_MAX).try_for_each(|users| {
+        let (users, role, seq) = (users.to_vec(), Role::Member.number(), client.take_seq());
+        let request = Request::SetRole(SetRole { conversation, users, role, seq, ..SetRole::default() });
+        client.ask(request, expect_reply!(Done(_) => ()))
+    })
+}
+
+/// Syncs from `cursor` to the end, after which the node pushes events. Returns the new cursor.
+///
+/// # Errors
+/// When the connection fails, or the node refuses.
+pub fn sync(client: &mut Client, mut cursor: u64) -> Result<u64> {
+    loop {
+        let sync = Request::Sync(Sync { cursor, stores_behind: true, ..Sync::default() });
+        let more;
+        (cursor, more) = client.ask(sync, expect_reply!(Changes(changes) => (changes.cursor, changes.more)))?;
+        if !more {
+            return Ok(cursor);
+        }
+    }
+}
