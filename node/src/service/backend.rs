@@ -241,6 +241,9 @@ impl<C: Cluster> Backend<C> {
     /// almost full. [`ProposeError::QuotaReached`] when the account has stored as much text as it may.
     pub(super) fn admit(&self, user: u64, cost: Cost) -> Result<(), ProposeError> {
         self.rate_limits.write(user, cost.text_bytes)?;
+        if cost.affected_users > 1 {
+            self.rate_limits.charge_writes(user, cost.affected_users as u32 - 1);
+        }
         if cost.notifies_everybody {
             self.rate_limits.reached(user, 0, Reach { notified: ROOM_MEMBERS_MAX, added: 0 });
         }

@@ -193,6 +193,11 @@ impl RateLimits {
         }
     }
 
+    /// Takes further units for a write that was admitted. The bucket of `user` may go into debt.
+    pub(crate) fn charge_writes(&self, user: u64, units: u32) {
+        self.state().writes.force_take(user, units, self.clock.monotonic());
+    }
+
     /// Charges `user` for the people whom a write with this much text has reached. Only its outcome shows how many they
     /// are, so the buckets may go into debt. Each added user counts as a new conversation.
     pub(crate) fn reached(&self, user: u64, text_bytes: usize, Reach { notified, added }: Reach) {

@@ -39,7 +39,13 @@ impl Op for SetRole {
     fn cost(&self) -> Cost {
         // Leaving and moderation must work on a full disk, and whatever the rate limit on new conversations says.
         let adds = self.role == Role::Member && !self.demote;
-        Cost { needs_free_space: adds, may_open_conversation: adds && !self.users.is_empty(), ..Cost::SMALL }
+        let affected_users = self.users.len();
+        Cost {
+            needs_free_space: adds,
+            may_open_conversation: adds && affected_users > 0,
+            affected_users,
+            ..Cost::SMALL
+        }
     }
 
     fn authorize(&self, auth: Auth) -> bool {

@@ -94,7 +94,8 @@ impl Prepare for request::Create<'_> {
 
 impl Op for CreateRoom<'_> {
     fn cost(&self) -> Cost {
-        Cost { needs_free_space: true, needs_quota: true, may_open_conversation: true, ..Cost::SMALL }
+        let affected_users = self.users.len();
+        Cost { needs_free_space: true, needs_quota: true, may_open_conversation: true, affected_users, ..Cost::SMALL }
     }
 
     fn authorize(&self, auth: Auth) -> bool {
