@@ -52,7 +52,11 @@ impl<C: Cluster> V2<C> {
         match applied {
             Applied::Effects(effects) => effects.into_iter().for_each(|effect| self.fan_out(sessions, effect)),
             Applied::Missed(users) => self.missed(sessions, |who| users.binary_search(&who.user).is_ok()),
-            Applied::Replaced => self.missed(sessions, |_| true),
+            Applied::Replaced => {
+                // The new state may be of another history, with lower change numbers.
+                self.recent = Default::default();
+                self.missed(sessions, |_| true);
+            }
         }
     }
 

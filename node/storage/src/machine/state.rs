@@ -309,14 +309,15 @@ impl OpenState<'_, '_> {
             watchers.reload_roster(connection, &tx.progress)?;
         }
         if let Some(Listener { audience, notify }) = &watchers.listener {
-            let effects = effects.into_vec();
-            if !effects.is_empty() {
-                notify(Applied::Effects(effects));
-            }
-            // A session that begins after this check reads the changes that are applied by now.
+            // A session that begins after this check reads the changes that are applied by now. The report comes first,
+            // because the effect of a room would move a session's cursor past the effects that it has missed.
             let missed = audience.present().since(&present);
             if !missed.is_empty() {
                 notify(Applied::Missed(missed));
+            }
+            let effects = effects.into_vec();
+            if !effects.is_empty() {
+                notify(Applied::Effects(effects));
             }
         }
         Ok(applied)

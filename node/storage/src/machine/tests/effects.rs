@@ -1,11 +1,13 @@
 //! Tests of the change notifications for live sessions.
 
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
 
 use chat_state::effect::{Applied, Audience, Effect, EffectKind, Listener};
 use chat_state::resolve::Chat;
-use chat_state::state::Revocation;
-use wire::replication::entry::{Membership, Payload};
+use chat_state::state::{Person, Revocation};
+use wire::replication::entry::{Member, Membership, Payload};
 
 use super::{ALICE, BOB, Machine, START_MS, as_device, device_of, ops, with_password};
 use crate::machine::state::{StateDb, write_snapshot};
@@ -35,7 +37,7 @@ fn effects(reports: &Mutex<Vec<Applied>>) -> Vec<(u64, Vec<u64>, EffectKind)> {
             Applied::Effects(effects) => effects,
             other => panic!("{other:?}"),
         })
-        .map(|Effect { id, audience, kind }| (id, audience.to_vec(), kind))
+        .map(|Effect { id, audience, kind, .. }| (id, audience.to_vec(), kind))
         .collect()
 }
 
@@ -53,6 +55,7 @@ fn every_change_is_reported_to_its_audience() {
         text: text.into(),
         device: device_of(ALICE),
         seq,
+        notice: None,
     };
     m.write(ALICE, ops::send_to("bob", "one"));
     m.write(ALICE, ops::send(Chat::Legacy("alice_bob"), "two"));
@@ -68,6 +71,8 @@ fn every_change_is_reported_to_its_audience() {
     assert_eq!(effects(&reports), []);
     let revoked =
         |device| (10, vec![BOB], EffectKind::DeviceRevoked { user: BOB, device, why: Revocation::AccountDeleted });
+    let person =
+        |live| EffectKind::Person(Person { user: BOB, username: "bob".into(), nickname: "Bobby".into(), live }.into());
     let cleared = EffectKind::Cleared { conversation: 1, user: BOB, upto: 2 };
     for (user, op, expected) in [
         (
@@ -78,13 +83,9 @@ fn every_change_is_reported_to_its_audience() {
         (BOB, ops::mark(1, 1, 1), vec![(5, both.clone(), receipts(1, 1))]),
         (BOB, ops::mark(1, 2, 0), vec![(6, both.clone(), receipts(2, 1))]),
         (BOB, ops::clear(1, 2), vec![(7, both.clone(), receipts(2, 2)), (8, vec![BOB], cleared)]),
-        (BOB, ops::nickname("Bobby"), vec![(9, both.clone(), EffectKind::Person { user: BOB })]),
+        (BOB, ops::nickname("Bobby"), vec![(9, both.clone(), person(true))]),
         (BOB, ops::view_limit(3), vec![(10, vec![BOB], EffectKind::Account { user: BOB })]),
-        (
-            BOB,
-            ops::delete_account(),
-            vec![revoked(device_of(BOB)), revoked(50), (11, both, EffectKind::Person { user: BOB })],
-        ),
+        (BOB, ops::delete_account(), vec![revoked(device_of(BOB)), revoked(50), (11, both, person(false))]),
     ] {
         m.write(user, op);
         assert_eq!(effects(&reports), expected);
@@ -114,26 +115,22 @@ fn no_effects_for_users_without_a_session() {
 /// A session that begins while a transaction is under way may have read the state before the commit.
 #[test]
 fn session_that_starts_during_apply_is_reported_as_missed() {
-    let mut db = StateDb::in_memory();
-    let reports: Arc<Mutex<Vec<Applied>>> = Arc::default();
-    let audience = Audience::default();
+    let (mut m, reports, audience) = watched(StateDb::in_memory());
     audience.enter(ALICE);
-    let (sink, coming) = (Arc::clone(&reports), audience.clone());
-    // The listener is called after the commit, and before the audience is read again.
-    let notify = Box::new(move |applied: Applied| {
-        if matches!(applied, Applied::Effects(_)) {
+    let (is_armed, coming) = (Arc::new(AtomicBool::new(false)), audience.clone());
+    let armed = Arc::clone(&is_armed);
+    // The observer is called after the entries are applied, and before the audience is read again.
+    m.db.observe_roster(move |_| {
+        if armed.load(SeqCst) {
             coming.enter(ALICE);
             coming.enter(BOB);
         }
-        sink.lock().unwrap().push(applied);
     });
-    db.set_listener(Listener { audience, notify });
-    let mut m = Machine::on(db);
-    m.signup("alice");
-    m.signup("bob");
-    m.write(ALICE, ops::view_limit(9));
+    is_armed.store(true, SeqCst);
+    let member = Member { id: 7, address: "127.0.0.1:5555".into(), name: "one".into() };
+    m.payload(Payload::Membership(Membership { configs: vec![vec![7]], nodes: vec![member] })).unwrap();
     let reports = reports.lock().unwrap();
-    assert!(matches!(&reports[..], [Applied::Effects(_), Applied::Missed(users)] if *users == [BOB]), "{reports:?}");
+    assert!(matches!(&reports[..], [Applied::Missed(users), Applied::Effects(_)] if *users == [BOB]), "{reports:?}");
 }
 
 #[test]
