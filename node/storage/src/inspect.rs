@@ -16,7 +16,7 @@ use super::tables::roster;
 /// Identifies a message across histories. After a restore or a rollback, its id may belong to a message of another time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MessageStamp {
-    /// Id of the message's row. The row stays when the message is deleted.
+    /// Id of the message's row. The row stays when the message is deleted, but not when its room is.
     pub id: i64,
     /// Time of the message, in milliseconds since 1970, UTC.
     pub time_ms: i64,
@@ -81,10 +81,21 @@ impl Inspector {
         self.result(found.optional())
     }
 
-    /// Whether this message was ever stored here.
+    /// Whether this message was ever stored here. The messages of a deleted room leave no rows, so a missing one counts
+    /// if its id is of this history, and a room was deleted after it.
     pub fn has_message(&self, stamp: MessageStamp) -> Result<bool, OpenError> {
-        let query = "SELECT EXISTS (SELECT 1 FROM messages WHERE id = ?1 AND time_ms = ?2)";
-        self.result(self.connection.query_row(query, [stamp.id, stamp.time_ms], |row| row.get(0)))
+        let query = "SELECT time_ms FROM messages WHERE id = ?1";
+        let stored = self.connection.query_row(query, [stamp.id], |row| row.get::<_, i64>(0)).optional();
+        if let Some(time_ms) = self.result(stored)? {
+            return Ok(time_ms == stamp.time_ms);
+        }
+        // The state of a stopped node may not have been migrated yet.
+        if !self.result(self.connection.table_exists(None, "rooms"))? {
+            return Ok(false);
+        }
+        let query = "SELECT EXISTS (SELECT 1 FROM rooms WHERE state = 2 AND changed > ?1)
+                     AND NOT EXISTS (SELECT 1 FROM skipped_numbers WHERE after < ?1 AND next > ?1)";
+        self.result(self.connection.query_row(query, [stamp.id], |row| row.get(0)))
     }
 
     /// The CAs recorded in the log, oldest first. Empty before the first CA rotation.
