@@ -7,16 +7,19 @@
 pub mod ops;
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::Path;
 
 use chat_state::features::accounts::password_digest;
 use chat_state::op::EncodedOp;
 use node_base::env::{Clock, Entropy};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, RUN_COMMANDS_MAX};
 use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
 use wire::replication::encode;
 use wire::replication::entry::{Entry, LogId, Payload};
 use wire::replication::op::{Auth, RawOp};
 use wire::v2::request::REQUESTS;
+use wire::v2::room::{Role, Room};
 use wire::v2::rule::Effect;
 
 use crate::fault::FaultLatch;
@@ -160,6 +163,16 @@ impl Machine {
         self.run(WRITER, self.next_seq - 1, &[command]).remove(0)
     }
 
+    /// Applies commands as the next ones of [`WRITER`], in as few entries as possible.
+    pub fn apply_all(&mut self, commands: &[Command<'_>]) -> Vec<Outcome> {
+        let mut outcomes = Vec::new();
+        for run in commands.chunks(RUN_COMMANDS_MAX) {
+            outcomes.extend(self.run(WRITER, self.next_seq, run));
+            self.next_seq += run.len() as u64;
+        }
+        outcomes
+    }
+
     /// Applies a write from the device of `user` as a v2 client makes it: with the next sequence number if it is an
     /// idempotent write.
     pub fn write(&mut self, user: u64, op: EncodedOp) -> Outcome {
@@ -176,6 +189,31 @@ impl Machine {
         match self.apply(anonymous(ops::signup(name))) {
             Outcome::UserCreated { user } => user,
             other => panic!("signup of {name}: {other:?}"),
+        }
+    }
+
+    /// Creates `count` accounts without devices, and returns their ids. Their names begin with `user`.
+    pub fn add_accounts(&mut self, count: u64) -> Range<u64> {
+        let signup = |index| anonymous(ops::signup(&format!("user{}x{index}", self.next_index)));
+        match self.apply_all(&(0..count).map(signup).collect::<Vec<_>>()).pop() {
+            Some(Outcome::UserCreated { user }) => user + 1 - count..user + 1,
+            other => panic!("signup of {count} users: {other:?}"),
+        }
+    }
+
+    /// Creates a room, and returns its id.
+    pub fn create_room(&mut self, owner: u64, room: Room<'_>, users: &[u64]) -> u64 {
+        match self.write(owner, ops::create(room, users)) {
+            Outcome::Posted { conversation, .. } => conversation,
+            other => panic!("creation of {}: {other:?}", room.name),
+        }
+    }
+
+    /// Lets `by` add any number of users to a room.
+    pub fn add_members(&mut self, by: u64, room: u64, users: Range<u64>) {
+        for users in users.collect::<Vec<_>>().chunks(ITEMS_PER_REQUEST_MAX) {
+            let outcome = self.write(by, ops::set_role(room, users, Role::Member));
+            assert!(matches!(outcome, Outcome::RoomChanged(_)), "{outcome:?}");
         }
     }
 

@@ -1,11 +1,14 @@
-//! Short constructors for the ops of tests. They check nothing, so that the rules see invalid values too.
+//! Short constructors for the ops of tests. Except for those of rooms they check nothing, so that the rules see invalid
+//! values too.
 
 use chat_state::features::messages::Recipient;
 use chat_state::features::receipts::ReceiptUpdate;
 use chat_state::features::*;
-use chat_state::op::EncodedOp;
+use chat_state::op::{EncodedOp, Prepare as _};
 use chat_state::resolve::Chat;
 use wire::names::{Keys, search_key};
+use wire::v2::request;
+use wire::v2::room::{Role, Room};
 
 pub fn signup(name: &str) -> EncodedOp {
     Signup::with_keys(name, name, super::PASSWORD_HASH)
@@ -54,6 +57,25 @@ pub fn mark(conversation: u64, delivered: u64, read: u64) -> EncodedOp {
 
 pub fn clear(conversation: u64, upto: u64) -> EncodedOp {
     EncodedOp::new(&ClearView { conversation, upto })
+}
+
+pub fn create(room: Room<'_>, users: &[u64]) -> EncodedOp {
+    request::Create { room, users: users.to_vec(), seq: 0 }.prepare().unwrap()
+}
+
+pub fn configure(conversation: u64, room: Room<'_>) -> EncodedOp {
+    request::Configure { conversation, room, seq: 0 }.prepare().unwrap()
+}
+
+/// Without `users` it sets the writer's own role.
+pub fn set_role(conversation: u64, users: &[u64], role: Role) -> EncodedOp {
+    let (users, role) = (users.to_vec(), role.number());
+    request::SetRole { conversation, users, role, demote: false, seq: 0 }.prepare().unwrap()
+}
+
+pub fn demote(conversation: u64, users: &[u64]) -> EncodedOp {
+    let (users, role) = (users.to_vec(), Role::Member.number());
+    request::SetRole { conversation, users, role, demote: true, seq: 0 }.prepare().unwrap()
 }
 
 pub fn add_device(device: u64, name: &str, token_hash: Option<[u8; 32]>) -> EncodedOp {

@@ -8,6 +8,7 @@ mod names;
 mod pins;
 mod receipts;
 mod replicas;
+mod rooms;
 mod rules;
 mod sessions;
 

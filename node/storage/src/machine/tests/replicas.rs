@@ -7,6 +7,7 @@ use wire::replication::command::{Batch, CLUSTER_VERSION, CaStage, Command, Run, 
 use wire::replication::entry::{Entry, Member, Membership, Payload};
 use wire::replication::op::{Auth, RawOp};
 use wire::replication::{decode, encode};
+use wire::v2::room::{Role, Room};
 
 use super::{Machine, anonymous, as_device, as_operator, command, device_of, encode_batch, log_id, ops, with_password};
 use crate::machine::state::{AppliedEntry, ApplyError, StateDb};
@@ -35,6 +36,27 @@ fn devices() -> impl Strategy<Value = u64> {
     ids().prop_map(device_of)
 }
 
+fn room_ops() -> impl Strategy<Value = EncodedOp> {
+    let users = || prop::collection::vec(1..5u64, 0..3);
+    let settings = || {
+        (any::<[bool; 4]>(), prop::bool::weighted(0.1), 0..12u64).prop_map(|(flags, gone, changed)| {
+            let [public, history, announce, archived] = flags;
+            Room { name: "team", public, history, announce, archived, gone, changed, ..Room::default() }
+        })
+    };
+    let roles = (1..=5u64).prop_map(|number| Role::from_number(number).unwrap());
+    prop_oneof![
+        2 => (settings(), users())
+            .prop_map(|(room, users)| ops::create(Room { archived: false, gone: false, ..room }, &users)),
+        2 => (1..3u64, settings()).prop_map(|(id, room)| ops::configure(id, room)),
+        4 => (1..3u64, users(), roles).prop_map(|(id, users, role)| ops::set_role(id, &users, role)),
+        1 => (1..3u64, users()).prop_map(|(id, users)| ops::demote(id, &users)),
+        3 => (1..3u64).prop_map(|id| ops::send(Chat::Id(id), "hello")),
+        2 => (1..3u64, 1..6u64).prop_map(|(id, number)| ops::delete(Chat::Id(id), vec![number])),
+        1 => (1..3u64, 1..6u64).prop_map(|(id, upto)| ops::clear(id, upto)),
+    ]
+}
+
 fn idempotent_ops() -> impl Strategy<Value = EncodedOp> {
     prop_oneof![
         6 => (chats(), ".{0,20}").prop_map(|(chat, text)| ops::send(chat, &text)),
@@ -45,6 +67,7 @@ fn idempotent_ops() -> impl Strategy<Value = EncodedOp> {
         1 => names().prop_map(|name| ops::nickname(&name)),
         1 => ids().prop_map(|limit| ops::view_limit(limit as u32)),
         1 => Just(ops::void()),
+        4 => room_ops(),
     ]
 }
 
@@ -82,6 +105,7 @@ fn cluster_commands() -> impl Strategy<Value = Command<'static>> {
         (certificates, stages).prop_map(|(certificate, stage)| Command::SetCaStage { certificate, stage }),
         Just(Command::Void),
         Just(Command::LogOutAll),
+        ids().prop_map(|room| Command::PurgeRoom { room }),
     ]
 }
 
@@ -181,6 +205,31 @@ proptest! {
             let got: Vec<usize> = applied.outcomes.iter().map(Vec::len).collect();
             prop_assert_eq!(expected, got, "one outcome per command");
         }
+    }
+
+    /// The rows that a transaction caches give the same results as those in the database.
+    #[test]
+    fn room_writes_have_the_same_result_in_one_transaction_as_in_many(
+        writes in prop::collection::vec((1..4u64, room_ops()), 1..60),
+        deleted in 1..4u64,
+    ) {
+        let mut seqs = [0; 4];
+        let town = ops::create(Room { name: "town", public: true, ..Room::default() }, &[2]);
+        let mut commands = three_users();
+        for (user, op) in [(1, town)].into_iter().chain(writes) {
+            seqs[user as usize] += 1;
+            commands.push(command(Auth::Sequenced { device: device_of(user), seq: seqs[user as usize] }, op));
+            commands.push(as_device(user % 3 + 1, ops::mark(1, 0, commands.len() as u64 / 8)));
+        }
+        commands.push(as_device(deleted, ops::delete_account()));
+        let payloads: Vec<_> =
+            (1..).zip(commands.chunks(1)).map(|(seq, one)| encode_batch(0, &[(super::WRITER, seq, one)])).collect();
+        let (mut at_once, mut singly) = (StateDb::in_memory(), StateDb::in_memory());
+        let outcomes = at_once.apply(entries(&payloads)).unwrap();
+        for (entry, expected) in entries(&payloads).into_iter().zip(outcomes) {
+            prop_assert_eq!(singly.apply([entry]).unwrap(), [expected]);
+        }
+        prop_assert_eq!(at_once.state_hash(), singly.state_hash());
     }
 
     /// Runs that reach the state a second time under higher indices change nothing, and have the same outcomes.

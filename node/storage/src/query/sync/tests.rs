@@ -133,15 +133,18 @@ impl DeviceData {
             EffectKind::Conversation { conversation } => {
                 self.summary(&reader.summary(ME, *conversation).unwrap().unwrap());
             }
-            EffectKind::Person { user } if *user == ME => {
+            EffectKind::Person(person) if person.user == ME => {
                 self.account = reader.profile(ME).unwrap().or(self.account.take())
             }
-            EffectKind::Person { user } => self.person(&reader.person(*user).unwrap().unwrap()),
+            EffectKind::Person(person) => self.person(person),
             EffectKind::Account { .. } => self.account = reader.profile(ME).unwrap(),
             EffectKind::Records { user } => {
                 assert_eq!(*user, ME, "only the user's own records are sent");
                 let changed = records::changed(&reader.connection, ME, effect.id - 1, 1).unwrap();
                 self.record(&changed[0].1);
+            }
+            EffectKind::Room { .. } | EffectKind::Membership { .. } | EffectKind::RoomRead { .. } => {
+                panic!("no step creates a room")
             }
             EffectKind::DeviceRevoked { .. } | EffectKind::MembersChanged => {}
         }
@@ -483,13 +486,13 @@ fn conversations_are_sorted_by_newest_message_with_empty_ones_last() {
         Step::Open(ME, 4),
     ]);
     let ids = |skip, count| {
-        let (summaries, more) = fixture.reader.summaries(ME, skip, count).unwrap();
+        let (summaries, more) = fixture.reader.summaries(ME, skip, count, false).unwrap();
         (summaries.iter().map(|summary| summary.conversation).collect::<Vec<_>>(), more)
     };
     assert_eq!(ids(0, 10), (vec![2, 3, 4, 1], false));
     assert_eq!(ids(1, 2), (vec![3, 4], true));
     assert_eq!(ids(9, 2), (vec![], false));
-    let (summaries, _) = fixture.reader.summaries(ME, 0, 10).unwrap();
+    let (summaries, _) = fixture.reader.summaries(ME, 0, 10, false).unwrap();
     assert_eq!(summaries[0].newest.as_ref().unwrap().number, 2);
     assert_eq!(summaries[1].members.len(), 1, "a notebook");
     assert_eq!(fixture.reader.unread_total(ME).unwrap(), 1);
