@@ -47,9 +47,9 @@ pub struct Queries {
     fault_latch: FaultLatch,
     writer: Option<ApplyThread>,
     queue_key: (Network, ConnNumber),
-    /// Reader of [`Queries::on_this_thread`].
+    /// Reader of [`Queries::on_this_thread`], and the number of its queries.
     #[cfg(test)]
-    reader: Option<Arc<Mutex<StateReader>>>,
+    reader: Option<Arc<Mutex<(StateReader, usize)>>>,
 }
 
 /// Owner of the threads, which end when this value is dropped.
@@ -125,8 +125,14 @@ impl Queries {
     /// Runs every query synchronously on the calling thread, so that results arrive in a deterministic order.
     #[cfg(test)]
     pub(crate) fn on_this_thread(path: &Path) -> Queries {
-        let reader = Some(Arc::new(Mutex::new(StateReader::open(path).unwrap())));
+        let reader = Some(Arc::new(Mutex::new((StateReader::open(path).unwrap(), 0))));
         Queries { reader, ..Queries::start(path, 0, FaultLatch::default()).unwrap() }
+    }
+
+    /// Number of queries that [`Queries::on_this_thread`] has run.
+    #[cfg(test)]
+    pub(crate) fn count(&self) -> usize {
+        self.reader.as_ref().expect("only these queries are counted").lock().unwrap().1
     }
 
     /// A handle to the same threads, whose queries are queued under the key of one connection.
@@ -166,7 +172,9 @@ impl Queries {
     fn push(&self, job: QueryJob) {
         #[cfg(test)]
         if let Some(reader) = &self.reader {
-            return job(&reader.lock().unwrap());
+            let (reader, count) = &mut *reader.lock().unwrap();
+            *count += 1;
+            return job(reader);
         }
         let (network, connection) = self.queue_key;
         let displaced = self.handle.0.lock().queue.push(network, connection, job);

@@ -10,6 +10,7 @@ mod order;
 mod pushes;
 mod rate_limiting;
 mod retention;
+mod rooms;
 mod sessions;
 mod v2;
 mod without_quorum;
@@ -146,6 +147,7 @@ impl Cluster for FakeCluster {
 /// Running service, with the replies and events that its clients have received.
 struct Server {
     cluster: FakeCluster,
+    queries: Queries,
     gap: Arc<applied::Gap>,
     batches: mpsc::Sender<InputBatch>,
     outgoing: mpsc::Receiver<Vec<Outgoing>>,
@@ -179,6 +181,11 @@ impl Server {
             Some(seed) => (Clock::manual(START_MS), Entropy::seeded(seed)),
             None => (Clock::system(), Entropy::system()),
         };
+        Server::start_with(clock, entropy, seed.is_some(), Policy { signup_open, rates }, quota)
+    }
+
+    /// Starts a service. With `inline_queries` its queries run on its own thread, and are counted.
+    fn start_with(clock: Clock, entropy: Entropy, inline_queries: bool, policy: Policy, quota: Quota) -> Server {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let (completed, completions) = mpsc::channel(4096);
@@ -199,12 +206,12 @@ impl Server {
             unsupported: None,
         };
         let cluster = FakeCluster { inner: Arc::new(Mutex::new(inner)) };
-        let policy = Policy { signup_open, rates };
         let mut backend =
             Backend { rate_limits: RateLimits::new(policy, clock), quota, ..backend(&cluster, &path, clock, entropy) };
-        if seed.is_some() {
+        if inline_queries {
             backend.queries = Queries::on_this_thread(&path);
         }
+        let queries = backend.queries.clone();
         let (batches, input) = mpsc::channel(16);
         let (send, outgoing) = mpsc::channel(65_536);
         let node_names = NodeNames { cluster: "cluster".into(), node: "alpha".into() };
@@ -218,7 +225,8 @@ impl Server {
         let (_, gossip_rx) = mpsc::channel(1);
         let (_, called) = mpsc::channel(1);
         tokio::spawn(service.run(Inputs { batches: input, called, completions, applied, gossip_rx }, None));
-        Server { cluster, gap, batches, outgoing, received: HashMap::new(), sent: Vec::new(), next_slot: 0, directory }
+        let (received, sent) = Default::default();
+        Server { cluster, queries, gap, batches, outgoing, received, sent, next_slot: 0, directory }
     }
 
     fn with<T>(&self, look: impl FnOnce(&mut Inner) -> T) -> T {
@@ -275,10 +283,16 @@ impl Server {
             if let Some(next) = self.received.entry(client.conn).or_default().pop_front() {
                 return next;
             }
-            for one in self.outgoing.recv().await.expect("the service runs") {
-                self.sent.push((one.conn, one.bytes.clone()));
-                self.received.entry(one.conn).or_default().push_back(one);
-            }
+            let batch = self.outgoing.recv().await.expect("the service runs");
+            self.file(batch);
+        }
+    }
+
+    /// Sorts replies and events by connection.
+    fn file(&mut self, batch: Vec<Outgoing>) {
+        for one in batch {
+            self.sent.push((one.conn, one.bytes.to_vec()));
+            self.received.entry(one.conn).or_default().push_back(one);
         }
     }
 

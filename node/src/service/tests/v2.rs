@@ -87,7 +87,7 @@ impl Server {
 }
 
 /// Decodes a node's frame and converts it to JSON, whatever its codec.
-fn read(codec: Codec, bytes: &mut [u8]) -> Value {
+pub(super) fn read(codec: Codec, bytes: &mut [u8]) -> Value {
     let frame: FromNode<'_> = codec.decode(frame::body(codec, bytes)).unwrap();
     let mut json = Vec::new();
     Codec::Json2.encode_to_vec(&frame, &mut json).unwrap();
@@ -295,7 +295,8 @@ async fn plaintext_call_may_send_a_password_but_gets_no_token() {
     let mut server = Server::start().await;
     let client = Client { conn: ConnId::of_call(1), codec: Codec::Samira2 };
     let origin = Origin { network: Network::V4([127, 0, 0, 1]), connection: ConnKey::Channel(1) };
-    let called = Event::Called { conn: client.conn, origin, secure: Security::Plain, who: None, listens: false };
+    let options = crate::bridge::CallOptions::default();
+    let called = Event::Called { conn: client.conn, origin, secure: Security::Plain, who: None, options };
     server.send_batch(vec![called], Vec::new()).await;
     let session = server.request(client, "signup", json!({"username": "alice", "password": PASSWORD})).await;
     assert_eq!(session["session"]["username"], "alice", "{session}");

@@ -1,0 +1,56 @@
+//! Typing and presence in rooms.
+
+use super::*;
+
+#[tokio::test]
+async fn typing_goes_only_to_members_who_watch_the_room() {
+    let (mut node, [ann, bob, cai, eve]) = Node::with_users(["ann", "bob", "cai", "eve"]).await;
+    let room = node.create(ann, json!({"name": "town", "public": true}), &[bob, cai]).await;
+    let other = node.create(ann, json!({"name": "other"}), &[bob, cai]).await;
+    let phone = node.listen(bob, json!({"rooms": true})).await;
+    for (user, conversation) in [(ann, room), (bob, room), (cai, other), (eve, room)] {
+        node.ask(user, "watch", json!({"conversation": conversation})).await;
+    }
+    node.forget_events();
+    node.get(ann, "typing", json!({"conversation": room, "on": true})).await;
+    assert_eq!(node.pushed(bob), json!([{"typing": {"conversation": room, "user": ann.id, "on": true}}]));
+    for user in [ann, phone, cai, eve] {
+        assert_eq!(node.pushed(user), json!([]), "{}", user.name);
+    }
+    node.get(bob, "watch", json!({})).await;
+    node.get(cai, "typing", json!({"conversation": room, "on": true})).await;
+    assert_eq!((kinds(&node.pushed(ann)), node.pushed(bob)), (vec!["typing"], json!([])));
+}
+
+#[tokio::test]
+async fn presence_is_visible_to_members_of_the_watched_room() {
+    let (mut node, [ann, bob, cai, eve]) = Node::with_users(["ann", "bob", "cai", "eve"]).await;
+    let room = node.create(ann, json!({"name": "town", "public": true}), &[bob, cai]).await;
+    for (watcher, conversation, expected) in [(bob, 0, vec![]), (bob, room, vec![ann.id]), (eve, room, vec![])] {
+        let others = if watcher.id == eve.id { [ann, bob] } else { [ann, eve] };
+        node.ask(watcher, "watch", json!({"users": ids(&others), "conversation": conversation})).await;
+        let events = node.pushed(watcher);
+        let online: Vec<_> = list(&events).iter().filter_map(|event| event["presence"]["user"].as_u64()).collect();
+        assert_eq!(online, expected, "{} in {conversation}", watcher.name);
+    }
+}
+
+#[tokio::test]
+async fn removed_member_no_longer_sees_presence() {
+    let (mut node, [ann, bob, cai]) = Node::with_users(["ann", "bob", "cai"]).await;
+    let dee = node.apply(|machine| machine.add_account("dee")).await;
+    let created = json!({"room": {"name": "team"}, "users": [bob.id, cai.id, dee]});
+    let room = int(&node.write(ann, "create", created).await["conversation"]);
+    for watcher in [bob, cai] {
+        node.get(watcher, "watch", json!({"users": [dee], "conversation": room})).await;
+    }
+    node.set_role(ann, room, &[bob], Role::Out).await;
+    node.forget_events();
+    let who = wire::session::server::Identity { user: dee, device: 1, read_only: false };
+    let origin = Origin::of_socket(ann.client.conn, Ipv4Addr::LOCALHOST.into());
+    let options = crate::bridge::CallOptions { listens: true, ..Default::default() };
+    let called = Event::Called { conn: ConnId::of_call(1), origin, secure: Security::Plain, who: Some(who), options };
+    node.server.send_batch(vec![called], Vec::new()).await;
+    node.settle().await;
+    assert_eq!((kinds(&node.pushed(cai)), node.pushed(bob)), (vec!["presence"], json!([])));
+}
