@@ -14,21 +14,21 @@ use tests::{Running, oracle, wait_for, wait_until};
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 /// Exit codes, which scripts rely on.
-const REFUSED: i32 = 1;
-const USAGE: i32 = 2;
+pub(crate) const REFUSED: i32 = 1;
+pub(crate) const USAGE: i32 = 2;
 const UNREACHABLE: i32 = 3;
 const NOT_LOGGED_IN: i32 = 4;
 const OUTPUT_FAILED: i32 = 5;
 
 /// A person at a terminal, with a profile.
-struct Terminal {
+pub(crate) struct Terminal {
     name: &'static str,
     profile: PathBuf,
     link: String,
 }
 
 /// Exit code and output of one run.
-struct Ran {
+pub(crate) struct Ran {
     code: i32,
     out: String,
     err: String,
@@ -42,21 +42,21 @@ impl Ran {
     }
 
     #[track_caller]
-    fn done(self) -> String {
+    pub(crate) fn done(self) -> String {
         assert_eq!(self.code, 0, "{}{}", self.out, self.err);
         self.out
     }
 
     /// Checks that the command ended with this code, and that its error message contains `text`.
     #[track_caller]
-    fn failed(self, code: i32, text: &str) {
+    pub(crate) fn failed(self, code: i32, text: &str) {
         assert_eq!(self.code, code, "{}{}", self.out, self.err);
         assert!(self.err.contains(text), "`{text}` was expected: {}", self.err);
     }
 
     /// Lines of the output, each a JSON object.
     #[track_caller]
-    fn json(self) -> Vec<Value> {
+    pub(crate) fn json(self) -> Vec<Value> {
         self.done().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
     }
 
@@ -85,7 +85,7 @@ impl Terminal {
         command
     }
 
-    fn chat(&self, words: &[&str]) -> Ran {
+    pub(crate) fn chat(&self, words: &[&str]) -> Ran {
         Ran::of(&mut self.command(words))
     }
 
@@ -106,15 +106,15 @@ impl Terminal {
 }
 
 /// A running `chat tail`, with the lines it prints.
-struct Tail {
-    _process: Running,
-    lines: Receiver<String>,
+pub(crate) struct Tail {
+    pub(crate) process: Running,
+    pub(crate) lines: Receiver<String>,
 }
 
 impl Tail {
-    fn start(person: &Terminal, words: &[&str]) -> Self {
+    pub(crate) fn start(person: &Terminal, words: &[&str]) -> Self {
         let mut process = Running(person.command(words).stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap());
-        Self { lines: process.lines(), _process: process }
+        Self { lines: process.lines(), process }
     }
 
     /// Reads lines until one is a message with this text.
@@ -128,7 +128,7 @@ impl Tail {
 }
 
 /// Starts a cluster with an account for each of these people, who use its first node.
-fn signed_up<const N: usize>(nodes: usize, names: [&'static str; N]) -> (Cluster, [Terminal; N]) {
+pub(crate) fn signed_up<const N: usize>(nodes: usize, names: [&'static str; N]) -> (Cluster, [Terminal; N]) {
     let cluster = Cluster::start(nodes);
     let people = names.map(|name| Terminal::new(&cluster, name, 0));
     people.iter().for_each(|person| drop(person.chat(&["signup", person.name]).done()));
@@ -348,7 +348,7 @@ fn send_is_forwarded_to_the_tail_that_holds_the_profile() {
     assert_eq!(ann.chat(&["send", "bob", "--queue", "in the queue"]).done(), "queued\n");
     tail.until("in the queue");
     ann.chat(&["send", "nobody", "x"]).failed(REFUSED, "nobody");
-    ann.chat(&["send", "#nobody", "x"]).failed(USAGE, "number");
+    ann.chat(&["send", "#nobody", "x"]).failed(REFUSED, "chat room list");
     cluster.nodes[0].stop();
     wait_until("the tail to notice", || ann.chat(&["status", "--timeout", "500ms"]).code == UNREACHABLE);
     // A sender takes back its own message, and no other.

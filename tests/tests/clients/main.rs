@@ -4,17 +4,21 @@
 
 mod accessibility;
 mod chat_binary;
+mod chat_rooms;
 mod client_devices;
 mod contract;
 mod desktop;
+mod desktop_rooms;
 mod firmware;
 mod grpc;
 mod grpc_python;
+mod grpc_rooms;
 mod grpc_writes;
 mod legacy;
 mod legacy_long_use;
 mod names;
 mod python_client;
+mod rooms;
 mod serial;
 mod small_frames;
 mod texts;
