@@ -128,6 +128,17 @@ impl Picture {
         self.pixels[y * self.width + x]
     }
 
+    /// Saves the picture in the PPM format, and creates the directory for it.
+    ///
+    /// # Panics
+    /// When the file cannot be written.
+    pub fn save(&self, path: &Path) {
+        let mut bytes = format!("P6 {} {} 255\n", self.width, self.pixels.len() / self.width).into_bytes();
+        bytes.extend(self.pixels.iter().flat_map(|pixel| pixel.to_be_bytes().into_iter().skip(1)));
+        let created = path.parent().map_or(Ok(()), fs::create_dir_all);
+        created.and_then(|()| fs::write(path, bytes)).expect("the picture can be written");
+    }
+
     /// Number of distinct colours. Anti-aliased text alone yields dozens.
     pub fn colours(&self) -> usize {
         let mut colours = self.pixels.clone();

@@ -35,7 +35,7 @@ fn open_login_page<'s>(screen: &'s Screen, profile: &Path, cluster: &Cluster) ->
 }
 
 /// Fills in the form of the login page. The password is the name, as on the devices of other tests.
-fn sign_up(window: &Window<'_>, name: &str, nickname: &str) {
+pub(crate) fn sign_up(window: &Window<'_>, name: &str, nickname: &str) {
     let before = window.picture().at(SIDEBAR.0, SIDEBAR.1);
     window.write(name);
     window.press("Tab");
@@ -74,7 +74,7 @@ fn find(window: &Window<'_>, name: &str, title: &str) {
 }
 
 /// Types a message into the open conversation and sends it.
-fn say(window: &Window<'_>, text: &str) {
+pub(crate) fn say(window: &Window<'_>, text: &str) {
     window.write(text);
     window.press("Return");
 }

@@ -69,9 +69,16 @@ impl Chat {
         let me = model.me();
         if let Some(found) = model.conversations.get(&id) {
             let read = found.read(me).max(found.cleared);
-            let first = found.messages.range(read + 1..).find(|(_, message)| message.sender != me && !message.deleted);
+            let is_unread = |message: &Message| message.sender != me && !message.deleted && message.notice.is_none();
+            let first = found.messages.range(read + 1..).find(|(_, message)| is_unread(message));
             chat.new_from = first.map(|(&number, _)| number);
             chat.new_count = found.unread(me);
+            // A device may lack the first unread messages of a room. They are fetched when they are shown.
+            let first = chat.new_from.unwrap_or(found.last_number);
+            let is_in_memory = read + 1 >= found.tail_from(me) && found.spans.covers(read + 1, first);
+            if found.room.is_some() && chat.new_count > 0 && !is_in_memory {
+                chat.new_from = Some(read + 1);
+            }
         }
         chat.refresh(model);
         chat
@@ -226,6 +233,8 @@ impl Chat {
 pub enum RowContent<'m> {
     /// Message of the conversation. Own messages come with their delivery status.
     Message(&'m Message, Option<Delivery>),
+    /// Notice in a room, with its wording. That is empty if this build does not know the event.
+    Notice(&'m Message, String),
     /// Pending message, with its delivery status.
     Outgoing(&'m Outgoing, Delivery),
     /// Gap where messages may be missing.
@@ -263,7 +272,23 @@ impl<'m> RowContent<'m> {
                 }
                 _ => None,
             },
-            RowContent::Gap | RowContent::Backlog(_) => None,
+            RowContent::Notice(..) | RowContent::Gap | RowContent::Backlog(_) => None,
+        }
+    }
+
+    /// Time of the message or notice, in Unix milliseconds.
+    pub fn time_ms(&self) -> Option<u64> {
+        match self {
+            RowContent::Notice(message, _) => Some(message.time_ms),
+            _ => self.body().map(|body| body.time_ms),
+        }
+    }
+
+    /// Text of the message or notice, for the clipboard.
+    pub fn text(&self) -> Option<String> {
+        match self {
+            RowContent::Notice(_, text) => Some(text.clone()),
+            _ => self.body().map(|body| body.text.to_owned()),
         }
     }
 

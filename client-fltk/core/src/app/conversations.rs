@@ -5,9 +5,10 @@ use std::cmp::Reverse;
 use wire::v2::Request;
 use wire::v2::request::Pin;
 
-use super::{App, Msg, Tab};
+use super::panel::state::{Change, Input, Screen};
+use super::{App, Msg, Tab, rooms};
 use crate::command::Command;
-use crate::model::{Model, Record, is_orphaned};
+use crate::model::{Model, Record, Role, is_orphaned};
 
 /// Whether the user has pinned a conversation, on any device. A pin that is still in the outbox counts.
 pub fn is_pinned(model: &Model, conversation: u64) -> bool {
@@ -21,11 +22,13 @@ pub fn pin(conversation: u64, pinned: bool) -> Command {
 }
 
 /// Ids of all conversations in the order of the list. Pinned ones come before the others. In each group the one with
-/// the newest message is first, and those without a message are last.
+/// the newest message is first, and those without a message are last. Notices count only in a room that has nothing
+/// else, so that a new room is easy to find.
 pub fn in_order(model: &Model) -> Vec<u64> {
     let mut all: Vec<_> = model.conversations.values().collect();
     all.sort_by_cached_key(|found| {
-        Reverse((is_pinned(model, found.id), found.newest().map_or(0, |message| message.id), found.id))
+        let newest = found.newest().or_else(|| found.messages.values().rfind(|message| message.notice.is_some()));
+        Reverse((is_pinned(model, found.id), newest.map_or(0, |message| message.id), found.id))
     });
     all.into_iter().map(|found| found.id).collect()
 }
@@ -43,17 +46,27 @@ pub struct Action {
 
 /// Actions on the open conversation, in the order of its menu. Empty if none is shown.
 pub fn actions(app: &App) -> Vec<Action> {
-    let Some(chat) = app.chat.as_ref().filter(|_| app.tab != Tab::Settings) else { return Vec::new() };
+    let is_covered = app.tab == Tab::Settings || app.panel.screen().is_some_and(|screen| !screen.is_of_room());
+    let Some(chat) = app.chat.as_ref().filter(|_| !is_covered) else { return Vec::new() };
     let mut actions = vec![
         Action { label: "Jump to newest", shortcut: None, msg: Msg::Newest },
         Action { label: "Select messages", shortcut: None, msg: Msg::StartSelection(None) },
-        Action { label: "Clear conversation…", shortcut: None, msg: Msg::Clear },
     ];
+    if app.model.room(chat.id).is_none_or(|room| room.role.is_member()) {
+        actions.push(Action { label: "Clear conversation…", shortcut: None, msg: Msg::Clear });
+    }
     // The cluster does not know an orphaned conversation, so it cannot store a pin for it.
     if !is_orphaned(chat.id) {
         let pinned = is_pinned(&app.model, chat.id);
         let label = if pinned { "Unpin conversation" } else { "Pin conversation" };
         actions.insert(2, Action { label, shortcut: Some('p'), msg: Msg::Command(pin(chat.id, !pinned)) });
+    }
+    if let Some(room) = rooms::open(app) {
+        let show = |label, shortcut, screen| Action { label, shortcut, msg: Msg::Panel(Input::Show(screen)) };
+        actions.push(show("Members", Some('u'), Screen::Members));
+        actions.extend(rooms::may_add(room).then(|| show("Add people", Some('d'), Screen::Add)));
+        actions.extend((room.role >= Role::Moderator).then(|| show("Room settings", Some('e'), Screen::Settings)));
+        actions.push(show("Leave room…", None, Screen::Confirm(Change::Leave)));
     }
     actions
 }

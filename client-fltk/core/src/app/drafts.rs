@@ -48,6 +48,12 @@ impl Drafts {
         true
     }
 
+    /// Drops the draft of a conversation that no longer exists.
+    pub fn forget(&mut self, conversation: u64) {
+        self.texts.remove(&conversation);
+        self.unsaved.remove(&conversation);
+    }
+
     /// Marks a draft that the driver does not have, so that it is sent again.
     pub fn not_saved(&mut self, conversation: u64, now_ms: u64) {
         self.unsaved.insert(conversation);

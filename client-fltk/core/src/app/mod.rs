@@ -3,13 +3,17 @@
 //!
 //! [`msg`] lists inputs and actions, and [`update()`] is the only function that handles inputs. [`sending`] handles
 //! Enter in the composer, [`conversations`] has the order of the list and the menu, [`chat`] the open conversation,
-//! [`drafts`] the unsent texts, and [`strings`] the UI strings.
+//! [`drafts`] the unsent texts, [`rooms`] the user's permissions in a room, [`panel`] the screens about rooms, and
+//! [`strings`] the UI strings.
 
+mod avatar;
 pub mod chat;
 pub mod conversations;
 mod drafts;
 mod login;
 pub mod msg;
+pub mod panel;
+pub mod rooms;
 pub mod sending;
 mod settings;
 pub mod strings;
@@ -19,13 +23,15 @@ pub mod update;
 
 use wire::names::Pattern;
 
-use crate::model::{LinkState, Model, Person, is_orphaned, only};
+use crate::model::{LinkState, Model, Person, WriteState, is_orphaned, only};
 
+pub use avatar::Avatar;
 pub use chat::Chat;
 use chat::{RowContent, RowId};
 pub use drafts::Drafts;
 pub use login::{LoginField, LoginForm};
 pub use msg::{Cmd, Msg, Purpose, Setting};
+use panel::state::Panel;
 pub use settings::{Settings, Theme};
 pub use update::update;
 
@@ -62,6 +68,8 @@ pub struct App {
     pub search: Search,
     /// Open conversation, if there is one.
     pub chat: Option<Chat>,
+    /// Screens about rooms, beside or in place of the conversation.
+    pub panel: Panel,
     /// Texts that were typed and not sent.
     pub drafts: Drafts,
     /// State of the settings page.
@@ -81,6 +89,8 @@ pub struct App {
     pub broken: Option<String>,
     wants_attention: bool,
     watched: Vec<u64>,
+    /// Room that the driver knows to be in view.
+    viewed: Option<u64>,
     typing_until_ms: u64,
 }
 
@@ -196,6 +206,8 @@ pub enum Top {
     Selecting,
     /// The search.
     Search,
+    /// The screen on top of the panel.
+    Panel,
     /// The settings page.
     Settings,
     /// The open conversation.
@@ -211,6 +223,7 @@ impl App {
             () if self.server.is_some() && self.is_started => Some(Top::Server),
             () if self.is_selecting() => Some(Top::Selecting),
             () if !self.search.text.is_empty() => Some(Top::Search),
+            () if self.panel.screen().is_some() => Some(Top::Panel),
             () if self.tab == Tab::Settings => Some(Top::Settings),
             () => self.chat.as_ref().map(|_| Top::Chat),
         }
@@ -220,6 +233,11 @@ impl App {
     fn open_prompt(&mut self, prompt: Confirmation) {
         self.prompt = Some(prompt);
         self.prompted_ms = self.now_ms;
+    }
+
+    /// Whether the user cannot have read the last prompt yet.
+    fn is_too_soon(&self) -> bool {
+        self.now_ms < self.prompted_ms.saturating_add(CONFIRM_DELAY_MS)
     }
 
     /// Page that is shown now.
@@ -253,7 +271,12 @@ impl App {
         Some(match row_id {
             RowId::Message(number) => {
                 let message = model.conversations.get(&id)?.messages.get(&number).filter(|message| !message.deleted)?;
-                RowContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, number)))
+                match message.notice {
+                    Some(_) => RowContent::Notice(message, model.notice_text(message).unwrap_or_default()),
+                    None => {
+                        RowContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, number)))
+                    }
+                }
             }
             RowId::Outgoing(key) => {
                 let outgoing = model.outbox.get(&key)?;
@@ -307,8 +330,30 @@ impl App {
             (_, false) => "No matches. Try fewer letters, or * as a wildcard.".to_owned(),
             (true, true) => "Nobody else has an account yet.".to_owned(),
             (false, true) if !self.model.synced && self.model.cursor == 0 => "Loading…".to_owned(),
-            (false, true) => "No conversations yet. Find somebody under People.".to_owned(),
+            (false, true) => "No conversations yet.".to_owned(),
         })
+    }
+
+    /// Whether the list is empty because the user has no conversations, so that the first steps are offered.
+    pub fn is_new_user(&self) -> bool {
+        let is_loaded = self.model.synced || self.model.cursor > 0;
+        is_loaded && self.model.conversations.is_empty() && self.tab != Tab::People && self.search.text.is_empty()
+    }
+
+    /// Text of a message on one line, for the list. In a room it begins with the name of the sender `by`.
+    pub fn preview(&self, conversation: u64, by: Option<u64>, text: &str) -> String {
+        match by.filter(|&user| user != self.model.me() && self.model.room(conversation).is_some()) {
+            Some(user) => format!("{}: {}", self.model.name(user), strings::one_line(text)),
+            None => strings::one_line(text),
+        }
+    }
+
+    /// Why the last message that the user wrote in the open conversation was refused.
+    pub fn refusal(&self) -> Option<String> {
+        match &self.model.outgoing(self.chat.as_ref()?.id).last()?.state {
+            WriteState::Refused(refusal) => Some(strings::sentence(&format!("not sent: {}", refusal.text))),
+            _ => None,
+        }
     }
 
     /// Title of the window, with the number of unread messages.
@@ -317,10 +362,10 @@ impl App {
             0 => String::new(),
             unread => format!("({unread}) "),
         };
-        match &self.chat {
-            Some(chat) if self.page() == Page::Main => format!("{unread}{} – Samira", self.model.title(chat.id)),
-            _ => format!("{unread}Samira"),
-        }
+        let is_covered = self.panel.screen().is_some_and(|screen| !screen.is_of_room());
+        let chat = self.chat.as_ref().filter(|_| !is_covered).map(|chat| self.model.title(chat.id));
+        let parts = panel::form::title(self).into_iter().chain(chat).filter(|_| self.page() == Page::Main);
+        format!("{unread}{}Samira", parts.map(|part| part + " – ").collect::<String>())
     }
 
     /// Newest message of others in the open conversation, as screen readers say it.
@@ -337,10 +382,14 @@ impl App {
         self.model.people.get(only(members.keys().filter(|&&user| user != me))?)
     }
 
-    /// Text under the name of a conversation, with the presence of the other member.
+    /// Text under the name of a conversation, with the presence of the other member, or the size and topic of a room.
     pub fn presence(&self, conversation: u64) -> String {
         match self.peer(conversation) {
             _ if is_orphaned(conversation) => "no longer on the servers".to_owned(),
+            _ if let Some(room) = self.model.room(conversation) => match room.role.is_member() {
+                true => rooms::summary(&room.settings),
+                false => "not a member".to_owned(),
+            },
             Some(person) if person.gone => "deleted their account".to_owned(),
             _ if self.model.link.state != LinkState::Online => "status unknown".to_owned(),
             Some(person) if self.model.is_online(person.user) => "online".to_owned(),
@@ -358,7 +407,8 @@ impl App {
         match names.len() {
             0 => None,
             1 => Some(format!("{} is typing…", names[0])),
-            _ => Some(format!("{} are typing…", names.join(" and "))),
+            2 => Some(format!("{} are typing…", names.join(" and "))),
+            count => Some(format!("{} and {} others are typing…", names[0], count - 1)),
         }
     }
 

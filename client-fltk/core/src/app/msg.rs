@@ -1,5 +1,6 @@
 //! Inputs to the application state, and the actions that it returns.
 
+use super::panel::state::{Change, Input};
 use super::{Tab, Theme};
 use crate::command::{Answer, Command, Failure};
 use crate::model::{Delta, Model};
@@ -57,6 +58,8 @@ pub enum Msg {
     Uncover,
     /// The user wants to search.
     Find,
+    /// The user opens the panel, or has done something in it.
+    Panel(Input),
 
     /// The user sends a message. Its text was taken out of the composer, which belonged to this conversation.
     Send { conversation: u64, text: String },
@@ -86,7 +89,7 @@ pub enum Msg {
     Toggle(u64),
     /// The user copies the text of all selected messages.
     CopySelected,
-    /// The user deletes the selected messages. Only own messages can be deleted.
+    /// The user deletes the selected messages. Only a moderator can delete those of others.
     DeleteSelected,
     /// The user deletes this message.
     DeleteOne(u64),
@@ -189,6 +192,20 @@ pub enum Purpose {
     People {
         /// Number of the search. Answers to an older one are ignored.
         serial: u64,
+    },
+    /// Fetches the list on the panel.
+    Listing {
+        /// Number of the request. Answers to an older one are ignored.
+        serial: u64,
+        /// True for a further page, and false for the first.
+        is_next: bool,
+    },
+    /// Changes a room.
+    Room {
+        /// Id of the panel's screen that shows the result.
+        page: u64,
+        /// What is changed.
+        change: Change,
     },
     /// Changes a setting of the account.
     Setting(Setting),

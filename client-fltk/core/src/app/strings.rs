@@ -165,6 +165,20 @@ pub fn count(count: u64, thing: &str) -> String {
     if count == 1 { format!("1 {thing}") } else { format!("{count} {thing}s") }
 }
 
+/// Joins the parts that are not empty: `3 members · Sensors`.
+pub fn dotted<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · ")
+}
+
+/// Pattern for the text of a search field. Without wildcards it matches any part of a name.
+pub fn pattern(typed: &str) -> String {
+    match typed.trim().trim_start_matches('@') {
+        "" => String::new(),
+        text if text.contains(['*', '?']) => text.to_owned(),
+        text => format!("*{text}*"),
+    }
+}
+
 /// Initial for an avatar.
 pub fn initial(name: &str) -> String {
     let letter = name.chars().find(|c| c.is_alphanumeric()).or_else(|| name.chars().next());

@@ -32,7 +32,7 @@ fn started(model: Model) -> App {
 }
 
 /// Creates the state of a user who is logged in and connected, and has no conversations.
-fn app() -> App {
+pub(super) fn app() -> App {
     let mut model = model();
     model.apply_all(&[link(LinkState::Online), Delta::Cursor { cursor: 1, synced: true }]);
     let mut app = started(model);
@@ -40,7 +40,7 @@ fn app() -> App {
     app
 }
 
-fn receive(app: &mut App, deltas: Vec<Delta>) {
+pub(super) fn receive(app: &mut App, deltas: Vec<Delta>) {
     update(app, Msg::Changed(deltas), NOW);
 }
 
@@ -65,7 +65,7 @@ fn with_read_messages(count: u64) -> App {
     app
 }
 
-fn commands(cmds: &[Cmd]) -> Vec<&Command> {
+pub(super) fn commands(cmds: &[Cmd]) -> Vec<&Command> {
     let asked = cmds.iter().filter_map(|cmd| match cmd {
         Cmd::Ask(Command::Watch(_), _) => None,
         Cmd::Ask(command, _) => Some(command),
@@ -86,7 +86,7 @@ fn written(text: &str) -> Cmd {
     Cmd::Write { conversation: CHAT, text: text.into() }
 }
 
-fn refused(code: Code, text: &str) -> Result<Answer, Failure> {
+pub(super) fn refused(code: Code, text: &str) -> Result<Answer, Failure> {
     Err(Failure::Refused(Refusal { code, text: text.into() }))
 }
 

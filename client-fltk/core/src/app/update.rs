@@ -2,16 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use wire::limits::{ITEMS_PER_REQUEST_MAX, VIEW_LIMIT_MAX};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, VIEW_LIMIT_MAX, WATCHED_MAX};
 use wire::v2::Code;
 
-use super::chat::PAGE;
+use super::chat::{PAGE, RowId};
+use super::panel::state::Input;
+use super::panel::update::{self as panel, Outcome};
 use super::{
-    App, CONFIRM_DELAY_MS, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Search, Setting, Settings,
-    TYPING_REPEAT_MS, Tab, Top, conversations, sending, strings,
+    App, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Search, Setting, Settings, TYPING_REPEAT_MS,
+    Tab, Top, conversations, rooms, sending, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
-use crate::model::{Delta, LinkState, Write, is_orphaned};
+use crate::model::{Delta, LinkState, Message, MessageSource, Role, Write, is_orphaned};
 
 /// Applies one input to the state. `now_ms` is the time in Unix milliseconds.
 pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
@@ -19,6 +21,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     let (page, before) = (app.page(), app.chat.as_ref().map(|chat| chat.id));
     // No other input changes the people or the number of unread messages.
     let is_model_change = matches!(msg, Msg::Started(_) | Msg::Changed(_));
+    let is_listing = matches!(msg, Msg::Answered(Purpose::Listing { .. }, _));
     let unread = if is_model_change { app.model.unread_total() } else { 0 };
     let mut cmds = Vec::new();
     match msg {
@@ -26,6 +29,8 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             app.drafts = Drafts::from_disk(model.drafts.clone());
             app.model = *model;
             app.is_started = true;
+            // A new driver knows neither.
+            (app.watched, app.viewed) = (Vec::new(), None);
             app.server = None;
             app.login.is_signup = app.model.account.is_none();
             app.wants_login = app.model.link.state != LinkState::Online;
@@ -37,10 +42,14 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         }
         Msg::Changed(deltas) => {
             let was_online = app.model.link.state == LinkState::Online;
+            let membership_before = membership(app);
             changed(app, &deltas);
-            if !was_online && app.model.link.state == LinkState::Online {
+            let is_back = !was_online && app.model.link.state == LinkState::Online;
+            if is_back {
                 cmds.extend(ask_again(app));
             }
+            let is_outdated = is_back || membership(app) != membership_before;
+            cmds.extend(panel::changed(app, is_outdated));
         }
         Msg::Answered(purpose, outcome) => cmds.extend(answered(app, purpose, outcome)),
         Msg::Broken(why) => app.broken = Some(strings::sentence(&why)),
@@ -67,6 +76,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::ReadOffline => app.wants_login = false,
         Msg::Tab(tab) => {
             app.tab = tab;
+            app.panel.close();
             app.search.text.clear();
             if tab == Tab::Settings {
                 app.settings.result = None;
@@ -101,7 +111,9 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Uncover => {
             app.prompt = None;
             app.chat = None;
+            app.panel.close();
         }
+        Msg::Panel(input) => cmds.extend(panel::input(app, input)),
         Msg::Find => {
             if app.tab == Tab::Settings {
                 app.tab = Tab::Chats;
@@ -142,7 +154,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::DeleteAccount { password } if password.is_empty() => {
             app.settings.show_result(Setting::Account, false, "Enter your password.");
         }
-        Msg::DeleteAccount { .. } if app.settings.loss.is_some() && is_too_soon(app) => {}
+        Msg::DeleteAccount { .. } if app.settings.loss.is_some() && app.is_too_soon() => {}
         Msg::DeleteAccount { password } => {
             let confirm = app.settings.loss.is_some();
             app.settings.waiting = Some(Setting::Account);
@@ -166,13 +178,19 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         app.notice = None;
         app.login.error = None;
         app.login.waiting = false;
+        app.panel.close();
         cmds.push(Cmd::FocusFirst);
     }
     if app.chat.as_ref().map(|chat| chat.id) != before {
         cmds.extend(app.drafts.save());
     }
     cmds.extend(app.drafts.save_due(now_ms));
-    if is_model_change || app.page() != page {
+    let viewed = app.chat.as_ref().map(|chat| chat.id).filter(|&id| rooms::joined(&app.model, id).is_some());
+    let is_other_view = std::mem::replace(&mut app.viewed, viewed) != viewed;
+    if is_other_view {
+        cmds.push(Cmd::Ask(Command::View(viewed), Purpose::Nothing));
+    }
+    if is_model_change || is_listing || is_other_view || app.page() != page {
         watch(app, &mut cmds);
     }
     let arrived = is_model_change && page == Page::Main && app.model.unread_total() > unread;
@@ -183,8 +201,23 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     cmds
 }
 
+/// Values that change when the members of the open room do: its size, the user's role, and the number of the newest
+/// notice in memory.
+fn membership(app: &App) -> Option<(u64, Role, Option<u64>)> {
+    app.panel.screen().filter(|screen| screen.is_of_room())?;
+    let found = app.model.conversations.get(&app.chat.as_ref()?.id)?;
+    let notice = found.messages.values().rfind(|message| message.notice.is_some());
+    found.room.as_ref().map(|room| (room.settings.size, room.role, notice.map(|notice| notice.number)))
+}
+
 fn changed(app: &mut App, deltas: &[Delta]) {
+    let room = app.chat.as_ref().and_then(|chat| Some((chat.id, app.model.room(chat.id)?.settings.name.clone())));
     app.model.apply_all(deltas);
+    if let Some((id, name)) = room.filter(|(id, _)| !app.model.conversations.contains_key(id)) {
+        (app.chat, app.prompt) = (None, None);
+        app.drafts.forget(id);
+        app.notice = Some(format!("The room “{name}” was deleted."));
+    }
     if deltas.iter().any(|delta| matches!(delta, Delta::Wipe)) {
         app.chat = None;
         app.drafts = Drafts::default();
@@ -211,7 +244,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     // A user who has written here, on any device, has seen the new messages.
     let me = app.model.me();
     for delta in deltas {
-        if let Delta::Message { conversation, message, source: crate::model::MessageSource::Stream } = delta
+        if let Delta::Message { conversation, message, source: MessageSource::Stream } = delta
             && *conversation == chat.id
             && message.sender == me
         {
@@ -248,6 +281,7 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     }
     app.prompt = None;
     app.notice = None;
+    app.panel.close();
     if app.chat.as_ref().is_some_and(|chat| chat.id == id) {
         cmds.push(Cmd::FocusFirst);
         return cmds;
@@ -261,18 +295,19 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
 }
 
 /// Leaves the part of the window that is on top.
-fn back(app: &mut App) -> Option<Cmd> {
+fn back(app: &mut App) -> Vec<Cmd> {
     match app.on_top() {
         Some(Top::Confirmation) => app.prompt = None,
         Some(Top::Notice) => app.notice = None,
         Some(Top::Server) => app.server = None,
         Some(Top::Selecting) => app.chat.iter_mut().for_each(Chat::end_selection),
-        Some(Top::Search) => return end_search(app),
+        Some(Top::Search) => return end_search(app).into_iter().collect(),
+        Some(Top::Panel) => return panel::input(app, Input::Back),
         Some(Top::Settings) => app.tab = Tab::Chats,
         Some(Top::Chat) => app.chat = None,
         None => {}
     }
-    None
+    Vec::new()
 }
 
 /// Ends a search, so that the list shows everybody again.
@@ -303,11 +338,7 @@ fn search(app: &mut App) -> Option<Cmd> {
 /// Requests the next page of the current search.
 fn ask_people(app: &App) -> Cmd {
     let (skip, serial) = (app.search.people.len() as u64, app.search.serial);
-    let pattern = match app.search.text.trim() {
-        "" => String::new(),
-        text if text.contains(['*', '?']) => text.to_owned(),
-        text => format!("*{text}*"),
-    };
+    let pattern = strings::pattern(&app.search.text);
     Cmd::Ask(Command::Users { pattern, skip, limit: PEOPLE_PAGE }, Purpose::People { serial })
 }
 
@@ -364,22 +395,25 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             }
         }
         Msg::CopySelected => {
-            let texts: Vec<_> = chat.selected.iter().filter_map(|number| Some(&*messages?.get(number)?.text)).collect();
-            let text = texts.join("\n");
+            let numbers = std::mem::take(&mut chat.selected);
             chat.end_selection();
-            return vec![Cmd::Copy(text)];
+            let texts: Vec<_> = numbers.into_iter().filter_map(|one| app.shown(RowId::Message(one))?.text()).collect();
+            return vec![Cmd::Copy(texts.join("\n"))];
         }
         Msg::DeleteSelected | Msg::DeleteOne(_) => {
-            let me = app.model.me();
-            let is_own = |number: &u64| messages.and_then(|all| all.get(number)).is_some_and(|one| one.sender == me);
+            let may_delete = |message: &Message| rooms::may_delete(&app.model, conversation, message);
+            let is_allowed = |number: &u64| messages.and_then(|all| all.get(number)).is_some_and(may_delete);
             let wanted = match msg {
                 Msg::DeleteOne(number) => vec![number],
                 _ => chat.selected.iter().copied().collect(),
             };
-            let own: Vec<_> = wanted.into_iter().filter(is_own).collect();
-            match own.len() {
+            let allowed: Vec<_> = wanted.into_iter().filter(is_allowed).collect();
+            match allowed.len() {
+                0 if app.model.room(conversation).is_some() && rooms::open(app).is_none() => {
+                    app.notice = Some("Only members can delete messages.".to_owned())
+                }
                 0 => app.notice = Some("You can only delete your own messages.".to_owned()),
-                1..=ITEMS_PER_REQUEST_MAX => app.open_prompt(Confirmation::Delete(own)),
+                1..=ITEMS_PER_REQUEST_MAX => app.open_prompt(Confirmation::Delete(allowed)),
                 _ => app.notice = Some(format!("At most {ITEMS_PER_REQUEST_MAX} messages can be deleted at once.")),
             }
         }
@@ -407,15 +441,10 @@ fn fetch(chat: &mut Chat, before: u64) -> Cmd {
     Cmd::Ask(Command::History { conversation, before, limit: PAGE }, Purpose::History { conversation, before })
 }
 
-/// Whether the user cannot have read the prompt yet.
-fn is_too_soon(app: &App) -> bool {
-    app.now_ms < app.prompted_ms.saturating_add(CONFIRM_DELAY_MS)
-}
-
 fn confirm(app: &mut App) -> Vec<Cmd> {
     // Parts of a text destroy nothing, so they may be sent as fast as somebody types.
     let destroys = !matches!(app.prompt, Some(Confirmation::Parts(_)));
-    if destroys && is_too_soon(app) {
+    if destroys && app.is_too_soon() {
         return Vec::new();
     }
     let Some(prompt) = app.prompt.take() else { return Vec::new() };
@@ -447,7 +476,8 @@ fn typed(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     vec![Cmd::Ask(Command::Typing { conversation, on: true }, Purpose::Nothing)]
 }
 
-/// Sets the users whose presence is needed, which are the members of the first conversations in the list.
+/// Sets the users whose presence is needed, which are those on the panel, and the members of the first conversations
+/// in the list.
 fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
     if app.page() != Page::Main {
         return;
@@ -457,8 +487,9 @@ fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
     let members = listed.iter().filter_map(|id| app.model.conversations.get(id)).flat_map(|one| one.members.keys());
     // Somebody in several conversations counts once.
     let mut seen = BTreeSet::new();
-    let others = members.copied().filter(|&user| user != me && !is_orphaned(user) && seen.insert(user));
-    let mut wanted: Vec<_> = others.take(ITEMS_PER_REQUEST_MAX).collect();
+    let mut is_new = |user: &u64| *user != me && !is_orphaned(*user) && seen.insert(*user);
+    let mut wanted: Vec<_> = members.copied().filter(&mut is_new).take(ITEMS_PER_REQUEST_MAX).collect();
+    wanted.extend(app.panel.members().filter(is_new).take(WATCHED_MAX - wanted.len()));
     wanted.sort_unstable();
     if wanted != app.watched {
         app.watched.clone_from(&wanted);
@@ -499,6 +530,15 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
             }
         }
         (Purpose::People { .. }, _) => {}
+        (Purpose::Listing { serial, is_next }, outcome) => return panel::listed(app, serial, is_next, outcome),
+        (Purpose::Room { page, change }, outcome) => match panel::applied(app, page, change, outcome) {
+            Outcome::Cmds(cmds) => return cmds,
+            Outcome::Open(id, screen) => {
+                let mut cmds = open(app, id);
+                cmds.extend(screen.into_iter().flat_map(|screen| panel::input(app, Input::Show(screen))));
+                return cmds;
+            }
+        },
         (Purpose::Setting(Setting::Password), Ok(_)) => {
             app.settings.show_result(Setting::Password, true, "Changed. Other devices have to log in again.");
             return vec![Cmd::ClearSettings, Cmd::Ask(Command::Devices, Purpose::Devices)];

@@ -1,5 +1,6 @@
 //! Draws shapes and text on FLTK's current surface.
 
+use client_core::app::Avatar;
 use client_core::app::strings::initial;
 use client_core::model::Delivery;
 use fltk::draw;
@@ -192,13 +193,38 @@ pub(crate) fn avatar(username: &str, shown: &str, gone: bool, (x, y): (i32, i32)
     centered(&initial(shown), Rect::new(x, y, sizes::AVATAR, sizes::AVATAR), BOLD, palette.on_fill);
 }
 
-/// Draws a number on a badge that ends at `right`. Returns the left edge of the badge.
-pub(crate) fn badge(count: u64, right: i32, y: i32, palette: &Palette) -> i32 {
-    let shown = if count > 9999 { "9999+".to_owned() } else { count.to_string() };
-    let width = (SMALL_BOLD.width(&shown).ceil() as i32 + 12).max(20);
+/// Draws the avatar of a person or a room. Presence is shown if the colour of the `ground` around it is given.
+pub(crate) fn picture(picture: &Avatar, (x, y): (i32, i32), ground: Option<Rgb>, palette: &Palette) {
+    match picture {
+        Avatar::Person { username, name, is_gone, is_online } => {
+            avatar(username, name, *is_gone, (x, y), palette);
+            if let Some(ground) = ground.filter(|_| *is_online) {
+                circle(x + 26, y + 26, 12, ground);
+                circle(x + 28, y + 28, 8, palette.good_text);
+            }
+        }
+        Avatar::Room { name, is_public, is_inactive } => {
+            let rect = Rect::new(x, y, sizes::AVATAR, sizes::AVATAR);
+            let rgb = if *is_inactive { palette.avatar_gone } else { palette.avatar(name) };
+            rounded(rect, 10, rgb);
+            if *is_public {
+                return centered("#", rect, Face { bold: true, size: 18 }, palette.on_fill);
+            }
+            // A padlock: the shackle, its hole, and the body.
+            rounded(Rect::new(x + 13, y + 9, 10, 14), 5, palette.on_fill);
+            rounded(Rect::new(x + 15, y + 11, 6, 10), 3, rgb);
+            rounded(Rect::new(x + 11, y + 16, 14, 10), 2, palette.on_fill);
+        }
+    }
+}
+
+/// Draws a count on a badge that ends at `right`. Returns the left edge of the badge.
+pub(crate) fn badge(count: &str, right: i32, y: i32, palette: &Palette) -> i32 {
+    let shown = if count.len() > 4 { "9999+" } else { count };
+    let width = (SMALL_BOLD.width(shown).ceil() as i32 + 12).max(20);
     let rect = Rect::new(right - width, y, width, 18);
     rounded(rect, 9, palette.accent_fill);
-    centered(&shown, rect, SMALL_BOLD, palette.on_fill);
+    centered(shown, rect, SMALL_BOLD, palette.on_fill);
     rect.x
 }
 

@@ -28,6 +28,10 @@ pub(crate) const ROW: i32 = 58;
 pub(crate) const SIDEBAR: i32 = 300;
 /// Width from which on a window shows the sidebar and a conversation side by side.
 pub(crate) const WIDE: i32 = 680;
+/// Width of the panel beside a room.
+pub(crate) const PANEL: i32 = 340;
+/// Width from which on a window shows the panel beside the room, and not in its place.
+pub(crate) const WIDE_WITH_PANEL: i32 = 1_040;
 /// Width of a form on a page of its own.
 pub(crate) const FORM: i32 = 340;
 /// Width of a message at most.

@@ -101,6 +101,8 @@ impl Accessibility {
     pub(super) fn turn(&mut self, ui: &Ui, window: &Window) {
         while let Ok(request) = self.requests.try_recv() {
             act(ui, &request);
+            // What the action has posted is handled in the next turn, which nothing else may cause.
+            app::awake();
         }
         self.adapter.update_window_focus_state(ui.app().has_focus);
         let (is_wanted, mut is_described) = (self.is_wanted.load(Relaxed), false);

@@ -1,4 +1,5 @@
-//! The conversation view: header, banner, timeline and composer. A confirmation prompt replaces the composer.
+//! The conversation view: header, banner, timeline and composer. A confirmation prompt replaces the composer, and so
+//! does the reason why the user cannot post in a room.
 
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
@@ -6,8 +7,9 @@ use std::rc::Rc;
 
 use accesskit::Role;
 use client_core::app::conversations::{self, Action};
+use client_core::app::panel::{Input, Screen};
 use client_core::app::sending::long_draft;
-use client_core::app::{App, Msg, strings};
+use client_core::app::{App, Avatar, Msg, rooms, strings};
 use client_core::model::is_orphaned;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
@@ -47,6 +49,9 @@ const FIELD_MIN: i32 = 120;
 /// Height of the line above the composer, which shows who types.
 const TYPING: i32 = 24;
 
+/// Width of the button beside the reason why the user cannot post.
+const INSTEAD: i32 = 104;
+
 pub(super) struct Chat {
     pub(super) group: Group,
     head: Widget,
@@ -54,6 +59,7 @@ pub(super) struct Chat {
     head_right: Rc<Cell<i32>>,
     back: Button,
     select: Button,
+    members: Button,
     copy: Button,
     delete: Button,
     cancel_selection: Button,
@@ -70,6 +76,8 @@ pub(super) struct Chat {
     /// Conversation that the text in the composer is for.
     recipient: Rc<Cell<u64>>,
     send: Button,
+    /// Button beside the reason why the user cannot post.
+    instead: Button,
     confirm: Button,
     cancel: Button,
 }
@@ -88,6 +96,10 @@ impl Chat {
         AccessibleText::add(ui, &head, Role::Status, true, App::newest_message);
         let back = Button::new(ui, Style::Link, "‹ Back", || Msg::Back);
         let select = Button::new(ui, Style::Quiet, "Select", || Msg::StartSelection(None));
+        let members = Button::with_state(ui, Style::Quiet, "Members", |app| match app.panel.screen() {
+            Some(Screen::Members) => Msg::Panel(Input::Close),
+            _ => Msg::Panel(Input::Show(Screen::Members)),
+        });
         let copy = Button::new(ui, Style::Quiet, "Copy", || Msg::CopySelected);
         let delete = Button::new(ui, Style::Quiet, "Delete…", || Msg::DeleteSelected);
         let cancel_selection = Button::new(ui, Style::Link, "Cancel", || Msg::Back);
@@ -108,6 +120,7 @@ impl Chat {
         AccessibleText::add(ui, &typing, Role::Status, true, |app| notice(app).map(Cow::into_owned));
         let foot = canvas(ui, draw_foot);
         AccessibleText::add(ui, &foot, Role::Alert, true, |app| app.prompt.as_ref().map(|prompt| prompt.texts().0));
+        AccessibleText::add(ui, &foot, Role::Status, true, |app| rooms::why_read_only(app).map(str::to_owned));
         let mut composer = Composer::new(ui);
         let recipient = Rc::new(Cell::new(0));
         {
@@ -148,6 +161,8 @@ impl Chat {
                 sent()
             })
         };
+        let action = |app: &App| rooms::read_only_action(app).map_or(Msg::Tick, |(_, msg)| msg);
+        let instead = Button::with_state(ui, Style::Plain, "", action);
         let confirm = Button::new(ui, Style::Danger, "", || Msg::Confirm);
         let cancel = {
             let composer = RefCell::new(composer.clone());
@@ -163,6 +178,7 @@ impl Chat {
             head_right,
             back,
             select,
+            members,
             copy,
             delete,
             cancel_selection,
@@ -178,6 +194,7 @@ impl Chat {
             composer,
             recipient,
             send,
+            instead,
             confirm,
             cancel,
         }
@@ -231,7 +248,9 @@ impl Chat {
             show(&mut **button, fits);
         };
         bar(&mut self.more, is_open && !is_selecting, 40, name + NAME_MIN);
-        bar(&mut self.select, is_open && !is_selecting, 64, least + BESIDE_AVATAR);
+        let is_member = rooms::open(app).is_some();
+        bar(&mut self.members, is_member && !is_selecting, 80, least + BESIDE_AVATAR);
+        bar(&mut self.select, is_open && !is_member && !is_selecting, 64, least + BESIDE_AVATAR);
         bar(&mut self.cancel_selection, is_selecting, 70, least);
         bar(&mut self.delete, is_selecting, 76, least);
         bar(&mut self.copy, is_selecting, 60, least);
@@ -262,7 +281,8 @@ impl Chat {
         let beside = w - 50 - send;
         let has_send = beside >= FIELD_MIN;
         let field = if has_send { beside } else { w - 40 };
-        let lines = self.composer_lines(field);
+        let is_read_only = rooms::why_read_only(app).is_some();
+        let lines = if is_read_only { 1 } else { self.composer_lines(field) };
         let above = match prompt {
             Some(prompt) if PLAIN.width(&prompt.texts().0) > f64::from(w - 60 - confirm - cancel) => PROMPT,
             _ => 0,
@@ -290,10 +310,23 @@ impl Chat {
             (false, "Notes") => "Write a note".to_owned(),
             (false, title) => format!("Message {title}"),
         });
-        self.composer.shown(is_open && !has_prompt);
+        let action = rooms::read_only_action(app).filter(|_| !has_prompt);
+        // FLTK would give focus to the first button of the window, which the next typed space would press.
+        if is_read_only && self.composer.has_focus() {
+            self.timeline.focus();
+        }
+        let can_write = is_open && !has_prompt && !is_read_only;
+        self.composer.shown(can_write);
+        if let Some((label, _)) = &action {
+            self.instead.set_text(label);
+            self.instead.resize(x + w - 20 - INSTEAD, y + h - 56, INSTEAD, sizes::FIELD);
+        } else if self.instead.has_focus() {
+            self.focus();
+        }
+        show(&mut *self.instead, action.is_some());
         self.composer.enable(!gone);
         self.send.enable(!gone);
-        show(&mut *self.send, is_open && !has_prompt && has_send);
+        show(&mut *self.send, can_write && has_send);
         self.confirm.resize(x + w - 20 - confirm, y + h - 13 - 46, confirm, 46);
         self.cancel.resize(x + w - 30 - confirm - cancel, y + h - 13 - 46, cancel, 46);
         let had_prompt = self.confirm.visible();
@@ -302,7 +335,7 @@ impl Chat {
         if has_prompt && !had_prompt {
             let _ = self.confirm.take_focus();
         } else if had_prompt && !has_prompt && is_open {
-            self.composer.focus();
+            self.focus();
         }
         show(&mut self.foot, is_open);
     }
@@ -324,7 +357,15 @@ impl Chat {
     pub(super) fn write(&mut self, conversation: u64, text: &str) {
         self.recipient.set(conversation);
         self.composer.set_value(text);
+        self.focus();
+    }
+
+    /// Focuses the composer, or the messages if the user cannot write.
+    pub(super) fn focus(&mut self) {
         self.composer.focus();
+        if !self.composer.has_focus() {
+            self.timeline.focus();
+        }
     }
 }
 
@@ -341,10 +382,10 @@ fn offer(app: &App) -> Option<(&'static str, Msg)> {
     }
 }
 
-/// Error of the last action, or else a hint about the text in the composer.
+/// Error of the last action, or else a hint about the text in the composer, or why a message was refused.
 fn notice(app: &App) -> Option<Cow<'_, str>> {
     let draft = || long_draft(app.drafts.of(app.chat.as_ref()?.id)).map(Cow::Owned);
-    app.notice.as_deref().map(Cow::Borrowed).or_else(draft)
+    app.notice.as_deref().map(Cow::Borrowed).or_else(draft).or_else(|| app.refusal().map(Cow::Owned))
 }
 
 /// Shows the menu of the conversation.
@@ -379,11 +420,9 @@ fn draw_head(head: &Widget, right: i32, ui: &Ui) {
     }
     let peer = app.peer(chat.id);
     let title = app.model.title(chat.id);
-    let name = peer.map_or(title.as_str(), |person| person.username.as_str());
     let has_avatar = right - left >= BESIDE_AVATAR + NAME_MIN;
     if has_avatar {
-        let gone = peer.is_some_and(|person| person.gone);
-        paint::avatar(name, &title, gone, (left, rect.y + 12), palette);
+        paint::picture(&Avatar::of_conversation(&app, chat.id), (left, rect.y + 12), None, palette);
     }
     let beside = left + if has_avatar { BESIDE_AVATAR } else { 0 };
     let text = Rect::new(beside, rect.y + 10, right - 8 - beside, 20);
@@ -439,5 +478,8 @@ fn draw_foot(foot: &Widget, ui: &Ui) {
             false => (rect.w - 240, rect.h),
         };
         paint::line(&words, Rect::new(rect.x + 20, rect.y, width, height), PLAIN, palette.text);
+    } else if let Some(why) = rooms::why_read_only(&app) {
+        let button = rooms::read_only_action(&app).map_or(0, |_| INSTEAD + 12);
+        paint::paragraph(why, Rect::new(rect.x + 20, rect.y, rect.w - 40 - button, rect.h), PLAIN, palette.text_dim);
     }
 }

@@ -182,6 +182,10 @@ impl Composer {
         let _ = self.editor.take_focus();
     }
 
+    pub(super) fn has_focus(&self) -> bool {
+        self.editor.has_focus()
+    }
+
     pub(super) fn enable(&mut self, enabled: bool) {
         enable(&mut self.group, enabled);
     }

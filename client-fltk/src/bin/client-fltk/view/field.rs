@@ -81,8 +81,13 @@ impl Field {
 
     /// Sets the name for screen readers, if the hint does not serve as one.
     pub(super) fn named(self, name: &str) -> Self {
-        name.clone_into(&mut self.name.borrow_mut());
+        self.set_name(name);
         self
+    }
+
+    /// Changes the name for screen readers. If it is empty, the hint serves as one.
+    pub(super) fn set_name(&self, name: &str) {
+        name.clone_into(&mut self.name.borrow_mut());
     }
 
     /// Calls `handle` with each event, before the field itself. If it returns true, nothing else is done.

@@ -1,6 +1,7 @@
 //! Key bindings. [`in_window`] has the global ones; the others depend on which widget has focus. Keys that are not
 //! listed here are left to FLTK.
 
+use client_core::app::panel::Screen;
 use client_core::app::{App, Msg, Tab, conversations};
 use fltk::app;
 use fltk::enums::Key;
@@ -8,13 +9,15 @@ use fltk::enums::Key;
 const SPACE: Key = Key::from_char(' ');
 const C: Key = Key::from_char('c');
 const K: Key = Key::from_char('k');
+const N: Key = Key::from_char('n');
 const Q: Key = Key::from_char('q');
+const R: Key = Key::from_char('r');
 const ONE: Key = Key::from_char('1');
 const TWO: Key = Key::from_char('2');
 const THREE: Key = Key::from_char('3');
 
 /// Action of a key in the whole window.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum InWindow {
     /// Cancel a prompt, selection or search, and return to the composer.
     Leave,
@@ -22,6 +25,8 @@ pub(super) enum InWindow {
     /// Search conversations and people.
     Find,
     Open(Tab),
+    /// Open the panel.
+    Show(Screen),
     /// Open the conversation so many places below the present one.
     Step(i32),
 }
@@ -81,6 +86,8 @@ pub(super) fn in_window() -> Option<InWindow> {
         Key::Down if alt => InWindow::Step(1),
         Q if ctrl => InWindow::Quit,
         K if ctrl => InWindow::Find,
+        N if ctrl => InWindow::Show(Screen::Create),
+        R if ctrl => InWindow::Show(Screen::Directory),
         ONE if ctrl => InWindow::Open(Tab::Chats),
         TWO if ctrl => InWindow::Open(Tab::People),
         THREE if ctrl => InWindow::Open(Tab::Settings),
@@ -116,6 +123,16 @@ pub(super) fn in_list() -> Option<InList> {
     }
 }
 
+/// Action of a key in the rows of the panel, where Tab and Space work as they do between widgets.
+pub(super) fn in_form() -> Option<InList> {
+    match app::event_key() {
+        Key::Tab if app::is_event_shift() => Some(InList::Up),
+        Key::Tab => Some(InList::Down),
+        SPACE => Some(InList::Open),
+        _ => in_list(),
+    }
+}
+
 /// `is_empty` tells whether the field has no text, in which the arrow could move.
 pub(super) fn in_composer(is_empty: bool) -> Option<InComposer> {
     match app::event_key() {
@@ -141,6 +158,7 @@ pub(super) fn in_messages() -> Option<InMessages> {
         Key::End => InMessages::Newest,
         Key::Delete => InMessages::Delete,
         Key::Menu => InMessages::Menu,
+        Key::F10 if app::is_event_shift() => InMessages::Menu,
         SPACE => InMessages::Select,
         C if app::is_event_ctrl() => InMessages::Copy,
         _ => return None,

@@ -6,8 +6,8 @@ use std::rc::Rc;
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::chat::RowContent;
 use client_core::app::conversations::is_pinned;
-use client_core::app::{App, Listed, Msg, Tab, strings};
-use client_core::model::{Delivery, LinkState};
+use client_core::app::{App, Avatar, Listed, Msg, Tab, strings};
+use client_core::model::Delivery;
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -161,10 +161,11 @@ fn accessible_label(app: &App, listed: Listed<'_>) -> String {
             let last = app.model.conversations.get(&id).and_then(|found| found.newest());
             let parts = [
                 app.model.title(id),
+                if app.model.room(id).is_some() { "room".to_owned() } else { String::new() },
                 if is_pinned(&app.model, id) { "pinned".to_owned() } else { String::new() },
-                if unread > 0 { format!("{unread} unread") } else { String::new() },
+                if unread > 0 { format!("{} unread", app.model.unread_label(id)) } else { String::new() },
                 if app.drafts.of(id).is_empty() { String::new() } else { "draft".to_owned() },
-                last.map_or_else(String::new, |last| strings::one_line(&last.text)),
+                last.map_or_else(String::new, |last| app.preview(id, Some(last.sender), &last.text)),
             ];
             parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
         }
@@ -340,15 +341,10 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
 
 fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     let Some(found) = app.model.conversations.get(&id) else { return };
-    let (title, peer) = (app.model.title(id), app.peer(id));
-    let gone = peer.is_some_and(|person| person.gone);
-    let name = peer.map_or(title.as_str(), |person| person.username.as_str());
-    paint::avatar(name, &title, gone, (rect.x + sizes::PAD, rect.y + 11), palette);
-    let is_online = app.model.link.state == LinkState::Online;
-    if is_online && peer.is_some_and(|person| app.model.is_online(person.user)) {
-        paint::circle(rect.x + sizes::PAD + 26, rect.y + 37, 11, palette.panel);
-        paint::circle(rect.x + sizes::PAD + 28, rect.y + 39, 8, palette.good_text);
-    }
+    let (title, room) = (app.model.title(id), app.model.room(id));
+    let gone = app.peer(id).is_some_and(|person| person.gone) || room.is_some_and(|room| !room.role.is_member());
+    let at = (rect.x + sizes::PAD, rect.y + 11);
+    paint::picture(&Avatar::of_conversation(app, id), at, Some(palette.panel), palette);
     let (left, mut right) = (rect.x + 64, rect.x + rect.w - sizes::PAD);
     let last = match app.model.outgoing(id).last() {
         Some(outgoing) => Some(RowContent::Outgoing(outgoing, Delivery::Queued)),
@@ -370,17 +366,18 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     if is_pinned(&app.model, id) {
         right = pushpin(right, rect.y + 33, palette) - 8;
     }
-    let unread = app.model.unread(id);
-    if unread > 0 {
-        right = paint::badge(unread, right, rect.y + 30, palette) - 8;
+    if app.model.unread(id) > 0 {
+        right = paint::badge(&app.model.unread_label(id), right, rect.y + 30, palette) - 8;
     }
     let mut left = left;
     let is_open = app.chat.as_ref().is_some_and(|chat| chat.id == id);
     let draft = Some(app.drafts.of(id)).filter(|draft| !draft.is_empty() && !is_open);
     let typing = app.typing(id);
     let text = match (body, &typing, draft) {
+        (_, Some(typing), _) if room.is_some() => typing.clone(),
         (_, Some(_), _) => "typing…".to_owned(),
         (_, _, Some(draft)) => format!("Draft: {}", strings::one_line(draft)),
+        (None, ..) if room.is_some() => app.presence(id),
         (None, ..) => String::new(),
         (Some(body), ..) => {
             if let Some(delivery) = body.delivery {
@@ -391,7 +388,7 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
                 }
                 left += paint::DELIVERY_WIDTH + 2;
             }
-            strings::one_line(body.text)
+            app.preview(id, body.by, body.text)
         }
     };
     let rgb = if typing.is_some() || draft.is_some() { palette.accent } else { palette.text_dim };

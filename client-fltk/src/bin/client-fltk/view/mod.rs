@@ -1,9 +1,9 @@
 //! Widgets of the window. Each view is created once, and its `sync` updates it from the state. Callbacks change nothing
 //! themselves, but report what the user has done ([`Ui::post`]).
 //!
-//! [`shell`] has the window, and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`] and [`settings`]
-//! are its parts, made of [`button`] and [`field`]. [`timeline`] and [`list`] draw their own rows. [`keys`] says
-//! what each key does, and [`accessibility`] describes everything to screen readers.
+//! [`shell`] has the window, and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`], [`panel`] and
+//! [`settings`] are its parts, made of [`button`] and [`field`]. [`timeline`] and [`list`] draw their own rows. [`keys`]
+//! says what each key does, and [`accessibility`] describes everything to screen readers.
 
 mod accessibility;
 mod attention;
@@ -15,6 +15,7 @@ mod icon;
 mod keys;
 mod list;
 mod login;
+mod panel;
 mod server;
 mod settings;
 pub(crate) mod shell;

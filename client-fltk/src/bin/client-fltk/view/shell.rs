@@ -1,5 +1,7 @@
 //! The top-level window, which switches between the pages.
 
+use accesskit::Role;
+use client_core::app::panel::{Input, Screen};
 use client_core::app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top};
 use fltk::app;
 use fltk::enums::{Event, FrameType};
@@ -7,12 +9,13 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 use fltk::window::Window;
 
-use super::accessibility::Accessibility;
+use super::accessibility::{Accessibility, AccessibleText};
 use super::attention::Attention;
 use super::chat::Chat;
 use super::composer::Composer;
 use super::keys::{self, InWindow};
 use super::login::LoginPage;
+use super::panel::Panel;
 use super::server::Server;
 use super::settings::Settings;
 use super::sidebar::Sidebar;
@@ -41,6 +44,8 @@ pub(crate) struct Shell {
     chat: Chat,
     settings: Settings,
     blank: Widget,
+    /// The panel with the line at its left edge. They are created when it is first opened.
+    panel: Option<(Panel, Widget)>,
     page: Option<Page>,
     theme: Option<Theme>,
     attention: Attention,
@@ -61,15 +66,17 @@ impl Shell {
         let server = Server::new(ui);
         let login = LoginPage::new(ui);
         let sidebar = Sidebar::new(ui);
-        let divider = canvas(ui, |line, ui| paint::vertical(line.x(), line.y(), line.h(), ui.palette().line));
+        let divider = divider(ui);
         let chat = Chat::new(ui, frames);
         let settings = Settings::new(ui);
         let blank = canvas(ui, |blank, ui| {
             let (rect, palette) = (paint::Rect::of(blank), ui.palette());
             paint::fill(rect, palette.surface);
-            let words = "Select a conversation, or find somebody under People.";
+            let app = ui.app();
+            let words = app.notice.as_deref().unwrap_or("Select a conversation, or find somebody under People.");
             paint::paragraph(words, rect.inset(40), paint::PLAIN, palette.text_dim);
         });
+        AccessibleText::add(ui, &blank, Role::Status, true, |app| app.notice.clone());
         window.end();
         window.make_resizable(true);
         window.resizable(&Widget::default());
@@ -107,6 +114,7 @@ impl Shell {
             chat,
             settings,
             blank,
+            panel: None,
             page: None,
             theme: None,
             attention: Attention::default(),
@@ -132,6 +140,9 @@ impl Shell {
                 }
                 if self.settings.group.visible() {
                     self.settings.sync(&self.ui);
+                }
+                if let Some((panel, _)) = &mut self.panel {
+                    panel.sync(&self.ui);
                 }
             }
         }
@@ -179,7 +190,10 @@ impl Shell {
         match page {
             Page::Server | Page::Broken => self.server.focus(),
             Page::Login => self.login.focus(&self.ui),
-            Page::Main if is_open => self.chat.composer.focus(),
+            Page::Main if let Some((panel, _)) = self.panel.as_mut().filter(|(panel, _)| panel.group.visible()) => {
+                panel.focus()
+            }
+            Page::Main if is_open => self.chat.focus(),
             Page::Main => self.sidebar.search.focus(),
         }
     }
@@ -212,9 +226,22 @@ impl Shell {
         let is_narrow = is_narrow(w);
         let is_main = page == Page::Main;
         let settings = is_main && tab == Tab::Settings;
-        let sidebar = is_main && (!is_narrow || !(is_open || settings));
-        let chat = is_main && is_open && !settings;
-        let blank = is_main && !is_narrow && !is_open && !settings;
+        let is_of_room = self.ui.app().panel.screen().map(Screen::is_of_room);
+        let has_panel = is_main && is_of_room.is_some();
+        let is_beside = is_of_room == Some(true) && w >= sizes::WIDE_WITH_PANEL;
+        let is_covered = settings || (has_panel && !is_beside);
+        let sidebar = is_main && (!is_narrow || !(is_open || is_covered));
+        let chat = is_main && is_open && !is_covered;
+        let blank = is_main && !is_narrow && !is_open && !is_covered;
+        if has_panel && self.panel.is_none() {
+            self.window.begin();
+            self.panel = Some((Panel::new(&self.ui), divider(&self.ui)));
+            self.window.end();
+        }
+        if let Some((panel, divider)) = &mut self.panel {
+            show(&mut panel.group, has_panel);
+            show(divider, has_panel && is_beside);
+        }
         show(&mut self.server.group, matches!(page, Page::Server | Page::Broken));
         show(&mut self.login.group, page == Page::Login);
         show(&mut self.sidebar.group, sidebar);
@@ -227,15 +254,27 @@ impl Shell {
             Page::Login => self.login.place(&self.ui, paint::Rect::new(0, 0, w, h)),
             Page::Main => {
                 let left = if is_narrow { w } else { sizes::SIDEBAR };
-                self.sidebar.place(0, 0, left, h);
+                self.sidebar.place(0, 0, left, h, self.ui.app().is_new_user());
                 self.divider.resize(left, 0, 1, h);
                 let x = if is_narrow { 0 } else { left + 1 };
-                self.chat.place(x, 0, w - x, h, is_narrow);
+                let right = if is_beside { w - sizes::PANEL - 1 } else { w };
+                self.chat.place(x, 0, right - x, h, is_narrow);
+                if let Some((panel, divider)) = &mut self.panel {
+                    let from = if is_beside { right + 1 } else { x };
+                    divider.resize(right, 0, 1, h);
+                    panel.group.widget_resize(from, 0, w - from, h);
+                }
                 self.settings.place(x, 0, w - x, h, is_narrow);
                 self.blank.resize(x, 0, w - x, h);
+                self.blank.redraw();
             }
         }
     }
+}
+
+/// Creates a vertical line between two parts of the window.
+fn divider(ui: &Ui) -> Widget {
+    canvas(ui, |line, ui| paint::vertical(line.x(), line.y(), line.h(), ui.palette().line))
 }
 
 /// Handles a key that works in the whole window. Returns whether there was one.
@@ -264,6 +303,7 @@ fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
         InWindow::Quit => app::quit(),
         _ if !is_main => return false,
         InWindow::Step(by) => ui.post(Msg::Step(by)),
+        InWindow::Show(screen) => ui.post(Msg::Panel(Input::Show(screen))),
         InWindow::Open(Tab::Settings) => ui.post(Msg::Tab(Tab::Settings)),
         InWindow::Find | InWindow::Open(_) => {
             if is_narrow {

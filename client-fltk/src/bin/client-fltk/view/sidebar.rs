@@ -1,6 +1,7 @@
 //! Sidebar with the user's name, the search field, the list, and three tabs.
 
 use accesskit::Role;
+use client_core::app::panel::{Input, Screen};
 use client_core::app::{Msg, Tab, strings};
 use client_core::model::LinkState;
 use fltk::enums::{Event, FrameType};
@@ -20,12 +21,20 @@ use crate::look::sizes;
 /// Width of the button for a user who is logged out.
 const LOG_IN: i32 = 84;
 
+/// Width of the button for the directory.
+const ROOMS: i32 = 68;
+
+/// Height of the empty list, above the buttons for a new user.
+const EMPTY: i32 = 104;
+
 pub(super) struct Sidebar {
     pub(super) group: Group,
     head: Widget,
     log_in: Button,
+    rooms: Button,
     pub(super) search: Field,
     pub(super) list: List,
+    first_steps: [Button; 3],
     foot: Widget,
     tabs: [(Tab, Button); 3],
 }
@@ -39,6 +48,9 @@ impl Sidebar {
             Some(format!("{nickname}, {}", strings::status(&app.model)))
         });
         let log_in = Button::new(ui, Style::Primary, "Log in", || Msg::LogIn);
+        let panel = |screen: Screen| move || Msg::Panel(Input::Show(screen.clone()));
+        // It comes before the search field, so that Tab and the arrow keys move between that field and the list.
+        let rooms = Button::new(ui, Style::Plain, "Rooms", panel(Screen::Directory));
         let mut search = Field::new(ui, FieldKind::Line, "Search  ·  Ctrl+K");
         let list = List::new(ui);
         {
@@ -56,6 +68,11 @@ impl Sidebar {
                 true
             });
         }
+        let first_steps = [
+            Button::new(ui, Style::Primary, "Find people", || Msg::Tab(Tab::People)),
+            Button::new(ui, Style::Plain, "Browse rooms", panel(Screen::Directory)),
+            Button::new(ui, Style::Plain, "Create a room", panel(Screen::Create)),
+        ];
         let foot = canvas(ui, |foot, ui| {
             paint::fill(Rect::of(foot), ui.palette().panel);
             paint::horizontal(foot.x(), foot.y(), foot.w(), ui.palette().line);
@@ -63,16 +80,21 @@ impl Sidebar {
         let tab = |tab, label| (tab, Button::new(ui, Style::Tab, label, move || Msg::Tab(tab)));
         let tabs = [tab(Tab::Chats, "Chats"), tab(Tab::People, "People"), tab(Tab::Settings, "Settings")];
         super::end_group(&group);
-        Self { group, head, log_in, search, list, foot, tabs }
+        Self { group, head, log_in, rooms, search, list, first_steps, foot, tabs }
     }
 
-    pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32) {
+    pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, is_new_user: bool) {
         self.group.widget_resize(x, y, w, h);
         self.head.resize(x, y, w, 64);
         self.log_in.resize(x + w - sizes::PAD - LOG_IN, y + 14, LOG_IN, 36);
-        self.search.place(x + 12, y + 64, w - 24, 38);
+        self.search.place(x + 12, y + 64, w - 32 - ROOMS, 38);
+        self.rooms.resize(x + w - 12 - ROOMS, y + 64, ROOMS, 38);
         let list = y + 112;
-        self.list.place(x, list, w, h - 112 - sizes::TABS);
+        self.list.place(x, list, w, if is_new_user { EMPTY } else { h - 112 - sizes::TABS });
+        for (at, button) in (0..).zip(&mut self.first_steps) {
+            button.resize(x + 60, list + EMPTY + at * 44, w - 120, 36);
+            show(&mut **button, is_new_user);
+        }
         let foot = y + h - sizes::TABS;
         self.foot.resize(x, foot, w, sizes::TABS);
         let third = w / 3;
@@ -99,7 +121,7 @@ impl Sidebar {
         }
         self.list.sync(ui);
         show(&mut *self.log_in, ui.app().is_logged_out());
-        self.head.redraw();
+        self.group.redraw();
     }
 }
 

@@ -15,6 +15,7 @@ use std::rc::Rc;
 
 use client_core::app::chat::{PAGE, RowContent, RowId};
 use client_core::app::{App, Msg};
+use client_core::model::LinkState;
 use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -131,7 +132,11 @@ impl Timeline {
     pub(super) fn show_first_new(&mut self, app: &App) {
         let mut state = self.state.borrow_mut();
         state.cursor = None;
+        let is_missing = |number| app.chat.as_ref().is_some_and(|chat| chat.needed_for(&app.model, number).is_some());
         state.anchor = match app.chat.as_ref().and_then(|chat| chat.new_from) {
+            // A room may have more unread messages than this device holds.
+            Some(number) if is_missing(number) && app.model.link.state == LinkState::Online => Anchor::Number(number),
+            Some(number) if is_missing(number) => Anchor::Newest,
             // Leave space above it for the new-messages divider and a few older messages.
             Some(number) => Anchor::At(RowId::Message(number), 140),
             None => Anchor::Newest,
@@ -317,7 +322,7 @@ impl TimelineState {
             && !chat.history_unavailable
         {
             // The fetched messages are next to those that the user looks at.
-            let from_below = row.top < h / 2;
+            let from_below = row.top < h / 2 || self.anchor == Anchor::Newest;
             let before = if from_below { before } else { before.min(after + 1 + PAGE) };
             wants.push(Msg::Need { before });
         }

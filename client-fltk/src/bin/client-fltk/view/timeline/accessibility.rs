@@ -35,6 +35,7 @@ fn accessible_label(app: &App, row_id: RowId) -> Option<String> {
     let found = app.shown(row_id)?;
     let Some(body) = found.body() else {
         return Some(match found {
+            RowContent::Notice(_, text) => return (!text.is_empty()).then_some(text),
             RowContent::Backlog(count) => format!("{count} more unread. Enter shows the next"),
             _ => "Older messages are not loaded yet".to_owned(),
         });

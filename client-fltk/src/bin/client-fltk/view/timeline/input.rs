@@ -4,7 +4,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use client_core::app::chat::{RowContent, RowId};
-use client_core::app::{App, Msg, strings};
+use client_core::app::panel::{Input, Screen};
+use client_core::app::{App, Msg, rooms, strings};
 use client_core::command::Command;
 use client_core::model::WriteState;
 use fltk::app;
@@ -202,24 +203,30 @@ fn show_menu(ui: &Ui, menu: &MenuButton, row_id: RowId, text_selection: Option<S
     }
     {
         let app = ui.app();
-        match app.shown(row_id) {
-            Some(RowContent::Message(message, delivery)) => {
-                add("Copy", Msg::Copy(message.text.0.clone()));
+        let (Some(found), Some(chat)) = (app.shown(row_id), &app.chat) else { return };
+        if let Some(text) = found.text() {
+            add("Copy", Msg::Copy(text));
+        }
+        match found {
+            RowContent::Message(message, _) | RowContent::Notice(message, _) => {
                 add("Select", Msg::StartSelection(Some(message.number)));
-                if delivery.is_some() {
+                if message.sender == app.model.me() && rooms::open(&app).is_some() {
+                    add("Read by", Msg::Panel(Input::Show(Screen::Readers(message.number))));
+                }
+                if rooms::may_delete(&app.model, chat.id, message) {
                     add("Delete for everybody…", Msg::DeleteOne(message.number));
                 }
             }
-            Some(found @ RowContent::Outgoing(outgoing, _)) => {
-                if let Some(body) = found.body() {
-                    add("Copy", Msg::Copy(body.text.to_owned()));
-                }
+            RowContent::Outgoing(outgoing, _) => {
                 if let WriteState::Refused(_) | WriteState::Queued = outgoing.state {
-                    add("Edit", Msg::Rewrite(outgoing.key));
+                    // The text would disappear into a composer that is hidden.
+                    if rooms::why_read_only(&app).is_none() {
+                        add("Edit", Msg::Rewrite(outgoing.key));
+                    }
                     add("Discard", Msg::Command(Command::Discard { key: outgoing.key }));
                 }
             }
-            _ => return,
+            RowContent::Gap | RowContent::Backlog(_) => return,
         }
     }
     menu.popup();
@@ -262,7 +269,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
         },
         InMessages::Copy => {
             let app = ui.app();
-            let text = number.and_then(|number| Some(app.shown(RowId::Message(number))?.body()?.text.to_owned()));
+            let text = cursor.and_then(|row_id| app.shown(row_id)?.text());
             let text_selection = state.borrow().text_selection.and_then(|selection| selection.text(&app));
             match text_selection.or(text) {
                 _ if is_selecting => ui.post(Msg::CopySelected),

@@ -6,7 +6,7 @@ use client_core::app::chat::{MessageBody, RowContent, RowId};
 use client_core::app::{App, strings};
 use client_core::model::{Delivery, WriteState};
 
-use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL};
+use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL, height_of_lines};
 use crate::look::sizes;
 use crate::look::text::{Block, TextLine, lay_out};
 
@@ -26,6 +26,12 @@ pub(super) const NEW: i32 = 36;
 pub(super) const NAME: i32 = 20;
 pub(super) const GAP: i32 = 56;
 
+/// Distance between the edge of the window and a bubble.
+pub(super) const MARGIN: i32 = 20;
+
+/// Width of the column for the avatars in a room.
+const AVATARS: i32 = sizes::AVATAR + 8;
+
 /// Width below which the narrow layout is used.
 const NARROW: i32 = 560;
 
@@ -43,7 +49,7 @@ pub(super) struct Row {
     pub(super) day: bool,
     /// True if this is the first new message.
     pub(super) new: bool,
-    /// True if the sender's name is above the bubble.
+    /// True if the sender's name is above the bubble, and in a room the avatar beside it.
     pub(super) name: bool,
     /// Place of the bubble; empty for a gap.
     pub(super) bubble: Rect,
@@ -133,18 +139,29 @@ impl Cache {
             w: self.width,
         };
         let Some(found) = app.shown(row_id) else { return row };
-        let Some(body) = found.body() else { return row };
-        let before = above.and_then(|above| app.shown(above)?.body());
-        row.day = before.is_none_or(|before| strings::is_other_day(before.time_ms, body.time_ms));
+        let Some(time_ms) = found.time_ms() else { return row };
+        let above = above.and_then(|above| app.shown(above));
+        let before_ms = above.as_ref().and_then(RowContent::time_ms);
+        row.day = before_ms.is_none_or(|before_ms| strings::is_other_day(before_ms, time_ms));
         row.new = app.chat.as_ref().is_some_and(|chat| chat.new_from == row.number() && chat.new_from.is_some());
+        let dividers = if row.day { DAY } else { 0 } + if row.new { NEW } else { 0 };
+        if let RowContent::Notice(_, text) = &found {
+            let follows = dividers > 0 || text.is_empty() || matches!(above, Some(RowContent::Notice(..)));
+            let (y, w) = (dividers + if follows { 0 } else { 12 }, self.width - 2 * MARGIN);
+            row.bubble = Rect::new(MARGIN, y, w, height_of_lines(text, w, SMALL));
+            row.h = y + row.bubble.h;
+            return row;
+        }
+        let Some(body) = found.body() else { return row };
+        let (before, is_room) = (above.as_ref().and_then(RowContent::body), app.model.room(id).is_some());
         let own = body.by.is_none();
         let is_soon = |before: u64| body.time_ms.saturating_sub(before) < TOGETHER_MS;
         let together = before.is_some_and(|before| before.by == body.by && is_soon(before.time_ms));
         let members = app.model.conversations.get(&id).map_or(0, |found| found.members.len());
-        row.name = !own && members > 2 && (!together || row.day || row.new);
+        row.name = !own && (is_room || members > 2) && (!together || row.day || row.new);
         // In a narrow window, long lines are worth more than a wide margin.
         let percent = if self.width < NARROW { 80 } else { 62 };
-        let max = (self.width * percent / 100).min(sizes::BUBBLE);
+        let max = ((self.width - if is_room { AVATARS } else { 0 }) * percent / 100).min(sizes::BUBBLE);
         let inner = max - 2 * BUBBLE_X;
         if self.blocks.len() >= CACHED_MAX {
             self.clear();
@@ -155,7 +172,7 @@ impl Cache {
             self.blocks.insert(row_id, (body.text.len(), block));
         }
         let block = &self.blocks[&row_id].1;
-        let meta = meta_width(&found, body);
+        let meta = meta_width(&found, body, is_room);
         let last = block.lines.last().map_or(0.0, |line| line.width).ceil() as i32;
         let is_rtl = block.lines.last().is_some_and(|line| line.is_rtl);
         let beside = last + META_GAP + meta <= inner && !is_rtl;
@@ -167,9 +184,9 @@ impl Cache {
             () if together => sizes::GAP,
             () => 12,
         };
-        y += if row.day { DAY } else { 0 } + if row.new { NEW } else { 0 } + if row.name { NAME } else { 0 };
+        y += dividers + if row.name { NAME } else { 0 };
         let (w, h) = (width + 2 * BUBBLE_X, lines * sizes::LINE + 2 * BUBBLE_Y);
-        let x = if own { self.width - 20 - w } else { 20 };
+        let x = if own { self.width - MARGIN - w } else { MARGIN + if is_room { AVATARS } else { 0 } };
         row.bubble = Rect::new(x, y, w, h);
         row.meta = (w - BUBBLE_X - meta, BUBBLE_Y + (lines - 1) * sizes::LINE);
         row.h = y + h;
@@ -206,7 +223,9 @@ impl Cache {
 }
 
 /// Label after the delivery icon of a sent message.
-pub(super) fn state_word(found: &RowContent<'_>) -> &'static str {
+pub(super) fn state_word(found: &RowContent<'_>, is_room: bool) -> &'static str {
+    // In a room this is the final status, which need not be spelled out on every message.
+    let word = |delivery| if is_room && delivery == Delivery::Stored { "" } else { word(delivery) };
     match found {
         RowContent::Outgoing(outgoing, delivery) => match (&outgoing.state, delivery) {
             (WriteState::Refused(_), _) => "not sent",
@@ -228,11 +247,11 @@ fn word(delivery: Delivery) -> &'static str {
 }
 
 /// Width of a message's time, delivery icon and label.
-fn meta_width(found: &RowContent<'_>, body: MessageBody<'_>) -> i32 {
+fn meta_width(found: &RowContent<'_>, body: MessageBody<'_>, is_room: bool) -> i32 {
     let mut width = SMALL.width(&strings::clock(body.time_ms)).ceil() as i32;
     if body.delivery.is_some() {
         width += 4 + DELIVERY_WIDTH;
-        let word = state_word(found);
+        let word = state_word(found, is_room);
         if !word.is_empty() {
             width += 2 + SMALL.width(word).ceil() as i32;
         }

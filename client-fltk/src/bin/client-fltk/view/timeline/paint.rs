@@ -1,12 +1,13 @@
 //! Drawing of the rows in view.
 
-use client_core::app::chat::{MessageBody, RowContent, RowId};
-use client_core::app::{App, strings};
+use client_core::app::chat::{RowContent, RowId};
+use client_core::app::{App, Avatar, rooms, strings};
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;
+use wire::limits::ROOM_UNREAD_MAX;
 
-use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, NAME, NEW, Row, state_word};
+use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, MARGIN, NAME, Row, state_word};
 use super::{BAR, BAR_REACH, TimelineState, Ui};
 use crate::look::paint::{self, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::text::TextLine;
@@ -39,6 +40,7 @@ impl TimelineState {
         let Some(chat) = &app.chat else { return };
         let text = match app.model.conversations.get(&chat.id) {
             None => "Loading…".to_owned(),
+            Some(found) if found.room.is_some() => "No messages yet.".to_owned(),
             Some(found) if found.cleared > 0 && found.last_number <= found.cleared => {
                 "Conversation cleared. New messages appear here.".to_owned()
             }
@@ -54,44 +56,60 @@ impl TimelineState {
         let Some(chat) = &app.chat else { return };
         let Some(found) = app.shown(row.id) else { return };
         let mut y = window.y + row.top;
-        let body = match &found {
+        let is_room = app.model.room(chat.id).is_some();
+        match &found {
             RowContent::Gap => {
-                let text = if chat.history_unavailable {
-                    "Older messages are not on this device. They load when the connection is back."
-                } else {
-                    "Loading…"
+                let text = match chat.history_unavailable {
+                    true if is_room && rooms::open(app).is_none() => "Some messages are not on this device.",
+                    true => "Older messages are not on this device. They load when the connection is back.",
+                    false => "Loading…",
                 };
                 let rect = Rect::new(window.x + 20, y, window.w - 40, row.h);
                 return paint::paragraph(text, rect, SMALL, palette.text_dim);
             }
             RowContent::Backlog(count) => return backlog(row, *count, app, window, palette),
-            found => found.body(),
-        };
-        let Some(body) = body else { return };
+            RowContent::Message(..) | RowContent::Notice(..) | RowContent::Outgoing(..) => {}
+        }
+        let Some(time_ms) = found.time_ms() else { return };
         if row.day {
             let day = Rect::new(window.x, y + 6, window.w, DAY - 12);
-            paint::centered(&strings::day(body.time_ms, app.now_ms), day, SMALL, palette.text_dim);
+            paint::centered(&strings::day(time_ms, app.now_ms), day, SMALL, palette.text_dim);
             y += DAY;
         }
         if row.new {
-            divider(&format!("{} new", chat.new_count.max(1)), window, y + 10, palette);
-            y += NEW;
-        }
-        if let Some(sender) = body.by.filter(|_| row.name) {
-            let name = Rect::new(window.x + 20 + BUBBLE_X, y + 2, window.w - 60, NAME - 2);
-            paint::line(&app.model.name(sender), name, SMALL_BOLD, palette.text_dim);
+            let count = match chat.new_count {
+                ROOM_UNREAD_MAX.. if is_room => format!("{}+", ROOM_UNREAD_MAX - 1),
+                count => count.max(1).to_string(),
+            };
+            divider(&format!("{count} new"), window, y + 10, palette);
         }
         let bubble = Rect::new(window.x + row.bubble.x, window.y + row.top + row.bubble.y, row.bubble.w, row.bubble.h);
+        let is_chosen = matches!(row.id, RowId::Message(number) if chat.selected.contains(&number));
+        let is_outlined = is_chosen || (has_focus && self.cursor == Some(row.id));
+        if let RowContent::Notice(_, text) = &found {
+            paint::paragraph(text, bubble, SMALL, palette.text_dim);
+            if is_outlined {
+                paint::rounded_line(bubble, sizes::FIELD_RADIUS, 1, palette.accent);
+            }
+        }
+        let Some(body) = found.body() else { return };
         let (ground, dim, link) = match body.by.is_none() {
             true => (palette.bubble_out, palette.text_dim_out, palette.link_out),
             false => (palette.bubble_in, palette.text_dim, palette.accent),
         };
-        let is_chosen = matches!(row.id, RowId::Message(number) if chat.selected.contains(&number));
         if chat.selecting && is_chosen {
             paint::fill(Rect::new(window.x, bubble.y - 2, window.w, bubble.h + 4), palette.selected);
         }
+        if let Some(sender) = body.by.filter(|_| row.name) {
+            let left = bubble.x + BUBBLE_X;
+            let name = Rect::new(left, bubble.y - NAME, window.x + window.w - MARGIN - left, NAME - 2);
+            paint::name(&app.model.name(sender), name, SMALL_BOLD, palette.text_dim);
+            if is_room {
+                paint::picture(&Avatar::of_user(&app.model, sender), (window.x + MARGIN, bubble.y), None, palette);
+            }
+        }
         paint::rounded(bubble, sizes::BUBBLE_RADIUS, ground);
-        if is_chosen || (has_focus && self.cursor == Some(row.id)) {
+        if is_outlined {
             paint::rounded_line(bubble, sizes::BUBBLE_RADIUS, 2, palette.accent);
         }
         if let Some(block) = self.cache.block(row.id) {
@@ -115,7 +133,7 @@ impl TimelineState {
                 }
             }
         }
-        meta(row, &found, body, bubble, dim, palette);
+        meta(row, &found, state_word(&found, is_room), bubble, dim, palette);
     }
 }
 
@@ -130,8 +148,9 @@ fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), (plain, 
     }
 }
 
-/// Draws the time of a message, and its delivery status.
-fn meta(row: &Row, found: &RowContent<'_>, body: MessageBody<'_>, bubble: Rect, dim: Rgb, palette: &Palette) {
+/// Draws the time of a message, and its delivery status with this `word`.
+fn meta(row: &Row, found: &RowContent<'_>, word: &str, bubble: Rect, dim: Rgb, palette: &Palette) {
+    let Some(body) = found.body() else { return };
     let (mut x, y) = (bubble.x + row.meta.0, bubble.y + row.meta.1 + 1);
     let clock = strings::clock(body.time_ms);
     let baseline = y + SMALL.baseline(sizes::LINE);
@@ -145,7 +164,6 @@ fn meta(row: &Row, found: &RowContent<'_>, body: MessageBody<'_>, bubble: Rect, 
     } else {
         paint::delivery(delivery, x, middle, rgb);
     }
-    let word = state_word(found);
     if !word.is_empty() {
         paint::text(word, x + paint::DELIVERY_WIDTH + 2, baseline, SMALL, rgb);
     }

@@ -1,0 +1,60 @@
+//! Avatars of people and rooms.
+
+use super::App;
+use crate::model::{Model, RoomSettings};
+
+/// Picture beside a name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Avatar {
+    /// Circle with an initial.
+    Person {
+        /// User name, which decides the colour.
+        username: String,
+        /// Name that gives the initial.
+        name: String,
+        /// True if the account was deleted.
+        is_gone: bool,
+        /// True if the person is known to be connected.
+        is_online: bool,
+    },
+    /// Square with a symbol for a public or a private room.
+    Room {
+        /// Name, which decides the colour.
+        name: String,
+        /// True if the directory lists the room.
+        is_public: bool,
+        /// True if the room is archived, or the user is no longer in it.
+        is_inactive: bool,
+    },
+}
+
+impl Avatar {
+    /// Avatar of a user, also of one whose name has not arrived yet.
+    pub fn of_user(model: &Model, user: u64) -> Self {
+        let person = model.people.get(&user);
+        Self::Person {
+            username: person.map_or_else(String::new, |person| person.username.clone()),
+            name: model.name(user),
+            is_gone: person.is_some_and(|person| person.gone),
+            is_online: model.is_online(user),
+        }
+    }
+
+    /// Avatar of a room. `has_left`: the user was a member once.
+    pub fn of_room(settings: &RoomSettings, has_left: bool) -> Self {
+        let is_inactive = has_left || settings.archived;
+        Self::Room { name: settings.name.clone(), is_public: settings.public, is_inactive }
+    }
+
+    /// Avatar of a conversation.
+    pub fn of_conversation(app: &App, id: u64) -> Self {
+        match (app.model.room(id), app.peer(id)) {
+            (Some(room), _) => Self::of_room(&room.settings, !room.role.is_member()),
+            (None, Some(person)) => Self::of_user(&app.model, person.user),
+            (None, None) => {
+                let name = app.model.title(id);
+                Self::Person { username: name.clone(), name, is_gone: false, is_online: false }
+            }
+        }
+    }
+}

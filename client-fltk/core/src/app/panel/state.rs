@@ -1,0 +1,219 @@
+//! State and inputs of the panel.
+
+use crate::command::{ListedMember, ListedRoom};
+use crate::model::{Person, Role, RoomSettings};
+
+/// Content of the panel. All but the first two belong to the open room.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Screen {
+    /// Public rooms.
+    Directory,
+    /// Form for a new room.
+    Create,
+    /// Members, with links to the other screens.
+    Members,
+    /// One member or banned user, with the actions that the user's role allows.
+    Member(Person, Role),
+    /// Search for people to add.
+    Add,
+    /// Banned users.
+    Banned,
+    /// Members who have read the user's message with this number.
+    Readers(u64),
+    /// Settings of the room.
+    Settings,
+    /// Confirmation of a change that is hard to undo.
+    Confirm(Change),
+}
+
+impl Screen {
+    /// Whether the screen belongs to the open room, so that it may be shown beside its messages.
+    pub fn is_of_room(&self) -> bool {
+        !matches!(self, Self::Directory | Self::Create)
+    }
+}
+
+/// Write that the panel sends. All but the first two apply to the open room.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Change {
+    /// Creates a room from the form.
+    Create,
+    /// Joins the public room with this id.
+    Join(u64),
+    /// Stores the settings in the form.
+    Save,
+    /// Adds a person.
+    Add(Person),
+    /// Promotes, demotes, removes or bans a member.
+    SetRole(Person, Role),
+    /// Lifts a ban.
+    Unban(Person),
+    /// Leaves the room.
+    Leave,
+    /// Archives (true) or unarchives the room.
+    Archive(bool),
+    /// Deletes the room with all its messages.
+    Delete,
+}
+
+/// Text field of a form.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Field {
+    /// Name of the room.
+    Name,
+    /// Topic of the room.
+    Topic,
+    /// Search text for the list.
+    Filter,
+}
+
+/// Setting of a room that is on or off.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Switch {
+    /// [`RoomSettings::public`].
+    Public,
+    /// [`RoomSettings::history`].
+    History,
+    /// [`RoomSettings::announce`].
+    Announce,
+}
+
+/// What the user does with the panel.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Input {
+    /// Opens the panel with this screen alone.
+    Show(Screen),
+    /// Opens a screen on top of the present one.
+    Push(Screen),
+    /// Returns to the screen below, or closes the panel if there is none.
+    Back,
+    /// Closes the panel.
+    Close,
+    /// The text in a field has changed.
+    Type(Field, String),
+    /// Enter was pressed in a field.
+    Submit,
+    /// Turns a setting on or off in the form.
+    Set(Switch, bool),
+    /// Fetches the next page of the list.
+    More,
+    /// Fetches the list again.
+    Reload,
+    /// Sends a write.
+    Apply(Change),
+}
+
+/// Result of the last action.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Status {
+    /// One or two sentences.
+    pub text: String,
+    /// True if the action has failed.
+    pub is_error: bool,
+    /// Field that the error is about.
+    pub field: Option<Field>,
+}
+
+impl Status {
+    pub(super) fn info(text: impl Into<String>) -> Self {
+        Self { text: text.into(), is_error: false, field: None }
+    }
+
+    pub(super) fn error(text: impl Into<String>, field: Option<Field>) -> Self {
+        Self { text: text.into(), is_error: true, field }
+    }
+}
+
+/// Settings that the user has changed in a form. The others follow the room, so that saving does not undo what somebody
+/// else has changed meanwhile.
+#[derive(Debug, Default)]
+pub(super) struct Edits {
+    pub(super) name: Option<String>,
+    pub(super) topic: Option<String>,
+    pub(super) public: Option<bool>,
+    pub(super) history: Option<bool>,
+    pub(super) announce: Option<bool>,
+}
+
+impl Edits {
+    /// Applies the edits to the settings of a room, or to those of a new one for `None`.
+    pub(super) fn apply(&self, room: Option<&RoomSettings>) -> RoomSettings {
+        let old = room.cloned().unwrap_or_default();
+        let public = self.public.unwrap_or(old.public);
+        RoomSettings {
+            name: self.name.clone().unwrap_or(old.name),
+            topic: self.topic.clone().map_or(old.topic, Into::into),
+            public,
+            history: self.history.unwrap_or(if room.is_some() { old.history } else { public }),
+            announce: self.announce.unwrap_or(old.announce),
+            ..old
+        }
+    }
+}
+
+/// List that a screen fetches in pages. Each screen uses the vectors that it needs.
+#[derive(Debug, Default)]
+pub(super) struct Listing {
+    pub(super) rooms: Vec<ListedRoom>,
+    pub(super) people: Vec<Person>,
+    /// In the order of the replies, which is by user id.
+    pub(super) members: Vec<ListedMember>,
+    /// Number of members on all pages.
+    pub(super) total: u64,
+    pub(super) more: bool,
+    pub(super) is_loading: bool,
+    pub(super) failure: Option<String>,
+    /// Number of the last request. Answers to older ones are ignored.
+    pub(super) serial: u64,
+}
+
+/// One screen in the stack, with what the user has entered and what was fetched for it.
+#[derive(Debug)]
+pub(super) struct Page {
+    pub(super) id: u64,
+    pub(super) screen: Screen,
+    pub(super) filter: String,
+    pub(super) edits: Edits,
+    pub(super) listing: Listing,
+    /// True until a write is answered. No other is sent meanwhile, so a double click creates one room.
+    pub(super) is_writing: bool,
+    /// True if Enter was pressed before the search was answered.
+    pub(super) is_submitted: bool,
+    pub(super) status: Option<Status>,
+}
+
+/// Stack of screens, which is empty while the panel is closed.
+#[derive(Debug, Default)]
+pub struct Panel {
+    pub(super) pages: Vec<Page>,
+    /// Last number that was given to a page or a request.
+    serial: u64,
+}
+
+impl Panel {
+    /// Screen on top; `None` if the panel is closed.
+    pub fn screen(&self) -> Option<&Screen> {
+        self.pages.last().map(|page| &page.screen)
+    }
+
+    /// Closes all screens.
+    pub fn close(&mut self) {
+        self.pages.clear();
+    }
+
+    /// User ids of the members on all screens.
+    pub fn members(&self) -> impl Iterator<Item = u64> {
+        self.pages.iter().rev().flat_map(|page| &page.listing.members).map(|member| member.person.user)
+    }
+
+    pub(super) fn next_serial(&mut self) -> u64 {
+        self.serial += 1;
+        self.serial
+    }
+
+    pub(super) fn push(&mut self, screen: Screen) {
+        let id = self.next_serial();
+        let (filter, edits, listing, status) = Default::default();
+        self.pages.push(Page { id, screen, filter, edits, listing, is_writing: false, is_submitted: false, status });
+    }
+}

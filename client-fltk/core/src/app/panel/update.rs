@@ -1,0 +1,291 @@
+//! Inputs of the panel, its requests, and their answers.
+
+use wire::limits::{NAME_CHARS_MAX, PEOPLE_PER_REPLY_MAX, TOPIC_BYTES_MAX};
+use wire::names::found_by;
+use wire::v2::Code;
+
+use super::state::{Change, Field, Input, Listing, Screen, Status, Switch};
+use crate::app::{App, Chat, Cmd, Purpose, Tab, rooms, strings};
+use crate::command::{Answer, Command, Failure, MemberFilter};
+use crate::model::{Role, RoomSettings};
+
+/// Rooms or people on one page of a list.
+const PAGE: u64 = 50;
+
+/// Members on one page. Most rooms fit, so that their owners and moderators are listed first.
+const MEMBERS_PAGE: u64 = PEOPLE_PER_REPLY_MAX as u64;
+
+/// Handles what the user has done.
+pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
+    match input {
+        Input::Show(screen) => {
+            app.panel.close();
+            push(app, screen)
+        }
+        Input::Push(screen) => push(app, screen),
+        Input::Back => {
+            app.panel.pages.pop();
+            focus_and_load(app)
+        }
+        Input::Close => {
+            app.panel.close();
+            vec![Cmd::FocusFirst]
+        }
+        Input::Type(field, text) => {
+            let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
+            page.status = None;
+            page.is_submitted = false;
+            match field {
+                Field::Name => page.edits.name = Some(text),
+                Field::Topic => page.edits.topic = Some(text),
+                Field::Filter => {
+                    page.filter = text;
+                    return load(app, false);
+                }
+            }
+            Vec::new()
+        }
+        Input::Set(switch, on) => {
+            let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
+            match switch {
+                Switch::Public => page.edits.public = Some(on),
+                Switch::History => page.edits.history = Some(on),
+                Switch::Announce => page.edits.announce = Some(on),
+            }
+            Vec::new()
+        }
+        Input::Submit => match app.panel.screen() {
+            Some(Screen::Create) => apply(app, Change::Create),
+            Some(Screen::Settings) => apply(app, Change::Save),
+            Some(Screen::Add) => add_typed(app),
+            _ => Vec::new(),
+        },
+        Input::More => load(app, true),
+        Input::Reload => load(app, false),
+        Input::Apply(change) => apply(app, change),
+    }
+}
+
+fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
+    if screen.is_of_room() && rooms::open(app).is_none() {
+        return Vec::new();
+    }
+    // The panel may cover these, and Escape would then leave something that the user does not see.
+    (app.prompt, app.notice) = (None, None);
+    app.chat.iter_mut().for_each(Chat::end_selection);
+    if app.tab == Tab::Settings {
+        app.tab = Tab::Chats;
+    }
+    app.prompted_ms = app.now_ms;
+    app.panel.push(screen);
+    focus_and_load(app)
+}
+
+fn focus_and_load(app: &mut App) -> Vec<Cmd> {
+    let mut cmds = load(app, false);
+    cmds.push(Cmd::FocusFirst);
+    cmds
+}
+
+/// Requests the first or the next page of the list on top. The old rows stay until the answer, so nothing flickers.
+fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
+    let (conversation, serial) = (app.chat.as_ref().map_or(0, |chat| chat.id), app.panel.next_serial());
+    let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
+    let (listing, pattern) = (&mut page.listing, strings::pattern(&page.filter));
+    if is_next && listing.is_loading {
+        return Vec::new();
+    }
+    let skip = |held: usize| if is_next { held as u64 } else { 0 };
+    let after = listing.members.last().filter(|_| is_next).map_or(0, |member| member.person.user);
+    let members = |role, read| {
+        let filter = MemberFilter { pattern: pattern.clone(), role, read };
+        Command::Members { conversation, filter, after, limit: MEMBERS_PAGE }
+    };
+    let users = Command::Users { pattern: pattern.clone(), skip: skip(listing.people.len()), limit: PAGE };
+    let commands = match page.screen {
+        Screen::Directory => vec![Command::Rooms { pattern, skip: skip(listing.rooms.len()), limit: PAGE }],
+        Screen::Members => vec![members(None, 0)],
+        Screen::Banned => vec![members(Some(Role::Banned), 0)],
+        Screen::Readers(number) => vec![members(None, number)],
+        // The members show who among the people is in the room already.
+        Screen::Add => vec![members(None, 0), users],
+        Screen::Create | Screen::Member(..) | Screen::Settings | Screen::Confirm(_) => return Vec::new(),
+    };
+    (listing.serial, listing.is_loading, listing.failure) = (serial, true, None);
+    commands.into_iter().map(|command| Cmd::Ask(command, Purpose::Listing { serial, is_next })).collect()
+}
+
+/// Handles a page of a list.
+pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
+    fn store<T>(held: &mut Vec<T>, page: Vec<T>, is_next: bool) {
+        if is_next { held.extend(page) } else { *held = page }
+    }
+    let Some(page) = app.panel.pages.last_mut().filter(|page| page.listing.serial == serial) else { return Vec::new() };
+    let listing = &mut page.listing;
+    match outcome {
+        Ok(Answer::Members { members, .. }) if page.screen == Screen::Add => {
+            store(&mut listing.members, members, is_next);
+            return Vec::new();
+        }
+        Ok(Answer::Members { members, total, more, .. }) => {
+            store(&mut listing.members, members, is_next);
+            (listing.total, listing.more) = (total, more);
+        }
+        Ok(Answer::Rooms { rooms, more, .. }) => {
+            store(&mut listing.rooms, rooms, is_next);
+            listing.more = more;
+        }
+        Ok(Answer::People { people, total, .. }) => {
+            store(&mut listing.people, people, is_next);
+            listing.more = (listing.people.len() as u64) < total;
+        }
+        Ok(_) => {}
+        Err(failure) => {
+            let text = match failure {
+                Failure::Offline(_) | Failure::Unknown => "This list loads when the connection is back.".to_owned(),
+                failure => strings::failure(&failure),
+            };
+            *listing = Listing { failure: Some(text), serial, ..Listing::default() };
+        }
+    }
+    listing.is_loading = false;
+    if page.is_submitted { add_typed(app) } else { Vec::new() }
+}
+
+/// Adds the person whose name is in the field. A part of a name counts only if the user has seen that it matches one
+/// person, because a wrong guess would let a stranger read the room.
+fn add_typed(app: &mut App) -> Vec<Cmd> {
+    let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
+    let is_seen = !std::mem::replace(&mut page.is_submitted, page.listing.is_loading);
+    let typed = found_by(page.filter.trim().trim_start_matches('@'));
+    if page.listing.is_loading || typed.is_empty() {
+        return Vec::new();
+    }
+    let people = &page.listing.people;
+    let exact = people.iter().find(|person| found_by(&person.username) == typed);
+    match exact.or(people.first().filter(|_| is_seen && people.len() == 1)).cloned() {
+        Some(person) => apply(app, Change::Add(person)),
+        None => {
+            page.status = (!people.is_empty()).then(|| Status::info("Press Down to choose from the list."));
+            Vec::new()
+        }
+    }
+}
+
+/// Settings in the form on top, without surrounding spaces, or the error in them.
+fn entered(app: &App, room: Option<&RoomSettings>) -> Option<Result<RoomSettings, Status>> {
+    let settings = app.panel.pages.last()?.edits.apply(room);
+    let (name, topic) = (settings.name.trim().to_owned(), settings.topic.trim());
+    let error = |text: String, field| Err(Status::error(text, Some(field)));
+    Some(match () {
+        () if name.is_empty() => error("Enter a name.".to_owned(), Field::Name),
+        () if name.chars().count() > NAME_CHARS_MAX => {
+            error(format!("A name has at most {NAME_CHARS_MAX} characters."), Field::Name)
+        }
+        () if topic.len() > TOPIC_BYTES_MAX => {
+            error(format!("The topic has {} bytes, and at most {TOPIC_BYTES_MAX} fit.", topic.len()), Field::Topic)
+        }
+        () => Ok(RoomSettings { name, topic: topic.into(), ..settings.clone() }),
+    })
+}
+
+/// Command for a change, or the error in the form. `None` if the room or the form is gone.
+fn command(app: &App, change: &Change) -> Option<Result<Command, Status>> {
+    let id = app.chat.as_ref().map_or(0, |chat| chat.id);
+    let settings = || rooms::open(app).map(|room| &room.settings);
+    Some(Ok(match change {
+        Change::Create => return Some(entered(app, None)?.map(|new| Command::create_room(&new, Vec::new()))),
+        Change::Save => return Some(entered(app, Some(settings()?))?.map(|new| Command::configure_room(id, &new))),
+        Change::Join(room) => Command::set_role(*room, Vec::new(), Role::Member),
+        Change::Add(person) => Command::set_role(id, vec![person.user], Role::Member),
+        Change::SetRole(person, Role::Member) => Command::demote(id, vec![person.user]),
+        Change::SetRole(person, role) => Command::set_role(id, vec![person.user], *role),
+        Change::Unban(person) => Command::set_role(id, vec![person.user], Role::Out),
+        Change::Leave => Command::set_role(id, Vec::new(), Role::Out),
+        &Change::Archive(archived) => Command::configure_room(id, &RoomSettings { archived, ..settings()?.clone() }),
+        Change::Delete => Command::delete_room(id, settings()?),
+    }))
+}
+
+fn apply(app: &mut App, change: Change) -> Vec<Cmd> {
+    let Some(command) = command(app, &change) else { return Vec::new() };
+    let is_too_soon = app.is_too_soon();
+    let Some(page) = app.panel.pages.last_mut() else {
+        return command.map(|command| Cmd::Ask(command, Purpose::ReportFailure)).into_iter().collect();
+    };
+    // Adding somebody twice is harmless, and the next name may be typed before the last one is answered.
+    let is_add = matches!(change, Change::Add(_));
+    if (page.is_writing && !is_add) || (is_too_soon && matches!(page.screen, Screen::Confirm(_))) {
+        return Vec::new();
+    }
+    page.status = command.as_ref().err().cloned();
+    let Ok(command) = command else { return Vec::new() };
+    page.is_writing = true;
+    let mut cmds = vec![Cmd::Ask(command, Purpose::Room { page: page.id, change })];
+    if is_add && !page.filter.is_empty() {
+        page.filter.clear();
+        cmds.extend(focus_and_load(app));
+    }
+    cmds
+}
+
+/// What follows from the answer to a write.
+pub(in crate::app) enum Outcome {
+    /// Only these commands.
+    Cmds(Vec<Cmd>),
+    /// The room with this id is to be opened, with this screen beside it.
+    Open(u64, Option<Screen>),
+}
+
+/// Handles the answer to a write from the page with this id.
+pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: Result<Answer, Failure>) -> Outcome {
+    let is_on_top = app.panel.pages.last().is_some_and(|page| page.id == id);
+    let mut page = app.panel.pages.iter_mut().find(|page| page.id == id);
+    page.iter_mut().for_each(|page| page.is_writing = false);
+    let answer = match (outcome, page.filter(|_| is_on_top)) {
+        (Ok(answer), Some(_)) => answer,
+        // The user has moved on, and is not taken back.
+        (Ok(_), None) => return Outcome::Cmds(Vec::new()),
+        (Err(failure), Some(page)) => {
+            let is_name = matches!(&failure, Failure::Refused(refusal) if refusal.code == Code::NameRefused);
+            page.status = Some(Status::error(strings::failure(&failure), is_name.then_some(Field::Name)));
+            return Outcome::Cmds(Vec::new());
+        }
+        (Err(failure), None) => {
+            app.notice = Some(strings::failure(&failure));
+            return Outcome::Cmds(Vec::new());
+        }
+    };
+    let text = match (change, answer) {
+        (Change::Create, Answer::Stored { conversation, .. }) => return Outcome::Open(conversation, Some(Screen::Add)),
+        (Change::Join(conversation), _) => return Outcome::Open(conversation, None),
+        (Change::Create | Change::Leave | Change::Archive(_) | Change::Delete, _) => {
+            return Outcome::Cmds(input(app, Input::Close));
+        }
+        (Change::Save, _) => "Saved.".to_owned(),
+        (Change::Add(person), _) => format!("{} is in the room now.", person.nickname),
+        (Change::Unban(person), _) => format!("{} is no longer banned.", person.nickname),
+        (Change::SetRole(person, role), _) => match role {
+            Role::Banned => format!("{} was banned.", person.nickname),
+            Role::Out => format!("{} was removed.", person.nickname),
+            Role::Member => format!("{} is an ordinary member now.", person.nickname),
+            Role::Moderator => format!("{} is a moderator now.", person.nickname),
+            Role::Owner => format!("{} is an owner now.", person.nickname),
+        },
+    };
+    let depth = app.panel.pages.len();
+    app.panel.pages.retain(|page| !matches!(page.screen, Screen::Confirm(_) | Screen::Member(..) | Screen::Settings));
+    if let Some(page) = app.panel.pages.last_mut() {
+        page.status = Some(Status::info(text));
+    }
+    Outcome::Cmds(if app.panel.pages.len() < depth { focus_and_load(app) } else { load(app, false) })
+}
+
+/// Follows a change of the model. `is_outdated`: the members may have changed, or the connection is back.
+pub(in crate::app) fn changed(app: &mut App, is_outdated: bool) -> Vec<Cmd> {
+    match app.panel.screen() {
+        Some(screen) if screen.is_of_room() && rooms::open(app).is_none() => input(app, Input::Close),
+        Some(_) if is_outdated => load(app, false),
+        _ => Vec::new(),
+    }
+}

@@ -1,0 +1,159 @@
+//! The panel for rooms. It draws whatever [`form`] describes: a header, a few fields, a status, and [`rows`].
+
+mod paint;
+mod rows;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use accesskit::Role;
+use client_core::app::Msg;
+use client_core::app::panel::form::FIELDS_MAX;
+use client_core::app::panel::state::Status;
+use client_core::app::panel::{self, Form, Input, form};
+use fltk::enums::{Event, FrameType};
+use fltk::group::Group;
+use fltk::prelude::*;
+use fltk::widget::Widget;
+
+use super::accessibility::AccessibleText;
+use super::button::{Button, Style};
+use super::field::{Field, FieldKind};
+use super::keys::{self, InSearch};
+use super::{Ui, canvas, is_narrow, show};
+use crate::look::paint::{BOLD, Face, Rect, SMALL, fill, height_of_lines, horizontal, line, lines};
+use crate::look::sizes;
+use rows::Rows;
+
+/// Width of the content at most.
+const WIDTH: i32 = 560;
+
+/// Distance between the edge of the panel and its content.
+const MARGIN: i32 = 20;
+
+/// Height of the label above a field.
+const LABEL: i32 = 26;
+
+pub(super) struct Panel {
+    pub(super) group: Group,
+    top: Widget,
+    fields: [Field; FIELDS_MAX],
+    rows: Rows,
+    back: Button,
+    close: Button,
+    layout: Rc<RefCell<Layout>>,
+}
+
+/// What is shown above the rows, as of the last sync.
+#[derive(Default)]
+struct Layout {
+    title: String,
+    title_rect: Rect,
+    /// Each field with its label, and the place of that.
+    fields: Vec<(panel::Field, &'static str, Rect)>,
+    status: Option<(Status, Rect)>,
+    submits: bool,
+}
+
+impl Panel {
+    pub(super) fn new(ui: &Ui) -> Self {
+        let group = super::begin_group(FrameType::FlatBox);
+        let layout = Rc::new(RefCell::new(Layout::default()));
+        let drawn = Rc::clone(&layout);
+        let top = canvas(ui, move |top, ui| draw(top, &drawn.borrow(), ui));
+        AccessibleText::add(ui, &top, Role::Heading, false, panel::form::title);
+        let read = Rc::clone(&layout);
+        AccessibleText::add(ui, &top, Role::Status, true, move |_| Some(read.borrow().status.as_ref()?.0.text.clone()));
+        let mut fields: [Field; FIELDS_MAX] = std::array::from_fn(|_| Field::new(ui, FieldKind::Line, ""));
+        let rows = Rows::new(ui);
+        for at in 0..FIELDS_MAX {
+            let (posted, shown) = (ui.clone(), Rc::clone(&layout));
+            fields[at].on_change(move |text| {
+                if let Some(&(field, ..)) = shown.borrow().fields.get(at) {
+                    posted.post(Msg::Panel(Input::Type(field, text)));
+                }
+            });
+            let (ui, layout, rows, next) = (ui.clone(), Rc::clone(&layout), rows.clone(), fields.get(at + 1).cloned());
+            fields[at].on_event(move |_, event| {
+                let Some(key) = keys::in_search().filter(|_| event == Event::KeyDown) else { return false };
+                let (submits, is_last) = (layout.borrow().submits, at + 1 >= layout.borrow().fields.len());
+                match (key, next.clone()) {
+                    (InSearch::First, _) if submits => ui.post(Msg::Panel(Input::Submit)),
+                    (InSearch::List, Some(mut next)) if !is_last => next.focus(),
+                    _ => rows.clone().focus(),
+                }
+                true
+            });
+        }
+        let back = Button::new(ui, Style::Link, "‹ Back", || Msg::Panel(Input::Back));
+        let close = Button::new(ui, Style::Quiet, "Close", || Msg::Panel(Input::Close));
+        super::end_group(&group);
+        Self { group, top, fields, rows, back, close, layout }
+    }
+
+    pub(super) fn sync(&mut self, ui: &Ui) {
+        let Some(Form { id, title, is_nested, fields, submits, status, rows }) = form(&ui.app()) else { return };
+        self.group.set_color(ui.palette().surface.into());
+        let Rect { x, y, w, h } = Rect::of(&self.group);
+        let is_narrow = self.group.window().is_some_and(|window| is_narrow(window.w()));
+        let (has_back, has_close) = (is_nested || is_narrow, !is_narrow);
+        self.back.resize(x + 8, y + 12, 64, 36);
+        self.close.resize(x + w - 72, y + 14, 64, 32);
+        show(&mut *self.back, has_back);
+        show(&mut *self.close, has_close);
+        let (from, to) = (x + if has_back { 76 } else { MARGIN }, x + w - if has_close { 76 } else { MARGIN });
+        let title_rect = Rect::new(from, y, to - from, sizes::HEADER);
+        let mut layout = Layout { title, title_rect, submits, ..Layout::default() };
+
+        let (left, width) = (x + MARGIN, w.min(WIDTH) - 2 * MARGIN);
+        let mut top = y + sizes::HEADER + 12;
+        let wrong = status.as_ref().and_then(|status| status.field);
+        let mut status = status;
+        let mut place_status = |top: &mut i32| {
+            let status = status.take()?;
+            let rect = Rect::new(left, *top - 4, width, height_of_lines(&status.text, width, SMALL));
+            *top += rect.h;
+            Some((status, rect))
+        };
+        for (at, widget) in self.fields.iter_mut().enumerate() {
+            widget.shown(at < fields.len());
+            let Some(field) = fields.get(at) else { continue };
+            let label = Rect::new(left, top, width, if field.label.is_empty() { 0 } else { LABEL });
+            widget.place(left, top + label.h, width, sizes::FIELD);
+            widget.set_name(field.label);
+            widget.hint(field.hint);
+            widget.set_value(&field.value);
+            widget.sync(ui, wrong == Some(field.field));
+            layout.fields.push((field.field, field.label, label));
+            top += label.h + sizes::FIELD + 8;
+            if wrong == Some(field.field) {
+                layout.status = place_status(&mut top);
+            }
+        }
+        layout.status = layout.status.or_else(|| place_status(&mut top));
+        self.top.resize(x, y, w, top - y);
+        self.rows.sync(id, rows, Rect::new(x, top, w.min(WIDTH), (y + h - top).max(0)));
+        *self.layout.borrow_mut() = layout;
+        self.group.redraw();
+    }
+
+    /// Focuses the first field, or else the rows.
+    pub(super) fn focus(&mut self) {
+        let has_fields = !self.layout.borrow().fields.is_empty();
+        if has_fields { self.fields[0].focus() } else { self.rows.focus() }
+    }
+}
+
+fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
+    let (palette, rect) = (ui.palette(), Rect::of(top));
+    fill(rect, palette.surface);
+    horizontal(rect.x, rect.y + sizes::HEADER - 1, rect.w, palette.line);
+    line(&layout.title, layout.title_rect, Face { bold: true, size: 18 }, palette.text);
+    for &(_, label, rect) in &layout.fields {
+        line(label, Rect { h: sizes::LINE, ..rect }, BOLD, palette.text);
+    }
+    if let Some((status, rect)) = &layout.status {
+        let rgb = if status.is_error { palette.danger_text } else { palette.text_dim };
+        lines(&status.text, (rect.x, rect.y), rect.w, SMALL, rgb);
+    }
+}
