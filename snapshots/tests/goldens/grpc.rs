@@ -2,13 +2,17 @@
 //! have the same ones.
 
 use proto::v2 as pb;
+use wire::v2::room::{Act, Role};
 use wire::v2::{FromClient, FromNode};
 
 use crate::shape::{Shape, of, of_message};
 
 /// Keys that only a client with `frame_max` needs, each with its struct. A call has no hello, and so no such bound.
-const FOR_SMALL_FRAMES: [(&str, &str); 4] =
-    [("Message", "length"), ("History", "offset"), ("Skip", "skip"), ("Devices", "more")];
+const FOR_SMALL_FRAMES: [(&str, &str); 3] = [("History", "offset"), ("Skip", "skip"), ("Devices", "more")];
+
+/// Keys of the hello, each with the call that carries it instead.
+const FROM_THE_HELLO: [(&str, &str); 3] =
+    [("SyncRequest", "rooms"), ("SyncRequest", "all"), ("ListConversationsRequest", "rooms")];
 
 /// Writes a type with all its keys by name, because protobuf numbers them in another order. A value that may be missing
 /// counts as one that is there.
@@ -17,7 +21,8 @@ fn keys(shape: &Shape) -> String {
         Shape::Optional(value) => keys(value),
         Shape::List(item) => format!("[{}]", keys(item)),
         Shape::Struct(name, fields) => {
-            let fields = fields.iter().filter(|(key, _)| !FOR_SMALL_FRAMES.contains(&(name, key)));
+            let is_shared = |key| !FOR_SMALL_FRAMES.contains(&(name, key)) && !FROM_THE_HELLO.contains(&(name, key));
+            let fields = fields.iter().filter(|(key, _)| is_shared(key));
             let mut fields: Vec<_> = fields.map(|(key, shape)| format!("{key}: {}", keys(shape))).collect();
             fields.sort();
             format!("{{{}}}", fields.join(", "))
@@ -61,6 +66,13 @@ fn grpc_messages_have_the_v2_keys() {
         revoke RevokeDeviceRequest,
         delete_account DeleteAccountRequest,
         pin SetPinnedRequest,
+        create CreateRoomRequest,
+        configure ConfigureRoomRequest,
+        set_role SetRoleRequest,
+        rooms FindRoomsRequest,
+        members ListMembersRequest,
+        people GetPeopleRequest,
+        revisions GetRevisionsRequest,
     }
     // `session` is missing here, whose token is a text in a call, and `nodes`, which has no pin there.
     same! { FromNode<'_>:
@@ -75,11 +87,26 @@ fn grpc_messages_have_the_v2_keys() {
         profile Account,
         devices Devices,
         lost Lost,
+        members Members,
+        revisions Revisions,
         message Message,
         deleted Deleted,
         mark Moved,
         update Changes,
         typing Typing,
         presence Presence,
+        room RoomChanged,
+    }
+}
+
+#[test]
+fn grpc_enums_have_the_v2_numbers() {
+    for number in 1..=u8::MAX {
+        // Protobuf writes `Act::MadeOwner` as `ACT_MADE_OWNER`.
+        let name = |prefix: &str, name: &str| name.trim_start_matches(prefix).replace('_', "");
+        let role = pb::Role::try_from(i32::from(number)).ok().map(|role| name("ROLE_", role.as_str_name()));
+        assert_eq!(role, Role::from_number(number.into()).map(|role| format!("{role:?}").to_uppercase()));
+        let act = pb::Act::try_from(i32::from(number)).ok().map(|act| name("ACT_", act.as_str_name()));
+        assert_eq!(act, Act::from_number(number.into()).map(|act| format!("{act:?}").to_uppercase()));
     }
 }

@@ -9,7 +9,9 @@ use chat_state::state::NameKeys;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::dump;
-use wire::replication::command::{Batch, CLUSTER_VERSION, CaStage, Command, Outcome, Refusal, Run, Writer};
+use wire::replication::command::{
+    Batch, CLUSTER_VERSION, CaStage, Command, Outcome, Reach, Refusal, RoomRefusal, Run, Writer,
+};
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use wire::replication::op::{Auth, OPS, RawOp};
@@ -18,6 +20,7 @@ use wire::replication::rpc::{
     PeerRequest, SnapshotHeader, Vote,
 };
 use wire::replication::{VERSION, decode, decode_prefix, encode};
+use wire::v2::room::Role;
 
 /// Compares the encoded `value` with its golden, and decodes it again.
 fn golden<'a, T>(name: &str, value: &T, bytes: &'a mut Vec<u8>)
@@ -76,6 +79,15 @@ fn ops_match_the_goldens() {
     }
     let password_hash = "$argon2id$v=19$m=9216,t=4,p=1$";
     let keys = NameKeys { fold: "łukasz", skeleton: "łukasz", search: "lukasz" };
+    let settings = rooms::settings::Settings {
+        name: "Lab",
+        search: "lab",
+        topic: "samples",
+        public: true,
+        history: true,
+        announce: false,
+        archived: false,
+    };
     goldens! {
         signup: Signup { username: "Łukasz", keys, nickname: "Älice", nickname_search: "alice", password_hash },
         password: SetPassword { password_hash },
@@ -100,6 +112,10 @@ fn ops_match_the_goldens() {
         mark: AdvanceReceipts { updates: vec![ReceiptUpdate { conversation: 9, delivered: 300, read: 0 }] },
         clear: ClearView { conversation: 9, upto: 300 },
         pin: SetPinned { conversation: 9, pinned: true },
+        create: CreateRoom { settings, users: vec![2, 300] },
+        configure: ConfigureRoom { room: 9, seen: 300, settings: Some(settings) },
+        configure_delete: ConfigureRoom { room: 9, seen: 300, settings: None },
+        set_role: SetRole { room: 9, users: vec![2, 300], role: Role::Member, demote: true },
         login_legacy: LoginLegacy { device: DEVICE, name: "legacy client at 192.0.2.7" },
         nickname: SetNickname { nickname: "Älice", search: "alice" },
         view_limit: SetViewLimit { limit: 300 },
@@ -130,6 +146,7 @@ fn commands_match_the_goldens() {
         ("set_ca_stage", Command::SetCaStage { certificate: b"\x30\x82", stage: CaStage::Adopted }),
         ("expire_messages", Command::ExpireMessages { messages: vec![1, 128], age_ms: 86_400_000 }),
         ("log_out_all", Command::LogOutAll),
+        ("purge_room", Command::PurgeRoom { room: 9 }),
     ];
     for (name, command) in &commands {
         golden(&format!("command_{name}"), command, &mut Vec::new());
@@ -153,6 +170,7 @@ fn batches_match_the_goldens() {
 
 #[test]
 fn outcomes_match_the_goldens() {
+    let reach = Reach { notified: 5000, added: 2 };
     for (name, outcome) in [
         ("outcome_done", Outcome::Done),
         ("outcome_user_created", Outcome::UserCreated { user: 5 }),
@@ -161,6 +179,8 @@ fn outcomes_match_the_goldens() {
         ("outcome_deleted", Outcome::Deleted { count: 2 }),
         ("outcome_device_added", Outcome::DeviceAdded { device: DEVICE }),
         ("outcome_resumed", Outcome::Resumed { user: 1 }),
+        ("outcome_posted", Outcome::Posted { conversation: 9, number: 300, id: 70_000, reach }),
+        ("outcome_room_changed", Outcome::RoomChanged(reach)),
     ] {
         owned(name, &outcome);
     }
@@ -193,6 +213,28 @@ fn refusals_match_the_goldens() {
         ("refusal_unknown_name", Refusal::UnknownName { name: "bob".into() }),
     ] {
         owned(name, &Outcome::Refused(refusal));
+    }
+}
+
+#[test]
+fn room_refusals_match_the_goldens() {
+    for (name, refusal) in [
+        ("refusal_room_not_member", RoomRefusal::NotMember),
+        ("refusal_room_deleted", RoomRefusal::Deleted),
+        ("refusal_room_archived", RoomRefusal::Archived),
+        ("refusal_room_announcements_only", RoomRefusal::AnnouncementsOnly),
+        ("refusal_room_needs_moderator", RoomRefusal::NeedsModerator),
+        ("refusal_room_needs_owner", RoomRefusal::NeedsOwner),
+        ("refusal_room_needs_higher_role", RoomRefusal::NeedsHigherRole),
+        ("refusal_room_last_owner", RoomRefusal::LastOwner),
+        ("refusal_room_outdated", RoomRefusal::Outdated),
+        ("refusal_room_full", RoomRefusal::Full),
+        ("refusal_room_unknown_user", RoomRefusal::UnknownUser(300)),
+        ("refusal_room_banned", RoomRefusal::Banned("bob".into())),
+        ("refusal_room_not_added", RoomRefusal::NotAdded("bob".into())),
+        ("refusal_room_too_many_rooms", RoomRefusal::TooManyRooms("bob".into())),
+    ] {
+        owned(name, &Outcome::Refused(Refusal::Room(refusal)));
     }
 }
 
@@ -246,6 +288,7 @@ fn peer_requests_match_the_goldens() {
         GossipEvent::LoginFailed { account: 71, network, device: 0 },
         GossipEvent::Notified { account: 71 },
     ];
+    let room_typing = vec![GossipEvent::RoomTyping { room: 9, user: 7, on: true }];
     for (name, request) in [
         ("peer_request_vote", PeerRequest::Vote { vote: VOTE, last_log_id: Some(LOG_ID) }),
         (
@@ -256,6 +299,7 @@ fn peer_requests_match_the_goldens() {
         ("peer_request_forward", PeerRequest::Forward { runs: vec![run] }),
         ("peer_request_state_hashes", PeerRequest::StateHashes { hashes: vec![(256, HASH), (300, HASH)] }),
         ("peer_request_gossip", PeerRequest::Gossip { events }),
+        ("peer_request_gossip_room_typing", PeerRequest::Gossip { events: room_typing }),
         ("peer_request_read_index", PeerRequest::ReadIndex),
         ("peer_request_ca_key", PeerRequest::CaKey { pin: Some(ADDRESS) }),
         ("peer_request_announce", PeerRequest::Announce { member: member() }),

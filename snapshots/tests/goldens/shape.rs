@@ -82,7 +82,7 @@ impl<'de> de::Deserializer<'de> for Probe<'_> {
         Err(de::Error::custom("the v2 messages say what they expect"))
     }
 
-    integers! { deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 }
+    integers! { deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 deserialize_i32 }
 
     fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, DecodeError> {
         *self.0 = Shape::Text;
@@ -135,7 +135,7 @@ impl<'de> de::Deserializer<'de> for Probe<'_> {
     }
 
     forward_to_deserialize_any! {
-        i8 i16 i32 i64 i128 u128 f32 f64 char byte_buf unit unit_struct newtype_struct tuple tuple_struct map enum
+        i8 i16 i64 i128 u128 f32 f64 char byte_buf unit unit_struct newtype_struct tuple tuple_struct map enum
         identifier ignored_any
     }
 }

@@ -7,6 +7,7 @@ use wire::limits;
 use wire::samira2::{keys, tag};
 use wire::v2::code::Remedy;
 use wire::v2::request::REQUESTS;
+use wire::v2::room::{Act, Role};
 use wire::v2::rule::{Effect, Stage};
 use wire::v2::{Code, Event, FromClient, FromNode, Reply, Request};
 
@@ -125,6 +126,17 @@ fn every_error_is_documented() {
     }
 }
 
+#[test]
+fn every_role_and_act_is_documented() {
+    fn check<T: std::fmt::Debug>(what: &str, from_number: fn(u64) -> Option<T>) {
+        let described: Vec<_> = table(&["number", what]).iter().map(|row| row[..2].to_vec()).collect();
+        let row = |number: u64| Some(vec![number.to_string(), snake_case(&format!("{:?}", from_number(number)?))]);
+        assert_eq!(described, (0..256).filter_map(row).collect::<Vec<_>>());
+    }
+    check("role", Role::from_number);
+    check("act", Act::from_number);
+}
+
 fn snake_case(name: &str) -> String {
     let mut snake = String::new();
     for letter in name.chars() {
@@ -236,6 +248,8 @@ fn documented_limits_match_the_code() {
         NODE_FRAME_BYTES_MAX NODE_FRAME_JSON_BYTES_MAX FRAME_BYTES_MIN DEPTH_MAX PIPELINE_MAX ITEMS_PER_REQUEST_MAX WATCHED_MAX
         MESSAGES_PER_REPLY_MAX CONVERSATIONS_PER_REPLY_MAX PEOPLE_PER_REPLY_MAX PREVIEW_BYTES_MAX OUTCOMES_KEPT
         IDLE_TIMEOUT_MS_MAX FRAME_MS_MAX TYPING_TTL_MS REPLY_TIMEOUT_MS
+        ROOM_MEMBERS_MAX ROOMS_PER_USER_MAX SMALL_ROOM_MEMBERS_MAX TOPIC_BYTES_MAX ROOM_UNREAD_MAX
+        ROOM_SYNC_MESSAGES_MAX ROOM_PUSH_TEXT_BYTES_MAX
     };
     assert_eq!(described, real);
 }

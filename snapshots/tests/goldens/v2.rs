@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use wire::codec::Codec;
 use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Record, Token};
 use wire::v2::request::{self, Nothing};
+use wire::v2::room::{Act, Notice, Role, Room};
 use wire::v2::{Code, Event, FromClient, FromNode, List, Reply, Request, event, reply};
 
 /// Lowercase hexadecimal SHA-256 of `hunter2`.
@@ -36,6 +37,7 @@ const HELLO: Message<'_> = Message {
     text: "Hello, Älice!",
     seq: 0,
     length: 0,
+    notice: None,
 };
 
 const MARK: Mark = Mark { conversation: 3, user: 2, delivered: 9, read: 8 };
@@ -49,6 +51,20 @@ const NODES: [Node<'_>; 3] = [
 const ACCOUNT: reply::Account<'_> =
     reply::Account { user: 1, username: "alice", nickname: "Älice", view_limit: 6, stale: false };
 
+const LAB: Room<'_> = Room {
+    name: "TNF-α lab",
+    topic: "Samples in by Friday",
+    public: true,
+    history: true,
+    announce: true,
+    archived: false,
+    gone: false,
+    size: 3,
+    changed: 4700,
+};
+
+const IN_LAB: Message<'_> = Message { conversation: 8, ..HELLO };
+
 fn list<T>(items: impl IntoIterator<Item = T>) -> List<'static, T> {
     items.into_iter().collect()
 }
@@ -56,13 +72,16 @@ fn list<T>(items: impl IntoIterator<Item = T>) -> List<'static, T> {
 fn direct() -> Conversation<'static> {
     Conversation {
         conversation: 3,
-        members: list([Member { person: ALICE, delivered: 9, read: 9 }, Member { person: BOB, delivered: 9, read: 8 }]),
+        members: list([
+            Member { person: ALICE, delivered: 9, read: 9, role: 0 },
+            Member { person: BOB, delivered: 9, read: 8, role: 0 },
+        ]),
         last_number: 9,
         unread: 1,
         cleared: 4,
         behind: false,
         newest: Some(HELLO),
-        stale: false,
+        ..Conversation::default()
     }
 }
 
@@ -70,15 +89,30 @@ fn behind() -> Conversation<'static> {
     Conversation {
         conversation: 70_000,
         members: list([
-            Member { person: ALICE, delivered: 0, read: 0 },
-            Member { person: GONE, delivered: 0, read: 0 },
+            Member { person: ALICE, delivered: 0, read: 0, role: 0 },
+            Member { person: GONE, delivered: 0, read: 0, role: 0 },
         ]),
         last_number: 300,
         unread: 300,
         cleared: 0,
         behind: true,
         newest: None,
-        stale: false,
+        ..Conversation::default()
+    }
+}
+
+fn lab() -> Conversation<'static> {
+    Conversation {
+        conversation: 8,
+        members: list([Member { person: ALICE, delivered: 0, read: 8, role: 0 }]),
+        last_number: 10,
+        unread: 1,
+        cleared: 4,
+        newest: Some(IN_LAB),
+        room: Some(LAB),
+        role: Role::Moderator.number(),
+        revised: 4705,
+        ..Conversation::default()
     }
 }
 
@@ -103,7 +137,7 @@ fn requests() -> Vec<Request<'static>> {
             stores_behind: true,
             seen: 4712,
         }),
-        Request::Conversations(request::Page { skip: 200, limit: 50 }),
+        Request::Conversations(request::Page { skip: 200, limit: 50, conversation: 0 }),
         Request::Open(request::Open { username: "bob" }),
         Request::Next(request::Next { conversation: 3, after: 9 }),
         Request::History(request::History { conversation: 3, after: 1, before: 100, limit: 64, offset: 0 }),
@@ -117,7 +151,7 @@ fn requests() -> Vec<Request<'static>> {
             ]),
         }),
         Request::Typing(request::Typing { conversation: 3, on: true }),
-        Request::Watch(request::Watch { users: list([2, 77, 100_000]) }),
+        Request::Watch(request::Watch { users: list([2, 77, 100_000]), conversation: 0 }),
         Request::Users(request::Users { pattern: "al*", skip: 20, limit: 10 }),
         Request::Account(Nothing {}),
         Request::Nickname(request::Nickname { nickname: "Alice 🔥", seq: 73 }),
@@ -128,6 +162,30 @@ fn requests() -> Vec<Request<'static>> {
         Request::DeleteAccount(request::DeleteAccount { password: PASSWORD, confirm: true }),
         Request::Unread(Nothing {}),
         Request::Pin(request::Pin { conversation: 3, pinned: true, seq: 75 }),
+        Request::Create(request::Create { room: Room { size: 0, changed: 0, ..LAB }, users: list([2, 300]), seq: 76 }),
+        Request::Configure(request::Configure {
+            conversation: 8,
+            room: Room { archived: true, size: 0, ..LAB },
+            seq: 77,
+        }),
+        Request::SetRole(request::SetRole {
+            conversation: 8,
+            users: list([2, 300]),
+            role: Role::Member.number(),
+            demote: true,
+            seq: 78,
+        }),
+        Request::Rooms(request::Users { pattern: "lab", skip: 20, limit: 10 }),
+        Request::Members(request::Members {
+            conversation: 8,
+            after: 1,
+            limit: 50,
+            pattern: "b*",
+            role: Role::Member.number(),
+            read: 9,
+        }),
+        Request::People(request::People { users: list([2, 77]) }),
+        Request::Revisions(request::Revisions { conversation: 8, after: 4700, limit: 100 }),
     ]
 }
 
@@ -150,6 +208,7 @@ fn replies() -> Vec<Reply<'static>> {
             pipeline: 512,
             nodes: list(NODES),
             pin: "",
+            rooms: false,
         }),
         Reply::Session(reply::Session {
             user: 1,
@@ -181,7 +240,7 @@ fn replies() -> Vec<Reply<'static>> {
             stale: true,
         }),
         Reply::Opened(Conversation { stale: true, ..direct() }),
-        Reply::Messages(reply::Messages { messages: list([HELLO]), more: true, unread: 3, stale: true }),
+        Reply::Messages(reply::Messages { messages: list([HELLO]), more: true, unread: 3, stale: true, cursor: 0 }),
         Reply::Sent(reply::Sent { conversation: 3, number: 9, id: 4711 }),
         Reply::Removed(reply::Count { count: 2 }),
         Reply::Users(reply::Users { people: list([ALICE, BOB, GONE]), total: 3, stale: true }),
@@ -202,6 +261,21 @@ fn replies() -> Vec<Reply<'static>> {
         }),
         Reply::Lost(reply::Lost { count: 300, stale: true }),
         Reply::Unread(reply::Unread { count: 12, stale: false }),
+        Reply::Members(reply::Members {
+            members: list([
+                Member { person: ALICE, delivered: 0, read: 0, role: Role::Owner.number() },
+                Member { person: BOB, delivered: 0, read: 0, role: Role::Member.number() },
+            ]),
+            total: 3,
+            more: true,
+            stale: true,
+        }),
+        Reply::Revisions(reply::Revisions {
+            deleted: list([Deleted { id: 4705, conversation: 8, number: 7 }]),
+            cursor: 4705,
+            more: true,
+            stale: true,
+        }),
     ]
 }
 
@@ -221,6 +295,7 @@ fn events() -> Vec<Event<'static>> {
         Event::Presence(event::Presence { user: 2, online: true }),
         Event::Nodes(event::Nodes { nodes: list(NODES), pin: "" }),
         Event::Bye(event::Bye { code: Code::Stopping, text: "The server is stopping." }),
+        Event::Room(event::RoomChanged { id: 4700, conversation: 8, room: LAB }),
     ]
 }
 
@@ -279,7 +354,7 @@ fn small_frames_match_the_goldens() {
     request(
         "hello_small",
         1,
-        Request::Hello(request::Hello { samira: 2, client: "", frame_max: 512, all: true, lean: true }),
+        Request::Hello(request::Hello { samira: 2, client: "", frame_max: 512, all: true, lean: true, rooms: false }),
     );
     let rest = request::History { conversation: 3, after: 0, before: 10, limit: 1, offset: 14 };
     request("history_offset", 7, Request::History(rest));
@@ -287,6 +362,30 @@ fn small_frames_match_the_goldens() {
     event("message_cut", Event::Message(Message { length: 5000, ..HELLO }));
     let devices = list([Device { device: 11, ..Device::default() }]);
     reply("devices_more", Reply::Devices(reply::Devices { devices, more: true, stale: false }));
+}
+
+/// Covers the keys that rooms add to messages which also exist without rooms.
+#[test]
+fn room_keys_match_the_goldens() {
+    request("hello_rooms", 1, Request::Hello(request::Hello { samira: 2, rooms: true, ..Default::default() }));
+    reply("welcome_rooms", Reply::Welcome(reply::Welcome { samira: 2, rooms: true, ..Default::default() }));
+    request("conversations_one", 7, Request::Conversations(request::Page { conversation: 8, ..Default::default() }));
+    request("watch_room", 7, Request::Watch(request::Watch { users: list([2]), conversation: 8 }));
+    reply(
+        "messages_room",
+        Reply::Messages(reply::Messages { messages: list([IN_LAB]), cursor: 4712, ..Default::default() }),
+    );
+    let notice = Some(Notice { act: Act::Added.number(), by: 1, user: 2, count: 2 });
+    event("message_notice", Event::Message(Message { id: 4712, number: 10, sender: 0, text: "", notice, ..IN_LAB }));
+    let gone = Room { gone: true, ..Room::default() };
+    event("room_gone", Event::Room(event::RoomChanged { id: 4713, conversation: 9, room: gone }));
+    let out = Conversation { conversation: 5, role: Role::Out.number(), ..Conversation::default() };
+    let deleted = Conversation { conversation: 9, room: Some(gone), ..out.clone() };
+    let (conversations, messages) = (list([out, lab(), deleted]), list([IN_LAB]));
+    reply(
+        "changes_rooms",
+        Reply::Changes(reply::Changes { conversations, messages, cursor: 4713, ..Default::default() }),
+    );
 }
 
 /// Checks that no golden has a key in full where one byte would do.
