@@ -7,13 +7,15 @@ Prints what it did. Ends with code 0 if everything was as the page says.
 
 import sys
 
-from samira_client import Client, Closed, Page, Refused
+from samira_client import MEMBER, OUT, OWNER, Client, Closed, Page, Refused
 
 # Of a new account.
 VIEW_LIMIT = 6
 # More than that, so that a device that comes back has a backlog.
 BACKLOG = 9
 MESSAGES_EACH = 20
+# More than a room carries in a sync.
+ROOM_BURST = 25
 
 
 class Person:
@@ -148,6 +150,52 @@ def fall_behind(bob, alice, conversation, address):
     say("a backlog above the view limit is fetched part by part, and then messages are pushed again")
 
 
+def rooms(page, alice, bob, address_a, address_b):
+    def device(person, address, state=None, **hello):
+        client = Client(page, *split(address), state=state and dict(state), **hello)
+        client.login(person.name, person.password)
+        return client
+
+    def synced(client, key):
+        return [item for part in client.sync() for item in part.get(key, []) if item["conversation"] == room]
+
+    owner, bot = device(alice, address_a, rooms=True), device(bob, address_b, rooms=True, all=True)
+    assert owner.welcome["rooms"] and "rooms" not in alice.client.welcome, owner.welcome
+    room = owner.create_room("lab", public=True)
+    owner.send("before joining", conversation=room)
+    owner.configure(room, topic="samples")
+    (listed,) = bot.request("rooms", pattern="LA")["conversations"]
+    assert (listed["conversation"], listed["role"], listed["room"]["topic"]) == (room, OUT, "samples"), listed
+    bot.set_role(room, MEMBER)
+    (summary,) = synced(bot, "conversations")
+    assert "unread" not in summary and summary["newest"]["text"] == "before joining", summary
+    members = bot.request("members", conversation=room)["members"]
+    roles = [(member["person"]["user"], member["role"]) for member in members]
+    assert roles == [(alice.user, OWNER), (bob.user, MEMBER)], members
+    refused("not_allowed", bot.configure, room, name="mine")
+    bot.close()
+    say("a public room is found and joined, with nothing unread")
+
+    texts = [f"sample {n}" for n in range(ROOM_BURST)]
+    numbers = [owner.answer(id)[1]["number"] for id in [owner.ask_send(text, room) for text in texts]]
+    owner.request("delete", conversation=room, numbers=numbers[:1], seq=owner.take_seq())
+    reader = device(bob, address_b, bot.state, rooms=True)
+    assert synced(reader, "messages") == []
+    gap = reader.request("history", conversation=room, after=summary["last_number"])["messages"]
+    assert [message["text"] for message in gap] == texts[1:], gap
+    assert reader.revisions(room, bot.state["cursor"])[0] == numbers[:1]
+    reader.close()
+    say("a long gap in a room is filled with history, and its deletion is pulled")
+
+    bot = device(bob, address_b, bot.state, rooms=True, all=True)
+    assert [message["text"] for message in synced(bot, "messages")] == texts[1:]
+    owner.set_role(room, OUT, [bob.user])
+    refused("not_allowed", bot.send, "still here?", room)
+    refused("no_such_conversation", bot.request, "history", conversation=room)
+    assert synced(alice.client, "conversations") == []
+    say("a bot gets every message from its cursor alone, until it is removed")
+
+
 def tokens(page, address):
     eve = Person(page, "eve")
     eve.connect(address).signup(eve.name, eve.password)
@@ -199,6 +247,7 @@ def main(address_a, address_b, page):
     conversation = exchange_messages(alice, bob)
     come_back(alice, bob, conversation, address_b)
     fall_behind(bob, alice, conversation, address_a)
+    rooms(page, alice, bob, address_a, address_b)
     refusals(page, address_a)
     tokens(page, address_b)
     alice.client.request("logout")

@@ -10,6 +10,9 @@ machine, or those started with `--plaintext any`.
     client.sync()
     client.send("hello", username="bob")
     event, content = client.wait_event()
+
+A client that takes part in rooms connects with `rooms=True`. With `all=True` as well it receives each of their messages
+in order, which suits a bot. Without it, it fills gaps with `history` and pulls deletions with `revisions`.
 """
 
 import collections
@@ -22,6 +25,8 @@ PREFACE = bytes.fromhex("a2534d32")
 VERSION = 2
 DEPTH_MAX = 16
 UNKNOWN = "?"
+# Roles in a room.
+BANNED, OUT, MEMBER, MODERATOR, OWNER = range(1, 6)
 
 
 class Malformed(Exception):
@@ -260,7 +265,7 @@ def password_hash(password):
 class Client:
     """One connection, and what a device keeps over connections: see `state`."""
 
-    def __init__(self, page, host, port, state=None, version=VERSION, timeout=60.0):
+    def __init__(self, page, host, port, state=None, version=VERSION, timeout=60.0, rooms=False, all=False):
         self.page = page
         # Device, newest token, cursor, highest change number in any reply, conversations with a backlog, next number
         # of a write.
@@ -275,7 +280,7 @@ class Client:
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._socket.sendall(PREFACE)
         self._preface = len(PREFACE)
-        self.welcome = self.request("hello", samira=version, client="samira_client.py")
+        self.welcome = self.request("hello", samira=version, client="samira_client.py", rooms=rooms, all=all)
 
     def close(self):
         self._socket.close()
@@ -341,6 +346,34 @@ class Client:
     def send(self, text, conversation=0, username=""):
         """Sends a message to a conversation or a person; returns where it stands."""
         return self.answer(self.ask_send(text, conversation, username))[1]
+
+    # ---- rooms ----
+
+    def create_room(self, name, users=(), **settings):
+        """Creates a room with these further members; returns its id."""
+        room = {"name": name, "history": settings.get("public", False), **settings}
+        return self.request("create", room=room, users=list(users), seq=self.take_seq())["conversation"]
+
+    def configure(self, conversation, **settings):
+        """Changes some settings of a room. Refused with `outdated` if somebody else changes them meanwhile."""
+        listed = self.request("conversations", conversation=conversation).get("conversations", [{}])
+        room = {**listed[0].get("room", {}), **settings}
+        self.request("configure", conversation=conversation, room=room, seq=self.take_seq())
+
+    def set_role(self, conversation, role, users=(), demote=False):
+        """Sets the role of users, or one's own: MEMBER joins or adds, OUT leaves or removes."""
+        self.request("set_role", conversation=conversation, role=role, users=list(users), demote=demote,
+                     seq=self.take_seq())
+
+    def revisions(self, conversation, after):
+        """The numbers of a room's messages that were deleted after a change number, and the next `after`."""
+        numbers = []
+        while True:
+            reply = self.request("revisions", conversation=conversation, after=after)
+            numbers += [deleted["number"] for deleted in reply.get("deleted", [])]
+            after = reply.get("cursor", 0)
+            if not reply.get("more") or reply.get("stale"):
+                return numbers, after
 
     # ---- what happens ----
 
