@@ -33,6 +33,7 @@ const OWNED: &[Owned] = &[
             "tests/src/dos",
             "tests/tests/clients/desktop.rs",
             "tests/tests/clients/grpc.rs",
+            "tests/tests/clients/grpc_rooms.rs",
             "tests/tests/clients/grpc_writes.rs",
             "tests/tests/security/login_throttling.rs",
             "tests/tests/security/sessions.rs",
