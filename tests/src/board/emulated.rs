@@ -7,13 +7,11 @@ use std::sync::{Arc, Mutex};
 use std::{io, thread};
 
 use tempfile::TempDir;
-use wire::v2::room::Room;
-use wire::v2::{Code, Reply, Request, request};
 
 use crate::cluster::{Cluster, Node, program, run_to_end};
 use crate::device::link;
 use crate::v2_client::Client;
-use crate::{Running, read_some, wait_for, wait_until};
+use crate::{Running, read_some, rooms, wait_for, wait_until};
 
 /// Starts nodes that accept serial links over TCP.
 pub fn cluster(count: usize) -> Cluster {
@@ -63,16 +61,7 @@ impl Board {
 
     /// Creates a public room that `owner` owns, and stores its id in `room.txt`.
     pub fn create_room(&self, owner: &mut Client) -> u64 {
-        let room = wait_for("the cluster version with rooms", || {
-            let room = Room { name: "greenhouse", public: true, ..Room::default() };
-            let create = Request::Create(request::Create { room, users: Vec::new(), seq: owner.take_seq() });
-            let created = owner.ask(create, |reply| match reply {
-                Reply::Sent(sent) => Ok(Some(sent.conversation)),
-                Reply::Error(error) if error.code == Code::NotYet => Ok(None),
-                other => anyhow::bail!("{other:?}"),
-            });
-            created.expect("the room is created")
-        });
+        let room = rooms::create(owner, "greenhouse").expect("the room is created");
         fs::write(self.directory.path().join("room.txt"), room.to_string()).expect("the room file can be written");
         room
     }

@@ -6,9 +6,8 @@ use rig::firmware;
 use tests::board::emulated::{self, Board};
 use tests::device::Device;
 use tests::v2_client::Client;
-use tests::{expect_reply, wait_until};
+use tests::{expect_reply, rooms, wait_until};
 use wire::codec::Codec;
-use wire::v2::room::Role;
 use wire::v2::{Request, request};
 
 #[test]
@@ -54,10 +53,8 @@ fn embedded_guide_builds_a_working_sensor() {
     let mut bob = Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "bob").unwrap();
     let room = board.create_room(&mut bob);
     let find = Request::Users(request::Users { pattern: "sensor", ..Default::default() });
-    let users = bob.ask(find, expect_reply!(Users(found) => vec![found.people[0].user])).unwrap();
-    let (role, seq) = (Role::Member.number(), bob.take_seq());
-    let add = Request::SetRole(request::SetRole { conversation: room, users, role, demote: false, seq });
-    bob.ask(add, expect_reply!(Done(_) => ())).unwrap();
+    let sensor = bob.ask(find, expect_reply!(Users(found) => found.people[0].user)).unwrap();
+    rooms::add(&mut bob, room, &[sensor]).unwrap();
     bob.send_text(room, "in the room").unwrap();
 
     say(&mut alice, "ping");
