@@ -58,6 +58,10 @@ impl Form {
         if !self.fits(&cut(&message, max / TEXT_SHARE)) {
             leave_out_names(&mut message);
         }
+        if !self.fits(&cut(&message, 0)) {
+            // With `hello.all` a room's summary has the change number of its last message, so no chunk separates them.
+            summaries(&mut message).iter_mut().filter(|one| one.role != 0).for_each(|room| room.members.clear());
+        }
         // The longest texts that fit have at least `low` bytes, and fewer than `high`.
         let (mut low, mut high) = (0, max);
         while high - low > 1 {
