@@ -278,7 +278,7 @@ impl Replica {
             })?
             .collect::<rusqlite::Result<_>>()?;
         let last_numbers = database
-            .prepare("SELECT id, last_number FROM conversations")?
+            .prepare("SELECT id, last_number FROM conversations UNION SELECT id, last_number FROM rooms")?
             .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?
             .collect::<rusqlite::Result<_>>()?;
         Ok(Self { messages, last_numbers, applied, state_hash })
@@ -291,7 +291,8 @@ impl Replica {
             let number = next.entry(row.conversation).or_insert(1);
             assert_eq!(row.number, *number, "{name}: numbers of conversation {} have a gap", row.conversation);
             *number += 1;
-            assert!(writes.insert(row.write), "{name}: write {:?} was applied twice", row.write);
+            // A notice has sender 0, and records no write.
+            assert!(row.sender == 0 || writes.insert(row.write), "{name}: write {:?} was applied twice", row.write);
         }
         for (conversation, last) in &self.last_numbers {
             let stored = next.get(conversation).copied().unwrap_or(1) - 1;

@@ -28,8 +28,14 @@ impl Small {
             stream.write_all(&wire::samira2::PREFACE).expect("the node reads");
         }
         let mut small = Self { stream, codec, received: Vec::new() };
-        let reply =
-            small.ask(Request::Hello(Hello { samira: 2, client: "", frame_max: frame_max as u64, all, lean: false }));
+        let reply = small.ask(Request::Hello(Hello {
+            samira: 2,
+            client: "",
+            frame_max: frame_max as u64,
+            all,
+            lean: false,
+            rooms: false,
+        }));
         (small, reply)
     }
 
@@ -168,7 +174,7 @@ fn forty_concurrent_senders_fit_small_frames_and_lists_are_paged() {
         assert_eq!(Small::logged_in(address, small.codec, "board", false).sync(), pushed[..6], "the view limit");
     }
     for small in &mut live {
-        assert_eq!(small.count(|skip| Request::Conversations(request::Page { skip, limit: 0 })), 40);
+        assert_eq!(small.count(|skip| Request::Conversations(request::Page { skip, limit: 0, conversation: 0 })), 40);
         assert_eq!(small.count(|skip| Request::Users(request::Users { pattern: "sender", skip, limit: 0 })), 40);
         assert_eq!(small.count(|skip| Request::Devices(request::Skip { skip })), 7);
     }

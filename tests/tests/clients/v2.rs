@@ -127,7 +127,7 @@ fn chat_scenario(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec
         client.ask(Request::Account(Nothing {}), expect_reply!(Profile(account) => account.user)).unwrap()
     };
     let bob_id = user_of(&mut b);
-    done(&mut a, Request::Watch(Watch { users: vec![bob_id] }));
+    done(&mut a, Request::Watch(Watch { users: vec![bob_id], conversation: 0 }));
     assert_eq!(pushed(&mut a), "presence true");
 
     // A device that was away gets the number of unread messages, and as many of them as the view limit allows.

@@ -9,7 +9,8 @@ use tests::load::Load;
 use tests::{v2_client, wait_until};
 use wire::codec::Codec;
 use wire::replication::command::CLUSTER_VERSION;
-use wire::v2::request::Pin;
+use wire::v2::request::Create;
+use wire::v2::room::Room;
 use wire::v2::{Code, Reply, Request};
 
 /// Environment variable that makes a node act as an earlier release.
@@ -32,7 +33,8 @@ fn send_newest_write(node: &Node) -> Option<Code> {
     let mut client = v2_client::Client::logged_in(node.address(), Codec::Samira2, "pat").expect("the node serves");
     let (conversation, seq) = (client.open("pat").expect("notes are opened"), client.take_seq());
     let code = |reply: Reply<'_>| Ok(if let Reply::Error(error) = reply { Some(error.code) } else { None });
-    let refusal = client.ask(Request::Pin(Pin { conversation, pinned: true, seq }), code).expect("the node answers");
+    let create = Create { room: Room { name: "team", ..Room::default() }, users: Vec::new(), seq };
+    let refusal = client.ask(Request::Create(create), code).expect("the node answers");
     client.send_text(conversation, "next").expect("the first write has consumed its sequence number");
     refusal
 }
