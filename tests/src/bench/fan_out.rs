@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use hdrhistogram::Histogram;
+use rustix::net::sockopt::set_tcp_quickack;
 use serde::Serialize;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Notify;
@@ -67,6 +68,8 @@ pub(super) struct Members<P> {
     pub(super) post: P,
     /// Process id of the server.
     pub(super) server: u32,
+    /// Whether the server uses Nagle's algorithm. Receivers then acknowledge at once, or it would wait 40 ms for them.
+    pub(super) nagle: bool,
 }
 
 /// Messages in flight.
@@ -111,12 +114,12 @@ async fn run(
     meter: impl FnOnce() -> Meter,
     load: Load,
 ) -> Result<FanOut> {
-    let Members { sender, receivers, mut post, server } = members;
+    let Members { sender, receivers, mut post, server, nagle } = members;
     let (mut sender, count) = (nonblocking(sender)?, receivers.len());
     let (state, completed) = (Rc::new(RefCell::new(InFlight::default())), Rc::new(Notify::new()));
     let mut tasks = JoinSet::new();
     for receiver in receivers {
-        tasks.spawn_local(receive(nonblocking(receiver)?, state.clone(), completed.clone()));
+        tasks.spawn_local(receive(nonblocking(receiver)?, nagle, state.clone(), completed.clone()));
     }
     let text = String::from(char::from(LETTER)).repeat(TEXT_BYTES);
     let idle_bytes = resident_bytes(server);
@@ -172,12 +175,20 @@ fn nonblocking(stream: TcpStream) -> Result<tokio::net::TcpStream> {
 }
 
 /// Counts the messages that one member receives. Returns only with an error.
-async fn receive(mut stream: tokio::net::TcpStream, state: Rc<RefCell<InFlight>>, completed: Rc<Notify>) -> Result<()> {
+async fn receive(
+    mut stream: tokio::net::TcpStream,
+    nagle: bool,
+    state: Rc<RefCell<InFlight>>,
+    completed: Rc<Notify>,
+) -> Result<()> {
     let (mut chunk, mut run, mut number) = (vec![0; 16 << 10], 0, 0);
     loop {
         let count = stream.read(&mut chunk).await.context("receiving")?;
         if count == 0 {
             bail!("the server has disconnected a member");
+        }
+        if nagle {
+            set_tcp_quickack(&stream, true)?;
         }
         let mut state = state.borrow_mut();
         for &byte in &chunk[..count] {

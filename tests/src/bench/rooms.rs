@@ -223,7 +223,7 @@ impl Samira {
         let (sender, server) = (first.try_clone()?, nodes[self.cluster.leader()].pid());
         let receivers = streams.into_iter().map(|(stream, ..)| stream).collect();
         let meter = || Meter::start(nodes.iter().map(|node| node.pid()), &nodes[0].dir);
-        let found = fan_out::drive(Members { sender, receivers, post, server }, meter, load)?;
+        let found = fan_out::drive(Members { sender, receivers, post, server, nagle: false }, meter, load)?;
         // The last messages are still in flight, and must not reach the members of the next measurement.
         self.cluster.settle();
         Ok(found)

@@ -59,7 +59,7 @@ pub(in crate::bench) fn measure(connected: usize, load: Load) -> Result<FanOut> 
     read_until(&mut sender, "<stanza-id").context("the room has no archive")?;
     let mut receivers = (1..connected).map(|number| join(address, number)).collect::<Result<Vec<_>>>()?;
     receivers.push(sender.try_clone()?);
-    fan_out::drive(Members { sender, receivers, post, server: servers.pid() }, || servers.meter(), load)
+    fan_out::drive(Members { sender, receivers, post, server: servers.pid(), nagle: false }, || servers.meter(), load)
 }
 
 /// Logs in and enters the room.

@@ -42,5 +42,5 @@ pub(in crate::bench) fn measure(connected: usize, load: Load) -> Result<FanOut> 
     // IRC does not return a message to its sender.
     let sender = join(0)?;
     let post = |text: &str, out: &mut Vec<u8>| out.extend(format!("PRIVMSG #busy :{text}\r\n").bytes());
-    fan_out::drive(Members { sender, receivers, post, server: servers.pid() }, || servers.meter(), load)
+    fan_out::drive(Members { sender, receivers, post, server: servers.pid(), nagle: true }, || servers.meter(), load)
 }

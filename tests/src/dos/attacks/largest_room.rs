@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, TcpStream};
 use std::thread;
 
 use anyhow::{Context, Result};
-use wire::limits::{ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, ROOM_MEMBERS_MAX};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, ROOM_MEMBERS_MAX, ROOM_PUSH_TEXT_BYTES_MAX};
 use wire::v2::request::{Configure, Members, Page, Send, SetRole, Typing, Watch};
 use wire::v2::room::{Role, Room};
 use wire::v2::{Reply, Request};
@@ -35,7 +35,7 @@ const READERS: usize = 100;
 /// Requests in flight on one connection.
 const OPEN: u64 = 500;
 
-/// Long messages in flight: a megabyte.
+/// Messages in flight, of which one has the greatest length.
 const POSTS_OPEN: u64 = 16;
 
 const NAME: &str = "everybody";
@@ -69,7 +69,9 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
         let text = "x".repeat(MESSAGE_TEXT_BYTES_MAX);
         let post = || {
             flood_writes(ctx, poster, POSTS_OPEN, &mut |seq, say| {
-                say(Request::Send(Send { conversation, text: &text, seq, ..Send::default() }));
+                // Texts that are just pushed whole cause the most traffic for their cost.
+                let text = if seq.is_multiple_of(POSTS_OPEN) { &text } else { &text[..ROOM_PUSH_TEXT_BYTES_MAX - 1] };
+                say(Request::Send(Send { conversation, text, seq, ..Send::default() }));
             })
         };
         let join_and_leave = || {
