@@ -308,7 +308,7 @@ fn add_comment_tip(usage: &mut clap::Error) {
     let Some(ContextValue::Strings(missing)) = usage.get(ContextKind::InvalidArg) else { return };
     let instead = match missing.first().map(String::as_str) {
         Some("<WHO>") => "write room:NAME or quote it",
-        Some("<ROOM>") => "leave it out",
+        Some("<ROOM>") => "write the room's name without it",
         _ => return,
     };
     let tip = format!("a shell treats # as the start of a comment; {instead}");

@@ -101,7 +101,8 @@ fn message_text(
     let [bold, plain] = if width.is_some() { [BOLD, PLAIN] } else { [""; 2] };
     let start = format!("{bold}{clock} {:>5}", format!("#{}", message.number));
     if let Some(notice) = model.notice_text(message) {
-        return wrap(&format!("{start} *{plain} "), &format!("{}{place}", for_line(&notice)), width);
+        let room = if show_recipient { format!("{}: ", title(model, conversation)) } else { String::new() };
+        return wrap(&format!("{start} *{plain} "), &format!("{room}{}", for_line(&notice)), width);
     }
     let head = format!("{start} {name}{place}:{plain} ");
     let cut = if message.is_cut() { format!(" [cut: {} bytes in all]", message.length) } else { String::new() };

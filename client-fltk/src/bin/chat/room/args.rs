@@ -79,7 +79,7 @@ pub(crate) enum RoomCommand {
         #[command(flatten)]
         room: RoomArg,
         /// Rename the room
-        #[arg(long)]
+        #[arg(long, help_heading = "Settings")]
         name: Option<String>,
         #[command(flatten)]
         settings: SettingsArgs,
@@ -131,6 +131,7 @@ impl From<RoleName> for Role {
 }
 
 #[derive(Debug, Default, PartialEq, Eq, Args)]
+#[command(next_help_heading = "Settings")]
 pub(crate) struct SettingsArgs {
     /// One line that describes the room; '' removes it
     #[arg(long, value_name = "TEXT")]

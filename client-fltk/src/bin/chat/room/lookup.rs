@@ -41,12 +41,15 @@ pub(super) fn public_room(client: &mut Client, room: &str) -> Result<u64, CliErr
     // The directory cannot be searched by id.
     let listed = directory(client, if who::id(name).is_some() { "" } else { name })?;
     let found = who::only_room(name, listed.iter().map(|room| (room.conversation, &room.settings)))?;
-    found.or_else(|| Some(joined_room(client, room).ok()?.0)).ok_or_else(|| {
-        CliError::Refused(format!(
-            "there is no public room \"{name}\": `chat room list --public` lists them. To enter a private room, ask \
-             one of its moderators to add you"
-        ))
-    })
+    found.or_else(|| Some(joined_room(client, room).ok()?.0)).ok_or_else(|| no_public_room(name))
+}
+
+/// Error for a room that does not exist or is private. The cluster does not reveal which.
+pub(super) fn no_public_room(name: &str) -> CliError {
+    CliError::Refused(format!(
+        "there is no public room \"{name}\": `chat room list --public` lists them. To enter a private room, ask one of \
+         its moderators to add you"
+    ))
 }
 
 /// All public rooms that match a pattern, by name.

@@ -155,7 +155,11 @@ fn join(client: &mut Client, room: &str, out: &mut Output) -> Result<(), CliErro
     if client.model.room(id).is_some_and(|room| room.role.is_member()) {
         report(client, id, "already in", out);
     } else {
-        client.write(Command::set_role(id, Vec::new(), Role::Member))?;
+        let ticket = client.write_unchecked(Command::set_role(id, Vec::new(), Role::Member))?;
+        if client.is_refused_with(ticket, Code::NoSuchConversation) {
+            return Err(lookup::no_public_room(room));
+        }
+        client.answer(ticket)?;
         report(client, id, "joined", out);
     }
     Ok(())
