@@ -362,7 +362,8 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
         }
         WriteState::Refused(refusal) => bail!("a message is refused only for a reason: {refusal:?}"),
         // A room may refuse any message, so only an acknowledgement promises something.
-        _ if is_to_room(to) => return Ok(()),
+        WriteState::Stored { .. } if is_to_room(to) => return Ok(()),
+        _ if is_to_room(to) => WriteStatus::Unknown,
         _ => WriteStatus::Queued,
     };
     messages().set_status(text, status)
