@@ -234,7 +234,7 @@ pub enum Outcome {
 pub struct Reach {
     /// Members who are notified.
     pub notified: u64,
-    /// Other users who were added to the room.
+    /// Users who have become members, other than the creator of the room.
     pub added: u64,
 }
 

@@ -27,7 +27,7 @@ pub(super) const ATTACK: Attack = Attack {
 };
 
 /// Address of the members who do not attack.
-const BYSTANDERS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 3);
+const READER_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 3);
 
 /// Connected members who read all events. As many again never read.
 const READERS: usize = 100;
@@ -60,7 +60,7 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
         stream.set_nonblocking(true)?;
         anyhow::Ok(stream)
     };
-    let readers = (0..READERS).map(|_| listen(BYSTANDERS)).collect::<Result<Vec<_>>>()?;
+    let readers = (0..READERS).map(|_| listen(READER_ADDRESS)).collect::<Result<Vec<_>>>()?;
     let stalled = (0..READERS).map(|_| listen(ATTACKER)).collect::<Result<Vec<_>>>()?;
     let mut attacker = || connect(ATTACKER).map(|(client, _)| client);
     let (poster, typist, joiner, lister) = (attacker()?, attacker()?, attacker()?, attacker()?);

@@ -39,13 +39,7 @@ impl Op for SetRole {
     fn cost(&self) -> Cost {
         // Leaving and moderation must work on a full disk, and whatever the rate limit on new conversations says.
         let adds = self.role == Role::Member && !self.demote;
-        let affected_users = self.users.len();
-        Cost {
-            needs_free_space: adds,
-            may_open_conversation: adds && affected_users > 0,
-            affected_users,
-            ..Cost::SMALL
-        }
+        Cost { needs_free_space: adds, may_open_conversation: adds, affected_users: self.users.len(), ..Cost::SMALL }
     }
 
     fn authorize(&self, auth: Auth) -> bool {
@@ -94,7 +88,8 @@ impl Op for SetRole {
         if is_announced {
             self.announce(state, at, &changing)?;
         }
-        let added = if own.is_member() { members_after.saturating_sub(members_before) } else { 0 };
+        // Joining counts too, or one account could fill a timeline with notices by joining and leaving.
+        let added = members_after.saturating_sub(members_before);
         Ok(Outcome::RoomChanged(Reach { notified: if is_announced { size } else { changing.len() as u64 }, added }))
     }
 

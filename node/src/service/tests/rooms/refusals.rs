@@ -104,7 +104,7 @@ async fn changing_many_roles_costs_one_write_each() {
 }
 
 #[tokio::test]
-async fn new_rooms_and_added_users_count_as_new_conversations() {
+async fn new_rooms_joins_and_added_users_count_as_new_conversations() {
     let mut node = Node::start(Rates { conversations: "10,1/h".parse().unwrap(), ..Rates::OFF });
     let [ann, bob] = node.sign_up(["ann", "bob"]).await;
     let users: Vec<_> = node.apply(|machine| machine.add_accounts(10)).await.collect();
@@ -115,7 +115,10 @@ async fn new_rooms_and_added_users_count_as_new_conversations() {
     // Adding a member again is free, so one unit is left for the next user.
     node.write(ann, "set_role", set(0, Role::Member)).await;
     node.write(ann, "set_role", set(8, Role::Member)).await;
-    for (name, content) in [("set_role", set(9, Role::Member)), ("create", json!({"room": {"name": "more"}}))] {
+    let join = json!({"conversation": town, "role": Role::Member.number()});
+    for (name, content) in
+        [("set_role", set(9, Role::Member)), ("set_role", join), ("create", json!({"room": {"name": "more"}}))]
+    {
         let reply = node.try_write(ann, name, content).await;
         assert!(code(&reply) == BUSY && int(&reply["error"]["retry_ms"]) > 60_000, "{name}: {reply}");
         // The refused write has left its number free.
@@ -124,7 +127,6 @@ async fn new_rooms_and_added_users_count_as_new_conversations() {
     node.post(ann, room, "still allowed").await;
     node.write(ann, "set_role", set(0, Role::Out)).await;
     node.write(ann, "set_role", set(1, Role::Moderator)).await;
-    node.set_role(ann, town, &[], Role::Member).await;
 }
 
 #[tokio::test]
