@@ -73,7 +73,8 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
             _ => execute(to, "INSERT OR REPLACE INTO records VALUES (?1, ?2, ?3)", params![table, key, value])?,
         }
     }
-    for &key in &touched.outbox {
+    // A history change gives the messages to rooms new recipients.
+    for &key in touched.outbox.iter().chain(model.outbox.keys().filter(|_| touched.orphan_history)) {
         execute(to, "DELETE FROM outbox WHERE key = ?1", [integer(key)])?;
         if let Some(outgoing) = model.outbox.get(&key) {
             write_outgoing(to, outgoing)?;

@@ -227,6 +227,19 @@ fn room_keeps_its_unread_count_and_preview_when_old_messages_leave_memory() {
 }
 
 #[test]
+fn refused_message_stays_with_its_orphaned_room_after_a_restart() {
+    let mut db = Db::new();
+    let write = Write::Send { to: Target::Conversation(3), text: "x".into() };
+    let state = WriteState::Refused(Refusal { code: wire::v2::Code::NotAllowed, text: "archived".into() });
+    let refused = Delta::Queued(Outgoing { key: 1, seq: 0, write, created_ms: 5, state });
+    db.commit(&[account(), Delta::Conversation(room(3, Role::Member, 0, 0)), refused]);
+    db.commit(&[Delta::OrphanHistory]);
+    let model = db.reopen_unchanged().model;
+    let kept = model.orphaned().next().unwrap().id;
+    assert_eq!((model.outgoing(kept).count(), model.outgoing(3).count()), (1, 0));
+}
+
+#[test]
 fn deleted_room_leaves_nothing_on_disk() {
     let mut db = Db::new();
     let draft = Delta::Draft { conversation: 3, text: "begun".into() };

@@ -292,7 +292,7 @@ impl Outbox {
         self.writes.in_flight() > 0 || self.needs_sync() || !self.syncing.is_empty()
     }
 
-    /// Whether a write that carries a record was applied after the last `sync` was requested.
+    /// Whether a write that carries a record or changes a room was applied after the last `sync` was requested.
     pub(super) fn needs_sync(&self) -> bool {
         !self.applied.is_empty()
     }

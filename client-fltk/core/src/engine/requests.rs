@@ -173,7 +173,8 @@ impl Engine {
         if !list.stale {
             rooms::add_listed(&mut self.local, list);
             if list.more && !list.conversations.is_empty() {
-                return self.list_rooms(skip + list.conversations.len() as u64);
+                // Pages overlap, because rooms move up when one before them is left. The `sync` would not bring those.
+                return self.list_rooms(skip + list.conversations.len().div_ceil(2) as u64);
             }
             self.local.change(Delta::RoomsListed);
         }

@@ -51,7 +51,8 @@ pub struct Conversation {
     pub messages: BTreeMap<u64, Message>,
     /// Message numbers that are fully known locally, as a message or as a deletion.
     pub spans: Spans,
-    /// Number of unread messages that the node counted and this device does not hold.
+    /// Number of unread messages that the node counted and this device does not hold. An upper bound if the node has
+    /// capped the count of a room.
     pub unheld: u64,
     /// Number of the newest message that `unheld` takes into account. A pushed message normally has the number after
     /// it.

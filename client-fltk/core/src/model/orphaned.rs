@@ -6,6 +6,8 @@
 //! Servers may lose their history more than once, and reuse the same ids and numbers each time, so each orphaned
 //! history gets its own id range.
 
+use std::collections::BTreeSet;
+
 use super::{Conversation, Message, Model, Notice, Person, Receipts, Records, Role, Room, Target, Write, WriteState};
 
 /// Lowest id of orphaned conversations and people. A cluster counts from 1 and would need thousands of years to reach
@@ -42,6 +44,7 @@ impl Model {
         let last = self.conversations.keys().next_back().max(self.people.keys().next_back());
         let range = next_range(last.copied());
         self.adopt_stored_messages();
+        let with_pending = self.orphan_room_messages(range);
         let mut held = std::mem::take(&mut self.conversations);
         self.conversations = held.split_off(&ORPHANED_ID_MIN);
         let people = std::mem::take(&mut self.people);
@@ -49,7 +52,8 @@ impl Model {
             let user = orphan(person.user, range);
             (user, Person { user, ..person })
         }));
-        for kept in held.into_values().filter_map(|conversation| conversation.orphan(me, range)) {
+        let orphans = held.into_values().map(|conversation| conversation.orphan(me, range));
+        for kept in orphans.filter(|kept| kept.has_messages() || with_pending.contains(&kept.id)) {
             let joined = self.conversations.entry(kept.id).or_insert_with(|| Conversation::new(kept.id));
             joined.join(kept);
         }
@@ -57,6 +61,21 @@ impl Model {
         self.cursor = 0;
         self.rooms_skipped = false;
         self.synced = false;
+    }
+
+    /// Addresses pending messages to the orphaned copies of their rooms, because the old ids may be reused. Returns the
+    /// ids of those copies.
+    fn orphan_room_messages(&mut self, range: u64) -> BTreeSet<u64> {
+        let mut rooms = BTreeSet::new();
+        for outgoing in self.outbox.values_mut() {
+            if let Write::Send { to: Target::Conversation(id), .. } = &mut outgoing.write
+                && self.conversations.get(id).is_some_and(|found| found.room.is_some())
+            {
+                *id = orphan(*id, range);
+                rooms.insert(*id);
+            }
+        }
+        rooms
     }
 
     /// Moves stored messages whose echo has not arrived from the outbox into their conversations. This may be the only
@@ -89,8 +108,8 @@ impl Model {
 }
 
 impl Conversation {
-    /// The orphaned copy of this conversation; `None` if it has no messages.
-    fn orphan(self, me: u64, range: u64) -> Option<Self> {
+    /// The orphaned copy of this conversation.
+    fn orphan(self, me: u64, range: u64) -> Self {
         let user = |user| if user == me || user == 0 { user } else { orphan(user, range) };
         let messages = self.messages.into_iter().filter(|(_, message)| !message.deleted);
         let messages = messages.map(|(number, message)| {
@@ -101,7 +120,7 @@ impl Conversation {
         let all_read = Receipts { delivered: last, read: last };
         let members =
             self.members.into_iter().map(|(id, receipts)| (user(id), if id == me { all_read } else { receipts }));
-        let kept = Self {
+        Self {
             id: orphan(self.id, range),
             members: members.collect(),
             last_number: last,
@@ -113,9 +132,12 @@ impl Conversation {
             spans: self.spans,
             room: self.room.map(|room| Room::new(room.settings, Role::Out)),
             ..Self::default()
-        };
+        }
+    }
+
+    fn has_messages(&self) -> bool {
         // If the tail of a room is a gap, its messages are only on disk.
-        (!kept.messages.is_empty() || (kept.room.is_some() && !kept.spans.is_empty())).then_some(kept)
+        !self.messages.is_empty() || (self.room.is_some() && !self.spans.is_empty())
     }
 
     /// Merges a conversation that was orphaned later. Existing messages win.

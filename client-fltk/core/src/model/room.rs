@@ -221,7 +221,12 @@ impl Conversation {
         self.announced = self.announced.max(summary.last_number);
         self.preview = summary.newest.clone().filter(|newest| newest.number > self.cleared);
         let counted = self.unread_above(receipts.read, me).filter(|message| message.number <= summary.last_number);
-        self.unheld = summary.unread.saturating_sub(counted.count() as u64);
+        // A capped count would be used up by the first page that is fetched, so an upper bound takes its place.
+        let unread = match summary.unread {
+            ROOM_UNREAD_MAX.. => summary.last_number.saturating_sub(receipts.read).max(ROOM_UNREAD_MAX),
+            exact => exact,
+        };
+        self.unheld = unread.saturating_sub(counted.count() as u64);
         let is_cache_empty = self.messages.is_empty() && self.spans.is_empty();
         if let Some(room) = &mut self.room {
             room.summarized(summary.revised, is_cache_empty);

@@ -9,7 +9,7 @@ use anyhow::{Result, bail, ensure};
 use client_core::app::conversations::pin;
 use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
 use client_core::link::Link;
-use client_core::model::{Delta, LinkState, MessageSource, Model, Target, Write, WriteState};
+use client_core::model::{Delta, LinkState, MessageSource, Model, Target, Write, WriteState, is_orphaned};
 use client_fltk::net::driver::{Driver, Settings};
 use fastrand::Rng;
 use sim_os::{Machine, Process};
@@ -327,7 +327,7 @@ fn is_room(conversation: u64) -> bool {
 }
 
 fn is_to_room(to: &Target) -> bool {
-    matches!(to, Target::Conversation(id) if is_room(*id))
+    matches!(to, Target::Conversation(id) if is_room(*id) || is_orphaned(*id))
 }
 
 /// Checks that `user` may see a message or a deletion in a room.

@@ -6,7 +6,7 @@ use std::task::{Context, Waker};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::command::MemberFilter;
+use crate::command::{ListedRoom, MemberFilter};
 use crate::model::orphaned::ORPHANED_ID_MIN;
 use crate::model::{Conversation, Delivery, Message, ReadOnly, Role, RoomSettings, Target, WriteState};
 
@@ -222,6 +222,50 @@ fn small_room_is_neither_notes_nor_a_direct_conversation() {
 }
 
 #[test]
+fn room_whose_messages_precede_its_summary_is_not_the_notes_and_gets_no_receipts() {
+    let mut client = Client::new(Model::default(), true);
+    client.connect(true);
+    let people = [json!({"user": BO, "username": "bo"})];
+    let first = json!({"cursor": 101, "more": true, "people": people, "messages": [message(3, 101)]});
+    client.answer("sync", "changes", first);
+    client.command(Command::MarkRead { conversation: ROOM, upto: 3 });
+    let model = &client.model;
+    assert_eq!((&*model.title(ROOM), model.conversation_with(ME), model.receipts_due().count()), ("#5", None, 0));
+    let room = summary(json!({"last_number": 3, "read": 2, "unread": 1}));
+    client.answer("sync", "changes", json!({"cursor": 102, "conversations": [room]}));
+    assert_eq!(client.take("mark").1, json!({"marks": [{"conversation": ROOM, "read": 3}]}));
+    assert_eq!(client.room().gaps().collect::<Vec<_>>(), [(1, 2)]);
+}
+
+#[test]
+fn directory_is_answered_without_adding_its_rooms_to_the_model() {
+    let mut client = Client::in_room(json!({}));
+    client.command(Command::Rooms { pattern: "op".into(), skip: 3, limit: 1 });
+    let listed = json!({"conversation": 6, "role": 2, "room": {"name": "Open", "public": true, "size": 4}});
+    let asked = client.answer("rooms", "conversations", json!({"conversations": [listed], "more": true}));
+    assert_eq!(asked, json!({"pattern": "op", "skip": 3, "limit": 1}));
+    let settings = RoomSettings { name: "Open".into(), public: true, size: 4, ..RoomSettings::default() };
+    let rooms = vec![ListedRoom { conversation: 6, settings, role: Role::Out }];
+    assert_eq!(client.answers, [Ok(Answer::Rooms { rooms, more: true, stale: false })]);
+    assert!(!client.model.conversations.contains_key(&6));
+}
+
+#[test]
+fn members_are_answered_with_their_roles_and_their_names_are_kept() {
+    let mut client = Client::in_room(json!({}));
+    let filter = MemberFilter { role: Some(Role::Moderator), ..MemberFilter::default() };
+    client.command(Command::Members { conversation: ROOM, filter, after: 7, limit: 1 });
+    let ann = json!({"person": {"user": 8, "username": "ann"}, "role": 4});
+    let asked = client.answer("members", "members", json!({"members": [ann], "total": 9, "more": true}));
+    assert_eq!(asked, json!({"conversation": ROOM, "after": 7, "limit": 1, "role": 4}));
+    let [Ok(Answer::Members { members, total: 9, more: true, stale: false })] = &client.answers[..] else {
+        panic!("{:?}", client.answers);
+    };
+    assert_eq!(Vec::from_iter(members.iter().map(|it| (it.person.user, it.role))), [(8, Role::Moderator)]);
+    assert_eq!(client.model.name(8), "ann");
+}
+
+#[test]
 fn skipped_numbers_are_gaps_until_history_fills_them() {
     let mut client = Client::in_room(json!({"last_number": 9, "read": 9, "cleared": 2}));
     client.push(json!({"message": message(12, 101)}));
@@ -281,6 +325,15 @@ fn many_unread_messages_are_recounted_by_the_node_at_most_once_a_second() {
     client.wait(1_000);
     client.answer("conversations", "conversations", list(keys(890, 9)));
     assert_eq!((&*client.model.unread_label(ROOM), client.model.is_settled(ROOM)), ("10", true));
+}
+
+#[test]
+fn unread_count_stays_capped_while_the_first_of_many_messages_are_read() {
+    let mut client = Client::in_room(json!({"last_number": 700, "unread": 100}));
+    client.command(history(151, 150));
+    client.answer("history", "messages", page(&Vec::from_iter((1..=150).rev()), false, 100));
+    client.command(Command::MarkRead { conversation: ROOM, upto: 121 });
+    assert_eq!(client.model.unread_label(ROOM), "99+");
 }
 
 #[test]
@@ -491,6 +544,7 @@ fn history_change_orphans_the_room_and_sends_nothing_to_its_old_id() {
     let (model, kept) = (&client.model, ORPHANED_ID_MIN + ROOM);
     assert_eq!((&*model.title(kept), &*model.title(ROOM)), ("Lab (kept here)", "Other"));
     assert_eq!(model.notice_text(&model.conversations[&kept].messages[&1]).unwrap(), "bo joined");
+    assert_eq!((model.outgoing(kept).count(), model.outgoing(ROOM).count()), (1, 0));
 }
 
 #[test]
@@ -507,6 +561,20 @@ fn upgraded_profile_lists_its_rooms_once() {
     client.connect(true);
     client.take("sync");
     client.assert_quiet();
+}
+
+#[test]
+fn upgrade_listing_misses_no_room_if_one_is_left_between_pages() {
+    let mut model = Model::default();
+    (model.cursor, model.rooms_skipped) = (100, true);
+    let mut client = Client::new(model, false);
+    client.connect(true);
+    let list = |ids: &[u64]| Vec::from_iter(ids.iter().map(|id| summary(json!({"conversation": id}))));
+    client.answer("conversations", "conversations", json!({"conversations": list(&[5, 6]), "more": true}));
+    let (id, asked) = client.take("conversations");
+    let rest = &[6, 7][asked["skip"].as_u64().unwrap() as usize..];
+    client.reply(id, "conversations", json!({"conversations": list(rest)}));
+    assert!(client.model.room(7).is_some());
 }
 
 #[test]
