@@ -9,7 +9,7 @@ use client_core::link::Link;
 use client_core::model::{LinkState, Model, Role, Target, Write, WriteState, is_orphaned};
 use client_core::sanitize::{for_line, for_terminal};
 use client_fltk::net::driver::Settings;
-use wire::limits::VIEW_LIMIT_MAX;
+use wire::limits::{MESSAGES_PER_REPLY_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;
 
 use crate::client::Client;
@@ -308,8 +308,7 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
     client.connect_or_use_local()?;
     // Messages that the servers have lost can still be read.
     let kept = || client.model.orphaned_with(who.strip_prefix('@').unwrap_or(who));
-    let (conversation, last_number) =
-        client.conversation(who).or_else(|stop| kept().ok_or(stop)).map(|found| (found.id, found.last_number))?;
+    let conversation = client.conversation(who).or_else(|stop| kept().ok_or(stop))?.id;
     client.settle(&[conversation])?;
     let (mut found, mut next) = (Vec::new(), before);
     while (found.len() as u64) < number {
@@ -319,13 +318,8 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
         else {
             break;
         };
-        match messages.last() {
-            Some(last) => next = last.number,
-            // The page has only deleted messages.
-            None if more && next == 0 => next = (last_number + 1).saturating_sub(limit).max(1),
-            None if more => next = next.saturating_sub(limit).max(1),
-            None => {}
-        }
+        let last_number = client.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
+        next = messages.last().map_or_else(|| page_start(next, limit, last_number), |last| last.number);
         found.extend(messages);
         if !more || next <= 1 {
             break;
@@ -337,6 +331,12 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
         screen.print(out, &client.model, conversation, message, false);
     }
     Ok(())
+}
+
+/// Lowest number that a page of history is sure to cover. Paging continues there if all its messages are deleted.
+fn page_start(before: u64, limit: u64, last_number: u64) -> u64 {
+    let end = if (1..=last_number).contains(&before) { before } else { last_number.saturating_add(1) };
+    end.saturating_sub(limit.min(MESSAGES_PER_REPLY_MAX as u64))
 }
 
 fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
@@ -452,4 +452,17 @@ fn status(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let (node, address) = (for_line(&model.link.node), for_line(&model.link.address));
     out.line(&format!("connected      to {node} at {address} ({lock}{stale})"));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn history_skips_exactly_one_page_of_deleted_messages() {
+        assert_eq!(page_start(0, 20, 100), 81);
+        assert_eq!(page_start(81, 20, 100), 61);
+        assert_eq!(page_start(u64::MAX, 20, 100), 81);
+        assert_eq!(page_start(0, 2_000, 3_000), 3_001 - MESSAGES_PER_REPLY_MAX as u64);
+    }
 }

@@ -159,7 +159,7 @@ impl Tail<'_> {
             return Ok(Some((held.filter(|message| !message.deleted).cloned().collect(), found.last_number)));
         }
         // Until the deletions have been pulled, the cache may hold deleted messages.
-        if room.known >= room.revised {
+        if !room.lacks_revisions() {
             let run =
                 held.zip(after + 1..).take_while(|(message, number)| message.number == *number && !message.is_cut());
             let run: Vec<_> = run.map(|(message, _)| message).collect();
