@@ -84,7 +84,7 @@ pub struct Cost {
     pub may_open_conversation: bool,
     /// Whether every connected user is notified. The write then costs as much as one in the largest room.
     pub notifies_everybody: bool,
-    /// Users whose sessions may each have to run a query because of the write. Each after the first costs one more unit.
+    /// Users whose sessions may have to run a query because of the write. Each after the first costs one more unit.
     pub affected_users: usize,
 }
 

@@ -5,7 +5,7 @@
 //!   Off ──────────────▶ Reading ─────────────────────────────▶ Waiting ──sync requested──▶ Reading
 //!                        ▲   │ sent everything
 //!                        │   ▼
-//!   change that needs    └── Live ──▶ messages, deletions and receipts are pushed one by one
+//!   change that needs    └── Live ──▶ messages, deletions, receipts, names and room settings are pushed one by one
 //!   the rows
 //! ```
 //!

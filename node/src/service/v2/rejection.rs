@@ -121,7 +121,9 @@ impl From<&Refusal> for Rejection {
             Refusal::PeerGone { name } => (Code::PeerGone, format!("{name} has deleted the account").into()),
             Refusal::UnknownName { name } => return Rejection::nobody(name),
             Refusal::Room(refusal) => return refusal.into(),
-            Refusal::NotYours => (Code::NotYours, "you can delete only your own messages, or as a moderator those of lower roles".into()),
+            Refusal::NotYours => {
+                (Code::NotYours, "you can delete only your own messages, or as a moderator those of lower roles".into())
+            }
             Refusal::DeviceSequenceGap => (Code::OutOfOrder, "a write before this one has not arrived".into()),
             Refusal::AlreadyApplied => (Code::AlreadyDone, "this was done long ago".into()),
             Refusal::NumberTaken => (

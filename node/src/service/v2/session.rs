@@ -43,8 +43,8 @@ pub(in crate::service) struct V2Session {
     pub(super) noted_deadline: Option<Instant>,
     /// Users whose presence the client wants, sorted by id.
     pub(super) wanted: Box<[u64]>,
-    /// Users from `wanted` who share a conversation or the room in view with the session's user. The client receives the presence of these
-    /// only.
+    /// Users from `wanted` who share a conversation or the room in view with the session's user. The client receives
+    /// the presence of these only.
     pub(super) watched: Box<[u64]>,
     /// Room whose typing events the client wants, and whose members it may watch; 0 for none.
     pub(super) room_in_view: u64,

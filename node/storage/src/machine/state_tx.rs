@@ -1,7 +1,7 @@
 //! One transaction of `state.db`, as the chat rules see it.
 //!
-//! The transaction caches the accounts, conversations, rooms and devices that it has read, and writes counters once at its
-//! end. So a batch of five hundred messages into one conversation reads and updates that conversation once.
+//! The transaction caches the accounts, conversations, rooms and devices that it has read, and writes counters once
+//! at its end. So a batch of five hundred messages into one conversation reads and updates that conversation once.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

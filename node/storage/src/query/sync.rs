@@ -109,10 +109,11 @@ pub struct ChangedReceipts {
 /// One chunk of changes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SyncChunk {
-    /// Conversations that are new to the device, whose view was cleared, or that have a new backlog.
+    /// Conversations that are new to the device, whose view was cleared, or that have a new backlog. Also
+    /// the rooms that have changed, including those that the user has left.
     ///
-    /// The newest message of a direct conversation is left out if there are unread ones. It is then delivered separately, or must not be shown
-    /// yet.
+    /// The newest message of a direct conversation is left out if there are unread ones. It is then delivered
+    /// separately, or must not be shown yet.
     pub conversations: Vec<Summary>,
     /// Messages by ascending id.
     pub messages: Vec<StoredMessage>,

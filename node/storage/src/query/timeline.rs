@@ -139,8 +139,8 @@ impl StateReader {
 
     /// A part of a conversation's history in the view of `user`, or `None` if the user is not in the conversation.
     ///
-    /// There are at most `count` messages, and `unread_max` unread ones among them unless it is a room. Once the texts reach
-    /// [`REPLY_CONTENT_BYTES_MAX`], no further message is added.
+    /// There are at most `count` messages, and `unread_max` unread ones among them unless it is a room. Once the
+    /// texts reach [`REPLY_CONTENT_BYTES_MAX`], no further message is added.
     pub fn history(
         &self,
         user: u64,
