@@ -10,6 +10,7 @@ use rig::child::{die_with_parent, spawn};
 use zbus::MatchRule;
 use zbus::blocking::connection::Builder;
 use zbus::blocking::{Connection, MessageIterator, Proxy};
+use zbus::proxy::CacheProperties;
 use zbus::zvariant::{OwnedObjectPath, OwnedValue};
 
 use crate::{Running, not_run};
@@ -77,6 +78,8 @@ impl Reader {
         // The accessibility bus lives in this directory. If it were shared, two tests would use the same bus.
         let directory = tempfile::tempdir().expect("a temporary directory");
         command.env("XDG_RUNTIME_DIR", directory.path());
+        // The registry would connect to this display, and fails if it is not there.
+        command.env_remove("DISPLAY");
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
         die_with_parent(&mut command);
         let mut bus = spawn(&mut command).expect("a session bus runs");
@@ -98,7 +101,9 @@ impl Reader {
     }
 
     fn proxy<'a>(&self, object: &'a Object, interface: &'static str) -> zbus::Result<Proxy<'a>> {
-        Proxy::new(&self.a11y_bus, object.0.as_str(), object.1.as_ref(), interface)
+        let proxy = zbus::blocking::proxy::Builder::new(&self.a11y_bus).destination(object.0.as_str())?;
+        // Each proxy is used once, and a cache costs several round trips.
+        proxy.path(object.1.as_ref())?.interface(interface)?.cache_properties(CacheProperties::No).build()
     }
 
     /// All elements of all windows, in reading order. An element that disappears meanwhile is left out.

@@ -2,7 +2,7 @@
 //!
 //! The permissions here only decide which actions are offered. The cluster enforces them.
 
-use super::panel::state::{Change, Input};
+use super::panel::state::{Change, Input, Screen};
 use super::{App, Msg, strings};
 use crate::model::{Message, Model, ReadOnly, Role, Room, RoomSettings, is_orphaned};
 
@@ -29,6 +29,12 @@ pub fn may_delete(model: &Model, conversation: u64, message: &Message) -> bool {
         None => is_own,
         Some(_) => joined(model, conversation).is_some_and(|room| is_own || room.role >= Role::Moderator),
     }
+}
+
+/// Input that shows who has read a message of the open conversation; `None` unless it is the user's own, in a room.
+pub fn show_readers(app: &App, message: &Message) -> Option<Msg> {
+    let is_offered = message.sender == app.model.me() && open(app).is_some();
+    is_offered.then_some(Msg::Panel(Input::Show(Screen::Readers(message.number))))
 }
 
 /// Size and topic of a room: `12 members · Sensors and boards`.

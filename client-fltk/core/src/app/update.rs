@@ -504,6 +504,9 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::Sending { conversation, text }, Err(Failure::Busy(why) | Failure::LogInNeeded(why))) => {
             return sending::put_back(app, conversation, &text, &why);
         }
+        // The room shows the reason for as long as the refused message is there.
+        (Purpose::Sending { conversation, .. }, Err(Failure::Refused(_))) if app.model.room(conversation).is_some() => {
+        }
         (Purpose::Sending { .. } | Purpose::Draft(_) | Purpose::ReportFailure | Purpose::Login, Ok(_))
         | (Purpose::Nothing, _) => {}
         (Purpose::Login, Err(failure)) => app.login.refused(&failure),

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use super::state::{Change, Field, Input, Listing, Page, Screen, Status, Switch};
+use crate::app::chat::RowId;
 use crate::app::{App, Avatar, Msg, rooms, strings};
 use crate::command::ListedRoom;
 use crate::model::{LinkState, Model, Person, Role, Room, RoomSettings};
@@ -61,14 +62,16 @@ pub struct Row {
 pub enum RowKind {
     /// Heading of the rows below it.
     Heading,
-    /// Paragraph.
-    Text,
+    /// Paragraph, which is dimmed unless it needs the user's attention.
+    Text { is_dim: bool },
     /// Setting that is on (true) or off.
     Switch(bool),
     /// Action, drawn as text.
     Link { is_danger: bool },
     /// Main action of the screen.
     Button { is_danger: bool },
+    /// Button that declines the main action.
+    Cancel,
     /// Person or room, with a word at its right end: a role, or what choosing it does.
     Entry { avatar: Avatar, tag: &'static str, is_tag_action: bool },
 }
@@ -83,7 +86,7 @@ impl Row {
     }
 
     fn text(text: impl Into<String>) -> Self {
-        Self::new(RowKind::Text, text)
+        Self::new(RowKind::Text { is_dim: true }, text)
     }
 
     fn link(label: &str, input: Input) -> Self {
@@ -126,7 +129,7 @@ pub fn title(app: &App) -> Option<String> {
         Screen::Banned => "Banned people".to_owned(),
         Screen::Readers(_) => "Read by".to_owned(),
         Screen::Settings => "Room settings".to_owned(),
-        Screen::Confirm(change) => format!("{}?", confirmation(change, "").button),
+        Screen::Confirm(_) => "Are you sure?".to_owned(),
     })
 }
 
@@ -142,7 +145,7 @@ pub fn form(app: &App) -> Option<Form> {
         (Screen::Member(person, role), Some(room)) => (Vec::new(), member(model, room, person, *role)),
         (Screen::Add, Some(_)) => (search("Type a name, then Enter"), add(model, page)),
         (Screen::Banned, Some(_)) => (Vec::new(), listed(model, page, "Nobody is banned.")),
-        (Screen::Readers(_), Some(_)) => (Vec::new(), listed(model, page, "Nobody has read this message yet.")),
+        (Screen::Readers(number), Some(_)) => (Vec::new(), readers(app, page, *number)),
         (Screen::Settings, Some(room)) => settings(page, room),
         (Screen::Confirm(change), Some(room)) => (Vec::new(), confirm(change, room)),
     };
@@ -203,7 +206,12 @@ fn topic_field(settings: &RoomSettings) -> FormField {
 fn switches(settings: &RoomSettings) -> Vec<Row> {
     let all = [
         (Switch::Public, settings.public, "Public", "Anybody can find the room and join it."),
-        (Switch::History, settings.history, "Share history", "New members see what is written while this is on."),
+        (
+            Switch::History,
+            settings.history,
+            "Share history",
+            "New members can read earlier messages, back to when this was turned on.",
+        ),
         (Switch::Announce, settings.announce, "Announcements only", "Only moderators and owners can post."),
     ];
     let row = |(switch, on, label, detail): (_, bool, &str, &str)| {
@@ -246,7 +254,7 @@ fn members(model: &Model, page: &Page, room: &Room) -> Vec<Row> {
         let moderates = room.role >= Role::Moderator;
         let link = |label, screen| Row::link(label, Input::Push(screen));
         // The header of the conversation shortens a long topic.
-        rows.extend((!room.settings.topic.is_empty()).then(|| Row::text(&*room.settings.topic)));
+        rows.extend((!room.settings.topic.is_empty()).then(|| Row::text(format!("Topic: {}", &*room.settings.topic))));
         rows.extend(rooms::may_add(room).then(|| link("Add people", Screen::Add)));
         rows.extend(moderates.then(|| link("Room settings", Screen::Settings)));
         rows.extend(moderates.then(|| link("Banned people", Screen::Banned)));
@@ -273,6 +281,13 @@ fn listed(model: &Model, page: &Page, if_empty: &str) -> Vec<Row> {
     with_state(entries.collect(), &page.listing, if_empty)
 }
 
+fn readers(app: &App, page: &Page, number: u64) -> Vec<Row> {
+    let text = app.shown(RowId::Message(number)).and_then(|message| message.text());
+    let mut rows = Vec::from_iter(text.map(|text| Row::text(format!("“{}”", strings::one_line(&text)))));
+    rows.extend(listed(&app.model, page, "Nobody has read this message yet."));
+    rows
+}
+
 fn member(model: &Model, room: &Room, person: &Person, role: Role) -> Vec<Row> {
     let mut rows = vec![Row::person(model, person, rooms::role_name(role), false)];
     let set = |role| Change::SetRole(person.clone(), role);
@@ -292,7 +307,7 @@ fn member(model: &Model, room: &Room, person: &Person, role: Role) -> Vec<Row> {
     }
     if room.role == Role::Owner {
         rows.push(match role {
-            Role::Moderator => Row::link("Make ordinary member", Input::Apply(set(Role::Member))),
+            Role::Moderator => Row::link("Demote to member", Input::Apply(set(Role::Member))),
             _ => Row::link("Make moderator", Input::Apply(set(Role::Moderator))),
         });
         rows.push(Row::confirmed("Make owner…", set(Role::Owner)));
@@ -348,5 +363,10 @@ fn confirmation(change: &Change, room: &str) -> Confirmation {
 fn confirm(change: &Change, room: &Room) -> Vec<Row> {
     let Confirmation { question, button, is_danger } = confirmation(change, &room.settings.name);
     let button = Row::new(RowKind::Button { is_danger }, button).on(Input::Apply(change.clone()));
-    vec![Row::text(question), button, Row::link("Cancel", Input::Back)]
+    // Cancel comes first and so has focus. Otherwise holding Enter for too long would delete a room.
+    vec![
+        Row::new(RowKind::Text { is_dim: false }, question),
+        Row::new(RowKind::Cancel, "Cancel").on(Input::Back),
+        button,
+    ]
 }

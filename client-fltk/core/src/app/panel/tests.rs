@@ -177,7 +177,7 @@ fn actions_on_a_member_follow_both_roles() {
         (Role::Moderator, Role::Banned, &["Lift ban"]),
         (Role::Moderator, Role::Member, &["Remove from room…", "Ban…"]),
         (Role::Owner, Role::Member, &["Make moderator", "Make owner…", "Remove from room…", "Ban…"]),
-        (Role::Owner, Role::Moderator, &["Make ordinary member", "Make owner…", "Remove from room…", "Ban…"]),
+        (Role::Owner, Role::Moderator, &["Demote to member", "Make owner…", "Remove from room…", "Ban…"]),
     ];
     for (mine, theirs, actions) in cases {
         let mut app = in_room(mine);

@@ -215,10 +215,10 @@ impl Chat {
         let msgs = self.timeline.sync(ui);
         let app = ui.app();
         let newest = !self.timeline.is_at_newest() && app.chat.is_some();
-        let unread = app.chat.as_ref().map_or(0, |chat| app.model.unread(chat.id));
-        self.to_newest.set_text(&match unread {
+        let id = app.chat.as_ref().map_or(0, |chat| chat.id);
+        self.to_newest.set_text(&match app.model.unread(id) {
             0 => "↓ Newest".to_owned(),
-            unread => format!("↓ {unread} new"),
+            _ => format!("↓ {} new", app.model.unread_label(id)),
         });
         show(&mut *self.to_newest, newest);
         let above = self.timeline.new_is_above(&app);
@@ -249,7 +249,7 @@ impl Chat {
         };
         bar(&mut self.more, is_open && !is_selecting, 40, name + NAME_MIN);
         let is_member = rooms::open(app).is_some();
-        bar(&mut self.members, is_member && !is_selecting, 80, least + BESIDE_AVATAR);
+        bar(&mut self.members, is_member && !is_selecting, 80, least + BESIDE_AVATAR + NAME_MIN);
         bar(&mut self.select, is_open && !is_member && !is_selecting, 64, least + BESIDE_AVATAR);
         bar(&mut self.cancel_selection, is_selecting, 70, least);
         bar(&mut self.delete, is_selecting, 76, least);
@@ -385,7 +385,9 @@ fn offer(app: &App) -> Option<(&'static str, Msg)> {
 /// Error of the last action, or else a hint about the text in the composer, or why a message was refused.
 fn notice(app: &App) -> Option<Cow<'_, str>> {
     let draft = || long_draft(app.drafts.of(app.chat.as_ref()?.id)).map(Cow::Owned);
-    app.notice.as_deref().map(Cow::Borrowed).or_else(draft).or_else(|| app.refusal().map(Cow::Owned))
+    // A refused message may stay for days, and must not hide who is typing.
+    let refusal = || app.refusal().filter(|_| app.chat.as_ref().and_then(|chat| app.typing(chat.id)).is_none());
+    app.notice.as_deref().map(Cow::Borrowed).or_else(draft).or_else(|| refusal().map(Cow::Owned))
 }
 
 /// Shows the menu of the conversation.

@@ -71,6 +71,8 @@ pub(super) enum InMessages {
     Page(i32),
     First,
     Newest,
+    /// Show the next messages of a backlog, or who has read a message.
+    Open,
     Select,
     Copy,
     Delete,
@@ -148,6 +150,7 @@ pub(super) fn in_messages() -> Option<InMessages> {
     Some(match app::event_key() {
         // Alt with an arrow works in the whole window.
         _ if app::is_event_alt() => return None,
+        _ if is_enter() => InMessages::Open,
         Key::Up if app::is_event_shift() => InMessages::Scroll(-1),
         Key::Down if app::is_event_shift() => InMessages::Scroll(1),
         Key::Up => InMessages::Up,

@@ -125,7 +125,7 @@ impl Panel {
             widget.set_value(&field.value);
             widget.sync(ui, wrong == Some(field.field));
             layout.fields.push((field.field, field.label, label));
-            top += label.h + sizes::FIELD + 8;
+            top += label.h + sizes::FIELD + if label.h > 0 { 12 } else { 8 };
             if wrong == Some(field.field) {
                 layout.status = place_status(&mut top);
             }

@@ -22,7 +22,7 @@ use crate::look::sizes;
 const LOG_IN: i32 = 84;
 
 /// Width of the button for the directory.
-const ROOMS: i32 = 68;
+const ROOMS: i32 = 72;
 
 /// Height of the empty list, above the buttons for a new user.
 const EMPTY: i32 = 104;
@@ -110,7 +110,7 @@ impl Sidebar {
         {
             let app = ui.app();
             self.search.set_value(&app.search.text);
-            self.search.hint(if app.tab == Tab::People { "Search people (* for any)" } else { "Search  ·  Ctrl+K" });
+            self.search.hint(if app.tab == Tab::People { "Search people" } else { "Search  ·  Ctrl+K" });
             for (tab, button) in &mut self.tabs {
                 let chosen = app.tab == *tab;
                 if button.value() != chosen {

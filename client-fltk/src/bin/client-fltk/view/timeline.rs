@@ -241,7 +241,10 @@ impl TimelineState {
         let mut rows = self.spread(app, start, top, h);
         let bottom = h - FOOT;
         let ends = |rows: &[Row]| (rows.first().map_or(0, |row| row.top), rows.last().map_or(0, |row| row.top + row.h));
-        let is_last = |rows: &[Row]| rows.last().is_some_and(|row| chat.below(&app.model, row.id).is_none());
+        // A gap that is about to be filled is not the end. Otherwise reading up to it would skip to the newest message.
+        let awaits_gaps = self.anchor != Anchor::Newest && !chat.history_unavailable;
+        let is_end = |id| chat.below(&app.model, id).is_none() && !(awaits_gaps && matches!(id, RowId::Gap { .. }));
+        let is_last = |rows: &[Row]| rows.last().is_some_and(|row| is_end(row.id));
         let is_first = |rows: &[Row]| rows.first().is_some_and(|row| chat.above(&app.model, row.id).is_none());
         // The newest message must not be above the bottom of the window.
         let (_, end) = ends(&rows);
@@ -314,16 +317,16 @@ impl TimelineState {
             return before.map(|before| Msg::Need { before }).into_iter().collect();
         }
         let gap = self.rows.iter().find_map(|row| match row.id {
-            RowId::Gap { after, before } => Some((row, after, before)),
+            RowId::Gap { after, before } => Some((after, before)),
             _ => None,
         });
-        if let Some((row, after, before)) = gap
+        if let Some((after, before)) = gap
             && chat.fetching_before.is_none()
             && !chat.history_unavailable
         {
             // The fetched messages are next to those that the user looks at.
-            let from_below = row.top < h / 2 || self.anchor == Anchor::Newest;
-            let before = if from_below { before } else { before.min(after + 1 + PAGE) };
+            let is_below = matches!(self.anchor, Anchor::At(RowId::Message(number), _) if number <= after);
+            let before = if is_below { before.min(after + 1 + PAGE) } else { before };
             wants.push(Msg::Need { before });
         }
         let numbers = || self.rows.iter().filter_map(Row::number);

@@ -20,9 +20,9 @@ fn beside_switch(width: i32) -> i32 {
 pub(super) fn height(row: &Row, width: i32) -> i32 {
     match row.kind {
         RowKind::Heading | RowKind::Link { .. } => 36,
-        RowKind::Text => paint::height_of_lines(&row.label, width - 2 * MARGIN, PLAIN) + 16,
+        RowKind::Text { .. } => paint::height_of_lines(&row.label, width - 2 * MARGIN, PLAIN) + 16,
         RowKind::Switch(_) => sizes::LINE + paint::height_of_lines(&row.detail, beside_switch(width), SMALL) + 16,
-        RowKind::Button { .. } => sizes::FIELD + 16,
+        RowKind::Button { .. } | RowKind::Cancel => sizes::FIELD + 16,
         RowKind::Entry { .. } => 52,
     }
 }
@@ -31,7 +31,7 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
 pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, palette: &Palette) {
     let inner = Rect::new(rect.x + MARGIN, rect.y + 8, rect.w - 2 * MARGIN, rect.h - 16);
     let outline = Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h);
-    let is_button = matches!(row.kind, RowKind::Button { .. });
+    let is_button = matches!(row.kind, RowKind::Button { .. } | RowKind::Cancel);
     let ground = if is_hovered && !is_button { palette.selected } else { palette.surface };
     paint::rounded(outline, sizes::FIELD_RADIUS, ground);
     if has_cursor && !is_button {
@@ -39,7 +39,10 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, pal
     }
     match &row.kind {
         RowKind::Heading => _ = paint::line(&row.label, Rect { y: inner.y + 4, ..inner }, SMALL_BOLD, palette.text_dim),
-        RowKind::Text => paint::lines(&row.label, (inner.x, inner.y), inner.w, PLAIN, palette.text_dim),
+        &RowKind::Text { is_dim } => {
+            let rgb = if is_dim { palette.text_dim } else { palette.text };
+            paint::lines(&row.label, (inner.x, inner.y), inner.w, PLAIN, rgb);
+        }
         &RowKind::Switch(on) => {
             let width = beside_switch(rect.w);
             paint::line(&row.label, Rect { w: width, h: sizes::LINE, ..inner }, BOLD, palette.text);
@@ -60,6 +63,11 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, pal
             if has_cursor {
                 paint::rounded_line(inner.inset(2), sizes::FIELD_RADIUS, 1, palette.on_fill);
             }
+        }
+        RowKind::Cancel => {
+            paint::rounded(inner, sizes::FIELD_RADIUS, if is_hovered { palette.selected } else { palette.raised });
+            paint::rounded_line(inner, sizes::FIELD_RADIUS, 1, if has_cursor { palette.accent } else { palette.line });
+            paint::centered(&row.label, inner, PLAIN, palette.text);
         }
         RowKind::Entry { avatar, tag, is_tag_action } => {
             paint::picture(avatar, (inner.x, inner.y), Some(ground), palette);

@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::rc::Rc;
 
-use accesskit::{Action, Node, NodeId, Role};
+use accesskit::{Action, Live, Node, NodeId, Role};
 use client_core::app::panel::{Row, RowKind};
 use client_core::app::{App, Msg};
 use fltk::app;
@@ -231,9 +231,9 @@ impl Accessible for Rows {
         for (at, row, rect) in state.shown(Rect::of(&self.widget)) {
             let (role, label) = match &row.kind {
                 RowKind::Heading => (Role::Heading, row.label.clone()),
-                RowKind::Text => (Role::Paragraph, row.label.clone()),
+                RowKind::Text { .. } => (Role::Paragraph, row.label.clone()),
                 RowKind::Switch(_) => (Role::Switch, row.label.clone()),
-                RowKind::Link { .. } | RowKind::Button { .. } => (Role::Button, row.label.clone()),
+                RowKind::Link { .. } | RowKind::Button { .. } | RowKind::Cancel => (Role::Button, row.label.clone()),
                 RowKind::Entry { tag, .. } => {
                     let parts = [&row.label, &row.detail.replace(" · ", ", "), *tag];
                     (Role::Button, parts.join(", ").trim_end_matches(", ").to_owned())
@@ -243,6 +243,10 @@ impl Accessible for Rows {
             if let RowKind::Switch(on) = row.kind {
                 node.set_toggled(on.into());
                 node.set_description(row.detail.as_str());
+            }
+            // Focus is on a button, so a question above it would otherwise go unheard.
+            if row.kind == (RowKind::Text { is_dim: false }) {
+                node.set_live(Live::Polite);
             }
             if row.msg.is_some() {
                 node.add_action(Action::Click);

@@ -4,7 +4,6 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use client_core::app::chat::{RowContent, RowId};
-use client_core::app::panel::{Input, Screen};
 use client_core::app::{App, Msg, rooms, strings};
 use client_core::command::Command;
 use client_core::model::WriteState;
@@ -210,8 +209,8 @@ fn show_menu(ui: &Ui, menu: &MenuButton, row_id: RowId, text_selection: Option<S
         match found {
             RowContent::Message(message, _) | RowContent::Notice(message, _) => {
                 add("Select", Msg::StartSelection(Some(message.number)));
-                if message.sender == app.model.me() && rooms::open(&app).is_some() {
-                    add("Read by", Msg::Panel(Input::Show(Screen::Readers(message.number))));
+                if let Some(msg) = rooms::show_readers(&app, message) {
+                    add("Read by", msg);
                 }
                 if rooms::may_delete(&app.model, chat.id, message) {
                     add("Delete for everybody…", Msg::DeleteOne(message.number));
@@ -263,6 +262,16 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
             Some(row_id) => show_menu(ui, menu, row_id, None),
             None => return false,
         },
+        InMessages::Open => {
+            let app = ui.app();
+            match cursor.and_then(|row_id| app.shown(row_id)) {
+                Some(RowContent::Backlog(_)) => ui.post(Msg::Next),
+                Some(RowContent::Message(message, _)) if let Some(msg) = rooms::show_readers(&app, message) => {
+                    ui.post(msg)
+                }
+                _ => return false,
+            }
+        }
         InMessages::Select => match number {
             Some(number) => ui.post(Msg::Toggle(number)),
             None => return false,
