@@ -49,8 +49,6 @@ pub struct Settings {
     /// Lets other programs of the same user attach to this driver (see [`super::sharing`]). Meant for programs that run
     /// for long.
     pub shares_profile: bool,
-    /// Asks nodes to deliver every message in order, as [`Options::all`] describes.
-    pub all: bool,
 }
 
 impl Default for Settings {
@@ -63,7 +61,6 @@ impl Default for Settings {
             plaintext_any: false,
             device_name,
             shares_profile: false,
-            all: false,
         }
     }
 }
@@ -147,7 +144,6 @@ impl Driver {
             plaintext_any: settings.plaintext_any,
             addresses,
             incarnation: random(),
-            all: settings.all,
         };
         let dialler = Dialler::new(link_pin, &store.setting(DNS_CACHE_SETTING)?.unwrap_or_default());
         let engine = Engine::new(options, store.identity().clone(), &store.addresses()?, model, clock.now());

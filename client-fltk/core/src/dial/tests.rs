@@ -36,8 +36,7 @@ impl Harness {
         let Link { addresses, pin } = link.parse().unwrap();
         let (now, listed) = (Now::default(), addresses[0].to_string());
         let (device_name, plaintext_any) = (String::new(), !addresses[0].is_loopback());
-        let options =
-            Options { codec: Codec::Samira2, device_name, plaintext_any, addresses, incarnation: 1, all: false };
+        let options = Options { codec: Codec::Samira2, device_name, plaintext_any, addresses, incarnation: 1 };
         let token = Some(Token([1; 24]));
         let identity = Identity { cluster: "c".into(), pin, device: 1, token, ..Identity::default() };
         let engine = Engine::new(options, identity, &[], Model::default(), now);

@@ -82,8 +82,6 @@ pub struct Options {
     pub addresses: Vec<Address>,
     /// Random number that tells this engine from earlier ones on the same profile.
     pub incarnation: u64,
-    /// Asks nodes to deliver every message in order and with its whole text (`hello.all`), without backlogs or gaps.
-    pub all: bool,
 }
 
 /// Output of a turn.
@@ -114,7 +112,6 @@ impl Engine {
             outbox,
             rooms: RoomFetcher::default(),
         };
-        engine.wire.all = options.all;
         if !engine.wants_connection() {
             engine.need_account();
         }

@@ -19,8 +19,6 @@ use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT
 #[derive(Debug)]
 pub(crate) struct Wire {
     codec: Codec,
-    /// Value of `all` in the hello.
-    pub(super) all: bool,
     pub(super) client: Client<PENDING_MAX>,
     /// Finds the ends of frames; `None` until the node's preface is complete.
     splitter: Option<Splitter>,
@@ -45,7 +43,6 @@ impl Wire {
     pub(crate) fn new(codec: Codec) -> Self {
         Self {
             codec,
-            all: false,
             client: Client::new(PROGRAM).idle_timeout(SILENCE_TIMEOUT_MS),
             splitter: None,
             incoming: Incoming::default(),
@@ -174,7 +171,7 @@ impl Wire {
     pub(crate) fn pump(&mut self, now: Millis) {
         while let Some(mut frame) = self.client.poll_transmit(now) {
             if let Some(Request::Hello(hello)) = &mut frame.request {
-                (hello.rooms, hello.all) = (true, self.all);
+                hello.rooms = true;
             }
             self.encode(&frame);
         }

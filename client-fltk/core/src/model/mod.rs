@@ -224,8 +224,6 @@ impl Model {
         let others: Vec<_> = found.members.keys().filter(|&&user| user != me).map(|&user| self.name(user)).collect();
         let title = match &found.room {
             Some(room) => room.settings.name.clone(),
-            // Its messages came before its summary.
-            None if found.members.is_empty() => format!("#{conversation}"),
             None if others.is_empty() => NOTES.to_owned(),
             None => others.join(", "),
         };

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use wire::limits::ROOM_UNREAD_MAX;
 use wire::v2::room::{self, Role};
 
-use super::{Conversation, Message, Model, Spans, Summary, Text, is_orphaned};
+use super::{Conversation, Message, Model, Summary, Text, is_orphaned};
 
 /// Settings of a room. [`room::Room`] describes the fields.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -240,10 +240,6 @@ impl Conversation {
 
     /// Takes the role and the settings from a summary, which makes this conversation a room if it was none.
     fn set_role(&mut self, role: Role, settings: Option<&RoomSettings>) {
-        if self.room.is_none() {
-            // With `hello.all`, messages may come before the first summary. Skipped numbers were taken for deleted.
-            self.spans = Spans::from_ranges(self.messages.keys().map(|&number| (number, number)));
-        }
         let unnamed = || RoomSettings { name: format!("#{}", self.id), ..RoomSettings::default() };
         let room = self.room.get_or_insert_with(|| Room::new(unnamed(), role));
         room.role = role;

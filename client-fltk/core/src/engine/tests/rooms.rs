@@ -42,10 +42,10 @@ impl Storage for Disk<'_> {
 }
 
 impl Client {
-    fn new(model: Model, all: bool) -> Self {
+    fn new(model: Model) -> Self {
         let addresses = "localhost:1,localhost:2".parse::<crate::link::Link>().unwrap().addresses;
         let device_name = String::new();
-        let options = Options { codec: CODEC, device_name, plaintext_any: false, addresses, incarnation: 1, all };
+        let options = Options { codec: CODEC, device_name, plaintext_any: false, addresses, incarnation: 1 };
         let identity = Identity { cluster: "c".into(), device: 1, token: Some(Token([1; 24])), ..Identity::default() };
         let engine = Engine::new(options, identity, &[], model.clone(), Now::default());
         Self { engine, now: Now::default(), model, requests: Vec::new(), answers: Vec::new() }
@@ -53,7 +53,7 @@ impl Client {
 
     /// A client that has synced the room with these further keys in its summary, and knows Bo.
     fn in_room(keys: Value) -> Self {
-        let mut client = Self::new(Model::default(), false);
+        let mut client = Self::new(Model::default());
         client.connect(true);
         let people = [json!({"user": BO, "username": "bo"})];
         client.answer("sync", "changes", json!({"cursor": 100, "people": people, "conversations": [summary(keys)]}));
@@ -203,11 +203,8 @@ fn history(before: u64, limit: u64) -> Command {
 }
 
 #[test]
-fn hello_asks_for_rooms_and_optionally_for_all_messages() {
-    for all in [false, true] {
-        let hello = Client::new(Model::default(), all).greet(true);
-        assert_eq!((&hello["rooms"], hello["all"] == true), (&json!(true), all));
-    }
+fn hello_asks_for_rooms() {
+    assert_eq!(Client::new(Model::default()).greet(true)["rooms"], true);
 }
 
 #[test]
@@ -219,22 +216,6 @@ fn small_room_is_neither_notes_nor_a_direct_conversation() {
     assert_eq!((&*model.title(ROOM), model.unread(ROOM), model.delivery(ROOM, 1)), ("Lab", 1, Delivery::Stored));
     client.wait(1_000);
     client.assert_quiet();
-}
-
-#[test]
-fn room_whose_messages_precede_its_summary_is_not_the_notes_and_gets_no_receipts() {
-    let mut client = Client::new(Model::default(), true);
-    client.connect(true);
-    let people = [json!({"user": BO, "username": "bo"})];
-    let first = json!({"cursor": 101, "more": true, "people": people, "messages": [message(3, 101)]});
-    client.answer("sync", "changes", first);
-    client.command(Command::MarkRead { conversation: ROOM, upto: 3 });
-    let model = &client.model;
-    assert_eq!((&*model.title(ROOM), model.conversation_with(ME), model.receipts_due().count()), ("#5", None, 0));
-    let room = summary(json!({"last_number": 3, "read": 2, "unread": 1}));
-    client.answer("sync", "changes", json!({"cursor": 102, "conversations": [room]}));
-    assert_eq!(client.take("mark").1, json!({"marks": [{"conversation": ROOM, "read": 3}]}));
-    assert_eq!(client.room().gaps().collect::<Vec<_>>(), [(1, 2)]);
 }
 
 #[test]
@@ -551,7 +532,7 @@ fn history_change_orphans_the_room_and_sends_nothing_to_its_old_id() {
 fn upgraded_profile_lists_its_rooms_once() {
     let mut model = Model::default();
     (model.cursor, model.rooms_skipped) = (100, true);
-    let mut client = Client::new(model, false);
+    let mut client = Client::new(model);
     client.connect(true);
     client.answer("conversations", "conversations", json!({"conversations": [{"conversation": 3}], "more": true}));
     let asked = client.answer("conversations", "conversations", json!({"conversations": [summary(json!({}))]}));
@@ -567,7 +548,7 @@ fn upgraded_profile_lists_its_rooms_once() {
 fn upgrade_listing_misses_no_room_if_one_is_left_between_pages() {
     let mut model = Model::default();
     (model.cursor, model.rooms_skipped) = (100, true);
-    let mut client = Client::new(model, false);
+    let mut client = Client::new(model);
     client.connect(true);
     let list = |ids: &[u64]| Vec::from_iter(ids.iter().map(|id| summary(json!({"conversation": id}))));
     client.answer("conversations", "conversations", json!({"conversations": list(&[5, 6]), "more": true}));
