@@ -1,6 +1,6 @@
 //! The arguments WHO and ROOM, which name a person, a room or a conversation.
 
-use client_core::model::{Model, Role, RoomSettings, is_orphaned};
+use client_core::model::{Model, RoomSettings, is_orphaned};
 use client_core::sanitize::for_line;
 use wire::names::found_by;
 
@@ -47,15 +47,17 @@ pub(crate) fn id(text: &str) -> Option<u64> {
     text.parse().ok().filter(|_| !text.starts_with('+'))
 }
 
-/// Finds a room on this device by name or id. Rooms that the user has left count only if no other matches.
+/// Finds a room on this device by name or id. Rooms from before a restore count only if no other matches.
+///
+/// Rooms that the user has left do count. Otherwise their names would silently pass to rooms of strangers.
 pub(crate) fn own_room(model: &Model, name: &str) -> Result<u64, CliError> {
-    let among = |is_current: bool| {
-        let rooms = model.rooms().filter(|(id, room)| is_current == (room.role >= Role::Member && !is_orphaned(*id)));
+    let among = |orphans: bool| {
+        let rooms = model.rooms().filter(|(id, _)| is_orphaned(*id) == orphans);
         only_room(name, rooms.map(|(id, room)| (id, &room.settings)))
     };
-    match among(true)? {
+    match among(false)? {
         Some(id) => Ok(id),
-        None => among(false)?.ok_or_else(|| no_room(name)),
+        None => among(true)?.ok_or_else(|| no_room(name)),
     }
 }
 
@@ -66,7 +68,7 @@ pub(crate) fn no_room(name: &str) -> CliError {
     ))
 }
 
-/// Picks the room with this name or id. As with user names, case is ignored unless a name matches exactly.
+/// Picks the room with this name or id. Case is ignored.
 ///
 /// # Errors
 /// Lists the ids if several rooms match. Guessing could send a message to the wrong people.
@@ -75,10 +77,7 @@ pub(crate) fn only_room<'a>(
     rooms: impl Iterator<Item = (u64, &'a RoomSettings)>,
 ) -> Result<Option<u64>, CliError> {
     let (key, number) = (found_by(name), id(name));
-    let mut found: Vec<_> = rooms.filter(|(id, room)| Some(*id) == number || found_by(&room.name) == key).collect();
-    if found.iter().any(|(_, room)| room.name == name) {
-        found.retain(|(id, room)| Some(*id) == number || room.name == name);
-    }
+    let found: Vec<_> = rooms.filter(|(id, room)| Some(*id) == number || found_by(&room.name) == key).collect();
     if found.len() < 2 {
         return Ok(found.first().map(|(id, _)| *id));
     }
@@ -131,12 +130,10 @@ mod tests {
         let rooms = [(1, "lab"), (2, "Lab"), (3, "ops"), (4, "ops"), (5, "1"), (6, "2024"), (7, "Straße")]
             .map(|(id, name)| (id, RoomSettings { name: name.into(), ..RoomSettings::default() }));
         let find = |name| only_room(name, rooms.iter().map(|(id, room)| (*id, room)));
-        for (name, expected) in
-            [("lab", Some(1)), ("Lab", Some(2)), ("3", Some(3)), ("2024", Some(6)), ("STRASSE", Some(7)), ("la", None)]
-        {
+        for (name, expected) in [("3", Some(3)), ("2024", Some(6)), ("STRASSE", Some(7)), ("la", None)] {
             assert_eq!(find(name).unwrap(), expected, "{name}");
         }
-        for (name, ids) in [("LAB", ["'#1'", "'#2'"]), ("ops", ["'#3'", "'#4'"]), ("1", ["'#1'", "'#5'"])] {
+        for (name, ids) in [("lab", ["'#1'", "'#2'"]), ("ops", ["'#3'", "'#4'"]), ("1", ["'#1'", "'#5'"])] {
             let error = find(name).unwrap_err();
             assert!(ids.iter().all(|id| error.text().contains(id)), "{error:?}");
         }
