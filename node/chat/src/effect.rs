@@ -21,7 +21,7 @@ pub struct Effect {
     /// Number of the change. [`EffectKind::DeviceRevoked`] and [`EffectKind::MembersChanged`] have none.
     /// They carry the number of the last change before them, so ids never decrease.
     pub id: u64,
-    /// Users who may see the change and have a session on this node, by rising id. Empty for
+    /// Users who may see the change and have a session on this node, by rising id. Empty for [`Scope::Room`], and for
     /// [`EffectKind::MembersChanged`], which is for everybody.
     pub audience: Arc<[u64]>,
     /// Who else may see the change.
@@ -105,10 +105,15 @@ pub enum EffectKind {
         /// The room as it is afterwards.
         room: Arc<Room>,
     },
-    /// A user's role or floor in a room has changed. Only that user is notified.
+    /// A user's role or floor in a room has changed. Only that user is notified, but leaving has an effect even
+    /// if they have no session, because others may no longer see their presence.
     Membership {
         /// Id of the room.
         conversation: u64,
+        /// Id of the user.
+        user: u64,
+        /// Whether the user is a member afterwards.
+        is_member: bool,
     },
     /// A member's read position in a room has advanced. Only that member is notified.
     RoomRead {
@@ -162,7 +167,7 @@ impl fmt::Debug for EffectKind {
             EffectKind::Conversation { conversation } => write!(f, "Conversation({conversation})"),
             EffectKind::Person(ref person) => write!(f, "Person({})", person.user),
             EffectKind::Room { conversation, .. } => write!(f, "Room({conversation})"),
-            EffectKind::Membership { conversation } => write!(f, "Membership({conversation})"),
+            EffectKind::Membership { conversation, user, .. } => write!(f, "Membership({conversation}, {user})"),
             EffectKind::RoomRead { conversation, read } => write!(f, "RoomRead({conversation}, {read})"),
             EffectKind::Account { user } => write!(f, "Account({user})"),
             EffectKind::Records { user } => write!(f, "Records({user})"),
@@ -299,8 +304,9 @@ impl Effects {
             Change::RoomSet { id: conversation, room, touched: Some(_) } => {
                 (self.members(state, conversation)?, EffectKind::Room { conversation, room: Arc::new(room.clone()) })
             }
-            Change::MembershipSet { room: conversation, user, .. } => {
-                (self.filter_present(&[user]), EffectKind::Membership { conversation })
+            Change::MembershipSet { room: conversation, user, membership, .. } => {
+                let is_member = membership.role.is_member();
+                (self.filter_present(&[user]), EffectKind::Membership { conversation, user, is_member })
             }
             Change::RoomRead { room: conversation, user, read, .. } => {
                 (self.filter_present(&[user]), EffectKind::RoomRead { conversation, read })
@@ -351,7 +357,7 @@ impl Effects {
             | Change::JoinCodesCleared
             | Change::OrphanKeysDropped => return Ok(()),
         };
-        if !is_nobody(&receivers) {
+        if !is_nobody(&receivers) || matches!(kind, EffectKind::Membership { is_member: false, .. }) {
             let (audience, scope) = receivers;
             self.effects.push(Effect { id, audience, scope, kind });
         }

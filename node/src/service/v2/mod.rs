@@ -297,7 +297,8 @@ impl<C: Cluster> V2<C> {
         }
         match next {
             Some(Next::Read) => self.read(session, None),
-            Some(Next::Replay) => self.replay(session),
+            // A gRPC call that does not listen ends with its reply.
+            Some(Next::Replay) if session.entered.is_some() => self.replay(session),
             _ => {}
         }
         if let Some(item) = types {

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use chat_state::effect::{Applied, Effect, EffectKind, Scope};
+use chat_state::room::RoomState;
 use wire::codec::Codec;
 use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
 use wire::replication::rpc::GossipEvent;
@@ -68,7 +69,8 @@ impl<C: Cluster> V2<C> {
             Scope::Room(room) => self.by_room.get(&room).into_iter().flatten().copied().collect(),
             Scope::Everybody => self.by_user.values().flatten().copied().collect(),
         };
-        let mut frames = Frames::default();
+        // Sharing costs more than it saves for the sender and the recipient of a direct message.
+        let mut frames = (conns.len() > 2).then(Frames::default);
         for conn in conns {
             let Some(session) = sessions.v2(conn) else { continue };
             match effect.kind {
@@ -78,14 +80,32 @@ impl<C: Cluster> V2<C> {
                     self.revoked(session, Rejection::revoked(why));
                 }
                 EffectKind::Conversation { .. } => self.refresh_watched(session),
-                EffectKind::Membership { conversation } if conversation == session.room_in_view => {
-                    self.find_watched(session, None);
-                }
                 _ => {}
             }
-            self.push(session, &effect, &mut frames);
+            self.push(session, &effect, frames.as_mut());
         }
+        self.recheck_presence(sessions, &effect);
         self.recent.push(effect);
+    }
+
+    /// Makes sessions find out again whom they may watch, if an effect changes who shares their room in view.
+    fn recheck_presence(&mut self, sessions: &mut Sessions, effect: &Effect) {
+        let (room, conns): (_, Vec<ConnId>) = match effect.kind {
+            EffectKind::Membership { conversation, user, is_member } => {
+                let own = self.by_user.get(&user).into_iter().flatten().copied();
+                let others = if is_member { Vec::new() } else { self.presence.watchers(user) };
+                (conversation, own.chain(others).collect())
+            }
+            EffectKind::Room { conversation, ref room } if room.state == RoomState::Gone => {
+                (conversation, self.by_user.values().flatten().copied().collect())
+            }
+            _ => return,
+        };
+        for conn in conns {
+            if let Some(session) = sessions.v2(conn).filter(|one| one.room_in_view == room && !one.wanted.is_empty()) {
+                self.find_watched(session, None);
+            }
+        }
     }
 
     /// Pushes the effects that were applied during the session's last read, or reads again if some were evicted.
@@ -97,12 +117,12 @@ impl<C: Cluster> V2<C> {
             return self.read(session, None);
         }
         let recent = std::mem::take(&mut self.recent);
-        recent.above(cursor).for_each(|effect| self.push(session, effect, &mut Frames::default()));
+        recent.above(cursor).for_each(|effect| self.push(session, effect, None));
         self.recent = recent;
     }
 
-    /// Pushes an effect to a session, if it is for that session.
-    fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: &mut Frames) {
+    /// Pushes an effect to a session, if it is for that session. With `frames` it shares its frame with others.
+    fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>) {
         let Some(who) = session.who().filter(|who| is_receiver(effect, who.user, session.has_rooms)) else { return };
         let (conn, form) = (session.client.conn, session.form);
         let is_own = matches!(effect.kind, EffectKind::Message { device, .. } if device == who.device && device != 0);
@@ -115,8 +135,10 @@ impl<C: Cluster> V2<C> {
             PushAction::Event if is_own && session.is_lean => {
                 session.event(Event::Update(Changes { cursor: effect.id, ..Changes::default() }))
             }
-            PushAction::Event if is_own => session.event(event()),
-            PushAction::Event => Outgoing::push_shared(conn, frames.get(form, is_whole, event)),
+            PushAction::Event => match frames.filter(|_| !is_own) {
+                Some(frames) => Outgoing::push_shared(conn, frames.get(form, is_whole, event)),
+                None => session.event(event()),
+            },
             PushAction::Update => session.event(as_update(event(), session.feed.client_cursor())),
             PushAction::Summary(conversation) => {
                 let summary = session.feed.backlog_summary(conversation);
@@ -132,7 +154,12 @@ impl<C: Cluster> V2<C> {
     pub(in crate::service) fn missed(&mut self, sessions: &mut Sessions, affects: impl Fn(Identity) -> bool) {
         for session in sessions.all_v2() {
             if session.who().is_some_and(&affects) {
-                self.refresh_watched(session);
+                // A dropped effect may have removed the user from the room in view, which shrinks the watched users.
+                if session.room_in_view != 0 && !session.watched.is_empty() {
+                    self.find_watched(session, None);
+                } else {
+                    self.refresh_watched(session);
+                }
                 if session.feed.missed() == PushAction::Read {
                     self.read(session, None);
                 }

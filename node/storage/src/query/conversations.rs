@@ -6,7 +6,7 @@ use wire::limits::PREVIEW_BYTES_MAX;
 use wire::v2::room::Role;
 
 use super::people::Person;
-use super::rooms::Joined;
+use super::rooms::{Joined, SCANNED_MAX};
 use super::timeline::{COLUMNS, StoredMessage, message_at};
 use super::{QueryError, StateReader};
 use crate::tables::rows::{self, Prepared as _, person_at, sql, u64_at};
@@ -71,7 +71,7 @@ impl StateReader {
             last_number: counters.last_number,
             unread: self.unread_in_room(user, conversation, own.read)?,
             cleared: own.floor,
-            newest: self.preview(conversation, own.floor)?,
+            newest: self.preview(conversation, own.floor.max(counters.last_number.saturating_sub(SCANNED_MAX)))?,
             role: Some(own.role),
             room: Some(room),
             revised: counters.revised,
@@ -109,13 +109,15 @@ impl StateReader {
                      WHERE messages.conversation = own.conversation AND number > cleared AND deleted = 0 AND sender <> 0
                      ORDER BY number DESC LIMIT 1) AS newest
              FROM (SELECT conversation, cleared FROM members WHERE user = ?1
-                   UNION ALL SELECT room, floor FROM room_members JOIN rooms ON id = room
+                   UNION ALL SELECT room, max(floor, last_number - ?5) FROM room_members JOIN rooms ON id = room
                    WHERE ?4 AND user = ?1 AND role >= 3 AND state <> 2) AS own
              ORDER BY newest IS NULL, newest DESC, conversation DESC LIMIT ?2 OFFSET ?3",
         )?;
         let skip = sql(skip.min(i64::MAX as u64));
-        let found =
-            statement.query_map(params![sql(user), i64::from(count) + 1, skip, with_rooms], |row| u64_at(row, 0))?;
+        let found = statement
+            .query_map(params![sql(user), i64::from(count) + 1, skip, with_rooms, sql(SCANNED_MAX)], |row| {
+                u64_at(row, 0)
+            })?;
         let mut found = found.collect::<Result<Vec<u64>, _>>()?;
         let more = found.len() > count as usize;
         found.truncate(count as usize);

@@ -13,6 +13,10 @@ use super::{QueryError, StateReader};
 use crate::tables::rooms::{self, Counters, ROOM, role_at, room_at};
 use crate::tables::rows::{Prepared as _, person_at, sql, u64_at};
 
+/// Newest messages of a room among which previews and unread messages are looked for. Notices and own messages are
+/// skipped, so without a bound one member could make everybody's syncs slow. So many take about a millisecond.
+pub(super) const SCANNED_MAX: u64 = 10_000;
+
 /// A room of which a user is a member.
 #[derive(Debug, Clone)]
 pub(super) struct Joined {
@@ -109,8 +113,10 @@ impl StateReader {
     /// Number of messages of others above `number`, without notices, and at most [`ROOM_UNREAD_MAX`].
     pub(super) fn unread_in_room(&self, user: u64, id: u64, number: u64) -> Result<u64, QueryError> {
         let query = "SELECT count(*) FROM (SELECT 1 FROM messages
-                     WHERE conversation = ?1 AND number > ?2 AND sender NOT IN (0, ?3) AND deleted = 0 LIMIT ?4)";
-        let count = self.find_one(query, [id, number, user, ROOM_UNREAD_MAX].map(sql), |row| u64_at(row, 0))?;
+                     WHERE conversation = ?1 AND number > max(?2, (SELECT last_number - ?5 FROM rooms WHERE id = ?1))
+                        AND sender NOT IN (0, ?3) AND deleted = 0 LIMIT ?4)";
+        let count =
+            self.find_one(query, [id, number, user, ROOM_UNREAD_MAX, SCANNED_MAX].map(sql), |row| u64_at(row, 0))?;
         Ok(count.unwrap_or(0))
     }
 

@@ -46,7 +46,7 @@ impl Settings<'_> {
         if topic.len() > TOPIC_BYTES_MAX {
             return Err(Invalid::new(Code::Malformed, format!("a topic has at most {TOPIC_BYTES_MAX} bytes")));
         }
-        if let Some(found) = CharAt::find(topic, char::is_control) {
+        if let Some(found) = CharAt::find(topic, |c| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')) {
             return Err(Invalid::new(Code::Malformed, format!("this topic contains a control character: {found}")));
         }
         Ok(encode(Settings { name, search: &names::search_key(name), topic, public, history, announce, archived }))
@@ -58,14 +58,16 @@ impl Settings<'_> {
 
     /// A room with these settings in place of those of `was`, whose newest message has `last_number`.
     fn replace(&self, was: &Room, last_number: u64) -> Room {
+        // History opens from now on, and starts over when the room becomes public. So no message gains readers whom its
+        // author could not expect.
+        let opened = was.history_from.filter(|_| was.public || !self.public);
         Room {
             state: if self.archived { RoomState::Archived } else { RoomState::Live },
             name: self.name.to_owned(),
             search: self.search.to_owned(),
             topic: self.topic.to_owned(),
             public: self.public,
-            // History opens from now on, so that no message gains readers whom its author could not expect.
-            history_from: self.history.then(|| was.history_from.unwrap_or(last_number)),
+            history_from: self.history.then(|| opened.unwrap_or(last_number)),
             announce: self.announce,
             ..*was
         }

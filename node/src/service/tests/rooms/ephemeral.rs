@@ -37,20 +37,62 @@ async fn presence_is_visible_to_members_of_the_watched_room() {
 
 #[tokio::test]
 async fn removed_member_no_longer_sees_presence() {
+    check_presence_after_removal(false).await;
+}
+
+#[tokio::test]
+async fn dropped_effect_of_a_removal_still_ends_presence() {
+    check_presence_after_removal(true).await;
+}
+
+#[tokio::test]
+async fn presence_of_a_user_who_has_left_or_whose_room_is_deleted_is_hidden() {
+    for deletes_room in [false, true] {
+        let (mut node, [ann]) = Node::with_users(["ann"]).await;
+        let dee = node.apply(|machine| machine.signup("dee")).await;
+        let created = node.write(ann, "create", json!({"room": {"name": "team"}, "users": [dee]})).await;
+        let room = int(&created["conversation"]);
+        node.get(ann, "watch", json!({"users": [dee], "conversation": room})).await;
+        if deletes_room {
+            let listed = node.get(ann, "conversations", json!({"conversation": room})).await;
+            let gone = json!({"gone": true, "changed": listed["conversations"][0]["room"]["changed"]});
+            node.write(ann, "configure", json!({"conversation": room, "room": gone})).await;
+        } else {
+            node.apply(|machine| machine.write(dee, ops::set_role(room, &[], Role::Out))).await;
+        }
+        node.forget_events();
+        come_online(&mut node, dee).await;
+        assert_eq!(node.pushed(ann), json!([]), "{deletes_room}");
+    }
+}
+
+/// Connects a user who has no session yet.
+async fn come_online(node: &mut Node, user: u64) {
+    let who = wire::session::server::Identity { user, device: 1, read_only: false };
+    let (conn, options) = (ConnId::of_call(1), crate::bridge::CallOptions { listens: true, ..Default::default() });
+    let origin = Origin::of_socket(conn, Ipv4Addr::LOCALHOST.into());
+    let called = Event::Called { conn, origin, secure: Security::Plain, who: Some(who), options };
+    node.server.send_batch(vec![called], Vec::new()).await;
+    node.settle().await;
+}
+
+async fn check_presence_after_removal(drops_effects: bool) {
     let (mut node, [ann, bob, cai]) = Node::with_users(["ann", "bob", "cai"]).await;
-    let dee = node.apply(|machine| machine.add_account("dee")).await;
+    let dee = node.apply(|machine| machine.signup("dee")).await;
     let created = json!({"room": {"name": "team"}, "users": [bob.id, cai.id, dee]});
     let room = int(&node.write(ann, "create", created).await["conversation"]);
     for watcher in [bob, cai] {
         node.get(watcher, "watch", json!({"users": [dee], "conversation": room})).await;
     }
-    node.set_role(ann, room, &[bob], Role::Out).await;
+    if drops_effects {
+        node.write(ann, "set_role", json!({"conversation": room, "users": [dee], "role": Role::Owner.number()})).await;
+        // While the gap is open, the queue drops effects as if it were full.
+        node.server.gap.open();
+        node.apply(|machine| machine.write(dee, ops::set_role(room, &[bob.id], Role::Out))).await;
+    } else {
+        node.set_role(ann, room, &[bob], Role::Out).await;
+    }
     node.forget_events();
-    let who = wire::session::server::Identity { user: dee, device: 1, read_only: false };
-    let origin = Origin::of_socket(ann.client.conn, Ipv4Addr::LOCALHOST.into());
-    let options = crate::bridge::CallOptions { listens: true, ..Default::default() };
-    let called = Event::Called { conn: ConnId::of_call(1), origin, secure: Security::Plain, who: Some(who), options };
-    node.server.send_batch(vec![called], Vec::new()).await;
-    node.settle().await;
+    come_online(&mut node, dee).await;
     assert_eq!((kinds(&node.pushed(cai)), node.pushed(bob)), (vec!["presence"], json!([])));
 }

@@ -127,12 +127,12 @@ async fn leaving_and_rejoining_within_one_push_hides_the_messages_between() {
 #[tokio::test]
 async fn opening_the_history_reveals_only_later_messages() {
     let (mut node, [ann, bob, cai]) = Node::with_users(["ann", "bob", "cai"]).await;
-    let room = node.create(ann, json!({"name": "team"}), &[]).await;
+    let room = node.create(ann, json!({"name": "town", "public": true}), &[]).await;
     node.post(ann, room, "closed").await;
     node.configure(ann, room, json!({"history": true})).await;
     node.post(ann, room, "open").await;
     // Other settings leave the beginning of the history where it is.
-    node.configure(ann, room, json!({"topic": "plans", "public": true})).await;
+    node.configure(ann, room, json!({"topic": "plans"})).await;
     node.set_role(bob, room, &[], Role::Member).await;
     assert_eq!(revealed(&node.read_everything(bob, room).await), ["open"]);
     node.configure(ann, room, json!({"history": false})).await;

@@ -237,7 +237,8 @@ fn room_changes_are_pushed_only_to_members_and_above_their_floor() {
     assert_eq!(feed.applied(&deleted(6, 8, 4), USER), PushAction::Nothing);
     assert_eq!(feed.applied(&deleted(7, 7, 3), USER), PushAction::Nothing);
     assert_eq!(feed.applied(&deleted(8, 7, 4), USER), PushAction::Event);
-    let removed = Effect { kind: EffectKind::Membership { conversation: 7 }, ..account(9) };
+    let removed =
+        Effect { kind: EffectKind::Membership { conversation: 7, user: USER, is_member: false }, ..account(9) };
     assert_eq!(feed.applied(&removed, USER), PushAction::Read);
     assert_eq!(feed.applied(&deleted(10, 7, 5), USER), PushAction::Nothing);
     assert!(!feed.follows(7));

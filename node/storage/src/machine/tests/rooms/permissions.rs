@@ -236,3 +236,16 @@ fn settings_are_outdated_by_other_settings_only() {
     m.accept(ann, first);
     m.refuse(ann, second, RoomRefusal::Outdated);
 }
+
+#[test]
+fn making_a_room_public_does_not_reveal_its_private_history() {
+    let (mut fixture, [ann, eve]) = Fixture::with_users(["ann", "eve"]);
+    let created = fixture.write(ann, ops::create(Room { history: true, ..PRIVATE }, &[]));
+    let Outcome::Posted { conversation: room, .. } = created else { panic!("{created:?}") };
+    let private = fixture.post(ann, room, "among us");
+    let opening = fixture.configure(room, PUBLIC);
+    fixture.accept(ann, opening);
+    fixture.post(ann, room, "for all");
+    fixture.accept(eve, ops::set_role(room, &[], Member));
+    assert_eq!(rooms::membership(&fixture.connection, room, eve).unwrap().unwrap().floor, private);
+}
