@@ -213,7 +213,9 @@ fn membership(app: &App) -> Option<(u64, Role, Option<u64>)> {
 fn changed(app: &mut App, deltas: &[Delta]) {
     let room = app.chat.as_ref().and_then(|chat| Some((chat.id, app.model.room(chat.id)?.settings.name.clone())));
     app.model.apply_all(deltas);
-    if let Some((id, name)) = room.filter(|(id, _)| !app.model.conversations.contains_key(id)) {
+    // These also take a room out of the model, although nobody has deleted it.
+    let is_reset = deltas.iter().any(|delta| matches!(delta, Delta::Wipe | Delta::OrphanHistory));
+    if let Some((id, name)) = room.filter(|(id, _)| !is_reset && !app.model.conversations.contains_key(id)) {
         (app.chat, app.prompt) = (None, None);
         app.drafts.forget(id);
         app.notice = Some(format!("The room “{name}” was deleted."));

@@ -252,6 +252,15 @@ fn deleted_room_is_closed_with_a_notice() {
 }
 
 #[test]
+fn draft_in_a_room_survives_a_restore_of_the_cluster() {
+    let mut app = in_room(Role::Member);
+    receive(&mut app, vec![streamed(1, BO)]);
+    update(&mut app, Msg::Typed { conversation: CHAT, text: "half".into() }, NOW);
+    receive(&mut app, vec![Delta::OrphanHistory]);
+    assert_eq!(app.drafts.of(CHAT), "half");
+}
+
+#[test]
 fn only_moderators_delete_messages_of_others() {
     for (role, prompt) in [(Role::Member, None), (Role::Moderator, Some(Confirmation::Delete(vec![1])))] {
         let mut app = in_room(role);
