@@ -17,10 +17,10 @@ use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use crate::env::{Clock, Entropy};
 use crate::storage;
 use crate::storage::fault::FaultLatch;
+use crate::storage::machine::snapshot::finish_received;
 use crate::storage::machine::state::StateDb;
 use crate::storage::raft_log::entry::LogPayload;
 use crate::storage::raft_log::log_store::{LogStore, Value};
-use crate::storage::snapshot::finish_received;
 use crate::trust::ca::Ca;
 use crate::tunables::APPLY_BYTES_MAX;
 

@@ -17,8 +17,8 @@ use super::adapter::types::{Raft, entry_in, log_id_in, log_id_out, vote_in, vote
 use super::monitor::rollback_guard::RollbackGuard;
 use crate::limits::HEARTBEAT;
 use crate::quic::endpoint::Content;
+use crate::storage::machine::snapshot::{ReceiveError, SnapshotFile, SnapshotMetadata, StateFiles};
 use crate::storage::raft_log::entry::LogEntry;
-use crate::storage::snapshot::{ReceiveError, SnapshotFile, SnapshotMetadata, StateFiles};
 use crate::trace_hooks::{self, Step};
 
 pub(super) async fn vote(raft: &Raft, vote: WireVote, last_log_id: Option<LogId>) -> PeerReply {

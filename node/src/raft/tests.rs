@@ -22,8 +22,8 @@ use super::election::leader_term::{Unanswered, while_leader};
 use crate::env::{Clock, ClusterTime};
 use crate::storage::fault::FaultLatch;
 use crate::storage::machine::apply::ApplyThread;
+use crate::storage::machine::snapshot::StateFiles;
 use crate::storage::machine::state::StateDb;
-use crate::storage::snapshot::StateFiles;
 use crate::storage::testing::open_log;
 
 /// Id that the suite never votes for. A node reads its own vote back as one that it has not won, and the suite would

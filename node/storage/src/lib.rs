@@ -21,7 +21,7 @@
 //! * [`machine`], [`tables`], [`schema`]: the apply thread, and the rows and migrations of `state.db`.
 //! * [`import`]: conversion of a pre-release backup.
 //! * [`query`], [`inspect`]: read-only queries.
-//! * [`snapshot`]: Raft snapshot files.
+//! * [`machine::snapshot`]: Raft snapshot files.
 //! * `sqlite`: helpers for both databases.
 //! * [`fault`], [`free_space`]: storage faults and free disk space.
 //! * [`testing`]: helpers for tests.
@@ -36,7 +36,6 @@ pub mod machine;
 pub mod query;
 pub mod raft_log;
 mod schema;
-pub mod snapshot;
 mod sqlite;
 pub mod tables;
 pub mod testing;

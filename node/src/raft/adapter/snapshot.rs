@@ -15,7 +15,7 @@ use super::snapshot_content::SnapshotContent;
 use super::types::{
     LogId, StoredMembership, TypeConfig, failed, log_id_in, log_id_out, membership_out, stored_membership_in,
 };
-use crate::storage::snapshot::{StateFileError, StateFiles};
+use crate::storage::machine::snapshot::{StateFileError, StateFiles};
 use wire::replication::rpc::SnapshotHeader;
 
 /// Description of a snapshot: its last entry, its members and its name.

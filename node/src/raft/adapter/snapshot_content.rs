@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use crate::storage::snapshot::{SnapshotFile, StateFileError, StateFiles};
+use crate::storage::machine::snapshot::{SnapshotFile, StateFileError, StateFiles};
 
 /// The state database, on its way from or to another node.
 #[derive(Debug)]
 pub enum SnapshotContent {
     /// The state database of this node. It is copied only when the content is needed.
     Live(Arc<StateFiles>),
-    /// A received snapshot; see [`crate::storage::snapshot`] for how long its file is kept.
+    /// A received snapshot; see [`crate::storage::machine::snapshot`] for how long its file is kept.
     File(SnapshotFile),
 }
 

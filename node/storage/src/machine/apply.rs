@@ -13,12 +13,12 @@ use std::time::Duration;
 use wire::replication::command::Outcome;
 
 use super::commit_wait::CommitWait;
+use super::snapshot::SnapshotFile;
 use super::state::{ApplyError, OpenState, StateDb, StateFileError};
 use crate::fault::FaultLatch;
 use crate::lower_thread_priority;
 use crate::raft_log::entry::LogEntry;
 use crate::raft_log::entry::Position;
-use crate::snapshot::SnapshotFile;
 use node_base::env::Clock;
 
 /// Maximum queued jobs of the apply thread. openraft has one in flight at a time.

@@ -1,8 +1,9 @@
-//! The state machine on SQLite: the apply thread, its transactions and the state hashes.
+//! The state machine on SQLite: the apply thread, its transactions, snapshots and the state hashes.
 
 pub mod apply;
 pub(super) mod commit_wait;
 pub mod hashes;
+pub mod snapshot;
 pub mod state;
 pub(super) mod state_snapshot;
 pub(super) mod state_tx;

@@ -19,7 +19,7 @@ use rusqlite::{Connection, OpenFlags};
 use super::state_tx::Progress;
 use crate::free_space::DiskFull;
 use crate::schema::{self, OpenError};
-use crate::sqlite::wal::wal_path;
+use crate::sqlite::wal::{passive_checkpoint, wal_path};
 use node_base::env::Clock;
 
 /// Time that an operation on its own connection waits for the apply thread's lock.
@@ -107,14 +107,6 @@ pub(crate) fn open_for_checkpoints(path: &Path) -> Result<Connection, OpenError>
     schema::prepare_writer(path, &mut connection)?;
     connection.busy_timeout(LOCK_TIMEOUT).map_err(sqlite)?;
     Ok(connection)
-}
-
-/// Checkpoints as much as possible without blocking, and returns whether that was everything.
-pub(crate) fn passive_checkpoint(connection: &Connection) -> rusqlite::Result<bool> {
-    connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |row| {
-        let (busy, frames, moved): (i64, i64, i64) = (row.get(0)?, row.get(1)?, row.get(2)?);
-        Ok(busy == 0 && frames == moved)
-    })
 }
 
 /// Makes everything committed so far durable.

@@ -15,9 +15,9 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use rusqlite::Connection;
 
+use super::wal::passive_checkpoint;
 use crate::fault::FaultLatch;
 use crate::lower_thread_priority;
-use crate::machine::state_snapshot::passive_checkpoint;
 use node_base::tunables::tunables;
 
 /// Niceness of the WAL checkpoint threads. Nobody waits for them.

@@ -127,6 +127,14 @@ fn fill(source: &mut impl Read, buffer: &mut [u8]) -> io::Result<bool> {
     }
 }
 
+/// Checkpoints as much as possible without blocking, and returns whether that was everything.
+pub(crate) fn passive_checkpoint(connection: &Connection) -> rusqlite::Result<bool> {
+    connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |row| {
+        let (busy, frames, moved): (i64, i64, i64) = (row.get(0)?, row.get(1)?, row.get(2)?);
+        Ok(busy == 0 && frames == moved)
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use rusqlite::Connection;

@@ -20,16 +20,16 @@ use sha2::{Digest, Sha256};
 use wire::limits::SNAPSHOT_CHUNK_BYTES;
 use wire::replication::entry::{LogId, Membership};
 
-use super::fault::{self, FaultLatch};
-use super::free_space::{self, DiskFull};
-use super::machine::state::{Checkpointer, OpenError, StateDb, write_snapshot};
-use super::machine::state_snapshot::{self, RemoveOnDrop};
-use super::machine::state_tx::Progress;
-use super::raft_log::entry::Position;
-use super::raft_log::log_store::LogStore;
-use super::schema;
+use super::state::{Checkpointer, OpenError, StateDb, write_snapshot};
+use super::state_snapshot::{self, RemoveOnDrop};
+use super::state_tx::Progress;
+use crate::fault::{self, FaultLatch};
+use crate::free_space::{self, DiskFull};
+use crate::raft_log::entry::Position;
+use crate::raft_log::log_store::LogStore;
+use crate::schema;
 
-pub use super::machine::state::StateFileError;
+pub use super::state::StateFileError;
 
 /// File name prefix of outgoing snapshots, by which start-up finds those left by a crash.
 const PREFIX: &str = "snapshot-";
