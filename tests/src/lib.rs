@@ -52,6 +52,7 @@ pub mod machines;
 pub mod netns;
 pub mod oracle;
 pub mod origin;
+pub mod people;
 pub mod python;
 pub mod rooms;
 pub mod terminal;

@@ -91,7 +91,7 @@ const OWNED: &[Owned] = &[
             "node/storage",
             "client-fltk/src/store",
             "tests/src/oracle.rs",
-            "tests/src/dos/people.rs",
+            "tests/src/people.rs",
             "tests/tests/operations/bad_start.rs",
             "tests/tests/clients/grpc.rs",
             "tests/tests/storage/rejoin.rs",

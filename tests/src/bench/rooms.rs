@@ -17,7 +17,7 @@ use super::baselines::{ejabberd, ngircd};
 use super::fan_out::{self, FanOut, Load, Members};
 use super::usage::{Meter, milliseconds};
 use crate::cluster::Cluster;
-use crate::dos::people::{self, Login};
+use crate::people::{self, Login};
 use crate::v2_client::Client;
 use crate::{WAIT_TIMEOUT, expect_reply, median, now, pass, raise_file_limit, rooms};
 

@@ -17,7 +17,6 @@ pub mod clients;
 pub mod control_client;
 pub mod flood;
 pub mod memory;
-pub mod people;
 pub mod record;
 pub mod row;
 
@@ -30,7 +29,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 
 use crate::cluster::Cluster;
-use crate::{SetOnDrop, now};
+use crate::{SetOnDrop, now, people};
 use attack::AttackContext;
 use attacks::Attack;
 use bounds::POLL_INTERVAL;

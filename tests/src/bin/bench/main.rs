@@ -18,8 +18,8 @@ use tests::bench::codec::{self, Effort};
 use tests::bench::failover::{self, Fault};
 use tests::bench::{Protocol, TEXT_BYTES, backup, client, connections, growth, grpc_loop, latency, links, rolling};
 use tests::cluster::Cluster;
-use tests::dos::people;
 use tests::faults::disk::cluster_on_bad_disks;
+use tests::people;
 
 #[derive(Parser)]
 #[command(

@@ -15,7 +15,7 @@ use crate::dos::attack::AttackContext;
 use crate::dos::bounds::POLL_INTERVAL;
 use crate::dos::clients::ATTACKER;
 use crate::dos::flood::{flood, flood_writes};
-use crate::dos::people::Login;
+use crate::people::Login;
 use crate::v2_client::Client;
 use crate::{expect_reply, rooms};
 

@@ -10,7 +10,7 @@ use crate::dos::bounds::POLL_INTERVAL;
 use crate::dos::clients::{ATTACKER, greet};
 use crate::dos::control_client::LOGIN_USER;
 use crate::dos::flood::{Answers, CODEC, flood, together};
-use crate::dos::people;
+use crate::people;
 use crate::v2_client::{Client, login, password};
 
 pub(super) const CHANGES: Attack = Attack {

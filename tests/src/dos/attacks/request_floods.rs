@@ -13,7 +13,7 @@ use super::{Attack, AttackFn};
 use crate::dos::attack::AttackContext;
 use crate::dos::clients::{ATTACKER, greet};
 use crate::dos::flood::{CODEC, flood, flood_writes, together};
-use crate::dos::people;
+use crate::people;
 
 pub(super) const SEARCHES: Attack = Attack {
     name: "searches",
