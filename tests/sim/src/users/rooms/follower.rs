@@ -28,8 +28,6 @@ struct Record {
     /// Numbers of the received messages, by room.
     received: BTreeMap<u64, Vec<u64>>,
     deletions: BTreeSet<Position>,
-    /// Whether the bot has started over, with a first sync that has no notices.
-    has_resynced: bool,
 }
 
 impl Record {
@@ -53,7 +51,7 @@ impl Record {
     fn changes(&mut self, changes: &Changes<'_>) -> Result<()> {
         if changes.resync {
             ensure!(has_counted("fault Rollback"), "a cursor stays valid: {} is answered with resync", self.cursor);
-            *self = Record { has_resynced: true, ..Record::default() };
+            *self = Record::default();
         }
         self.cursor = changes.cursor;
         changes.messages.iter().try_for_each(|message| self.message(message))?;
@@ -105,7 +103,7 @@ pub(super) fn catch_up(address: SocketAddr) -> Result<()> {
         for posted in room.messages[own.floor as usize..].iter().filter(|posted| posted.id > own.joined) {
             let is_missed = match (received.contains(&posted.number), posted.deleted) {
                 (true, deleted) => deleted.is_some() && !record.deletions.contains(&(id, posted.number)),
-                (false, deleted) => deleted.is_none() && !(record.has_resynced && posted.sender == 0),
+                (false, deleted) => deleted.is_none(),
             };
             ensure!(!is_missed, "room {id} has {posted:?}, and the bot {received:?} up to {}", record.cursor);
         }

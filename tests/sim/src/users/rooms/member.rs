@@ -12,7 +12,7 @@ use client_core::model::{Account, Delta, Model, RoomChange, Summary, delta, is_o
 use contract::expect_reply;
 use fastrand::Rng;
 use wire::v2::item::Mark;
-use wire::v2::request::{self, Hello, History, Members, Page, Receipts, Revisions};
+use wire::v2::request::{self, History, Members, Page, Receipts, Revisions};
 use wire::v2::{Code, Reply, Request};
 
 use super::actions::{Actor, MEMBERS, deletable};
@@ -38,7 +38,7 @@ pub(super) fn visit(index: usize, address: SocketAddr, rng: &mut Rng) -> Result<
         // A new device has gaps to fill.
         *lock(&MODELS[index]) = Model::default();
     }
-    let mut member = Member::connect(index, address, pick(rng, &[0, 1, 3]), rng.u8(..5) == 0)?;
+    let mut member = Member::connect(index, address, pick(rng, &[0, 1, 3]))?;
     loop {
         member.poll_events()?;
         rng.shuffle(&mut member.late);
@@ -60,7 +60,7 @@ pub(super) fn visit(index: usize, address: SocketAddr, rng: &mut Rng) -> Result<
 
 /// Brings a model up to date as the client library would, and compares it. Then compares the node's lists and pages.
 pub(super) fn catch_up(index: usize, address: SocketAddr) -> Result<()> {
-    let mut member = Member::connect(index, address, 0, false)?;
+    let mut member = Member::connect(index, address, 0)?;
     member.pull_revisions()?;
     member.deliver_all_but(0);
     let ids: Vec<u64> = watch::rooms().of(member.session.user).map(|(id, _)| id).collect();
@@ -78,10 +78,9 @@ fn apply(model: &Mutex<Model>, deltas: &[Delta]) {
 }
 
 impl Member {
-    /// Logs in and syncs to the end, in chunks of `limit` changes. `all` is that of the hello.
-    fn connect(index: usize, address: SocketAddr, limit: u64, all: bool) -> Result<Member> {
-        let mut session = Session::log_in(address, MEMBERS[index], Hello { rooms: true, all, ..Hello::default() })?;
-        let model = &MODELS[index];
+    /// Logs in and syncs to the end, in chunks of `limit` changes.
+    fn connect(index: usize, address: SocketAddr, limit: u64) -> Result<Member> {
+        let (mut session, model) = (Session::with_rooms(address, MEMBERS[index])?, &MODELS[index]);
         apply(model, &[Delta::Account(Account { user: session.user, ..Account::default() })]);
         let mut more = true;
         while more {
