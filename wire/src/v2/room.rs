@@ -125,5 +125,11 @@ numbered! {
         Archived = 12,
         /// The room is no longer archived.
         Unarchived = 13,
+        /// Anybody can join the room from now on.
+        MadePublic = 14,
+        /// The room is no longer public.
+        MadePrivate = 15,
+        /// New members can read the messages from here on.
+        SharedHistory = 16,
     }
 }

@@ -35,6 +35,9 @@ impl Model {
             Act::SetTopic => format!("set the topic to \"{text}\""),
             Act::Archived => "archived the room".to_owned(),
             Act::Unarchived => "unarchived the room".to_owned(),
+            Act::MadePublic => "made the room public: anybody can join".to_owned(),
+            Act::MadePrivate => "made the room private".to_owned(),
+            Act::SharedHistory => "shared the history from here on with future members".to_owned(),
         };
         Some(format!("{} {predicate}", self.name(by)))
     }

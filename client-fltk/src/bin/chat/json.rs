@@ -50,6 +50,9 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         Act::SetTopic => "set_topic",
         Act::Archived => "archived",
         Act::Unarchived => "unarchived",
+        Act::MadePublic => "made_public",
+        Act::MadePrivate => "made_private",
+        Act::SharedHistory => "shared_history",
     };
     Some(json!({
         "type": "notice",

@@ -339,7 +339,8 @@ fn confirmation(change: &Change, room: &str) -> Confirmation {
     let (button, is_danger, question) = match change {
         Change::Leave => ("Leave room", true, format!("You will get no more messages from “{room}”.")),
         Change::Delete => {
-            let question = format!("“{room}” and all its messages are deleted for everybody. This cannot be undone.");
+            let question =
+                format!("“{room}” and all its messages are deleted for all its members. This cannot be undone.");
             ("Delete room", true, question)
         }
         Change::Archive(_) => {
@@ -361,7 +362,13 @@ fn confirmation(change: &Change, room: &str) -> Confirmation {
 }
 
 fn confirm(change: &Change, room: &Room) -> Vec<Row> {
-    let Confirmation { question, button, is_danger } = confirmation(change, &room.settings.name);
+    let Confirmation { mut question, button, is_danger } = confirmation(change, &room.settings.name);
+    if *change == Change::Leave && room.role == Role::Owner {
+        question += match room.settings.size {
+            ..=1 => " You are its last member, so it will be archived for good.",
+            _ => " If you are its only owner, first choose somebody under Members and make them an owner.",
+        };
+    }
     let button = Row::new(RowKind::Button { is_danger }, button).on(Input::Apply(change.clone()));
     // Cancel comes first and so has focus. Otherwise holding Enter for too long would delete a room.
     vec![

@@ -2,7 +2,7 @@
 //! members, settings and confirmations.
 //!
 //! Each [`Screen`] is described as a [`Form`] of a few fields above a list of rows, so a client needs only one view for
-//! all of them. [`state`] has the stack of screens and the inputs, [`update`] handles those, and [`form`] describes the
+//! all of them. [`state`] has the stack of screens and the inputs, [`update`] handles those, and [`mod@form`] describes the
 //! screen on top.
 
 pub mod form;

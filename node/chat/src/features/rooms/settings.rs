@@ -197,6 +197,9 @@ impl Op for ConfigureRoom<'_> {
                 (room.name != was.name, Act::Renamed, &*room.name),
                 (room.topic != was.topic, Act::SetTopic, &*room.topic),
                 (room.state != was.state, stage, ""),
+                // Members must know who may read what they write next.
+                (room.public != was.public, if room.public { Act::MadePublic } else { Act::MadePrivate }, ""),
+                (room.history_from.is_some() && was.history_from.is_none(), Act::SharedHistory, ""),
             ];
             for (_, act, text) in notices.into_iter().filter(|(has_changed, ..)| *has_changed) {
                 add_notice(state, at, id, (act, &[], text))?;

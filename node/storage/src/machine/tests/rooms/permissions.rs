@@ -248,4 +248,5 @@ fn making_a_room_public_does_not_reveal_its_private_history() {
     fixture.post(ann, room, "for all");
     fixture.accept(eve, ops::set_role(room, &[], Member));
     assert_eq!(rooms::membership(&fixture.connection, room, eve).unwrap().unwrap().floor, private);
+    assert_eq!(fixture.number(&format!("SELECT sender FROM messages WHERE number = {}", private + 1)), 0, "a notice");
 }
