@@ -471,6 +471,7 @@ impl Worker {
         let deadline = self.clock.monotonic().after(SHUTDOWN_MS_MAX);
         let mut events = Events::with_capacity(16);
         self.take_commands()?;
+        self.engine.flush_receipts();
         loop {
             self.turn()?;
             let unsent = self.connection().is_some_and(|socket| socket.unsent() > 0);

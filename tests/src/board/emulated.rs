@@ -10,7 +10,8 @@ use tempfile::TempDir;
 
 use crate::cluster::{Cluster, Node, program, run_to_end};
 use crate::device::link;
-use crate::{Running, read_some, wait_for, wait_until};
+use crate::v2_client::Client;
+use crate::{Running, read_some, rooms, wait_for, wait_until};
 
 /// Starts nodes that accept serial links over TCP.
 pub fn cluster(count: usize) -> Cluster {
@@ -56,6 +57,13 @@ impl Board {
         fs::write(directory.path().join("key.txt"), provision(node, directory.path()))
             .expect("the key file can be written");
         Self { qemu: None, directory }
+    }
+
+    /// Creates a public room that `owner` owns, and stores its id in `room.txt`.
+    pub fn create_room(&self, owner: &mut Client) -> u64 {
+        let room = rooms::create(owner, "greenhouse").expect("the room is created");
+        fs::write(self.directory.path().join("room.txt"), room.to_string()).expect("the room file can be written");
+        room
     }
 
     /// Starts a program. Its UART leads to the first of these nodes that is alive.

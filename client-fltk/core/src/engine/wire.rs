@@ -169,7 +169,10 @@ impl Wire {
 
     /// Writes the hello or a ping, if one is due.
     pub(crate) fn pump(&mut self, now: Millis) {
-        while let Some(frame) = self.client.poll_transmit(now) {
+        while let Some(mut frame) = self.client.poll_transmit(now) {
+            if let Some(Request::Hello(hello)) = &mut frame.request {
+                hello.rooms = true;
+            }
             self.encode(&frame);
         }
     }

@@ -1,8 +1,11 @@
 //! Commands that arrive while a request is in flight. The tests play the node, one reply at a time.
 
+mod rooms;
+
 use ::wire::frame::{self, Splitter};
 use ::wire::samira2::PREFACE;
 use ::wire::v2::item::Token;
+use ::wire::v2::reply::Changes;
 use ::wire::v2::{FromClient, FromNode};
 
 use super::*;
