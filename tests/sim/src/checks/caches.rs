@@ -10,10 +10,14 @@ use wire::limits::ROOM_UNREAD_MAX;
 use super::rooms::{RoomHistory, Rooms};
 
 /// Checks what must hold at any time: a client that is current up to `known` holds no message deleted by then.
+///
+/// `revisions` omits deletions up to the user's floor, and its reply may overtake the summary that raises the floor and
+/// drops those messages. So they are exempt here; the comparison at rest checks that they are gone.
 pub(crate) fn check_known(rooms: &Rooms, model: &Model) -> Result<()> {
     for (id, cached) in model.rooms().filter(|(_, cached)| cached.role.is_member()) {
         let (Some(room), talk) = (rooms.all.get(&id), &model.conversations[&id]) else { continue };
-        for message in talk.messages.values().filter(|message| !message.deleted) {
+        let floor = room.membership(model.me()).floor;
+        for message in talk.messages.values().filter(|message| !message.deleted && message.number > floor) {
             let deleted = room.message(message.number).and_then(|posted| posted.deleted);
             ensure!(
                 deleted.is_none_or(|deleted| deleted > cached.known),
