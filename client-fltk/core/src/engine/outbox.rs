@@ -297,6 +297,11 @@ impl Outbox {
         !self.applied.is_empty()
     }
 
+    /// Whether an applied write still waits for a `sync` that was requested after it.
+    pub(super) fn awaits_sync(&self) -> bool {
+        !self.syncing.is_empty()
+    }
+
     /// Handles the request of a `sync`, whose result includes every write that was applied until now.
     pub(super) fn sync_requested(&mut self) {
         self.syncing.append(&mut self.applied);

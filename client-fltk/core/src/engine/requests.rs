@@ -247,6 +247,8 @@ impl Engine {
     /// Records whether replies are stale, and schedules the next majority probe if they are.
     pub(super) fn set_stale(&mut self, stale: bool) {
         if self.local.model.link.stale != stale {
+            // A stale `sync` confirms no write, and any fresh reply ends the probes that would repeat it.
+            self.sync.is_due |= !stale && self.outbox.awaits_sync();
             self.local.change(Delta::Link(Link { stale, ..self.local.model.link.clone() }));
         }
         self.sync.set_majority_missing(stale || self.login.read_only || !self.sync.is_confirmed, self.local.now());
