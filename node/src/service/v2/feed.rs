@@ -135,6 +135,23 @@ impl Found {
     }
 }
 
+/// What a feed knows about the conversations with a backlog, by conversation.
+#[derive(Debug, Default)]
+struct Backlogs {
+    /// Change number up to which each may have messages. New messages wait until the client has fetched the old ones.
+    newest: BTreeMap<u64, u64>,
+    /// See [`From::withheld`].
+    withheld: BTreeMap<u64, u64>,
+    /// Summaries of some of them, as of the feed's cursor.
+    summaries: BTreeMap<u64, Summary>,
+}
+
+impl Backlogs {
+    fn is_empty(&self) -> bool {
+        self.newest.is_empty() && self.withheld.is_empty() && self.summaries.is_empty()
+    }
+}
+
 /// Position of one session in the stream of changes.
 #[derive(Debug)]
 pub(super) struct Feed {
@@ -151,14 +168,10 @@ pub(super) struct Feed {
     /// Whether effects were dropped since the read in flight began.
     has_gap: bool,
     /// Id and floor of each of the user's rooms, by ascending id.
-    floors: Vec<(u64, u64)>,
-    /// Summaries of some conversations with a backlog, as of `cursor`.
-    summaries: BTreeMap<u64, Summary>,
-    /// Conversations with a backlog, each with a change number up to which it may have messages. New messages wait
-    /// until the client has fetched the old ones.
-    backlogs: BTreeMap<u64, u64>,
-    /// These three fields are handed to each read, see [`From`].
-    withheld: BTreeMap<u64, u64>,
+    floors: Box<[(u64, u64)]>,
+    /// Allocated only while there is a backlog, which most sessions never have.
+    backlogs: Option<Box<Backlogs>>,
+    /// These two fields are handed to each read, see [`From`].
     seen: u64,
     stores_behind: bool,
     /// Whether a read for a push has failed and must be repeated.
@@ -170,7 +183,7 @@ pub(super) struct Feed {
 }
 
 impl Feed {
-    pub(super) const fn new() -> Feed {
+    pub(super) fn new() -> Feed {
         Feed {
             phase: Phase::Off,
             read: ReadNumber(0),
@@ -179,10 +192,8 @@ impl Feed {
             unread_left: None,
             newest: 0,
             has_gap: false,
-            floors: Vec::new(),
-            summaries: BTreeMap::new(),
-            backlogs: BTreeMap::new(),
-            withheld: BTreeMap::new(),
+            floors: Box::default(),
+            backlogs: None,
             seen: 0,
             stores_behind: false,
             to_retry: false,
@@ -196,6 +207,20 @@ impl Feed {
         *self = Feed { read: self.read, ..Feed::new() };
     }
 
+    fn backlogs(&self) -> &Backlogs {
+        static NONE: Backlogs =
+            Backlogs { newest: BTreeMap::new(), withheld: BTreeMap::new(), summaries: BTreeMap::new() };
+        self.backlogs.as_deref().unwrap_or(&NONE)
+    }
+
+    fn take_backlogs(&mut self) -> Backlogs {
+        self.backlogs.take().map(|backlogs| *backlogs).unwrap_or_default()
+    }
+
+    fn set_backlogs(&mut self, backlogs: Backlogs) {
+        self.backlogs = (!backlogs.is_empty()).then(|| Box::new(backlogs));
+    }
+
     /// Starting point of the next read.
     pub(super) fn from(&self) -> From {
         From {
@@ -205,8 +230,8 @@ impl Feed {
             first: self.cursor == 0 && self.phase != Phase::Reading { request: None },
             since: self.since,
             unread_left: self.unread_left,
-            backlogs: self.backlogs.keys().copied().collect(),
-            withheld: self.withheld.clone(),
+            backlogs: self.backlogs().newest.keys().copied().collect(),
+            withheld: self.backlogs().withheld.clone(),
             seen: self.seen,
             stores_behind: self.stores_behind,
         }
@@ -214,7 +239,7 @@ impl Feed {
 
     /// Cursor that the client may store.
     pub(super) fn client_cursor(&self) -> u64 {
-        client_cursor(self.cursor, &self.withheld)
+        client_cursor(self.cursor, &self.backlogs().withheld)
     }
 
     /// Number of the last change that the client has received, except withheld messages.
@@ -243,7 +268,7 @@ impl Feed {
 
     /// The current summary of a conversation with a backlog, if the feed has it.
     pub(super) fn backlog_summary(&self, conversation: u64) -> Option<&Summary> {
-        self.summaries.get(&conversation)
+        self.backlogs().summaries.get(&conversation)
     }
 
     /// Number of changes that the read for `request` may return; 0 means as many as the node permits.
@@ -261,18 +286,19 @@ impl Feed {
         // parts.
         if self.phase != Phase::Waiting || self.client_cursor() != cursor {
             (self.cursor, self.since, self.unread_left) = (cursor, 0, None);
-            self.backlogs.clear();
-            self.withheld.clear();
+            self.backlogs = None;
         }
         self.begin(Some(request));
-        self.summaries.clear();
         (self.limit, self.stores_behind) = (limit, stores_behind);
         // A first sync replaces everything anyway.
         self.seen = if cursor == 0 { 0 } else { seen };
+        let mut backlogs = self.take_backlogs();
+        backlogs.summaries.clear();
         for &conversation in behind {
             // A node that lacks changes up to the cursor cannot know that it has handed over everything.
-            self.backlogs.entry(conversation).or_insert(cursor);
+            backlogs.newest.entry(conversation).or_insert(cursor);
         }
+        self.set_backlogs(backlogs);
         true
     }
 
@@ -283,7 +309,7 @@ impl Feed {
         }
         self.newest = self.newest.max(effect.id);
         if let EffectKind::Message { conversation, .. } = effect.kind
-            && let Some(newest) = self.backlogs.get_mut(&conversation)
+            && let Some(newest) = self.backlogs.as_mut().and_then(|backlogs| backlogs.newest.get_mut(&conversation))
         {
             *newest = effect.id.max(*newest);
         }
@@ -299,7 +325,7 @@ impl Feed {
             PushAction::Read => return self.read(),
             _ => self.cursor = effect.id,
         }
-        if action == PushAction::Event && !self.withheld.is_empty() { PushAction::Update } else { action }
+        if action == PushAction::Event && !self.backlogs().withheld.is_empty() { PushAction::Update } else { action }
     }
 
     fn applied_in_room(&self, kind: &EffectKind, room: u64) -> PushAction {
@@ -310,17 +336,19 @@ impl Feed {
             }
             EffectKind::Message { .. } => PushAction::Event,
             // An update has no place for the deletions or settings of a room, except in its summary.
-            _ if self.withheld.is_empty() => PushAction::Event,
+            _ if self.backlogs().withheld.is_empty() => PushAction::Event,
             _ => PushAction::Read,
         }
     }
 
     /// Keeps the summaries current. Changes whose effect on the unread count only the rows show are read.
     fn applied_to_user(&mut self, kind: &EffectKind, own: u64) -> PushAction {
-        let has_backlog = |conversation| self.backlogs.contains_key(&conversation);
+        let mut none = Backlogs::default();
+        let Backlogs { newest, summaries, .. } = self.backlogs.as_deref_mut().unwrap_or(&mut none);
+        let has_backlog = |conversation| newest.contains_key(&conversation);
         match *kind {
             EffectKind::Message { conversation, number, sender, .. } if has_backlog(conversation) => {
-                let Some(summary) = self.summaries.get_mut(&conversation) else { return PushAction::Read };
+                let Some(summary) = summaries.get_mut(&conversation) else { return PushAction::Read };
                 (summary.last_number, summary.unread) = (number, summary.unread + u64::from(sender != own));
                 PushAction::Summary(conversation)
             }
@@ -329,14 +357,14 @@ impl Feed {
                 PushAction::Read
             }
             EffectKind::Receipts { conversation, user, delivered, read } => {
-                let members = self.summaries.get_mut(&conversation).into_iter().flat_map(|one| &mut one.members);
+                let members = summaries.get_mut(&conversation).into_iter().flat_map(|one| &mut one.members);
                 for member in members.filter(|member| member.person.user == user) {
                     (member.delivered, member.read) = (delivered, read);
                 }
                 PushAction::Event
             }
             EffectKind::Person(ref person) if person.user != own => {
-                let members = self.summaries.values_mut().flat_map(|one| &mut one.members);
+                let members = summaries.values_mut().flat_map(|one| &mut one.members);
                 members
                     .filter(|member| member.person.user == person.user)
                     .for_each(|member| member.person.clone_from(person));
@@ -391,19 +419,21 @@ impl Feed {
         }
         let SyncFrom { cursor, since, unread_left, backlogs, withheld, .. } = &found.next;
         (self.cursor, self.seen) = (*cursor, 0);
-        self.withheld.clone_from(withheld);
+        let mut known = self.take_backlogs();
+        known.withheld.clone_from(withheld);
         // Earlier conversations that are missing here were read on another device.
-        self.backlogs.retain(|conversation, _| !found.resync && backlogs.contains(conversation));
+        known.newest.retain(|conversation, _| !found.resync && backlogs.contains(conversation));
         for &conversation in backlogs {
-            self.backlogs.entry(conversation).or_insert(*cursor);
+            known.newest.entry(conversation).or_insert(*cursor);
         }
-        self.floors = found.floors;
+        self.floors = found.floors.into();
         // The summaries of a part that is not the last may be newer than its cursor.
         let is_current = !found.more && !found.outdates_summaries && !found.resync;
-        self.summaries.retain(|conversation, _| is_current && backlogs.contains(conversation));
+        known.summaries.retain(|conversation, _| is_current && backlogs.contains(conversation));
         if !found.more {
-            self.summaries.extend(found.summaries.into_iter().map(|summary| (summary.conversation, summary)));
+            known.summaries.extend(found.summaries.into_iter().map(|summary| (summary.conversation, summary)));
         }
+        self.set_backlogs(known);
         (self.since, self.unread_left) = if found.more { (*since, Some(*unread_left)) } else { (0, None) };
         if found.more && request.is_some() {
             self.phase = Phase::Waiting;
@@ -439,12 +469,14 @@ impl Feed {
     /// Records that unread messages of a conversation were handed over as of change number `change`, and that `left`
     /// remain. Returns whether the conversation still has a backlog.
     pub(super) fn handed_over(&mut self, conversation: u64, change: u64, left: u64) -> bool {
-        match self.backlogs.get(&conversation) {
+        match self.backlogs().newest.get(&conversation) {
             Some(&newest) if left > 0 || newest > change => true,
             Some(_) => {
-                self.backlogs.remove(&conversation);
-                self.withheld.remove(&conversation);
-                self.summaries.remove(&conversation);
+                let mut backlogs = self.take_backlogs();
+                backlogs.newest.remove(&conversation);
+                backlogs.withheld.remove(&conversation);
+                backlogs.summaries.remove(&conversation);
+                self.set_backlogs(backlogs);
                 self.is_overtaken |= matches!(self.phase, Phase::Reading { .. });
                 false
             }

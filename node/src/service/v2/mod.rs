@@ -272,7 +272,7 @@ impl<C: Cluster> V2<C> {
                 }
             }
             Update::Held { seq, after } => {
-                session.held = Some((seq, self.work.now() + after));
+                session.held = Some(Box::new((seq, self.work.now() + after)));
                 slows = true;
             }
             Update::OpensNothing(opening) => {

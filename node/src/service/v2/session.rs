@@ -59,7 +59,7 @@ pub(in crate::service) struct V2Session {
     /// Whether a job is checking if this read-only session may write again.
     pub(super) rechecking: bool,
     /// Sequence number of a write that was refused for now, and the time until which later writes are refused too.
-    pub(super) held: Option<(u64, Instant)>,
+    pub(super) held: Option<Box<(u64, Instant)>>,
 }
 
 impl V2Session {
@@ -93,7 +93,7 @@ impl V2Session {
     /// Time that a write still has to wait because an earlier one was refused. The cluster would refuse the gap in the
     /// numbers.
     pub(super) fn held_for(&mut self, seq: u64, now: Instant) -> Option<Duration> {
-        let (first, until) = self.held?;
+        let (first, until) = **self.held.as_ref()?;
         if seq <= first || now >= until {
             self.held = None;
             return None;

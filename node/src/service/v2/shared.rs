@@ -192,7 +192,7 @@ impl<C: Cluster> V2<C> {
             && let Err(limited) = self.work.backend.rate_limits.may_open(user)
         {
             // Only a query shows whether the message would open a conversation. Later writes wait for the answer.
-            session.held = Some((write.seq, self.work.now() + RETRY_AT_RATE_MIN));
+            session.held = Some(Box::new((write.seq, self.work.now() + RETRY_AT_RATE_MIN)));
             let opening = Opening { seq: write.seq, op: write.op, limited };
             return self.spawn(session, Some(id), V2Job::MayOpen(Box::new(opening)));
         }
@@ -204,7 +204,7 @@ impl<C: Cluster> V2<C> {
         let seq = write.seq;
         if let Err(rejection) = self.try_propose(session, id, write) {
             if rejection.code.remedy() == Remedy::Retry && session.held.is_none() {
-                session.held = Some((seq, self.work.now() + Duration::from_millis(rejection.retry_ms)));
+                session.held = Some(Box::new((seq, self.work.now() + Duration::from_millis(rejection.retry_ms))));
             }
             self.answer(session, id, &Err(rejection));
         }
