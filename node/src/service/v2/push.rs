@@ -25,6 +25,10 @@ use crate::bridge::{ConnId, Outgoing};
 use crate::service::backend::Cluster;
 use crate::service::sessions::Sessions;
 
+/// Variants above which a frame for a client with its own `frame_max` is not kept. Clients choose that bound, so they
+/// must not be able to make the search long.
+const FRAME_VARIANTS_MAX: usize = 16;
+
 /// The frames of one event, each encoded when the first session needs it.
 #[derive(Default)]
 struct Frames(Vec<(Variant, Arc<[u8]>)>);
@@ -39,8 +43,7 @@ impl Frames {
             return Arc::clone(frame);
         }
         let frame: Arc<[u8]> = answer::event(form, event()).into();
-        // Clients choose `frame_max`, so they must not be able to make the search long.
-        if form.frame_max.is_none() || self.0.len() < 16 {
+        if form.frame_max.is_none() || self.0.len() < FRAME_VARIANTS_MAX {
             self.0.push((variant, Arc::clone(&frame)));
         }
         frame
@@ -228,8 +231,14 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
         EffectKind::Person(ref person) => {
             Event::Update(Changes { people: vec![render::person(person)], cursor: id, ..Changes::default() })
         }
-        // The feed has these read from the rows.
-        _ => Event::Update(Changes::default()),
+        // The feed has these read from the rows, or pushes nothing for them.
+        EffectKind::Cleared { .. }
+        | EffectKind::Conversation { .. }
+        | EffectKind::Membership { .. }
+        | EffectKind::Account { .. }
+        | EffectKind::Records { .. }
+        | EffectKind::DeviceRevoked { .. }
+        | EffectKind::MembersChanged => Event::Update(Changes::default()),
     }
 }
 
@@ -241,6 +250,7 @@ fn as_update(event: Event<'_>, cursor: u64) -> Event<'_> {
         Event::Deleted(deleted) => Changes { deleted: vec![deleted], ..none },
         Event::Mark(moved) => Changes { marks: vec![moved.mark], ..none },
         Event::Update(changes) => Changes { cursor, ..changes },
-        _ => none,
+        // The feed has a room's settings read instead, and no effect becomes one of the others.
+        Event::Room(_) | Event::Typing(_) | Event::Presence(_) | Event::Nodes(_) | Event::Bye(_) => none,
     })
 }
