@@ -4,13 +4,7 @@ use std::sync::mpsc::channel;
 
 use super::*;
 use crate::raft_log::entry::LogPayload;
-
-impl LogStore {
-    /// Opens the log with the clock and the randomness of this machine.
-    fn open(path: &Path, fault_latch: FaultLatch) -> Result<Self, OpenError> {
-        Self::open_as(path, fault_latch, false, Clock::system(), Entropy::system())
-    }
-}
+use crate::testing::open_log;
 
 /// Runs one job and returns its result.
 fn wait(start: impl FnOnce(Done)) -> io::Result<()> {
@@ -22,7 +16,7 @@ fn wait(start: impl FnOnce(Done)) -> io::Result<()> {
 #[test]
 fn log_is_reset_if_it_conflicts_with_the_state() {
     let directory = tempfile::tempdir().unwrap();
-    let log = LogStore::open(&directory.path().join("log.db"), FaultLatch::default()).unwrap();
+    let log = open_log(&directory.path().join("log.db"), FaultLatch::default());
     let id = |term, index| LogId { term, node: 1, index };
     let entry = |index| LogEntry { log_id: id(1, index), payload: LogPayload::Blank };
     wait(|done| log.append((3..9).map(entry).collect(), done)).unwrap();
@@ -44,7 +38,7 @@ fn log_is_reset_if_it_conflicts_with_the_state() {
 fn no_write_is_acked_after_a_storage_fault() {
     let directory = tempfile::tempdir().unwrap();
     let fault_latch = FaultLatch::default();
-    let log = LogStore::open(&directory.path().join("log.db"), fault_latch.clone()).unwrap();
+    let log = open_log(&directory.path().join("log.db"), fault_latch.clone());
     wait(|done| log.put(Value::Vote, vec![1], done)).unwrap();
     fault_latch.raise("cannot write state.db", &io::Error::from_raw_os_error(5));
     let error = wait(|done| log.put(Value::Vote, vec![2], done)).unwrap_err().to_string();
@@ -57,21 +51,22 @@ fn corruption_is_detected_on_read_and_at_startup() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("log.db");
     let fault_latch = FaultLatch::default();
-    let log = LogStore::open(&path, fault_latch.clone()).unwrap();
+    let log = open_log(&path, fault_latch.clone());
     wait(|done| log.put(Value::Vote, vec![1, 2, 3], done)).unwrap();
     let other = Connection::open(&path).unwrap();
     other.execute("UPDATE value SET bytes = x'010203FF' WHERE key = 'vote'", []).unwrap();
     assert!(log.get(Value::Vote).unwrap_err().to_string().contains("`vote`"));
     assert!(fault_latch.reason().is_some_and(|reason| reason.contains("damaged")));
     drop((log, other));
-    assert!(matches!(LogStore::open(&path, FaultLatch::default()), Err(OpenError::Damaged(_))));
+    let reopened = LogStore::open_as(&path, FaultLatch::default(), false, Clock::system(), Entropy::system());
+    assert!(matches!(reopened, Err(OpenError::Damaged(_))));
 }
 
 #[test]
 fn purged_entries_are_securely_erased_and_their_space_reclaimed() {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("log.db");
-    let log = LogStore::open(&path, FaultLatch::default()).unwrap();
+    let log = open_log(&path, FaultLatch::default());
     let secret = b"a text that shall be gone";
     let entry = |index| LogEntry {
         log_id: LogId { term: 1, node: 1, index },
