@@ -57,12 +57,12 @@ pub(crate) fn own_room(model: &Model, name: &str) -> Result<u64, CliError> {
     };
     match among(false)? {
         Some(id) => Ok(id),
-        None => among(true)?.ok_or_else(|| no_room(name)),
+        None => among(true)?.ok_or_else(|| no_such_room(name)),
     }
 }
 
 /// Error for a name or id that matches none of the user's rooms.
-pub(crate) fn no_room(name: &str) -> CliError {
+pub(crate) fn no_such_room(name: &str) -> CliError {
     CliError::Refused(format!(
         "you are not in a room \"{name}\": `chat room list` shows yours, `chat room list --public` those you can join"
     ))

@@ -13,7 +13,7 @@ pub(super) fn known_room(client: &Client, room: &str) -> Result<(u64, Room), Cli
         Who::Conversation(id) => id,
         Who::Room(name) | Who::Person(name) => who::own_room(&client.model, name)?,
     };
-    client.model.room(id).map(|found| (id, found.clone())).ok_or_else(|| who::no_room(room))
+    client.model.room(id).map(|found| (id, found.clone())).ok_or_else(|| who::no_such_room(room))
 }
 
 /// Finds a room that the user is a member of.
