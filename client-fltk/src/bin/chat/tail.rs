@@ -1,6 +1,6 @@
 //! `chat tail`: prints unread messages, then new ones as they come.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Ticket};
@@ -15,6 +15,9 @@ use crate::{CliError, json, room};
 /// Longest time that an idle `tail` outlives the reader of its output.
 const CLOSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Deletions that are remembered. Only recent ones arrive again, and forgetting one at worst repeats its line.
+const DELETIONS_MAX: usize = 4096;
+
 /// State of `chat tail`, for one conversation or all.
 struct Tail<'a> {
     only: Option<u64>,
@@ -24,8 +27,8 @@ struct Tail<'a> {
     shown: BTreeMap<u64, u64>,
     /// Titles of the followed rooms that the user is in, by id, to report when that ends.
     joined: BTreeMap<u64, String>,
-    /// Deletions in rooms, as (room, number). The same one may arrive several times.
-    deleted: BTreeSet<(u64, u64)>,
+    /// Recent deletions in rooms, as (room, number), oldest first. The same one may arrive several times.
+    deleted: VecDeque<(u64, u64)>,
     /// Pending request for more of the backlog.
     next: Option<Ticket>,
     /// Whether the last such request brought nothing. Without a majority another would bring nothing either.
@@ -52,7 +55,7 @@ pub(crate) fn run(
         out,
         shown: client.model.conversations.values().map(|found| (found.id, found.read(me))).collect(),
         joined: BTreeMap::new(),
-        deleted: BTreeSet::new(),
+        deleted: VecDeque::new(),
         next: None,
         was_empty: false,
         online: true,
@@ -83,6 +86,8 @@ impl Tail<'_> {
             self.show_new(client)?;
             // A busy room would otherwise fill the memory.
             client.model.trim(None);
+            // Only here, because a page that is being fetched must be checked against all deletions since.
+            self.deleted.drain(..self.deleted.len().saturating_sub(DELETIONS_MAX));
             if !has_advanced {
                 self.report_lost_rooms(client)?;
                 self.wait(client)?;
@@ -251,7 +256,9 @@ impl Tail<'_> {
                 let is_room = client.model.room(*conversation).is_some();
                 // A room also reports deletions of messages that this device never had.
                 let is_shown = self.shown.get(conversation).is_some_and(|shown| number <= shown);
-                if is_room && !(self.deleted.insert((*conversation, *number)) && is_shown) {
+                let is_new = is_room && !self.deleted.contains(&(*conversation, *number));
+                self.deleted.extend(is_new.then_some((*conversation, *number)));
+                if is_room && !(is_new && is_shown) {
                     return Ok(());
                 }
                 let (place, title) = (if is_room { "in" } else { "with" }, title(&client.model, *conversation));
