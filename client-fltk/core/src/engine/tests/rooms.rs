@@ -456,6 +456,21 @@ fn new_room_is_in_the_model_when_its_creation_is_answered() {
 }
 
 #[test]
+fn stale_sync_after_a_write_is_repeated_after_any_fresh_reply() {
+    let mut client = Client::in_room(json!({}));
+    client.command(Command::set_role(ROOM, vec![BO], Role::Member));
+    client.answer("set_role", "done", json!({}));
+    client.answer("sync", "changes", json!({"cursor": 100, "stale": true}));
+    client.assert_quiet();
+    // This reply ends the probes for a majority, which would have repeated the sync.
+    client.command(Command::Users { pattern: String::new(), skip: 0, limit: 1 });
+    client.answer("users", "users", json!({}));
+    assert!(matches!(client.answers[..], [Ok(Answer::People { .. })]));
+    client.answer("sync", "changes", json!({"cursor": 101}));
+    assert_eq!((client.answers.pop(), client.model.outbox.len()), (Some(Ok(Answer::Done)), 0));
+}
+
+#[test]
 fn stored_message_in_a_gap_leaves_the_outbox() {
     let mut client = Client::in_room(json!({}));
     client.send("mine");
