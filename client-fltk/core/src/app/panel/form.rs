@@ -18,6 +18,8 @@ pub struct Form {
     pub id: u64,
     /// Text of the header.
     pub title: String,
+    /// Name of the room that the screen belongs to, for a view in which the panel covers that room.
+    pub room: Option<String>,
     /// True if [`Input::Back`] leads to another screen.
     pub is_nested: bool,
     /// Fields at the top, which do not scroll.
@@ -129,7 +131,7 @@ pub fn title(app: &App) -> Option<String> {
         Screen::Banned => "Banned people".to_owned(),
         Screen::Readers(_) => "Read by".to_owned(),
         Screen::Settings => "Room settings".to_owned(),
-        Screen::Confirm(_) => "Are you sure?".to_owned(),
+        Screen::Confirm(change) => confirmation(change, "").title,
     })
 }
 
@@ -154,6 +156,7 @@ pub fn form(app: &App) -> Option<Form> {
     Some(Form {
         id: page.id,
         title: title(app)?,
+        room: rooms::open(app).filter(|_| page.screen.is_of_room()).map(|room| room.settings.name.clone()),
         is_nested: app.panel.pages.len() > 1,
         fields,
         submits: matches!(page.screen, Screen::Create | Screen::Settings | Screen::Add),
@@ -330,6 +333,7 @@ fn add(model: &Model, page: &Page) -> Vec<Row> {
 
 /// Texts of a confirmation.
 struct Confirmation {
+    title: String,
     question: String,
     button: &'static str,
     is_danger: bool,
@@ -358,11 +362,16 @@ fn confirmation(change: &Change, room: &str) -> Confirmation {
             ("Continue", false, String::new())
         }
     };
-    Confirmation { question, button, is_danger }
+    let title = match change {
+        Change::SetRole(Person { nickname, .. }, Role::Banned | Role::Out) => format!("{button} {nickname}?"),
+        Change::SetRole(Person { nickname, .. }, Role::Owner) => format!("Make {nickname} an owner?"),
+        _ => format!("{button}?"),
+    };
+    Confirmation { title, question, button, is_danger }
 }
 
 fn confirm(change: &Change, room: &Room) -> Vec<Row> {
-    let Confirmation { mut question, button, is_danger } = confirmation(change, &room.settings.name);
+    let Confirmation { mut question, button, is_danger, .. } = confirmation(change, &room.settings.name);
     if *change == Change::Leave && room.role == Role::Owner {
         question += match room.settings.size {
             ..=1 => " You are its last member, so it will be archived for good.",

@@ -195,6 +195,7 @@ fn removal_needs_a_confirmation_and_returns_to_a_fresh_list() {
     assert!(labels(&app).ends_with(&["2 members", "U3", "U2"].map(String::from)));
     choose(&mut app, "U2");
     assert!(commands(&choose(&mut app, "Remove from room…")).is_empty());
+    assert_eq!(form(&app).map(|form| (form.title, form.room)), Some(("Remove U2?".into(), Some("Lab".into()))));
     assert!(commands(&choose(&mut app, "Remove")).is_empty(), "the second click of a double click");
     let cmds = choose_at(&mut app, "Remove", NOW + CONFIRM_DELAY_MS);
     assert_eq!(commands(&cmds), [&Command::set_role(CHAT, vec![BO], Role::Out)]);

@@ -49,6 +49,8 @@ pub(super) struct Panel {
 struct Layout {
     title: String,
     title_rect: Rect,
+    /// Name of the room, shown below the title while the panel covers that room.
+    room: Option<String>,
     /// Each field with its label, and the place of that.
     fields: Vec<(panel::Field, &'static str, Rect)>,
     status: Option<(Status, Rect)>,
@@ -92,7 +94,7 @@ impl Panel {
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
-        let Some(Form { id, title, is_nested, fields, submits, status, rows }) = form(&ui.app()) else { return };
+        let Some(Form { id, title, room, is_nested, fields, submits, status, rows }) = form(&ui.app()) else { return };
         self.group.set_color(ui.palette().surface.into());
         let Rect { x, y, w, h } = Rect::of(&self.group);
         let is_narrow = self.group.window().is_some_and(|window| is_narrow(window.w()));
@@ -103,7 +105,8 @@ impl Panel {
         show(&mut *self.close, has_close);
         let (from, to) = (x + if has_back { 76 } else { MARGIN }, x + w - if has_close { 76 } else { MARGIN });
         let title_rect = Rect::new(from, y, to - from, sizes::HEADER);
-        let mut layout = Layout { title, title_rect, submits, ..Layout::default() };
+        let room = room.filter(|_| self.group.window().is_some_and(|window| window.w() < sizes::WIDE_WITH_PANEL));
+        let mut layout = Layout { title, title_rect, room, submits, ..Layout::default() };
 
         let (left, width) = (x + MARGIN, w.min(WIDTH) - 2 * MARGIN);
         let mut top = y + sizes::HEADER + 12;
@@ -148,7 +151,12 @@ fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
     let (palette, rect) = (ui.palette(), Rect::of(top));
     fill(rect, palette.surface);
     horizontal(rect.x, rect.y + sizes::HEADER - 1, rect.w, palette.line);
-    line(&layout.title, layout.title_rect, Face { bold: true, size: 18 }, palette.text);
+    let mut title_rect = layout.title_rect;
+    if let Some(room) = &layout.room {
+        title_rect = Rect { y: title_rect.y + 8, h: 24, ..title_rect };
+        line(room, Rect { y: title_rect.y + title_rect.h, h: 20, ..title_rect }, SMALL, palette.text_dim);
+    }
+    line(&layout.title, title_rect, Face { bold: true, size: 18 }, palette.text);
     for &(_, label, rect) in &layout.fields {
         line(label, Rect { h: sizes::LINE, ..rect }, BOLD, palette.text);
     }
