@@ -79,6 +79,12 @@ pub enum Command {
         /// Key of the message ([`Outgoing::key`](crate::model::Outgoing::key)).
         key: u64,
     },
+    /// Deletes all that this device holds of a room which the user is no longer in, including the draft and unsent
+    /// messages. Answered with [`Answer::Done`], or with [`Failure::NotNow`] while a message to it is in flight.
+    RemoveRoom {
+        /// Id of the room.
+        conversation: u64,
+    },
     /// Queues any idempotent write in the outbox. Answered once the cluster has applied it: with [`Answer::Count`] if
     /// the reply is `removed`, with [`Answer::Stored`] for a new room, and otherwise with [`Answer::Done`]. The answer to
     /// a write that changes a room waits until the model shows the result.

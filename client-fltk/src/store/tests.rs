@@ -250,6 +250,21 @@ fn deleted_room_leaves_nothing_on_disk() {
 }
 
 #[test]
+fn deleted_room_keeps_its_unsent_message_until_it_is_removed() {
+    let mut db = Db::new();
+    let write = Write::Send { to: Target::Conversation(3), text: "x".into() };
+    let queued = Delta::Queued(Outgoing { key: 1, seq: 0, write, created_ms: 5, state: WriteState::Queued });
+    let draft = Delta::Draft { conversation: 3, text: "begun".into() };
+    db.commit(&[account(), Delta::Conversation(room(3, Role::Owner, 0, 0)), message(3, 1, 2, 0), queued, draft]);
+    db.commit(&[Delta::Conversation(Summary { gone: true, ..room(3, Role::Out, 0, 0) })]);
+    db = db.reopen_unchanged();
+    assert!(db.model.room(3).unwrap().is_deleted());
+    assert_eq!((db.model.outgoing(3).count(), db.store.messages_before(3, 0, 9).unwrap()), (1, vec![]));
+    db.commit(&[Delta::Dropped { key: 1 }, Delta::RoomRemoved { conversation: 3 }]);
+    assert!(db.reopen_unchanged().model.is_empty());
+}
+
+#[test]
 fn records_and_pending_records_round_trip_losslessly() {
     let mut db = Db::new();
     let write = Write::new(Request::ViewLimit(Default::default()), Some(record("pending", u64::MAX, 1 << 63)));

@@ -21,7 +21,7 @@ pub(super) struct Touched {
     pub(super) cursor: bool,
     pub(super) people: BTreeSet<u64>,
     pub(super) conversations: BTreeSet<u64>,
-    /// Rooms that were deleted. Their rows are removed before the conversations are written.
+    /// Rooms that were deleted or removed. Their rows are removed before the conversations are written.
     pub(super) gone: BTreeSet<u64>,
     pub(super) messages: BTreeSet<(u64, u64)>,
     /// Table and key of each record.
@@ -65,6 +65,11 @@ impl Touched {
                     self.drafts.insert(summary.conversation);
                 }
                 self.prune_outbox = true;
+            }
+            Delta::RoomRemoved { conversation } => {
+                self.cleared.push((*conversation, u64::MAX));
+                self.gone.insert(*conversation);
+                self.drafts.insert(*conversation);
             }
             Delta::Message { conversation, message, .. } => {
                 self.conversations.insert(*conversation);

@@ -137,3 +137,67 @@ fn three_people_create_a_room_talk_through_a_failover_and_remove_one() {
     [ann, bob, cyd].into_iter().for_each(Window::quit);
     cluster.finish();
 }
+
+#[test]
+fn message_queued_for_a_deleted_room_stays_readable_until_the_room_is_removed() {
+    let Some(reader) = Reader::for_test() else { return };
+    let Some(screen) = &Screen::for_test(FOUR) else { return };
+    let cluster = Cluster::start(1);
+    let open = |name: &str| {
+        let profile = cluster.profile(name);
+        let mut client = command(screen, &profile, &["--connect", &link(&cluster.nodes[0]).to_string()]);
+        let window = Starting::new(screen, &profile, client.env("DBUS_SESSION_BUS_ADDRESS", &reader.address)).window();
+        window.place(if name == "ann" { 0 } else { 1120 }, 0);
+        window.focus();
+        wait_until("the first page", || window.picture().colours() > 16);
+        window
+    };
+    let hear = |name: &str| wait_until(name, || reader.elements().iter().any(|element| element.name.contains(name)));
+    let press = |name: &str| wait_until(name, || reader.press(name));
+    let [bob, ann] = [("bob", "Bob"), ("ann", "Ann")].map(|(name, nickname)| {
+        let window = open(name);
+        sign_up(&window, name, nickname);
+        window
+    });
+    ann.press("ctrl+n");
+    wait_shown(&ann, "New room");
+    say(&ann, "Sensor lab");
+    wait_shown(&ann, "Add people – Sensor lab");
+    say(&ann, "bob");
+    open_room(&bob);
+
+    // Bob writes while the server is down, and quits.
+    cluster.nodes[0].kill();
+    say(&bob, "Too late");
+    wait_until("the message to be queued", || !held(bob.profile()).outbox.is_empty());
+    bob.quit();
+    cluster.restart(&[0]);
+    ann.focus();
+    ann.resize(380, 640);
+    ann.press("ctrl+u");
+    hear("Bob, @bob");
+    screenshot(&ann, "members-narrow");
+    press("Room settings");
+    press("Delete room…");
+    wait_shown(&ann, "Delete room? – Sensor lab");
+    wait_until("the room to be deleted", || {
+        reader.press("Delete room");
+        role(&ann).is_none()
+    });
+
+    let bob = open("bob");
+    wait_until("the deletion", || role(&bob) == Some(Role::Out));
+    bob.press("alt+Down");
+    hear("This room was deleted.");
+    hear("Too late");
+    screenshot(&bob, "deleted");
+    press("Remove…");
+    hear("Remove this room and your unsent text?");
+    screenshot(&bob, "remove");
+    wait_until("the room to be removed", || {
+        reader.press("Remove");
+        held(bob.profile()).is_empty()
+    });
+    [ann, bob].into_iter().for_each(Window::quit);
+    cluster.finish();
+}

@@ -61,6 +61,9 @@ pub fn actions(app: &App) -> Vec<Action> {
         let label = if pinned { "Unpin conversation" } else { "Pin conversation" };
         actions.insert(2, Action { label, shortcut: Some('p'), msg: Msg::Command(pin(chat.id, !pinned)) });
     }
+    if app.model.is_removable(chat.id) {
+        actions.push(Action { label: "Remove from list…", shortcut: None, msg: Msg::RemoveRoom });
+    }
     if let Some(room) = rooms::open(app) {
         let show = |label, shortcut, screen| Action { label, shortcut, msg: Msg::Panel(Input::Show(screen)) };
         actions.push(show("Members", Some('u'), Screen::Members));

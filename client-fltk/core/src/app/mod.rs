@@ -143,6 +143,8 @@ pub enum Confirmation {
     Delete(Vec<u64>),
     /// Asks whether the user's own view is to be emptied up to this number.
     Clear(u64),
+    /// Asks whether the open room is to be removed from this device, with or without text that was never sent.
+    RemoveRoom { has_unsent: bool },
     /// Asks whether to log out, although messages were not sent yet, or conversations are on this device alone.
     LogOut { waiting: usize, kept: usize },
     /// Asks whether the text in the field is to be sent in so many messages.
@@ -163,6 +165,8 @@ impl Confirmation {
             }
             Self::Parts(count) => (format!("Too long. Send it in {count} parts?"), "Send in parts"),
             Self::Clear(_) => ("Clear this conversation? Others keep their messages.".to_owned(), "Clear"),
+            Self::RemoveRoom { has_unsent: false } => ("Remove this room from this device?".to_owned(), "Remove"),
+            Self::RemoveRoom { has_unsent: true } => ("Remove this room and your unsent text?".to_owned(), "Remove"),
             Self::LogOut { waiting: 0, kept: 0 } => {
                 ("Log out and delete all data on this device?".to_owned(), "Log out")
             }
@@ -388,6 +392,7 @@ impl App {
             _ if is_orphaned(conversation) => "no longer on the servers".to_owned(),
             _ if let Some(room) = self.model.room(conversation) => match room.role.is_member() {
                 true => rooms::summary(&room.settings),
+                false if room.is_deleted() => "deleted".to_owned(),
                 false => "not a member".to_owned(),
             },
             Some(person) if person.gone => "deleted their account".to_owned(),

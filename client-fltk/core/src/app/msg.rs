@@ -95,6 +95,8 @@ pub enum Msg {
     DeleteOne(u64),
     /// The user empties the own view of the conversation.
     Clear,
+    /// The user removes the open room from the list, after leaving it.
+    RemoveRoom,
     /// The user edits an unsent message, by its key.
     Rewrite(u64),
     /// The user confirms the open prompt.

@@ -60,6 +60,7 @@ pub fn why_read_only(app: &App) -> Option<&'static str> {
     app.model.room(id)?;
     Some(match app.model.may_post(id).err()? {
         ReadOnly::Orphaned => "This is a read-only copy on this device.",
+        ReadOnly::Deleted => "This room was deleted.",
         ReadOnly::NotMember => "You are no longer a member of this room.",
         ReadOnly::Banned => "You were banned from this room.",
         ReadOnly::Archived => "This room is archived.",
@@ -77,6 +78,6 @@ pub fn read_only_action(app: &App) -> Option<(&'static str, Msg)> {
         _ if !draft.is_empty() => Some(("Copy draft", Msg::Copy(draft.to_owned()))),
         ReadOnly::NotMember if room.settings.public => Some(("Join", apply(Change::Join(id)))),
         ReadOnly::Archived if room.role == Role::Owner => Some(("Unarchive", apply(Change::Archive(false)))),
-        _ => None,
+        _ => app.model.is_removable(id).then_some(("Remove…", Msg::RemoveRoom)),
     }
 }

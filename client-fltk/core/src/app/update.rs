@@ -13,7 +13,7 @@ use super::{
     Tab, Top, conversations, rooms, sending, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
-use crate::model::{Delta, LinkState, Message, MessageSource, Role, Write, is_orphaned};
+use crate::model::{Delta, LinkState, Message, MessageSource, Role, Summary, Write, is_orphaned};
 
 /// Applies one input to the state. `now_ms` is the time in Unix milliseconds.
 pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
@@ -211,8 +211,25 @@ fn membership(app: &App) -> Option<(u64, Role, Option<u64>)> {
 }
 
 fn changed(app: &mut App, deltas: &[Delta]) {
-    let room = app.chat.as_ref().and_then(|chat| Some((chat.id, app.model.room(chat.id)?.settings.name.clone())));
+    let mut room = app.chat.as_ref().and_then(|chat| Some((chat.id, app.model.room(chat.id)?.settings.name.clone())));
     app.model.apply_all(deltas);
+    for delta in deltas {
+        match *delta {
+            Delta::RoomRemoved { conversation } => {
+                app.drafts.forget(conversation);
+                if room.take_if(|(id, _)| *id == conversation).is_some() {
+                    (app.chat, app.prompt) = (None, None);
+                }
+            }
+            // The room stays in the model if it has unsent messages, but its history is gone.
+            Delta::Conversation(Summary { conversation: id, gone: true, .. })
+                if room.as_ref().is_some_and(|room| room.0 == id) =>
+            {
+                (app.chat, app.prompt) = (Some(Chat { id, ..Chat::default() }), None);
+            }
+            _ => {}
+        }
+    }
     // These also take a room out of the model, although nobody has deleted it.
     let is_reset = deltas.iter().any(|delta| matches!(delta, Delta::Wipe | Delta::OrphanHistory));
     if let Some((id, name)) = room.filter(|(id, _)| !is_reset && !app.model.conversations.contains_key(id)) {
@@ -420,6 +437,11 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             }
         }
         Msg::Clear => app.open_prompt(Confirmation::Clear(last)),
+        Msg::RemoveRoom => {
+            let has_unsent =
+                app.model.outgoing(conversation).next().is_some() || !app.drafts.of(conversation).is_empty();
+            app.open_prompt(Confirmation::RemoveRoom { has_unsent });
+        }
         Msg::Rewrite(key) => {
             if let Some(Write::Send { text, .. }) = app.model.outbox.get(&key).map(|outgoing| &outgoing.write) {
                 // The text goes after the one that was begun meanwhile.
@@ -457,6 +479,7 @@ fn confirm(app: &mut App) -> Vec<Cmd> {
             Command::delete(conversation, numbers)
         }
         Confirmation::Clear(upto) => Command::clear(conversation, upto),
+        Confirmation::RemoveRoom { .. } => Command::RemoveRoom { conversation },
         Confirmation::LogOut { .. } => return vec![Cmd::Ask(Command::LogOut, Purpose::ReportFailure)],
         Confirmation::Parts(_) => return sending::send_parts(app, conversation),
     };

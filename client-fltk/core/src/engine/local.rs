@@ -116,7 +116,7 @@ impl Local {
 
     /// Applies the changes in a reply about a room, unless the room was deleted while the request was in flight.
     pub(super) fn change_room(&mut self, conversation: u64, deltas: Vec<Delta>) {
-        if self.model.room(conversation).is_some() {
+        if self.model.room(conversation).is_some_and(|room| !room.is_deleted()) {
             self.change_all(deltas);
         }
     }

@@ -205,18 +205,35 @@ impl Outbox {
 
     /// Cancels a write, unless it may have been sent.
     pub(super) fn discard(&mut self, local: &mut Local, ticket: Ticket, key: u64) {
-        let state = local.model.outbox.get(&key).map(|outgoing| (&outgoing.state, outgoing.seq));
-        let outcome = match state {
-            Some((WriteState::Queued | WriteState::Refused(_), 0)) => {
-                self.queued.remove(&key);
-                local.change(Delta::Dropped { key });
-                self.answer_write(local, key, Err(Failure::NotNow("it was cancelled".to_owned())));
+        let outcome = match local.model.outbox.get(&key) {
+            Some(outgoing) if may_cancel(outgoing) => {
+                self.cancel(local, key);
                 Ok(Answer::Done)
             }
             Some(_) => Err(Failure::TooLate),
             None => Err(Failure::NotNow("there is no such message in the outbox".to_owned())),
         };
         local.answer(ticket, outcome);
+    }
+
+    /// Removes a room that the user is no longer in, and cancels the messages to it.
+    pub(super) fn remove_room(&mut self, local: &mut Local, ticket: Ticket, conversation: u64) {
+        if !local.model.is_removable(conversation) {
+            return local.reject(ticket, "only a room that you are no longer in can be removed");
+        }
+        if !local.model.outgoing(conversation).all(may_cancel) {
+            return local.reject(ticket, "a message to this room is still being sent: try again when you are online");
+        }
+        let keys: Vec<_> = local.model.outgoing(conversation).map(|outgoing| outgoing.key).collect();
+        keys.into_iter().for_each(|key| self.cancel(local, key));
+        local.change(Delta::RoomRemoved { conversation });
+        local.answer(ticket, Ok(Answer::Done));
+    }
+
+    fn cancel(&mut self, local: &mut Local, key: u64) {
+        self.queued.remove(&key);
+        local.change(Delta::Dropped { key });
+        self.answer_write(local, key, Err(Failure::NotNow("it was cancelled".to_owned())));
     }
 
     /// Assigns sequence numbers to queued writes, as far as the session allows.
@@ -478,6 +495,11 @@ impl Outbox {
             local.answer(ticket, outcome);
         }
     }
+}
+
+/// Whether a write is sure not to be applied, and holds no sequence number.
+fn may_cancel(outgoing: &Outgoing) -> bool {
+    outgoing.seq == 0 && matches!(outgoing.state, WriteState::Queued | WriteState::Refused(_))
 }
 
 /// Checks a write other than a message. The node validates every request, so a new one needs no rule here.

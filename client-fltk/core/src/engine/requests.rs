@@ -24,6 +24,9 @@ impl Engine {
             Command::Send { to, text } => return self.outbox.queue(&mut self.local, ticket, Write::Send { to, text }),
             Command::Write(write) => return self.outbox.queue(&mut self.local, ticket, write),
             Command::Discard { key } => return self.outbox.discard(&mut self.local, ticket, key),
+            Command::RemoveRoom { conversation } => {
+                return self.outbox.remove_room(&mut self.local, ticket, conversation);
+            }
             Command::SignUp { username, nickname, password } => {
                 return self.want_login(ticket, username, password, Some(nickname));
             }

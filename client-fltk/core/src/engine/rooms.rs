@@ -11,7 +11,8 @@ use wire::v2::{Reply, Request, reply, request};
 use super::local::Local;
 use crate::model::delta::of_revisions;
 use crate::model::{
-    Conversation, Delta, Message, MessageSource, Model, Person, Role, RoomChange, Summary, Target, Write, WriteState,
+    Conversation, Delta, Message, MessageSource, Model, Outgoing, Person, Role, Room, RoomChange, Summary, Target,
+    Write, WriteState,
 };
 
 /// Error for requests that the connected node does not know.
@@ -221,6 +222,12 @@ pub(super) fn release_stored_messages(local: &mut Local) {
             continue;
         };
         match model.conversations.get(&conversation) {
+            Some(_) if model.room(conversation).is_some_and(Room::is_deleted) => {
+                let is_stored = |other: &Outgoing| matches!(other.state, WriteState::Stored { .. });
+                if model.outgoing(conversation).all(is_stored) {
+                    deltas.push(Delta::RoomRemoved { conversation });
+                }
+            }
             Some(found) if found.is_left() => {
                 let (sender, time_ms, text) = (model.me(), outgoing.created_ms, text.clone());
                 let message = Message { number, sender, time_ms, text, ..Message::default() };

@@ -154,6 +154,11 @@ pub enum Delta {
         /// What has changed.
         change: RoomChange,
     },
+    /// Removes a room that the user is no longer in from this device, with its draft.
+    RoomRemoved {
+        /// Id of the room.
+        conversation: u64,
+    },
     /// Reports that the rooms which the cursor had skipped were listed.
     RoomsListed,
     /// Replaces a record, or deletes it if the value is 0.

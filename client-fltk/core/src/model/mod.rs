@@ -295,6 +295,7 @@ impl Model {
                 self.remove_confirmed(|(id, number)| id == *conversation && number <= *upto);
             }
             Delta::Room { conversation, change } => self.room_change(*conversation, change),
+            Delta::RoomRemoved { conversation } => self.remove_room(*conversation),
             Delta::RoomsListed => self.rooms_skipped = false,
             Delta::Record(record) => self.records.set(record),
             Delta::Cursor { cursor, synced } => {

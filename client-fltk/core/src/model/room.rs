@@ -73,6 +73,18 @@ impl Room {
         Self { settings, role, revised: 0, known: 0, outdated: false }
     }
 
+    /// Placeholder for a deleted room, which has only its name. No server reports such settings, because a room has
+    /// members and a change number.
+    fn deleted(name: String) -> Self {
+        Self::new(RoomSettings { name, ..RoomSettings::default() }, Role::Out)
+    }
+
+    /// Whether the room was deleted, and is only kept so that the user can read the unsent messages to it.
+    #[must_use]
+    pub fn is_deleted(&self) -> bool {
+        !self.role.is_member() && self.settings.size == 0 && self.settings.changed == 0
+    }
+
     /// Whether deletions have to be pulled.
     #[must_use]
     pub fn lacks_revisions(&self) -> bool {
@@ -142,6 +154,9 @@ pub enum ReadOnly {
     /// The cluster's history has changed.
     #[error("the servers no longer have this conversation")]
     Orphaned,
+    /// The room was deleted.
+    #[error("this room was deleted")]
+    Deleted,
     /// The user has left the room or was removed.
     #[error("you are no longer a member of this room")]
     NotMember,
@@ -290,6 +305,7 @@ impl Model {
     pub fn may_post(&self, conversation: u64) -> Result<(), ReadOnly> {
         match self.room(conversation) {
             _ if is_orphaned(conversation) => Err(ReadOnly::Orphaned),
+            Some(room) if room.is_deleted() => Err(ReadOnly::Deleted),
             Some(room) if room.role == Role::Banned => Err(ReadOnly::Banned),
             Some(room) if room.role == Role::Out => Err(ReadOnly::NotMember),
             Some(room) if room.settings.archived => Err(ReadOnly::Archived),
@@ -307,9 +323,14 @@ impl Model {
     pub(super) fn room_summary(&mut self, summary: &Summary, role: Role) {
         let (id, me) = (summary.conversation, self.me());
         if summary.gone {
-            self.conversations.remove(&id);
-            self.drafts.remove(&id);
             self.remove_confirmed(|(conversation, _)| conversation == id);
+            match self.room(id).filter(|_| self.outgoing(id).next().is_some()) {
+                Some(room) => {
+                    let room = Some(Room::deleted(room.settings.name.clone()));
+                    self.conversations.insert(id, Conversation { room, ..Conversation::new(id) });
+                }
+                None => self.remove_room(id),
+            }
         } else if role.is_member() {
             let found = self.conversation(id);
             found.set_role(role, summary.room.as_ref());
@@ -317,6 +338,18 @@ impl Model {
         } else if let Some(found) = self.conversations.get_mut(&id) {
             found.set_role(role, None);
         }
+    }
+
+    /// Whether [`Command::RemoveRoom`](crate::command::Command::RemoveRoom) applies. An orphaned room is exempt, because
+    /// this device may have the only copy.
+    #[must_use]
+    pub fn is_removable(&self, conversation: u64) -> bool {
+        !is_orphaned(conversation) && self.conversations.get(&conversation).is_some_and(Conversation::is_left)
+    }
+
+    pub(super) fn remove_room(&mut self, conversation: u64) {
+        self.conversations.remove(&conversation);
+        self.drafts.remove(&conversation);
     }
 
     pub(super) fn room_change(&mut self, conversation: u64, change: &RoomChange) {

@@ -364,6 +364,7 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
         });
         let state = match &found.room {
             Some(room) if room.role == Role::Banned => " (banned)",
+            Some(room) if room.is_deleted() => " (deleted)",
             Some(room) if room.role == Role::Out => " (not a member)",
             Some(room) if room.settings.archived => " (archived)",
             _ => "",

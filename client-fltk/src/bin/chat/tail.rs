@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Ticket};
-use client_core::model::{Conversation, Delta, Link, LinkState, Message, is_orphaned};
+use client_core::model::{Conversation, Delta, Link, LinkState, Message, Room, is_orphaned};
 use client_core::sanitize::for_line;
 
 use crate::client::Client;
@@ -131,7 +131,9 @@ impl Tail<'_> {
                 self.ask(client, command)?;
             }
             // During the requests the room may have been deleted, or the history replaced.
-            if self.shown.get(&conversation) != Some(&after) || client.model.room(conversation).is_none() {
+            if self.shown.get(&conversation) != Some(&after)
+                || client.model.room(conversation).is_none_or(Room::is_deleted)
+            {
                 continue;
             }
             for message in messages.iter().filter(|message| !self.deleted.contains(&(conversation, message.number))) {

@@ -53,6 +53,11 @@ pub(crate) fn compare(rooms: &Rooms, model: &Model) -> Result<()> {
     for (id, cached) in model.rooms().filter(|(id, _)| !is_orphaned(*id)) {
         let room = rooms.all.get(&id).with_context(|| format!("it knows of foreign room {id}"))?;
         let role = room.membership(me).role;
+        if cached.is_deleted() {
+            let talk = &model.conversations[&id];
+            ensure!(room.is_gone() && talk.messages.is_empty(), "its placeholder of a deleted room is wrong: {talk:?}");
+            continue;
+        }
         ensure!(!(room.is_gone() && role.is_member()), "it holds the deleted room {id}");
         // Nobody is told of a ban from a room that has since been deleted.
         let is_alike = cached.role == role || (room.is_gone() && !cached.role.is_member());

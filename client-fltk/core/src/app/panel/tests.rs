@@ -253,6 +253,35 @@ fn deleted_room_is_closed_with_a_notice() {
 }
 
 #[test]
+fn deleted_room_stays_open_with_its_unsent_message() {
+    let mut app = in_room(Role::Member);
+    let write = Write::Send { to: Target::Conversation(CHAT), text: "late".into() };
+    let queued = Delta::Queued(Outgoing { key: 1, seq: 0, write, created_ms: 1, state: WriteState::Queued });
+    receive(&mut app, vec![streamed(1, BO), queued]);
+    receive(&mut app, vec![Delta::Conversation(Summary { gone: true, ..room(Role::Out, lab()) })]);
+    let (chat, row) = (app.chat.as_ref().unwrap(), RowId::Outgoing(1));
+    assert_eq!((chat.last(&app.model), chat.above(&app.model, row)), (Some(row), None));
+    assert_eq!(app.shown(row).unwrap().text().as_deref(), Some("late"));
+    assert_eq!(rooms::why_read_only(&app), Some("This room was deleted."));
+    update(&mut app, Msg::RemoveRoom, NOW);
+    assert_eq!(app.prompt, Some(Confirmation::RemoveRoom { has_unsent: true }));
+}
+
+#[test]
+fn left_room_is_removed_from_the_list_after_a_confirmation() {
+    let action = |app: &App| conversations::actions(app).into_iter().find(|action| action.label == "Remove from list…");
+    let mut app = in_room(Role::Member);
+    assert!(action(&app).is_none());
+    set_room(&mut app, Role::Out, lab());
+    let msg = action(&app).unwrap().msg;
+    assert!(commands(&update(&mut app, msg, NOW)).is_empty());
+    let cmds = update(&mut app, Msg::Confirm, NOW + CONFIRM_DELAY_MS);
+    assert_eq!(commands(&cmds), [&Command::RemoveRoom { conversation: CHAT }]);
+    receive(&mut app, vec![Delta::RoomRemoved { conversation: CHAT }]);
+    assert!(app.listed().is_empty() && app.chat.is_none() && app.notice.is_none());
+}
+
+#[test]
 fn draft_in_a_room_survives_a_restore_of_the_cluster() {
     let mut app = in_room(Role::Member);
     receive(&mut app, vec![streamed(1, BO)]);

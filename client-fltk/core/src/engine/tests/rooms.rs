@@ -516,6 +516,42 @@ fn late_replies_do_not_bring_back_a_deleted_room() {
 }
 
 #[test]
+fn deleted_room_keeps_only_its_name_and_the_unsent_messages() {
+    let mut client = Client::in_room(json!({"last_number": 9, "unread": 9}));
+    client.push(json!({"message": message(10, 101)}));
+    client.send("stored");
+    client.send("refused");
+    client.push(json!({"room": {"id": 103, "conversation": ROOM, "room": {"gone": true}}}));
+    client.answer("history", "messages", page(&[9], true, 100));
+    client.answer("send", "sent", json!({"conversation": ROOM, "number": 11, "id": 102}));
+    client.answer("send", "error", json!({"code": Code::NoSuchConversation.number()}));
+    let model = &client.model;
+    assert_eq!((&*model.title(ROOM), model.may_post(ROOM)), ("Lab", Err(ReadOnly::Deleted)));
+    assert_eq!((client.shown(), model.unread(ROOM)), (vec![], 0));
+    let write = model::Write::Send { to: Target::Conversation(ROOM), text: "refused".into() };
+    assert_eq!(Vec::from_iter(model.outgoing(ROOM).map(|it| &it.write)), [&write]);
+}
+
+#[test]
+fn room_is_removed_only_after_leaving_and_with_no_message_in_flight() {
+    let remove = |client: &mut Client| {
+        client.command(Command::RemoveRoom { conversation: ROOM });
+        client.answers.pop().unwrap().is_ok()
+    };
+    let mut client = Client::in_room(json!({}));
+    client.push(json!({"message": message(1, 101)}));
+    client.command(Command::Draft { conversation: ROOM, text: "half".into() });
+    assert!(!remove(&mut client));
+    client.send("late");
+    client.update(102, json!({"conversation": ROOM, "role": 2}));
+    assert!(!remove(&mut client));
+    client.answer("send", "error", json!({"code": Code::NotAllowed.number()}));
+    assert!(remove(&mut client));
+    client.update(103, json!({"conversation": ROOM, "role": 1}));
+    assert!(client.model.is_empty());
+}
+
+#[test]
 fn hash_covers_the_settings_except_the_size() {
     let mut client = Client::in_room(json!({}));
     let before = client.model.hash();

@@ -26,6 +26,7 @@ pub(super) fn joined_room(client: &Client, room: &str) -> Result<(u64, Room), Cl
 pub(crate) fn not_a_member(id: u64, room: &Room) -> CliError {
     let name = &room.settings.name;
     CliError::Refused(match room.role {
+        _ if room.is_deleted() => format!("#{name} was deleted"),
         Role::Banned => format!("you are banned from #{name}: only a moderator can lift the ban"),
         _ if room.settings.public => format!("you are no longer in #{name}: `chat room join {id}` joins it again"),
         _ => format!("you are no longer in #{name}: ask a moderator to add you again"),
