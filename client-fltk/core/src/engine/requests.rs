@@ -254,7 +254,11 @@ impl Engine {
             self.sync.is_due |= !stale && self.outbox.awaits_sync();
             self.local.change(Delta::Link(Link { stale, ..self.local.model.link.clone() }));
         }
-        self.sync.set_majority_missing(stale || self.login.read_only || !self.sync.is_confirmed, self.local.now());
+        // A fresh reply may have been read before the node lost its leader, so it must not cancel the probe for that.
+        let nodes = &self.local.model.nodes;
+        let is_leaderless = !nodes.is_empty() && !nodes.iter().any(|node| node.leader);
+        let is_missing = stale || is_leaderless || self.login.read_only || !self.sync.is_confirmed;
+        self.sync.set_majority_missing(is_missing, self.local.now());
     }
 
     fn set_stale_if_changed(&mut self, stale: bool) {

@@ -471,6 +471,16 @@ fn stale_sync_after_a_write_is_repeated_after_any_fresh_reply() {
 }
 
 #[test]
+fn late_fresh_update_does_not_cancel_the_probe_of_a_node_without_a_leader() {
+    let mut client = Client::in_room(json!({}));
+    client.push(json!({"nodes": {"nodes": [{"name": "n1", "address": "localhost:1"}]}}));
+    client.update(101, summary(json!({})));
+    client.wait(crate::limits::MAJORITY_PROBE_MS);
+    client.answer("sync", "changes", json!({"cursor": 101, "stale": true}));
+    assert!(client.engine.is_partitioned());
+}
+
+#[test]
 fn stored_message_in_a_gap_leaves_the_outbox() {
     let mut client = Client::in_room(json!({}));
     client.send("mine");
