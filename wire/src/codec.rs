@@ -75,6 +75,7 @@ impl Codec {
     ///
     /// # Errors
     /// As for [`Codec::decode`].
+    #[inline(always)]
     pub fn decode_v2<'a, T: Deserialize<'a> + Whole<'a>>(self, message: &'a mut [u8]) -> Result<T, DecodeError> {
         match self {
             Self::Json | Self::Json2 => json::from_slice(message),
@@ -88,6 +89,7 @@ impl Codec {
     /// # Errors
     /// Fails if the codec has no form for the value.
     #[cfg(feature = "alloc")]
+    #[inline(always)]
     pub fn encode_v2<'a, T: Serialize + Whole<'a>>(self, value: &T, out: &mut Vec<u8>) -> Result<(), EncodeError> {
         if self != Self::Samira2 {
             return self.encode_frame_to_vec(value, out);

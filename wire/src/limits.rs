@@ -138,6 +138,13 @@ pub const IDLE_TIMEOUT_MS_MAX: u64 = 120_000;
 /// bytes. It is enough for [`CLIENT_FRAME_BYTES_MAX`] at 10 kbit/s, and for [`REQUEST_BYTES_MAX`] at 70 kbit/s.
 pub const FRAME_MS_MAX: u64 = 60_000;
 
+/// Bytes of one WebSocket message, in either direction. Longer frames span several messages. A node's buffers for a
+/// WebSocket grow to this size and never shrink.
+pub const WEBSOCKET_MESSAGE_BYTES_MAX: usize = 4 << 10;
+
+/// Nodes that an invitation link lists, so that it works while one is down. More would make its QR code too large.
+pub const LINK_ADDRESSES_MAX: usize = 3;
+
 /// Shortest idle timeout that a client accepts from a node, in milliseconds. A faulty node must not drain a phone's
 /// battery with pings.
 pub const IDLE_TIMEOUT_MS_MIN: u64 = 2_000;
@@ -196,6 +203,46 @@ pub const ROOM_SYNC_MESSAGES_MAX: usize = 20;
 
 /// Bytes of text in the push of a room's message. A longer one has `length`, and clients that show it fetch the rest.
 pub const ROOM_PUSH_TEXT_BYTES_MAX: usize = 4 << 10;
+
+/// Characters of the code of an invitation or reset link, and of a bot's token: 128 random bits in base32.
+pub const CODE_CHARS: usize = 26;
+
+/// Invitations that can be used at one time. Reset links do not count, because an account has at most one.
+pub const INVITATIONS_MAX: u64 = 1_000;
+
+/// Accounts that one invitation can create: as many as a room holds.
+pub const INVITATION_USES_MAX: u64 = ROOM_MEMBERS_MAX;
+
+/// Longest validity of an invitation in milliseconds: 90 days.
+pub const INVITATION_VALID_MS_MAX: u64 = 90 * 24 * 60 * 60 * 1000;
+
+/// Rooms that an invitation can name.
+pub const INVITATION_ROOMS_MAX: usize = 8;
+
+/// Longest validity of an administrator's password reset link in milliseconds: 4 hours. Whoever has the link has the
+/// account.
+pub const RESET_VALID_MS_MAX: u64 = 4 * 60 * 60 * 1000;
+
+/// Longest retention period, and longest time for which a device may be unused, in days: a hundred years.
+pub const POLICY_DAYS_MAX: u64 = 36_500;
+
+/// Users that one user can block.
+pub const BLOCKS_PER_USER_MAX: u64 = 1_000;
+
+/// Open reports in the cluster.
+pub const REPORTS_MAX: u64 = 1_000;
+
+/// Open reports of one user, so that one account cannot use up [`REPORTS_MAX`].
+pub const REPORTS_PER_USER_MAX: u64 = 20;
+
+/// Bytes of a reported message that are copied.
+pub const REPORT_TEXT_BYTES_MAX: usize = 4 << 10;
+
+/// Bytes of the reason for a report.
+pub const REPORT_REASON_BYTES_MAX: usize = 512;
+
+/// Rows of the audit log in each of its three classes. The oldest is removed for each further one of its class.
+pub const AUDIT_ROWS_MAX: u64 = 100_000;
 
 // ---- firmware and serial links -----------------------------------------------------------------------------
 
@@ -258,6 +305,9 @@ pub const CROSS_SIGNATURES_MAX: usize = 12;
 
 /// Bytes of a CA certificate. One name and one key take about 500; the rest is headroom for longer keys.
 pub const CA_CERTIFICATE_BYTES_MAX: usize = 2 << 10;
+
+/// Bytes of the replicated certificates and URLs for browsers. Three certificates with a few names take about 3 KiB.
+pub const WEB_RECORD_BYTES_MAX: usize = 32 << 10;
 
 /// Addresses in one message between nodes. A cluster has a handful of members, with one address each.
 pub const ADDRESSES_MAX: usize = 64;

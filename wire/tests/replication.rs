@@ -4,7 +4,9 @@ use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use wire::DecodeErrorKind;
-use wire::replication::command::{Batch, CaStage, Command, Outcome, Reach, Refusal, RoomRefusal, Run, Writer};
+use wire::replication::command::{
+    AdminRefusal, Batch, CaStage, Command, Outcome, Reach, Refusal, RoomRefusal, Run, Writer,
+};
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CrossSignature, JoinRefusal, JoinReply, JoinRequest, Probe, ProbeReply};
 use wire::replication::op::{Auth, RawOp};
@@ -52,6 +54,7 @@ fn outcome() -> impl Strategy<Value = Outcome> {
         }),
         reach().prop_map(Outcome::RoomChanged),
         ".{0,8}".prop_map(|name| Outcome::Refused(Refusal::Room(RoomRefusal::Banned(name)))),
+        ".{0,8}".prop_map(|name| Outcome::Refused(Refusal::Admin(AdminRefusal::BlockedBy(name)))),
     ]
 }
 
@@ -131,6 +134,9 @@ impl Parts {
             Command::Void,
             Command::ExpireDevices { devices: self.numbers.clone(), unused_ms: self.number },
             Command::PurgeRoom { room: self.number },
+            Command::Expire { conversation: self.number, now_ms: self.number, default_days: self.number },
+            Command::EraseMessages { user: self.number, messages: self.numbers.clone(), is_last: true },
+            Command::SetWeb { replaces: self.number, value: &self.bytes },
         ]
     }
 

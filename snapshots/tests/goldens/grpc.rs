@@ -2,6 +2,7 @@
 //! have the same ones.
 
 use proto::v2 as pb;
+use wire::v2::admin::{AdminAct, Setting, SignupMode};
 use wire::v2::room::{Act, Role};
 use wire::v2::{FromClient, FromNode};
 
@@ -73,7 +74,22 @@ fn grpc_messages_have_the_v2_keys() {
         members ListMembersRequest,
         people GetPeopleRequest,
         revisions GetRevisionsRequest,
+        invitation GetInvitationRequest,
+        reset ResetPasswordRequest,
+        block BlockRequest,
+        report ReportRequest,
+        policy GetPolicyRequest,
+        set_policy SetPolicyRequest,
+        administer AdministerRequest,
+        invite InviteRequest,
+        bot SetBotRequest,
+        accounts ListAccountsRequest,
+        reports ListReportsRequest,
+        audit GetAuditLogRequest,
+        health GetHealthRequest,
     }
+    // `invitations` shares its struct with `devices`, but a call needs its `skip`.
+    assert_eq!(keys(&of::<pb::ListInvitationsRequest>()), "{skip: I}");
     // `session` is missing here, whose token is a text in a call, and `nodes`, which has no pin there.
     same! { FromNode<'_>:
         done Done,
@@ -89,6 +105,12 @@ fn grpc_messages_have_the_v2_keys() {
         lost Lost,
         members Members,
         revisions Revisions,
+        policy Policy,
+        accounts Accounts,
+        invitations Invitations,
+        reports Reports,
+        audit AuditLog,
+        health Health,
         message Message,
         deleted Deleted,
         mark Moved,
@@ -101,12 +123,15 @@ fn grpc_messages_have_the_v2_keys() {
 
 #[test]
 fn grpc_enums_have_the_v2_numbers() {
-    for number in 1..=u8::MAX {
-        // Protobuf writes `Act::MadeOwner` as `ACT_MADE_OWNER`.
-        let name = |prefix: &str, name: &str| name.trim_start_matches(prefix).replace('_', "");
-        let role = pb::Role::try_from(i32::from(number)).ok().map(|role| name("ROLE_", role.as_str_name()));
-        assert_eq!(role, Role::from_number(number.into()).map(|role| format!("{role:?}").to_uppercase()));
-        let act = pb::Act::try_from(i32::from(number)).ok().map(|act| name("ACT_", act.as_str_name()));
-        assert_eq!(act, Act::from_number(number.into()).map(|act| format!("{act:?}").to_uppercase()));
+    macro_rules! same {
+        ($($type:ident)+) => {$(
+            for number in 1..=u8::MAX {
+                // Protobuf writes `Act::MadeOwner` as `ACT_MADE_OWNER`.
+                let name = pb::$type::try_from(i32::from(number)).ok().map(|value| value.as_str_name().replace('_', ""));
+                let expected = $type::from_number(number.into()).map(|value| format!("{}{value:?}", stringify!($type)));
+                assert_eq!(name, expected.map(|name| name.to_uppercase()));
+            }
+        )+};
     }
+    same! { Role Act AdminAct Setting SignupMode }
 }

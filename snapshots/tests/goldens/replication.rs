@@ -1,16 +1,18 @@
 //! Goldens of the messages and log entries of nodes, with every variant.
 
+use chat_state::features::import::Item;
 use chat_state::features::messages::Recipient;
 use chat_state::features::receipts::ReceiptUpdate;
 use chat_state::features::*;
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
+use chat_state::room::Notice;
 use chat_state::state::NameKeys;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::dump;
 use wire::replication::command::{
-    Batch, CLUSTER_VERSION, CaStage, Command, Outcome, Reach, Refusal, RoomRefusal, Run, Writer,
+    AdminRefusal, Batch, CLUSTER_VERSION, CaStage, Command, Outcome, Reach, Refusal, RoomRefusal, Run, Writer,
 };
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
@@ -20,21 +22,23 @@ use wire::replication::rpc::{
     PeerRequest, SnapshotHeader, Vote,
 };
 use wire::replication::{VERSION, decode, decode_prefix, encode};
-use wire::v2::room::Role;
+use wire::v2::admin::Setting;
+use wire::v2::room::{Act, Role};
 
 /// Compares the encoded `value` with its golden, and decodes it again.
 fn golden<'a, T>(name: &str, value: &T, bytes: &'a mut Vec<u8>)
 where
-    T: Serialize + Deserialize<'a> + PartialEq + std::fmt::Debug,
+    T: Serialize + Deserialize<'a> + PartialEq,
 {
     *bytes = encode(value);
     let dump = dump::replication(value);
     super::compare(&format!("{name}__postcard"), &dump);
-    assert_eq!(decode::<T>(bytes).as_ref(), Ok(value), "{name}");
+    // Not `assert_eq`, because an import has no debug form.
+    assert!(decode::<T>(bytes).expect(name) == *value, "{name}");
 }
 
 /// Does the same as [`golden`], for values that borrow nothing.
-fn owned<T: Serialize + DeserializeOwned + PartialEq + std::fmt::Debug>(name: &str, value: &T) {
+fn owned<T: Serialize + DeserializeOwned + PartialEq>(name: &str, value: &T) {
     golden(name, value, &mut Vec::new());
 }
 
@@ -58,7 +62,7 @@ fn membership() -> Membership {
 }
 
 /// An op with its row in the table of ops.
-#[derive(Debug, PartialEq, Serialize, Deserialize)]
+#[derive(PartialEq, Serialize, Deserialize)]
 struct Declared<O> {
     tag: u16,
     since: u16,
@@ -88,8 +92,9 @@ fn ops_match_the_goldens() {
         announce: false,
         archived: false,
     };
+    let signup = Signup { username: "Łukasz", keys, nickname: "Älice", nickname_search: "alice", password_hash };
     goldens! {
-        signup: Signup { username: "Łukasz", keys, nickname: "Älice", nickname_search: "alice", password_hash },
+        signup: signup,
         password: SetPassword { password_hash },
         delete_account: DeleteAccount,
         bind_address: BindAddress { address: ADDRESS, for_ms: 86_400_000 },
@@ -120,10 +125,45 @@ fn ops_match_the_goldens() {
         nickname: SetNickname { nickname: "Älice", search: "alice" },
         view_limit: SetViewLimit { limit: 300 },
         void: Void,
+        register: Register { signup, invitation: Some(HASH) },
+        register_operator: Register { signup, invitation: None },
+        set_up: SetUp { digest: HASH, valid_ms: 86_400_000, room: settings },
+        reset: ResetPassword { digest: HASH, password_hash },
+        block: SetBlocked { user: 300, blocked: true },
+        report: ReportMessage { conversation: 9, number: 300, reason: "spam" },
+        set_policy: SetPolicy { setting: Setting::MessageDays, value: 365, room: 9 },
+        administer_set_admin: Administer::SetAdmin { user: 300, admin: true },
+        administer_set_suspended: Administer::SetSuspended { user: 300, suspended: true },
+        administer_delete: Administer::Delete { user: 300, with_messages: true },
+        administer_resolve: Administer::Resolve { report: 300, delete: true },
+        invite: Invite { digest: HASH, uses: 25, valid_ms: 86_400_000, rooms: vec![9, 300], user: 0 },
+        invite_reset: Invite { digest: HASH, uses: 1, valid_ms: 3_600_000, rooms: Vec::new(), user: 300 },
+        bot_add: SetBot::Add(Signup { password_hash: "$sha256$abab", ..signup }),
+        bot_set_token: SetBot::SetToken { user: 300, password_hash: "$sha256$abab" },
+        import: Import { digest: HASH, position: 300, items: import_items(signup, settings) },
     }
     for (tag, op) in (0..).zip(OPS) {
         assert!(op.is_none() || covered.contains(&tag), "{op:?} has no golden");
     }
+}
+
+/// One item of each kind.
+fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) -> Vec<Item<'a>> {
+    let (conversation, person, time_ms) = (9, 2, 1_795_348_800_000);
+    let notice = Notice { act: Act::Renamed, by: 2, user: 3, count: 1 };
+    vec![
+        Item::Begin { people: 3, conversations: 10, items: 5000 },
+        Item::Person { person, names, view_limit: 6, bot: true, created_ms: time_ms, deleted_ms: Some(time_ms + 1) },
+        Item::Room { conversation, settings },
+        Item::Direct { conversation: 10, people: [2, 3], created_ms: time_ms },
+        Item::Message { conversation, person, time_ms, text: "hello" },
+        Item::Notice { conversation, notice, time_ms, text: "Lab" },
+        Item::Member { conversation, person, role: Role::Owner, floor: 1, read: 4, delivered: 5, pinned: true },
+        Item::Block { person, blocked: 3 },
+        Item::Publish { conversation, settings, history_from: 1, days: 365 },
+        Item::Policy { setting: Setting::DeviceDays, value: 90 },
+        Item::Activate { person, password_hash: "$sha256$", admin: true, suspended: false, reset_ms: time_ms },
+    ]
 }
 
 #[test]
@@ -147,6 +187,9 @@ fn commands_match_the_goldens() {
         ("expire_messages", Command::ExpireMessages { messages: vec![1, 128], age_ms: 86_400_000 }),
         ("log_out_all", Command::LogOutAll),
         ("purge_room", Command::PurgeRoom { room: 9 }),
+        ("expire", Command::Expire { conversation: 9, now_ms: 1_795_348_800_000, default_days: 365 }),
+        ("erase_messages", Command::EraseMessages { user: 300, messages: vec![1, 128], is_last: true }),
+        ("set_web", Command::SetWeb { replaces: 3, value: b"\x01\x00" }),
     ];
     for (name, command) in &commands {
         golden(&format!("command_{name}"), command, &mut Vec::new());
@@ -236,6 +279,39 @@ fn room_refusals_match_the_goldens() {
     ] {
         owned(name, &Outcome::Refused(Refusal::Room(refusal)));
     }
+}
+
+#[test]
+fn admin_refusals_match_the_goldens() {
+    for (name, refusal) in [
+        ("refusal_admin_needs_admin", AdminRefusal::NeedsAdmin),
+        ("refusal_admin_needs_operator", AdminRefusal::NeedsOperator),
+        ("refusal_admin_last_admin", AdminRefusal::LastAdmin),
+        ("refusal_admin_suspended", AdminRefusal::Suspended),
+        ("refusal_admin_signup_closed", AdminRefusal::SignupClosed),
+        ("refusal_admin_needs_invitation", AdminRefusal::NeedsInvitation),
+        ("refusal_admin_bad_invitation", AdminRefusal::BadInvitation),
+        ("refusal_admin_unknown_user", AdminRefusal::UnknownUser(300)),
+        ("refusal_admin_is_bot", AdminRefusal::IsBot),
+        ("refusal_admin_not_bot", AdminRefusal::NotBot),
+        ("refusal_admin_blocking", AdminRefusal::Blocking("bob".into())),
+        ("refusal_admin_blocked_by", AdminRefusal::BlockedBy("bob".into())),
+        ("refusal_admin_no_such_message", AdminRefusal::NoSuchMessage),
+        ("refusal_admin_no_such_report", AdminRefusal::NoSuchReport),
+        ("refusal_admin_too_many_invitations", AdminRefusal::TooManyInvitations),
+        ("refusal_admin_too_many_blocks", AdminRefusal::TooManyBlocks),
+        ("refusal_admin_too_many_reports", AdminRefusal::TooManyReports),
+        ("refusal_admin_default_room_private", AdminRefusal::DefaultRoomPrivate),
+        ("refusal_admin_room_creation", AdminRefusal::RoomCreation),
+    ] {
+        owned(name, &Outcome::Refused(Refusal::Admin(refusal)));
+    }
+}
+
+/// The log holds a setting as the index of its variant, so their order must not change.
+#[test]
+fn settings_keep_their_index_in_the_log() {
+    assert_eq!(Setting::ALL.map(|setting| encode(&setting)), [0, 1, 2, 3, 4].map(|index| vec![VERSION, index]));
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use wire::codec::Codec;
 use wire::limits;
 use wire::samira2::{keys, tag};
+use wire::v2::admin::{AdminAct, Setting, SignupMode};
 use wire::v2::code::Remedy;
 use wire::v2::request::REQUESTS;
 use wire::v2::room::{Act, Role};
@@ -127,7 +128,7 @@ fn every_error_is_documented() {
 }
 
 #[test]
-fn every_role_and_act_is_documented() {
+fn every_numbered_value_is_documented() {
     fn check<T: std::fmt::Debug>(what: &str, from_number: fn(u64) -> Option<T>) {
         let described: Vec<_> = table(&["number", what]).iter().map(|row| row[..2].to_vec()).collect();
         let row = |number: u64| Some(vec![number.to_string(), snake_case(&format!("{:?}", from_number(number)?))]);
@@ -135,6 +136,9 @@ fn every_role_and_act_is_documented() {
     }
     check("role", Role::from_number);
     check("act", Act::from_number);
+    check("administrative act", AdminAct::from_number);
+    check("setting", Setting::from_number);
+    check("sign-up mode", SignupMode::from_number);
 }
 
 fn snake_case(name: &str) -> String {
@@ -247,9 +251,12 @@ fn documented_limits_match_the_code() {
         SEARCH_PATTERN_BYTES_MAX VIEW_LIMIT_MAX VIEW_LIMIT_DEFAULT CLIENT_FRAME_BYTES_MAX REQUEST_BYTES_MAX
         NODE_FRAME_BYTES_MAX NODE_FRAME_JSON_BYTES_MAX FRAME_BYTES_MIN DEPTH_MAX PIPELINE_MAX ITEMS_PER_REQUEST_MAX WATCHED_MAX
         MESSAGES_PER_REPLY_MAX CONVERSATIONS_PER_REPLY_MAX PEOPLE_PER_REPLY_MAX PREVIEW_BYTES_MAX OUTCOMES_KEPT
-        IDLE_TIMEOUT_MS_MAX FRAME_MS_MAX TYPING_TTL_MS REPLY_TIMEOUT_MS
+        IDLE_TIMEOUT_MS_MAX FRAME_MS_MAX WEBSOCKET_MESSAGE_BYTES_MAX TYPING_TTL_MS REPLY_TIMEOUT_MS
         ROOM_MEMBERS_MAX ROOMS_PER_USER_MAX SMALL_ROOM_MEMBERS_MAX TOPIC_BYTES_MAX ROOM_UNREAD_MAX
         ROOM_SYNC_MESSAGES_MAX ROOM_PUSH_TEXT_BYTES_MAX
+        CODE_CHARS INVITATIONS_MAX INVITATION_USES_MAX INVITATION_VALID_MS_MAX INVITATION_ROOMS_MAX RESET_VALID_MS_MAX
+        POLICY_DAYS_MAX BLOCKS_PER_USER_MAX REPORTS_MAX REPORTS_PER_USER_MAX REPORT_TEXT_BYTES_MAX
+        REPORT_REASON_BYTES_MAX AUDIT_ROWS_MAX
     };
     assert_eq!(described, real);
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use wire::codec::Codec;
+use wire::v2::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, NodeHealth, Report, Setting, SignupMode};
 use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Record, Token};
 use wire::v2::request::{self, Nothing};
 use wire::v2::room::{Act, Notice, Role, Room};
@@ -14,6 +15,12 @@ const PASSWORD: &str = "f52fbd32b2b3b86ff88ef6c490628285f482af15ddcb29541f94bcf5
 /// Lowercase hexadecimal SHA-256 of `correct horse battery staple`.
 const NEW_PASSWORD: &str = "c4bbcb1fbec99d65bf59d85c8cb62ee2db963f0fe106f483d9afa73bd4e39a8a";
 
+/// Code of an invitation.
+const CODE: &str = "mfrggzdfmztwq2lknnwg23tpoa";
+
+/// Lowercase hexadecimal SHA-256 of [`CODE`].
+const DIGEST: &str = "6c22c658d0b725a807ffcbcd11fc10c15a7416cd0c3160fe79a05feae2600c7a";
+
 /// The time 2026-11-22 12:00:00 UTC, in milliseconds since 1970.
 const NOON_MS: u64 = 1_795_348_800_000;
 
@@ -24,9 +31,10 @@ const TOKEN: Token = Token([
     0x0e, 0xaa, 0x91, 0x28, 0xfe,
 ]);
 
-const ALICE: Person<'_> = Person { user: 1, username: "alice", nickname: "Älice", gone: false };
-const BOB: Person<'_> = Person { user: 2, username: "bob", nickname: "", gone: false };
-const GONE: Person<'_> = Person { user: 77, username: "mallory", nickname: "", gone: true };
+const ALICE: Person<'_> = Person { user: 1, username: "alice", nickname: "Älice", gone: false, bot: false };
+const BOB: Person<'_> = Person { user: 2, username: "bob", nickname: "", gone: false, bot: false };
+const GONE: Person<'_> = Person { user: 77, username: "mallory", nickname: "", gone: true, bot: false };
+const BOT: Person<'_> = Person { user: 300, username: "freezer", nickname: "", gone: false, bot: true };
 
 const HELLO: Message<'_> = Message {
     id: 4711,
@@ -49,7 +57,7 @@ const NODES: [Node<'_>; 3] = [
 ];
 
 const ACCOUNT: reply::Account<'_> =
-    reply::Account { user: 1, username: "alice", nickname: "Älice", view_limit: 6, stale: false };
+    reply::Account { user: 1, username: "alice", nickname: "Älice", view_limit: 6, stale: false, admin: false };
 
 const LAB: Room<'_> = Room {
     name: "TNF-α lab",
@@ -61,6 +69,7 @@ const LAB: Room<'_> = Room {
     gone: false,
     size: 3,
     changed: 4700,
+    days: 0,
 };
 
 const IN_LAB: Message<'_> = Message { conversation: 8, ..HELLO };
@@ -125,6 +134,7 @@ fn requests() -> Vec<Request<'static>> {
             nickname: "Älice",
             password: PASSWORD,
             device_name: "laptop",
+            invitation: "",
         }),
         Request::Login(request::Login { username: "alice", password: PASSWORD, device: 12, device_name: "laptop" }),
         Request::Resume(request::Resume { device: 12, token: Some(TOKEN), ..Default::default() }),
@@ -175,7 +185,7 @@ fn requests() -> Vec<Request<'static>> {
             demote: true,
             seq: 78,
         }),
-        Request::Rooms(request::Users { pattern: "lab", skip: 20, limit: 10 }),
+        Request::Rooms(request::Rooms { pattern: "lab", skip: 20, limit: 10, all: false }),
         Request::Members(request::Members {
             conversation: 8,
             after: 1,
@@ -186,10 +196,36 @@ fn requests() -> Vec<Request<'static>> {
         }),
         Request::People(request::People { users: list([2, 77]) }),
         Request::Revisions(request::Revisions { conversation: 8, after: 4700, limit: 100 }),
+        Request::Invitation(request::Invitation { invitation: CODE }),
+        Request::Reset(request::Reset { invitation: CODE, new_password: NEW_PASSWORD, device_name: "laptop" }),
+        Request::Block(request::Block { user: 77, on: true, seq: 79 }),
+        Request::Report(request::Report { conversation: 8, number: 9, text: "spam", seq: 80 }),
+        Request::Policy(request::Policy { days: 365, conversation: 8 }),
+        Request::SetPolicy(request::SetPolicy {
+            key: Setting::MessageDays.number(),
+            value: 365,
+            conversation: 8,
+            seq: 81,
+        }),
+        Request::Administer(request::Administer { act: AdminAct::Suspend.number(), user: 77, report: 0, seq: 82 }),
+        Request::Invite(request::Invite {
+            digest: DIGEST,
+            uses: 25,
+            valid_ms: 86_400_000,
+            conversations: list([8, 300]),
+            user: 0,
+            seq: 83,
+        }),
+        Request::Bot(request::Bot { user: 0, username: "freezer", nickname: "Freezer 2", digest: DIGEST, seq: 84 }),
+        Request::Accounts(request::Users { pattern: "al*", skip: 20, limit: 10 }),
+        Request::Invitations(request::Skip { skip: 20 }),
+        Request::Reports(request::Before { before: 12, limit: 10 }),
+        Request::Audit(request::Before { before: 300, limit: 10 }),
+        Request::Health(Nothing {}),
     ]
 }
 
-/// Every reply, in the order of the declarations.
+/// Every reply except those of administration, in the order of the declarations.
 fn replies() -> Vec<Reply<'static>> {
     vec![
         Reply::Error(reply::Error {
@@ -209,6 +245,8 @@ fn replies() -> Vec<Reply<'static>> {
             nodes: list(NODES),
             pin: "",
             rooms: false,
+            admin: false,
+            url: "",
         }),
         Reply::Session(reply::Session {
             user: 1,
@@ -220,6 +258,7 @@ fn replies() -> Vec<Reply<'static>> {
             last_seq: 69,
             stale: true,
             failed_logins: 5,
+            ..Default::default()
         }),
         Reply::Changes(reply::Changes {
             conversations: list([direct()]),
@@ -279,6 +318,75 @@ fn replies() -> Vec<Reply<'static>> {
     ]
 }
 
+/// The replies of administration, which follow [`replies`] in the declarations.
+fn admin_replies() -> Vec<Reply<'static>> {
+    let account = AccountInfo {
+        person: ALICE,
+        admin: true,
+        suspended: false,
+        created_ms: NOON_MS - 86_400_000,
+        seen_ms: NOON_MS,
+        devices: 2,
+    };
+    let invitation = Invitation { digest: DIGEST, expires_ms: NOON_MS, uses: 1, ..Invitation::default() };
+    let report = Report {
+        id: 11,
+        time_ms: NOON_MS,
+        by: BOB,
+        person: GONE,
+        conversation: 8,
+        name: "lab",
+        number: 9,
+        content: "Buy now!",
+        text: "spam",
+    };
+    let entry = AuditEntry { time_ms: NOON_MS, ..AuditEntry::default() };
+    let (act, key) = (AdminAct::SetPolicy.number(), Setting::MessageDays.number());
+    vec![
+        Reply::Policy(reply::Policy {
+            signup: SignupMode::Invitation.number(),
+            create: 1,
+            days: 365,
+            device_days: 90,
+            conversation: 8,
+            count: 5000,
+            stale: true,
+        }),
+        Reply::Accounts(reply::Accounts {
+            accounts: list([account, AccountInfo { person: BOT, suspended: true, ..AccountInfo::default() }]),
+            total: 3,
+            more: true,
+            stale: true,
+        }),
+        Reply::Invitations(reply::Invitations {
+            invitations: list([
+                Invitation { by: Some(ALICE), uses: 25, conversations: list([8, 300]), ..invitation.clone() },
+                Invitation { person: Some(BOB), ..invitation.clone() },
+                Invitation { admin: true, ..invitation },
+            ]),
+            more: true,
+            stale: true,
+        }),
+        Reply::Reports(reply::Reports { reports: list([report]), more: true, stale: true }),
+        Reply::Audit(reply::Audit {
+            audit: list([
+                AuditEntry { id: 299, act, by: Some(ALICE), conversation: 8, name: "lab", key, value: 365, ..entry },
+                AuditEntry { id: 298, act: AdminAct::Promote.number(), person: Some(ALICE), ..entry },
+            ]),
+            more: true,
+            stale: true,
+        }),
+        Reply::Health(reply::Health {
+            nodes: list([
+                NodeHealth { name: "node1", address: "192.0.2.1:5555", leader: true, voter: true, online: true },
+                NodeHealth { name: "node2", address: "192.0.2.2:5555", ..NodeHealth::default() },
+            ]),
+            text: "node2 is unreachable",
+            stale: true,
+        }),
+    ]
+}
+
 /// Every event, in the order of the declarations.
 fn events() -> Vec<Event<'static>> {
     vec![
@@ -319,8 +427,9 @@ fn requests_match_the_goldens() {
 
 #[test]
 fn replies_match_the_goldens() {
-    assert_eq!(replies().iter().map(Reply::name).collect::<Vec<_>>(), Reply::NAMES);
-    replies().into_iter().for_each(|body| reply(body.name(), body));
+    let replies = [replies(), admin_replies()].concat();
+    assert_eq!(replies.iter().map(Reply::name).collect::<Vec<_>>(), Reply::NAMES);
+    replies.into_iter().for_each(|body| reply(body.name(), body));
 }
 
 #[test]
@@ -344,7 +453,7 @@ fn special_cases_match_the_goldens() {
     let refused = reply::Error { code: Code::NameTaken, text: "Somebody has that user name.", retry_ms: 0 };
     reply("error_final", Reply::Error(refused));
     let people: Vec<String> = (1..=16).map(|number| format!("user{number}")).collect();
-    let people = people.iter().zip(1..).map(|(username, user)| Person { user, username, nickname: "", gone: false });
+    let people = people.iter().zip(1..).map(|(username, user)| Person { user, username, ..Person::default() });
     reply("users_sixteen", Reply::Users(reply::Users { people: list(people), total: 16, stale: false }));
     golden!(Codec::V2, "v2_request_unknown", FromClient { id: 7, request: None }, FromClient<'_>);
 }
@@ -354,7 +463,7 @@ fn small_frames_match_the_goldens() {
     request(
         "hello_small",
         1,
-        Request::Hello(request::Hello { samira: 2, client: "", frame_max: 512, all: true, lean: true, rooms: false }),
+        Request::Hello(request::Hello { samira: 2, frame_max: 512, all: true, lean: true, ..Default::default() }),
     );
     let rest = request::History { conversation: 3, after: 0, before: 10, limit: 1, offset: 14 };
     request("history_offset", 7, Request::History(rest));
@@ -386,6 +495,27 @@ fn room_keys_match_the_goldens() {
         "changes_rooms",
         Reply::Changes(reply::Changes { conversations, messages, cursor: 4713, ..Default::default() }),
     );
+}
+
+/// Covers the keys that administration adds to older messages, and the other forms of its own requests.
+#[test]
+fn admin_keys_match_the_goldens() {
+    request("hello_admin", 1, Request::Hello(request::Hello { samira: 2, admin: true, ..Default::default() }));
+    reply("welcome_admin", Reply::Welcome(reply::Welcome { samira: 2, admin: true, ..Default::default() }));
+    let url = "https://samira-3f7a.local:5555";
+    reply("welcome_url", Reply::Welcome(reply::Welcome { samira: 2, admin: true, url, ..Default::default() }));
+    let signup = request::Signup { username: "bob", password: PASSWORD, invitation: CODE, ..Default::default() };
+    request("signup_invitation", 7, Request::Signup(signup));
+    let session = reply::Session { user: 1, username: "alice", admin: true, reset_ms: NOON_MS, ..Default::default() };
+    reply("session_admin", Reply::Session(session));
+    reply("profile_admin", Reply::Profile(reply::Account { admin: true, ..ACCOUNT }));
+    request("rooms_all", 7, Request::Rooms(request::Rooms { all: true, ..Default::default() }));
+    event("room_days", Event::Room(event::RoomChanged { id: 4700, conversation: 8, room: Room { days: 365, ..LAB } }));
+    let resolve = request::Administer { act: AdminAct::DeleteReported.number(), user: 0, report: 11, seq: 85 };
+    request("administer_report", 7, Request::Administer(resolve));
+    let link = request::Invite { digest: DIGEST, uses: 1, valid_ms: 3_600_000, user: 2, seq: 86, ..Default::default() };
+    request("invite_reset", 7, Request::Invite(link));
+    request("bot_revoke", 7, Request::Bot(request::Bot { user: 300, seq: 87, ..Default::default() }));
 }
 
 /// Checks that no golden has a key in full where one byte would do.

@@ -76,8 +76,8 @@ pub fn read_some(stream: &mut impl Read, buffer: &mut [u8]) -> io::Result<usize>
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A connection to a node.
-pub struct Client {
-    stream: TcpStream,
+pub struct Client<S = TcpStream> {
+    stream: S,
     codec: Codec,
     splitter: Splitter,
     input: Vec<u8>,
@@ -113,6 +113,24 @@ impl Client {
     pub fn greet_with(stream: TcpStream, codec: Codec, hello: Hello<'_>) -> Result<Self> {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(REPLY_TIMEOUT))?;
+        Self::over(stream, codec, hello)
+    }
+
+    /// Connects and logs in. Creates the account if it is missing.
+    ///
+    /// # Errors
+    /// When the connection fails, or the node refuses the account.
+    pub fn logged_in(address: SocketAddr, codec: Codec, name: &str) -> Result<Self> {
+        Self::connect(address, codec)?.into_user(name)
+    }
+}
+
+impl<S: Read + Write> Client<S> {
+    /// Exchanges the greeting over any byte stream, such as a WebSocket. The caller sets the timeouts.
+    ///
+    /// # Errors
+    /// When the connection fails, or the node answers something else.
+    pub fn over(stream: S, codec: Codec, hello: Hello<'_>) -> Result<Self> {
         let splitter = Splitter::of_node(codec);
         let (input, events) = (Vec::new(), VecDeque::new());
         let mut client = Self { stream, codec, splitter, input, next_id: 1, next_seq: 1, events, leader: None };
@@ -127,14 +145,6 @@ impl Client {
         let hello = Request::Hello(Hello { samira: wire::limits::PROTOCOL_VERSION, client: "tests", ..hello });
         client.leader = client.ask(hello, expect_reply!(Welcome(welcome) => leader_of(&welcome.nodes)))?;
         Ok(client)
-    }
-
-    /// Connects and logs in. Creates the account if it is missing.
-    ///
-    /// # Errors
-    /// When the connection fails, or the node refuses the account.
-    pub fn logged_in(address: SocketAddr, codec: Codec, name: &str) -> Result<Self> {
-        Self::connect(address, codec)?.into_user(name)
     }
 
     /// Logs in on this connection. Creates the account if it is missing.
@@ -337,7 +347,7 @@ impl Client {
     }
 
     /// Returns the socket, with the next free request id and write sequence number.
-    pub fn into_stream(self) -> (TcpStream, u64, u64) {
+    pub fn into_stream(self) -> (S, u64, u64) {
         (self.stream, self.next_id, self.next_seq)
     }
 }

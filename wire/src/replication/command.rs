@@ -121,7 +121,7 @@ pub enum Command<'a> {
         /// Stage that the CA reaches.
         stage: CaStage,
     },
-    /// Retention: deletes messages older than the retention period. Newer or already deleted messages are skipped.
+    /// Retention up to cluster version 3, which left tombstones. Newer or already deleted messages are skipped.
     ExpireMessages {
         /// Ids of the messages, at most [`crate::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX`].
         messages: Vec<u64>,
@@ -134,6 +134,33 @@ pub enum Command<'a> {
     PurgeRoom {
         /// Id of the room.
         room: u64,
+    },
+    /// Retention: removes a batch of the oldest messages of a conversation or room, and raises its floor. A message must
+    /// have expired both by `now_ms` and by the time of the entry, so that one wrong clock deletes nothing.
+    Expire {
+        /// Id of the conversation or room.
+        conversation: u64,
+        /// Time on the clock of the proposing node, in milliseconds since 1970, UTC.
+        now_ms: u64,
+        /// Retention period of the cluster while the policy has none, from the settings of the nodes; 0 for none.
+        default_days: u64,
+    },
+    /// Deletes messages of an account that was deleted together with them. Other messages are skipped.
+    EraseMessages {
+        /// Id of the account.
+        user: u64,
+        /// Ids of the messages, at most [`crate::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX`].
+        messages: Vec<u64>,
+        /// Whether the account has no other messages left.
+        is_last: bool,
+    },
+    /// Compare-and-set of the certificates and URLs for browsers.
+    SetWeb {
+        /// Revision from which `value` was derived, 0 for none. If the state has another, the command is refused as
+        /// [`Refusal::Superseded`].
+        replaces: u64,
+        /// The record, which apply does not interpret. At most [`crate::limits::WEB_RECORD_BYTES_MAX`] bytes.
+        value: &'a [u8],
     },
 }
 
@@ -166,6 +193,8 @@ impl Command<'_> {
             | Command::ExpireMessages { .. }
             | Command::LogOutAll => 1,
             Command::PurgeRoom { .. } => 3,
+            Command::Expire { .. } | Command::EraseMessages { .. } => 4,
+            Command::SetWeb { .. } => 5,
         }
     }
 }
@@ -282,7 +311,8 @@ pub enum Refusal {
     /// The sequence number of a device's write is neither the next one nor a recent one. It differs from
     /// [`Refusal::SequenceGap`], after which a node discards its own numbers.
     DeviceSequenceGap,
-    /// The resume request arrived after a later one from the same client incarnation.
+    /// The resume request arrived after a later one from the same client incarnation, or a compare-and-set after
+    /// another.
     Superseded,
     /// The state has a different key for the node.
     OtherKey,
@@ -299,6 +329,64 @@ pub enum Refusal {
     },
     /// A rule of rooms forbids the write.
     Room(RoomRefusal),
+    /// A rule of administration forbids the write.
+    Admin(AdminRefusal),
+}
+
+impl From<RoomRefusal> for Refusal {
+    fn from(refusal: RoomRefusal) -> Refusal {
+        Refusal::Room(refusal)
+    }
+}
+
+impl From<AdminRefusal> for Refusal {
+    fn from(refusal: AdminRefusal) -> Refusal {
+        Refusal::Admin(refusal)
+    }
+}
+
+/// Reason why the policy, a suspension, a block or a rule for administrators refuses a write. Variants are only ever
+/// appended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AdminRefusal {
+    /// The write needs an administrator.
+    NeedsAdmin,
+    /// The write affects another administrator, which needs an operator.
+    NeedsOperator,
+    /// The cluster would have no administrator left.
+    LastAdmin,
+    /// The account is suspended.
+    Suspended,
+    /// The policy permits no sign-up.
+    SignupClosed,
+    /// The policy permits sign-up only with an invitation.
+    NeedsInvitation,
+    /// The invitation or reset link is unknown, used up or expired.
+    BadInvitation,
+    /// No live account has this id.
+    UnknownUser(u64),
+    /// The write is for people, and the account is a bot.
+    IsBot,
+    /// The write is for bots, and the account is not one.
+    NotBot,
+    /// The user has blocked the user with this name.
+    Blocking(String),
+    /// The user with this name has blocked the user.
+    BlockedBy(String),
+    /// The message is deleted, hidden from the user, a notice, or the user's own.
+    NoSuchMessage,
+    /// The report does not exist any more.
+    NoSuchReport,
+    /// There are [`crate::limits::INVITATIONS_MAX`] invitations.
+    TooManyInvitations,
+    /// The user has blocked [`crate::limits::BLOCKS_PER_USER_MAX`] users.
+    TooManyBlocks,
+    /// There are [`crate::limits::REPORTS_MAX`] open reports, or [`crate::limits::REPORTS_PER_USER_MAX`] of the user.
+    TooManyReports,
+    /// The default room must be public.
+    DefaultRoomPrivate,
+    /// The policy lets only administrators create rooms.
+    RoomCreation,
 }
 
 /// Reason why a write in a room is refused. Variants are only ever appended.

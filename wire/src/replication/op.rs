@@ -13,10 +13,13 @@ const OTHER_OPS: &[(&str, LogTag)] = &[
     ("add_device", LogTag { tag: 101, since: 1 }),
     ("login_legacy", LogTag { tag: 102, since: 1 }),
     ("bind_address", LogTag { tag: 103, since: 1 }),
+    ("register", LogTag { tag: 104, since: 4 }),
+    ("set_up", LogTag { tag: 105, since: 4 }),
+    ("import", LogTag { tag: 106, since: 4 }),
 ];
 
 /// Newest cluster version that changed anything other than the set of ops: a cluster command, [`Auth`], or a rule.
-const RULES_VERSION: u16 = 1;
+const RULES_VERSION: u16 = 5;
 
 /// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could
 /// otherwise diverge. A new op raises it by its `since`. docs/wire.md lists what each version added.
@@ -130,7 +133,7 @@ pub enum Auth {
     },
     /// An operator at the admin socket of the proposing node.
     Operator {
-        /// Id of the account that the operator changes.
+        /// Id of the account that the operator changes; 0 for the ops of administration, which name it themselves.
         user: u64,
     },
     /// No credential and no user. The op either needs none (sign-up) or checks its own (a token).

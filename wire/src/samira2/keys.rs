@@ -175,6 +175,31 @@ pub const KEYS: &[&str] = &[
     "act",
     "by",
     "demote",
+    "admin",
+    "bot",
+    "suspended",
+    "administer",
+    "accounts",
+    "invite",
+    "invitation",
+    "invitations",
+    "digest",
+    "uses",
+    "valid_ms",
+    "expires_ms",
+    "reset",
+    "reset_ms",
+    "policy",
+    "set_policy",
+    "days",
+    "device_days",
+    "block",
+    "report",
+    "reports",
+    "audit",
+    "health",
+    "voter",
+    "url",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.
@@ -237,15 +262,15 @@ const SPREAD: u32 = 0x9e37_79b9;
 /// lookup of a literal.
 const TABLE: &Table = &build();
 
-/// Three bytes of a key and its length. They differ for any two names of the table; otherwise [`build`] fails.
+/// Four bytes of a key and its length. They differ for any two names of the table; otherwise [`build`] fails.
 #[inline(always)]
 const fn sample(key: &[u8]) -> Option<u32> {
     let len = key.len();
     if len == 0 {
         return None;
     }
-    let (first, middle, last) = (key[0], key[len / 2], key[len - 1]);
-    Some(u32::from_le_bytes([first, middle, last, len as u8]))
+    let (first, third, middle, last) = (key[0], key[len / 3], key[len / 2], key[len - 1]);
+    Some(u32::from_le_bytes([first, middle, last, len as u8 ^ third.rotate_left(4)]))
 }
 
 #[inline(always)]

@@ -357,7 +357,7 @@ mod tests {
 
             let before = if first { Some(Code::OutOfPlace) } else { needs_login.then_some(Code::NotLoggedIn) };
             assert_eq!(code(&answer(greeted(true))), before, "{}", request.name());
-            let clear = if is_login { Some(Code::PlaintextRefused) } else { before };
+            let clear = before.or(rule.secret.then_some(Code::PlaintextRefused));
             assert_eq!(code(&answer(greeted(false))), clear, "{}", request.name());
             let meanwhile = if is_login { Some(Code::OutOfPlace) } else { before };
             assert_eq!(code(&answer(logging_in())), meanwhile, "{}", request.name());

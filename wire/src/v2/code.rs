@@ -96,7 +96,7 @@ codes! {
     NameTaken = 204 GiveUp,
     /// The text breaks the rules for names.
     NameRefused = 205 GiveUp,
-    /// This cluster is closed to sign-up.
+    /// This cluster is closed to sign-up, or needs an invitation.
     SignupClosed = 206 GiveUp,
     /// No account has that name.
     NoSuchUser = 207 GiveUp,
@@ -128,12 +128,22 @@ codes! {
     NumberTaken = 219 GiveUp,
     /// The write needs a newer cluster version, because a server still runs an older release.
     NotYet = 220 GiveUp,
-    /// The user's role in the room does not permit this, or the room is archived. The text gives the reason.
+    /// The user's role, the policy or a block does not permit this, or the room is archived. The text gives the reason.
     NotAllowed = 221 GiveUp,
     /// The room has the maximum number of members, or a user is in the maximum number of rooms.
     RoomFull = 222 GiveUp,
     /// The settings of the room have changed since the client read them.
     Outdated = 223 GiveUp,
+    /// The message or the report does not exist, or the user cannot see it.
+    NoSuchMessage = 224 GiveUp,
+    /// The invitation or reset link is unknown, used up, expired or revoked.
+    BadInvitation = 225 GiveUp,
+    /// The account is suspended. Only a client that knows the password is told so.
+    Suspended = 226 GiveUp,
+    /// The cluster would have no administrator left.
+    LastAdmin = 227 GiveUp,
+    /// There would be too many invitations, blocks or reports. The text names the limit.
+    LimitReached = 228 GiveUp,
 }
 
 impl Code {

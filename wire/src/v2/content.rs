@@ -53,9 +53,44 @@ macro_rules! listing {
 }
 pub(crate) use listing;
 
+/// Declares an enum whose variants travel as numbers.
+macro_rules! numbered {
+    ($(#[$meta:meta])+ $name:ident { $($(#[$doc:meta])+ $variant:ident = $number:literal,)+ }) => {
+        $(#[$meta])+
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
+        pub enum $name {
+            $($(#[$doc])+ $variant = $number,)+
+        }
+
+        impl $name {
+            /// Number on the wire.
+            #[must_use]
+            pub const fn number(self) -> u64 {
+                self as u64
+            }
+
+            /// The value with this number, if there is one.
+            #[must_use]
+            pub const fn from_number(number: u64) -> Option<Self> {
+                match number {
+                    $($number => Some(Self::$variant),)+
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+pub(crate) use numbered;
+
 /// Whether the debug output of a message hides the value of this key.
 pub(crate) fn is_private(message: &str, key: &str) -> bool {
-    matches!((message, key), (_, "password" | "new_password") | ("Send" | "Message", "text") | ("Room", "topic"))
+    matches!(
+        (message, key),
+        (_, "password" | "new_password" | "invitation" | "content")
+            | ("Send" | "Message" | "Report", "text")
+            | ("Room", "topic")
+            | ("Bot", "digest")
+    )
 }
 
 /// Whether a value equals its default.

@@ -79,6 +79,8 @@ messages! {
         nickname: &'a str,
         /// The account was deleted.
         gone: bool,
+        /// Whether the account is a bot.
+        bot: bool,
     }
 
     /// Delivery and read receipts of one member in a conversation.
@@ -256,19 +258,25 @@ mod tests {
     use std::format;
 
     use super::*;
-    use crate::v2::request::{DeleteAccount, Login, Password, Send, Signup};
+    use crate::v2::admin;
+    use crate::v2::request::{Bot, DeleteAccount, Invitation, Login, Password, Report, Reset, Send, Signup};
 
     #[test]
     fn debug_output_redacts_secrets() {
         let secret = "a secret";
         let message = Message { text: secret, ..Message::default() };
         let shown = [
-            format!("{:?}", Signup { password: secret, ..Signup::default() }),
+            format!("{:?}", Signup { password: secret, invitation: secret, ..Signup::default() }),
             format!("{:?}", Login { password: secret, ..Login::default() }),
             format!("{:?}", Password { password: secret, new_password: secret }),
             format!("{:?}", DeleteAccount { password: secret, confirm: true }),
             format!("{:?}", Send { text: secret, ..Send::default() }),
             format!("{:?}", Conversation { newest: Some(message), ..Conversation::default() }),
+            format!("{:?}", Invitation { invitation: secret }),
+            format!("{:?}", Reset { invitation: secret, new_password: secret, device_name: "" }),
+            format!("{:?}", Bot { digest: secret, ..Bot::default() }),
+            format!("{:?}", Report { text: secret, ..Report::default() }),
+            format!("{:?}", admin::Report { content: secret, text: secret, ..admin::Report::default() }),
             format!("{:?}", Token([0xab; TOKEN_BYTES])),
         ];
         for shown in shown {

@@ -9,6 +9,7 @@
 //! * [`request`], [`reply`], [`event`]: the three kinds of messages.
 //! * [`item`]: the parts of messages, like conversations, people and nodes.
 //! * [`room`]: settings, roles and notices of rooms.
+//! * [`admin`]: what administrators see and set.
 //! * [`code`]: error codes.
 //! * [`rule`]: the preconditions of a request.
 //! * [`frame`]: the envelope around a message.
@@ -32,6 +33,7 @@
 //! them in its hello. A room never has a backlog: `sync` carries its summary and at most a few messages, and the client
 //! fetches the rest with [`Request::History`] and its deletions with [`Request::Revisions`].
 
+pub mod admin;
 pub mod code;
 mod content;
 pub mod event;

@@ -1,6 +1,7 @@
 //! Replies of a node. Each is a dictionary under its own name beside `re`, the id of the request: `{"re": 7, "sent":
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
+use super::admin::{AccountInfo, AuditEntry, Invitation, NodeHealth, Report};
 use super::content::{listing, messages};
 use super::item::{Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Token};
 use super::request::Nothing;
@@ -15,7 +16,7 @@ super::frame::bodies! {
         done: Done(Nothing),
         /// Answers `hello` with the terms of the connection.
         welcome: Welcome(Welcome<'a>),
-        /// Answers `signup`, `login` and `resume`.
+        /// Answers `signup`, `login`, `resume` and `reset`.
         session: Session(Session<'a>),
         /// Answers `sync` with the changes after the cursor.
         changes: Changes(Changes<'a>),
@@ -43,6 +44,18 @@ super::frame::bodies! {
         members: Members(Members<'a>),
         /// Answers `revisions` with the changes to a room's earlier messages.
         revisions: Revisions(listing!(Revisions, 'a)),
+        /// Answers `policy`.
+        policy: Policy(Policy),
+        /// Answers `accounts` with a part of the list.
+        accounts: Accounts(Accounts<'a>),
+        /// Answers `invitations` with a part of the list, and `invitation` with the one that was named.
+        invitations: Invitations(Invitations<'a>),
+        /// Answers `reports` with a part of the list.
+        reports: Reports(Reports<'a>),
+        /// Answers `audit` with a part of the audit log.
+        audit: Audit(Audit<'a>),
+        /// Answers `health`.
+        health: Health(Health<'a>),
     }
 }
 
@@ -76,10 +89,14 @@ messages! {
         pipeline: u64,
         /// All members of the cluster.
         nodes: List<'a, Node<'a>>,
-        /// Pin of the current CA, as in [`super::event::Nodes::pin`].
+        /// Pin of the current CA, as in [`super::event::Nodes::pin`]. With `admin` it is set before a rotation too.
         pin: &'a str,
         /// Whether the node supports rooms. It is set only for a client that has asked for them.
         rooms: bool,
+        /// Whether the node supports the requests from `invitation` on. It is set only for a client that has asked.
+        admin: bool,
+        /// Base URL of the browser client, for links. It is set together with `admin`.
+        url: &'a str,
     }
 
     /// Content of [`Reply::Session`].
@@ -103,6 +120,10 @@ messages! {
         stale: bool,
         /// Wrong passwords given for this account since its last session began, as far as the nodes remember.
         failed_logins: u64,
+        /// Whether the user is an administrator.
+        admin: bool,
+        /// Time at which the current password was set with a reset link, in milliseconds since 1970, UTC; 0 if it was not.
+        reset_ms: u64,
     }
 
     /// Content of [`Reply::Changes`]: everything that has changed up to `cursor`.
@@ -224,6 +245,8 @@ messages! {
         view_limit: u64,
         /// Whether no majority confirmed this reply.
         stale: bool,
+        /// Whether the user is an administrator.
+        admin: bool,
     }
 
     /// Content of [`Reply::Devices`].
@@ -233,6 +256,77 @@ messages! {
         /// Whether the list goes on after these, because the client takes only small frames.
         more: bool,
         /// Whether no majority confirmed this reply.
+        stale: bool,
+    }
+
+    /// Content of [`Reply::Policy`]: the value in effect of each [`Setting`](super::admin::Setting).
+    #[derive(Copy, Eq)]
+    Policy {
+        /// Number of the [`SignupMode`](super::admin::SignupMode).
+        signup: u64,
+        /// Who may create rooms: 0 for everybody, 1 for administrators only.
+        create: u64,
+        /// Days after which messages are deleted; 0 if they are kept.
+        days: u64,
+        /// Days after which an unused device is logged out; 0 for never.
+        device_days: u64,
+        /// Id of the room that new accounts join; 0 for none.
+        conversation: u64,
+        /// Number of messages that are older than the `days` of the request.
+        count: u64,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
+    }
+
+    /// Content of [`Reply::Accounts`].
+    Accounts<'a> {
+        /// Accounts in the order of their user names, without deleted ones.
+        accounts: List<'a, AccountInfo<'a>>,
+        /// Number of accounts that fit the pattern, counted as in [`Users::total`].
+        total: u64,
+        /// Whether the list goes on after these.
+        more: bool,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
+    }
+
+    /// Content of [`Reply::Invitations`].
+    Invitations<'a> {
+        /// Invitations, the newest first.
+        invitations: List<'a, Invitation<'a>>,
+        /// Whether the list goes on after these.
+        more: bool,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
+    }
+
+    /// Content of [`Reply::Reports`].
+    Reports<'a> {
+        /// Reports, the newest first.
+        reports: List<'a, Report<'a>>,
+        /// Whether the list goes on after these.
+        more: bool,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
+    }
+
+    /// Content of [`Reply::Audit`].
+    Audit<'a> {
+        /// Rows of the audit log, the newest first.
+        audit: List<'a, AuditEntry<'a>>,
+        /// Whether the list goes on after these.
+        more: bool,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
+    }
+
+    /// Content of [`Reply::Health`].
+    Health<'a> {
+        /// All members of the cluster.
+        nodes: List<'a, NodeHealth<'a>>,
+        /// Problems that need an operator, one per line, such as a full disk; empty for none.
+        text: &'a str,
+        /// Whether no majority answers.
         stale: bool,
     }
 }

@@ -175,13 +175,41 @@ requests! {
     /// Sets roles in a room. This is how users join, leave, and are added, removed, banned, unbanned or promoted.
     set_role: SetRole(listing!(SetRole, 'a)) => done, LoggedIn open IdempotentWrite, SetRole, log 17 since 3;
     /// Searches the directory of public rooms by name.
-    rooms: Rooms(Users<'a>) => conversations, LoggedIn open None, FindRooms;
+    rooms: Rooms(Rooms<'a>) => conversations, LoggedIn open None, FindRooms;
     /// Lists the members of one of the user's rooms.
     members: Members(Members<'a>) => members, LoggedIn open None, ListMembers;
     /// Fetches the names of users by id, such as the senders in a room.
     people: People(listing!(People, 'a)) => users, LoggedIn open None, GetPeople;
     /// Fetches the changes to a room's earlier messages, which `sync` does not carry. So far these are deletions.
     revisions: Revisions(Revisions) => revisions, LoggedIn open None, GetRevisions;
+    /// Looks up an invitation or a password reset link by its code, without using it.
+    invitation: Invitation(Invitation<'a>) => invitations, Greeted secret None, GetInvitation;
+    /// Sets a new password with a reset link, and logs in. All other devices are logged out.
+    reset: Reset(Reset<'a>) => session, Login secret Write, ResetPassword, log 18 since 4;
+    /// Blocks or unblocks a user. The user's devices receive the result as a record of [`Block::TABLE`].
+    block: Block(Block) => done, LoggedIn open IdempotentWrite, Block, log 19 since 4;
+    /// Sends a copy of somebody else's message to the administrators.
+    report: Report(Report<'a>) => done, LoggedIn open IdempotentWrite, Report, log 20 since 4;
+    /// Reads the policy of the cluster, and counts the messages that another retention period would delete.
+    policy: Policy(Policy) => policy, LoggedIn open None, GetPolicy;
+    /// Changes a setting of the cluster (administrators), or the retention period of a room (its owners).
+    set_policy: SetPolicy(SetPolicy) => done, LoggedIn open IdempotentWrite, SetPolicy, log 21 since 4;
+    /// For administrators: promotes, suspends or deletes an account, or resolves a report.
+    administer: Administer(Administer) => done, LoggedIn open IdempotentWrite, Administer, log 22 since 4;
+    /// For administrators: creates or revokes an invitation or a password reset link.
+    invite: Invite(Invite<'a>) => done, LoggedIn open IdempotentWrite, Invite, log 23 since 4;
+    /// For administrators: creates a bot account, or replaces or revokes its token.
+    bot: Bot(Bot<'a>) => done, LoggedIn open IdempotentWrite, SetBot, log 24 since 4;
+    /// For administrators: lists accounts in the order of their user names.
+    accounts: Accounts(Users<'a>) => accounts, LoggedIn open None, ListAccounts;
+    /// For administrators: lists the invitations and reset links that can still be used, the newest first.
+    invitations: Invitations(Skip) => invitations, LoggedIn open None, ListInvitations;
+    /// For administrators: lists the open reports, the newest first.
+    reports: Reports(Before) => reports, LoggedIn open None, ListReports;
+    /// For administrators: reads the audit log, the newest row first.
+    audit: Audit(Before) => audit, LoggedIn open None, GetAuditLog;
+    /// For administrators: reports the state of the servers.
+    health: Health(Nothing) => health, LoggedIn open None, GetHealth;
 }
 
 /// One row of the table of requests.
@@ -228,6 +256,8 @@ messages! {
         lean: bool,
         /// Whether lists, `sync` and pushes include rooms.
         rooms: bool,
+        /// Whether the client asks if the node supports administration; see [`super::reply::Welcome::admin`].
+        admin: bool,
     }
 
     /// Content of [`Request::Signup`].
@@ -240,6 +270,8 @@ messages! {
         password: &'a str,
         /// Name of this device, for the user's list of devices.
         device_name: &'a str,
+        /// Code of an invitation; empty for none.
+        invitation: &'a str,
     }
 
     /// Content of [`Request::Login`].
@@ -304,9 +336,9 @@ messages! {
         offset: u64,
     }
 
-    /// Content of [`Request::Devices`].
+    /// Content of [`Request::Devices`] and [`Request::Invitations`].
     Skip {
-        /// Number of devices to skip.
+        /// Number of items to skip.
         skip: u64,
     }
 
@@ -342,7 +374,7 @@ messages! {
         on: bool,
     }
 
-    /// Content of [`Request::Users`], and of [`Request::Rooms`], which searches the names of rooms in the same way.
+    /// Content of [`Request::Users`] and [`Request::Accounts`].
     Users<'a> {
         /// Piece of a user name or nickname. With the wildcards `*` and `?` it describes the whole name. If empty,
         /// everybody fits.
@@ -446,6 +478,133 @@ messages! {
         /// Maximum number of revisions in the reply; 0 lets the node choose.
         limit: u64,
     }
+
+    /// Content of [`Request::Rooms`].
+    Rooms<'a> {
+        /// Pattern for the name, as in [`Users`].
+        pattern: &'a str,
+        /// Number of rooms to skip.
+        skip: u64,
+        /// Maximum number of rooms in the reply; 0 lets the node choose.
+        limit: u64,
+        /// For administrators: whether private and archived rooms are listed too.
+        all: bool,
+    }
+
+    /// Content of [`Request::Invitation`].
+    Invitation<'a> {
+        /// Code of the invitation or reset link: [`crate::limits::CODE_CHARS`] characters of lowercase base32.
+        invitation: &'a str,
+    }
+
+    /// Content of [`Request::Reset`].
+    Reset<'a> {
+        /// Code of the reset link.
+        invitation: &'a str,
+        /// New password, as the lowercase hexadecimal form of its SHA-256.
+        new_password: &'a str,
+        /// Name of this device, for the user's list of devices.
+        device_name: &'a str,
+    }
+
+    /// Content of [`Request::Block`].
+    Block {
+        /// Id of the other user.
+        user: u64,
+        /// Whether that user is blocked afterwards.
+        on: bool,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Report`].
+    Report<'a> {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message.
+        number: u64,
+        /// Reason for the report, at most [`crate::limits::REPORT_REASON_BYTES_MAX`] bytes; may be empty.
+        text: &'a str,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Policy`].
+    Policy {
+        /// A retention period for which to count the older messages; 0 for none. It needs the right to set it.
+        days: u64,
+        /// Id of the room whose messages are counted; 0 for all conversations.
+        conversation: u64,
+    }
+
+    /// Content of [`Request::SetPolicy`].
+    SetPolicy {
+        /// Number of the [`Setting`](super::admin::Setting).
+        key: u64,
+        /// New value.
+        value: u64,
+        /// Id of a room, to set its own retention period; 0 for the cluster.
+        conversation: u64,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Administer`].
+    Administer {
+        /// Number of an [`AdminAct`](super::admin::AdminAct), from 1 to 8.
+        act: u64,
+        /// Id of the account, for an act on an account.
+        user: u64,
+        /// Id of the report, for an act on a report.
+        report: u64,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Invite`]. The client generates the code, and no node learns it before it is used.
+    Invite<'a> {
+        /// SHA-256 of the code's text, in lowercase hexadecimal form.
+        digest: &'a str,
+        /// Number of accounts that the invitation creates, at most [`crate::limits::INVITATION_USES_MAX`]; 1 for a reset
+        /// link. 0 revokes it.
+        uses: u64,
+        /// Milliseconds for which it is valid, at most [`crate::limits::INVITATION_VALID_MS_MAX`], or for a reset link
+        /// [`crate::limits::RESET_VALID_MS_MAX`].
+        valid_ms: u64,
+        /// Ids of rooms that a new account joins, at most [`crate::limits::INVITATION_ROOMS_MAX`].
+        conversations: List<'a, u64>,
+        /// Id of the user whose password the link resets; 0 for an invitation to sign up.
+        user: u64,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Bot`]. A bot logs in with its token in place of a password.
+    Bot<'a> {
+        /// Id of an existing bot; 0 to create one.
+        user: u64,
+        /// User name of the new bot.
+        username: &'a str,
+        /// Name of the new bot that others see; if empty, the user name.
+        nickname: &'a str,
+        /// SHA-256 of what the bot will send as `password`, in lowercase hexadecimal form. Empty revokes the token.
+        digest: &'a str,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Reports`] and [`Request::Audit`].
+    Before {
+        /// The reply begins below this id; 0 for the newest.
+        before: u64,
+        /// Maximum number of items in the reply; 0 lets the node choose.
+        limit: u64,
+    }
+}
+
+impl Block {
+    /// Table of the [`Record`](super::item::Record)s that have the value 1 for the id of each blocked user.
+    pub const TABLE: &'static str = "blocks";
 }
 
 impl Pin {

@@ -1,8 +1,6 @@
 //! Rooms: their settings, the roles of their members, and the notices in their timelines (docs/adr/0048).
 
-use serde::{Deserialize, Serialize};
-
-use super::content::messages;
+use super::content::{messages, numbered};
 
 messages! {
     /// Settings of a room.
@@ -27,6 +25,9 @@ messages! {
         size: u64,
         /// Change number of these settings. `configure` repeats the one that it has read.
         changed: u64,
+        /// Days after which the room's messages are deleted, unless the cluster's period is shorter; 0 for no period of
+        /// its own. Ignored in requests: `set_policy` changes it.
+        days: u64,
     }
 
     /// An event in a room's timeline, such as "Ann removed Bob". Clients supply the wording.
@@ -41,34 +42,6 @@ messages! {
         /// Number of users who were affected, including `user`.
         count: u64,
     }
-}
-
-/// Declares an enum whose variants travel as numbers.
-macro_rules! numbered {
-    ($(#[$meta:meta])+ $name:ident { $($(#[$doc:meta])+ $variant:ident = $number:literal,)+ }) => {
-        $(#[$meta])+
-        #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
-        pub enum $name {
-            $($(#[$doc])+ $variant = $number,)+
-        }
-
-        impl $name {
-            /// Number on the wire.
-            #[must_use]
-            pub const fn number(self) -> u64 {
-                self as u64
-            }
-
-            /// The value with this number, if there is one.
-            #[must_use]
-            pub const fn from_number(number: u64) -> Option<Self> {
-                match number {
-                    $($number => Some(Self::$variant),)+
-                    _ => None,
-                }
-            }
-        }
-    };
 }
 
 numbered! {
@@ -131,5 +104,7 @@ numbered! {
         MadePrivate = 15,
         /// New members can read the messages from here on.
         SharedHistory = 16,
+        /// The room's retention period was changed. The text of the message is the number of days, 0 for none.
+        SetRetention = 17,
     }
 }

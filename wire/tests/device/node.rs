@@ -147,7 +147,10 @@ impl Node {
         let reply = match request {
             Request::Hello(hello) => {
                 let (frame_max, rooms) = (1024, cfg!(feature = "rooms"));
-                assert_eq!(hello, request::Hello { samira: 2, client: "", frame_max, all: true, lean: true, rooms });
+                assert_eq!(
+                    hello,
+                    request::Hello { samira: 2, frame_max, all: true, lean: true, rooms, ..Default::default() }
+                );
                 self.frames.extend(PREFACE);
                 let cluster = if self.is_foreign { "fedcba9876543210" } else { "0123456789abcdef" };
                 Reply::Welcome(reply::Welcome { samira: 2, cluster, ..Default::default() })

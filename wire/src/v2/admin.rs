@@ -1,0 +1,322 @@
+//! Administration: accounts, invitations, policy, reports and the audit log (docs/adr/0049).
+
+use core::fmt;
+
+use super::List;
+use super::content::{messages, numbered};
+use super::item::Person;
+use super::room::Role;
+
+messages! {
+    /// An account as administrators see it.
+    #[derive(Copy, Eq)]
+    AccountInfo<'a> {
+        /// Names and user id.
+        person: Person<'a>,
+        /// Whether the user is an administrator.
+        admin: bool,
+        /// Whether the account is suspended.
+        suspended: bool,
+        /// Time of the sign-up, in milliseconds since 1970, UTC.
+        created_ms: u64,
+        /// Time of the last use of any logged-in device, to the day; 0 if there is no such device.
+        seen_ms: u64,
+        /// Number of devices that are logged in.
+        devices: u64,
+    }
+
+    /// An invitation or a password reset link that can still be used.
+    Invitation<'a> {
+        /// SHA-256 of the code, in lowercase hexadecimal form. It identifies the invitation, and is no secret.
+        digest: &'a str,
+        /// The administrator who made it; `None` for an operator.
+        by: Option<Person<'a>>,
+        /// The user whose password it resets; `None` for an invitation to sign up.
+        person: Option<Person<'a>>,
+        /// Whether the new account becomes the first administrator.
+        admin: bool,
+        /// Number of uses that are left.
+        uses: u64,
+        /// End of validity, in milliseconds since 1970, UTC.
+        expires_ms: u64,
+        /// Ids of the rooms that a new account joins.
+        conversations: List<'a, u64>,
+    }
+
+    /// A message that a user has reported to the administrators.
+    #[derive(Copy, Eq)]
+    Report<'a> {
+        /// Id of the report. Later reports have higher ones.
+        id: u64,
+        /// Time of the report, in milliseconds since 1970, UTC.
+        time_ms: u64,
+        /// The user who reported the message.
+        by: Person<'a>,
+        /// The sender of the message.
+        person: Person<'a>,
+        /// Id of the conversation.
+        conversation: u64,
+        /// Name of the room; empty for a direct conversation or a deleted room.
+        name: &'a str,
+        /// Number of the message in its conversation.
+        number: u64,
+        /// Copy of the message's text, cut to [`crate::limits::REPORT_TEXT_BYTES_MAX`] bytes.
+        content: &'a str,
+        /// The reason that the reporter gave; may be empty.
+        text: &'a str,
+    }
+
+    /// A row of the audit log. Its [`Display`](fmt::Display) is an English sentence without the time.
+    #[derive(Copy, Eq)]
+    AuditEntry<'a> {
+        /// Id of the row. Later rows have higher ones.
+        id: u64,
+        /// Time of the action, in milliseconds since 1970, UTC.
+        time_ms: u64,
+        /// Number of the [`AdminAct`].
+        act: u64,
+        /// The user who acted; `None` for an operator.
+        by: Option<Person<'a>>,
+        /// The user who was affected, if any.
+        person: Option<Person<'a>>,
+        /// Id of the room that was affected; 0 for none.
+        conversation: u64,
+        /// Name of that room at the time.
+        name: &'a str,
+        /// For [`AdminAct::SetPolicy`], the number of the [`Setting`].
+        key: u64,
+        /// A number that the act defines.
+        value: u64,
+    }
+
+    /// A member of the cluster, as the answering node sees it.
+    #[derive(Copy, Eq)]
+    NodeHealth<'a> {
+        /// Name that the operator gave the node.
+        name: &'a str,
+        /// Address of the node, `HOST:PORT`.
+        address: &'a str,
+        /// Whether the node is the leader.
+        leader: bool,
+        /// Whether the node is a voter, and not a learner.
+        voter: bool,
+        /// Whether it is the answering node, or has a link to it.
+        online: bool,
+    }
+}
+
+numbered! {
+    /// An administrative action. Those up to [`AdminAct::DeleteReported`] are the acts of the request `administer`; the
+    /// audit log has all of them.
+    AdminAct {
+        /// Makes a user an administrator.
+        Promote = 1,
+        /// Makes an administrator an ordinary user.
+        Demote = 2,
+        /// Logs out all devices of an account, and refuses its logins.
+        Suspend = 3,
+        /// Ends a suspension.
+        Unsuspend = 4,
+        /// Deletes an account. Its messages stay.
+        DeleteAccount = 5,
+        /// Deletes an account, and then its messages in batches.
+        EraseAccount = 6,
+        /// Removes a report. `value` is its id.
+        DismissReport = 7,
+        /// Deletes a reported message, and removes the report. `value` is its id.
+        DeleteReported = 8,
+        /// An operator has created an account.
+        AddAccount = 9,
+        /// An invitation was created. `value` is its number of uses.
+        Invite = 10,
+        /// An invitation or a reset link was revoked.
+        RevokeInvitation = 11,
+        /// A password reset link was created.
+        CreateResetLink = 12,
+        /// A password reset link was used. `by` is whoever created it.
+        UseResetLink = 13,
+        /// A setting of the cluster, or the retention period of a room, was set to `value`.
+        SetPolicy = 14,
+        /// A bot account was created.
+        AddBot = 15,
+        /// The token of a bot was replaced.
+        ReplaceBotToken = 16,
+        /// The token of a bot was revoked.
+        RevokeBotToken = 17,
+        /// A moderator has deleted `value` messages of another user in a room.
+        DeleteMessages = 18,
+        /// An administrator has set a role that their own role in the room did not permit. `value` is its number.
+        SetRole = 19,
+        /// An administrator has changed settings that their own role in the room did not permit.
+        ConfigureRoom = 20,
+        /// An administrator has deleted a room that they did not own.
+        DeleteRoom = 21,
+        /// An operator has logged out all devices.
+        LogOutAll = 22,
+        /// An operator has begun an import.
+        Import = 23,
+    }
+}
+
+numbered! {
+    /// A setting of the whole cluster.
+    #[derive(PartialOrd, Ord)]
+    Setting {
+        /// Who may create an account: the number of a [`SignupMode`].
+        Signup = 1,
+        /// Who may create rooms: 0 for everybody, 1 for administrators only.
+        RoomCreation = 2,
+        /// Days after which messages are deleted; 0 keeps them.
+        MessageDays = 3,
+        /// Days after which an unused device is logged out; 0 for never, otherwise at least 7.
+        DeviceDays = 4,
+        /// Id of the room that new accounts join; 0 for none.
+        DefaultRoom = 5,
+    }
+}
+
+numbered! {
+    /// Who may create an account.
+    SignupMode {
+        /// Everybody who can reach a server.
+        Open = 1,
+        /// Whoever has an invitation.
+        Invitation = 2,
+        /// Nobody. Operators can still add accounts.
+        Closed = 3,
+    }
+}
+
+impl Setting {
+    /// All settings, in the order of their numbers.
+    pub const ALL: [Setting; 5] =
+        [Setting::Signup, Setting::RoomCreation, Setting::MessageDays, Setting::DeviceDays, Setting::DefaultRoom];
+
+    /// Name of the setting on command lines and in exports.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Setting::Signup => "signup",
+            Setting::RoomCreation => "room-creation",
+            Setting::MessageDays => "message-days",
+            Setting::DeviceDays => "device-days",
+            Setting::DefaultRoom => "default-room",
+        }
+    }
+
+    /// The setting's values that have names, each with its number. Empty if the value is a plain number.
+    #[must_use]
+    pub const fn named_values(self) -> &'static [(&'static str, u64)] {
+        match self {
+            Setting::Signup => &[
+                ("open", SignupMode::Open as u64),
+                ("invitation", SignupMode::Invitation as u64),
+                ("closed", SignupMode::Closed as u64),
+            ],
+            Setting::RoomCreation => &[("everybody", 0), ("administrators", 1)],
+            Setting::MessageDays | Setting::DeviceDays | Setting::DefaultRoom => &[],
+        }
+    }
+
+    /// Whether `value` is within the bounds of the setting.
+    #[must_use]
+    pub fn accepts(self, value: u64) -> bool {
+        match self {
+            Setting::Signup | Setting::RoomCreation => self.named_values().iter().any(|named| named.1 == value),
+            Setting::MessageDays => value <= crate::limits::POLICY_DAYS_MAX,
+            // A shorter time would log out everybody who is away for a few days.
+            Setting::DeviceDays => value == 0 || (7..=crate::limits::POLICY_DAYS_MAX).contains(&value),
+            Setting::DefaultRoom => true,
+        }
+    }
+}
+
+/// Whoever has acted, at the beginning of a sentence.
+#[derive(Clone, Copy)]
+struct Actor<'a>(Option<Person<'a>>);
+
+impl fmt::Display for Actor<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.0 {
+            None => f.write_str("An operator"),
+            // Otherwise a user could pass for an operator by name.
+            Some(Person { username, .. }) if username.contains(char::is_whitespace) => write!(f, "\"{username}\""),
+            Some(Person { username, .. }) => f.write_str(username),
+        }
+    }
+}
+
+impl fmt::Display for AuditEntry<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let AuditEntry { name: room, value, .. } = *self;
+        let by = Actor(self.by);
+        let user = self.person.map_or("", |person| person.username);
+        let plural = if value == 1 { "" } else { "s" };
+        let Some(act) = AdminAct::from_number(self.act) else { return write!(f, "{by} did action {}", self.act) };
+        match act {
+            AdminAct::Promote => write!(f, "{by} made {user} an administrator"),
+            AdminAct::Demote => write!(f, "{by} removed {user} from the administrators"),
+            AdminAct::Suspend => write!(f, "{by} suspended {user}"),
+            AdminAct::Unsuspend => write!(f, "{by} ended the suspension of {user}"),
+            AdminAct::DeleteAccount => write!(f, "{by} deleted the account {user}"),
+            AdminAct::EraseAccount => write!(f, "{by} deleted the account {user} and its messages"),
+            AdminAct::DismissReport => write!(f, "{by} dismissed a report about {user}"),
+            AdminAct::DeleteReported => write!(f, "{by} deleted a reported message of {user}"),
+            AdminAct::AddAccount => write!(f, "{by} added the account {user}"),
+            AdminAct::Invite => write!(f, "{by} created an invitation with {value} use{plural}"),
+            AdminAct::RevokeInvitation if user.is_empty() => write!(f, "{by} revoked an invitation"),
+            AdminAct::RevokeInvitation => write!(f, "{by} revoked the password reset link for {user}"),
+            AdminAct::CreateResetLink => write!(f, "{by} created a password reset link for {user}"),
+            AdminAct::UseResetLink => match self.by {
+                Some(_) => write!(f, "The password of {user} was reset with a link from {by}"),
+                None => write!(f, "The password of {user} was reset with a link from an operator"),
+            },
+            AdminAct::SetPolicy => self.fmt_policy(by, f),
+            AdminAct::AddBot => write!(f, "{by} added the bot {user}"),
+            AdminAct::ReplaceBotToken => write!(f, "{by} replaced the token of the bot {user}"),
+            AdminAct::RevokeBotToken => write!(f, "{by} revoked the token of the bot {user}"),
+            AdminAct::DeleteMessages if user.is_empty() => write!(f, "{by} deleted {value} notice{plural} in {room}"),
+            AdminAct::DeleteMessages => write!(f, "{by} deleted {value} message{plural} of {user} in {room}"),
+            AdminAct::SetRole => match Role::from_number(value) {
+                Some(Role::Banned) => write!(f, "{by} banned {user} from {room}"),
+                Some(Role::Out) => write!(f, "{by} removed or unbanned {user} in {room}"),
+                Some(Role::Moderator) => write!(f, "{by} made {user} a moderator of {room}"),
+                Some(Role::Owner) if self.by == self.person => write!(f, "{by} took ownership of {room}"),
+                Some(Role::Member) if self.by == self.person => write!(f, "{by} joined {room}"),
+                Some(Role::Owner) => write!(f, "{by} made {user} an owner of {room}"),
+                Some(Role::Member) | None => write!(f, "{by} made {user} a member of {room}"),
+            },
+            AdminAct::ConfigureRoom => write!(f, "{by} changed the settings of {room}"),
+            AdminAct::DeleteRoom => write!(f, "{by} deleted the room {room}"),
+            AdminAct::LogOutAll => write!(f, "{by} logged out all devices"),
+            AdminAct::Import => write!(f, "{by} began an import"),
+        }
+    }
+}
+
+impl AuditEntry<'_> {
+    fn fmt_policy(&self, by: Actor<'_>, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let AuditEntry { name: room, value, .. } = *self;
+        let days = if value == 1 { "day" } else { "days" };
+        match (Setting::from_number(self.key), value) {
+            (Some(Setting::Signup), _) => match SignupMode::from_number(value) {
+                Some(SignupMode::Open) => write!(f, "{by} opened sign-up to everybody"),
+                Some(SignupMode::Invitation) => write!(f, "{by} limited sign-up to invitations"),
+                Some(SignupMode::Closed) | None => write!(f, "{by} closed sign-up"),
+            },
+            (Some(Setting::RoomCreation), 0) => write!(f, "{by} let everybody create rooms"),
+            (Some(Setting::RoomCreation), _) => write!(f, "{by} let only administrators create rooms"),
+            (Some(Setting::MessageDays), 0) if room.is_empty() => write!(f, "{by} removed the retention period"),
+            (Some(Setting::MessageDays), 0) => write!(f, "{by} removed the retention period of {room}"),
+            (Some(Setting::MessageDays), _) if room.is_empty() => {
+                write!(f, "{by} set the retention period to {value} {days}")
+            }
+            (Some(Setting::MessageDays), _) => write!(f, "{by} set the retention period of {room} to {value} {days}"),
+            (Some(Setting::DeviceDays), 0) => write!(f, "{by} turned device expiry off"),
+            (Some(Setting::DeviceDays), _) => write!(f, "{by} set unused devices to expire after {value} {days}"),
+            (Some(Setting::DefaultRoom), 0) => write!(f, "{by} removed the default room"),
+            (Some(Setting::DefaultRoom), _) => write!(f, "{by} made {room} the default room"),
+            (None, _) => write!(f, "{by} changed a setting"),
+        }
+    }
+}
