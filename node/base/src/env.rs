@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use chrono::{DateTime, Utc};
 
 /// Milliseconds from 1970 to the beginning of 2026, when this program was written. A clock that shows less is wrong.
-const WRITTEN_MS: u64 = 1_767_225_600_000;
+pub const WRITTEN_MS: u64 = 1_767_225_600_000;
 
 /// Handle to the system clocks, or to a manual clock for tests.
 #[derive(Debug, Clone, Copy)]

@@ -30,6 +30,7 @@ const LOG_KEPT_ENTRIES: u64 = 8192;
 
 /// Values of the tunables. None may exceed its value in [`Tunables::DEFAULT`], whose constants give the rationale.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Tunables {
     /// Entries between two snapshots.
     pub snapshot_entries: u64,
@@ -51,6 +52,8 @@ pub struct Tunables {
     pub outcomes_kept: usize,
     /// Idle timeout of a v2 connection.
     pub silence_ms_max: u64,
+    /// Interval at which the background tasks look for a new policy, deleted rooms and accounts, and old log entries.
+    pub maintenance_poll_ms: u64,
     /// Cost of a new Argon2id hash: memory in KiB, passes, and lanes.
     pub password_cost: (u32, u32, u32),
 }
@@ -59,7 +62,20 @@ static TUNABLES: OnceLock<Tunables> = OnceLock::new();
 
 /// The tunables of this process.
 pub fn tunables() -> &'static Tunables {
-    TUNABLES.get_or_init(|| Tunables::from_environment().unwrap_or(Tunables::DEFAULT))
+    TUNABLES.get_or_init(|| {
+        let mut tunables = Tunables::from_environment().unwrap_or(Tunables::DEFAULT);
+        // Tests that sign up thousands of users would otherwise hash for minutes.
+        if std::env::var("SAMIRA_TEST_PASSWORDS").is_ok_and(|given| given == "insecure") {
+            tunables.password_cost = (8, 1, 1);
+        }
+        tunables
+    })
+}
+
+impl Default for Tunables {
+    fn default() -> Self {
+        Tunables::DEFAULT
+    }
 }
 
 impl Tunables {
@@ -76,6 +92,8 @@ impl Tunables {
         batch_bytes_max: BATCH_BYTES_MAX,
         outcomes_kept: OUTCOMES_KEPT,
         silence_ms_max: IDLE_TIMEOUT_MS_MAX,
+        // Each time takes three lookups in small indexes.
+        maintenance_poll_ms: 5_000,
         // One of OWASP's settings, with little memory for small machines.
         password_cost: (9 << 10, 4, 1),
     };

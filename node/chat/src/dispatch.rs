@@ -4,13 +4,13 @@
 //! the session are refused, whichever node proposed them and however far that node had applied. A password change, an
 //! account deletion, and the owner's own request log devices out.
 
-use wire::replication::command::{Command, Outcome, Refusal, Writer};
+use wire::replication::command::{AdminRefusal, Command, Outcome, Refusal, Writer};
 use wire::replication::op::{Auth, RawOp};
 
 use crate::dedup::{self, SeqCheck};
 use crate::features::accounts::{self, password_digest};
-use crate::features::{AnyOp, gaps, join_codes, messages, nodes, rooms, sessions};
-use crate::rule::{Context, Rejection, RuleResult, live};
+use crate::features::{AnyOp, admin, audit, gaps, join_codes, nodes, retention, rooms, sessions};
+use crate::rule::{Context, Rejection, RuleResult, live, refuse};
 use crate::state::{Change, Rows, State};
 
 /// Epoch of all devices. A device never restarts its sequence numbers.
@@ -32,9 +32,18 @@ pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>)
         Command::ExpireDevices { ref devices, unused_ms } => sessions::end_unused(state, at, devices, unused_ms),
         Command::SkipNumbers { ref gap_id } => gaps::skip_numbers(state, gap_id),
         Command::SetCaStage { certificate, stage } => nodes::set_ca_stage(state, certificate, stage),
-        Command::ExpireMessages { ref messages, age_ms } => messages::delete_old(state, at, messages, age_ms),
+        Command::ExpireMessages { ref messages, age_ms } => {
+            retention::expire_with_tombstones(state, at, messages, age_ms)
+        }
         Command::LogOutAll => accounts::log_out_all(state, at),
         Command::PurgeRoom { room } => rooms::settings::purge(state, room),
+        Command::Expire { conversation, now_ms, default_days } => {
+            retention::expire(state, conversation, now_ms.min(at.time_ms), default_days)
+        }
+        Command::EraseMessages { user, ref messages, is_last } => {
+            admin::accounts::erase(state, user, messages, is_last)
+        }
+        Command::SetWeb { replaces, value } => nodes::set_web(state, replaces, value),
     })
 }
 
@@ -47,7 +56,9 @@ fn into_outcome<E>(result: Result<Outcome, Rejection<E>>) -> Result<Outcome, E> 
 }
 
 fn write<S: State>(state: &mut S, at: Context, auth: Auth, raw: RawOp<'_>) -> RuleResult<S> {
-    let at = Context { user: authenticate(state, auth)?, ..at };
+    // Earlier ops act for the account that the operator names, and so must refuse one that does not exist.
+    let is_for_nobody = auth == audit::OPERATOR && (audit::SINCE..=at.cluster_version).contains(&raw.since());
+    let at = Context { user: if is_for_nobody { 0 } else { authenticate(state, auth)? }, ..at };
     // An op above the entry's cluster version counts as unknown, as it is to builds of that version.
     let op = AnyOp::decode(raw).filter(|op| raw.since() <= at.cluster_version && op.authorize(auth));
     match auth {
@@ -72,7 +83,10 @@ fn authenticate<S: State>(state: &S, auth: Auth) -> Result<u64, Rejection<S::Err
             Some(_) | None => Err(Rejection::Refused(Refusal::DeviceGone)),
         },
         Auth::Password { user, digest } => match state.password_hash(user)? {
-            Some(hash) if password_digest(&hash) == digest => Ok(user),
+            Some(hash) if password_digest(&hash) == digest => {
+                // A suspended account has no devices, so this one check keeps it out of every dialect.
+                if live(state, user)?.flags.suspended { refuse(AdminRefusal::Suspended) } else { Ok(user) }
+            }
             Some(_) => Err(Rejection::Refused(Refusal::PasswordChanged)),
             None => Err(Rejection::Refused(Refusal::NoSuchUser)),
         },

@@ -12,6 +12,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use wire::v2::request::Block;
+
 use crate::room::{Notice, Room};
 use crate::state::{Change, Person, Revocation, Rows};
 
@@ -105,6 +107,11 @@ pub enum EffectKind {
         /// The room as it is afterwards.
         room: Arc<Room>,
     },
+    /// The floor of a room has risen for all members.
+    RoomFloor {
+        /// Id of the room.
+        conversation: u64,
+    },
     /// A user's role or floor in a room has changed. Only that user is notified, but leaving has an effect even
     /// if they have no session, because others may no longer see their presence.
     Membership {
@@ -131,6 +138,14 @@ pub enum EffectKind {
     Records {
         /// User id of the owner.
         user: u64,
+    },
+    /// A user has blocked or unblocked another, which is also a change of their records. The audience has both, because
+    /// presence ends or begins in both directions. Only `user` may be told.
+    Block {
+        /// Id of the user whose record has changed.
+        user: u64,
+        /// Id of the other user.
+        other: u64,
     },
     /// A device was logged out.
     DeviceRevoked {
@@ -167,10 +182,12 @@ impl fmt::Debug for EffectKind {
             EffectKind::Conversation { conversation } => write!(f, "Conversation({conversation})"),
             EffectKind::Person(ref person) => write!(f, "Person({})", person.user),
             EffectKind::Room { conversation, .. } => write!(f, "Room({conversation})"),
+            EffectKind::RoomFloor { conversation } => write!(f, "RoomFloor({conversation})"),
             EffectKind::Membership { conversation, user, .. } => write!(f, "Membership({conversation}, {user})"),
             EffectKind::RoomRead { conversation, read } => write!(f, "RoomRead({conversation}, {read})"),
             EffectKind::Account { user } => write!(f, "Account({user})"),
             EffectKind::Records { user } => write!(f, "Records({user})"),
+            EffectKind::Block { user, other } => write!(f, "Block({user}, {other})"),
             EffectKind::DeviceRevoked { user, device, why } => write!(f, "DeviceRevoked({user}, {device}, {why:?})"),
             EffectKind::MembersChanged => f.write_str("MembersChanged"),
         }
@@ -304,6 +321,9 @@ impl Effects {
             Change::RoomSet { id: conversation, room, touched: Some(_) } => {
                 (self.members(state, conversation)?, EffectKind::Room { conversation, room: Arc::new(room.clone()) })
             }
+            Change::RoomFloorRaised { room: conversation, .. } => {
+                (self.members(state, conversation)?, EffectKind::RoomFloor { conversation })
+            }
             Change::MembershipSet { room: conversation, user, membership, .. } => {
                 let is_member = membership.role.is_member();
                 (self.filter_present(&[user]), EffectKind::Membership { conversation, user, is_member })
@@ -328,7 +348,12 @@ impl Effects {
                 let (contacts, _) = self.filter_present(&state.contacts(user)?);
                 ((contacts, Scope::Everybody), EffectKind::Person(Arc::new(person)))
             }
-            Change::ViewLimitSet { id: user, .. } => (self.filter_present(&[user]), EffectKind::Account { user }),
+            Change::ViewLimitSet { id: user, .. } | Change::FlagsSet { id: user, .. } => {
+                (self.filter_present(&[user]), EffectKind::Account { user })
+            }
+            Change::RecordSet { owner: user, name: Block::TABLE, key: other, .. } => {
+                (self.filter_present(&[user.min(other), user.max(other)]), EffectKind::Block { user, other })
+            }
             Change::RecordSet { owner: user, .. } => (self.filter_present(&[user]), EffectKind::Records { user }),
             Change::DeviceRevoked { id: device, user, why, .. } => {
                 (self.filter_present(&[user]), EffectKind::DeviceRevoked { user, device, why })
@@ -336,6 +361,14 @@ impl Effects {
             Change::UserAdded { .. }
             | Change::RoomSet { touched: None, .. }
             | Change::RoomPurged { .. }
+            | Change::MessagesExpired { .. }
+            | Change::PolicySet { .. }
+            | Change::InvitationSet { .. }
+            | Change::InvitationsDropped(_)
+            | Change::ReportAdded(_)
+            | Change::ReportDropped(_)
+            | Change::Audited(_)
+            | Change::ImportAdvanced { .. }
             | Change::PasswordSet { .. }
             | Change::DeviceAdded { .. }
             | Change::LegacyDeviceAdded { .. }
@@ -354,6 +387,7 @@ impl Effects {
             | Change::NodeRemoved { .. }
             | Change::NodeKeySet { .. }
             | Change::CaSet { .. }
+            | Change::WebSet { .. }
             | Change::JoinCodesCleared
             | Change::OrphanKeysDropped => return Ok(()),
         };

@@ -10,7 +10,7 @@
 //! Reading order:
 //!
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
-//! * [`room`]: the rows of rooms.
+//! * [`room`], [`admin`]: the rows of rooms and of administration.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
 //! * [`dispatch`]: from a command to its rule, with the authentication of writes.
 //! * [`op`]: the trait that every write implements.
@@ -37,6 +37,7 @@
 // A wildcard arm would give a new command, change or credential a silent default.
 #![deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
 
+pub mod admin;
 pub mod apply;
 pub mod dedup;
 mod dispatch;

@@ -34,6 +34,11 @@ impl Table {
         state.record(owner, self.name, key)
     }
 
+    /// Number of a user's keys that have a value.
+    pub fn len<S: State>(self, state: &S, owner: u64) -> Result<u64, S::Error> {
+        state.record_count(owner, self.name)
+    }
+
     /// Sets the value of a user's key. If it has that value already, nothing is written and no change number is used.
     pub fn put<S: State>(self, state: &mut S, owner: u64, key: u64, value: u64) -> Result<(), S::Error> {
         if self.get(state, owner, key)? == value {

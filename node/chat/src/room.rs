@@ -24,6 +24,24 @@ pub struct Room {
     pub size: u64,
     /// Number of the last change of the settings, which do not include the size.
     pub changed: u64,
+    /// Retention of the room's messages. Cluster version 3 had none, so the default stays out of the state hash.
+    #[serde(skip_serializing_if = "Retention::is_none")]
+    pub retention: Retention,
+}
+
+/// Retention period of a room, and how far its messages have expired.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct Retention {
+    /// Days after which messages are deleted, unless the cluster's period is shorter; 0 for no period of its own.
+    pub days: u64,
+    /// Messages up to this number have expired. No member's floor is lower.
+    pub floor: u64,
+}
+
+impl Retention {
+    fn is_none(&self) -> bool {
+        *self == Retention::default()
+    }
 }
 
 /// Stage in the life of a room.
@@ -43,7 +61,8 @@ pub enum RoomState {
 pub struct Membership {
     /// Role of the user.
     pub role: Role,
-    /// The user sees nothing about messages up to this number. It never decreases.
+    /// The user sees nothing about messages up to this number. It never decreases, and storage reads it as at least
+    /// [`Retention::floor`].
     pub floor: u64,
     /// Messages up to this number are read. Never below `floor`.
     pub read: u64,

@@ -3,14 +3,14 @@
 use std::rc::Rc;
 
 use wire::limits::{NAME_CHARS_MAX, NAME_KEY_BYTES_MAX};
-use wire::replication::command::{Outcome, Refusal, Writer};
+use wire::replication::command::{AdminRefusal, Outcome, Refusal, Writer};
 
 use crate::state::{Lookup, Rows, State, User};
 
 /// Context of a command in the log.
 #[derive(Debug, Clone, Copy)]
 pub struct Context {
-    /// Id of the live account that a write acts for. 0 for an anonymous write and for a cluster command.
+    /// Id of the live account that a write acts for. 0 for an anonymous write, an operator and a cluster command.
     pub user: u64,
     /// Time of the batch in milliseconds since 1970, by the leader's clock.
     pub time_ms: u64,
@@ -39,6 +39,16 @@ impl<E> From<E> for Rejection<E> {
 
 /// Result of a rule.
 pub type RuleResult<S> = Result<Outcome, Rejection<<S as State>::Error>>;
+
+/// Refuses a write for a reason of administration.
+pub(crate) fn refuse<T, E>(why: AdminRefusal) -> Result<T, Rejection<E>> {
+    Err(Rejection::Refused(Refusal::Admin(why)))
+}
+
+/// Refuses the write unless `condition` holds.
+pub(crate) fn require<E>(condition: bool, otherwise: impl Into<Refusal>) -> Result<(), Rejection<E>> {
+    if condition { Ok(()) } else { Err(Rejection::Refused(otherwise.into())) }
+}
 
 /// The number of the next change.
 pub(crate) fn change_number<S: State>(state: &S) -> u64 {

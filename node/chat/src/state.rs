@@ -4,197 +4,18 @@
 //! happens to the state. Storage may buffer changes, such as the counters of a conversation, until its transaction
 //! ends. Its own lookups must already see them.
 
+mod rows;
+
 use std::ops::Deref;
 use std::rc::Rc;
 
-use serde::{Deserialize, Serialize};
-use wire::replication::command::{CaStage, Outcome, Writer};
+use serde::Serialize;
+use wire::replication::command::{CaStage, Writer};
+use wire::v2::admin::Setting;
 
+pub use self::rows::*;
+use crate::admin::{AuditRow, Flags, ImportProgress, Invitation, InvitationFilter, Report};
 use crate::room::{Membership, Notice, Room};
-
-/// The parts of an account that the rules need.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct User {
-    /// Name of the account. A deleted account keeps it.
-    pub name: String,
-    /// Whether the account exists. False once it was deleted.
-    pub live: bool,
-    /// Number of unread messages that one request of a legacy client returns.
-    pub view_limit: u32,
-}
-
-/// Somebody who has, or had, an account, as others see them.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Person {
-    /// Id of the account.
-    pub user: u64,
-    /// User name. A deleted account keeps it.
-    pub username: String,
-    /// Nickname that the person has chosen.
-    pub nickname: String,
-    /// Whether the account exists.
-    pub live: bool,
-}
-
-/// Keys that the state stores beside a user name. The proposing node computes them, because the Unicode tables differ
-/// between builds. Each has at most [`wire::limits::NAME_KEY_BYTES_MAX`] bytes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NameKeys<'a> {
-    /// Lookup key of the name.
-    pub fold: &'a str,
-    /// Confusable skeleton of the name, which is the same for names that look alike.
-    pub skeleton: &'a str,
-    /// Text that searches compare.
-    pub search: &'a str,
-}
-
-/// The parts of a conversation that the rules need.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Conversation {
-    /// Text id of the conversation for legacy clients.
-    pub legacy_id: String,
-    /// User ids of the members, ascending. A notebook has one, a direct conversation two.
-    pub members: Vec<u64>,
-}
-
-/// Location and time of a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct MessageLocation {
-    /// Id of the conversation.
-    pub conversation: u64,
-    /// Number of the message in the conversation.
-    pub number: u64,
-    /// Time at which it was stored, in milliseconds since 1970, by the leader's clock.
-    pub time_ms: u64,
-}
-
-/// A member's delivery and read receipts in a conversation, and how far their view is cleared.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct MemberReceipts {
-    /// Messages up to this number are on a device of the member.
-    pub delivered: u64,
-    /// Messages up to this number were read.
-    pub read: u64,
-    /// Messages up to this number are gone from the member's own view.
-    pub cleared: u64,
-}
-
-/// A device on which somebody is, or was, logged in.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Device {
-    /// User id of the owner.
-    pub user: u64,
-    /// Whether somebody is logged in on the device. False for good after the logout.
-    pub live: bool,
-    /// Whether the device represents the legacy clients at one address. Such a device has no tokens.
-    pub legacy: bool,
-    /// Time of the last recorded use, in milliseconds since 1970.
-    pub seen_ms: u64,
-}
-
-/// Reason for the logout of a device. A connected device receives it; the state does not store it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Revocation {
-    /// The user requested it, on this device or another one.
-    Asked,
-    /// The password was changed.
-    PasswordChanged,
-    /// The account was deleted.
-    AccountDeleted,
-    /// The user had too many devices, and this one was the least recently used.
-    Evicted,
-    /// A retired token of the device was reused.
-    TokenReused,
-    /// Nobody had used the device for a long time.
-    Unused,
-    /// An operator logged out all devices.
-    Operator,
-}
-
-/// Role of a device's token. The documentation of [`crate::features::devices`] explains the roles.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub enum TokenRole {
-    /// The newest token that was used.
-    Current,
-    /// An unused successor of the current token. The reply with it may be under way, or lost.
-    Pending,
-    /// A token that is no longer valid. Its reuse means that two parties hold the device's tokens.
-    Retired,
-    /// Not a token, but the incarnation of the client process that received the newest token.
-    Incarnation,
-    /// Not a token, but the digest of the prefix that the device's tokens share.
-    Family,
-}
-
-/// A token of a device.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Token {
-    /// SHA-256 of the token.
-    pub hash: [u8; 32],
-    /// Role of the token.
-    pub role: TokenRole,
-    /// Order among the device's tokens. Each token that takes a role gets a higher rank than all before.
-    pub rank: u64,
-}
-
-/// Position of a writer in its sequence of commands.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Position {
-    /// Newest epoch of the writer.
-    pub epoch: u64,
-    /// Last sequence number of that epoch that was applied, 0 before the first.
-    pub last_seq: u64,
-}
-
-/// Outcomes of consecutive sequence numbers, cached to answer retries.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeptRun {
-    /// Sequence number of the first outcome.
-    pub first_seq: u64,
-    /// Outcomes from `first_seq` on, one per sequence number.
-    pub outcomes: Vec<Outcome>,
-}
-
-/// A one-time join code.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct JoinCode {
-    /// End of validity in milliseconds since 1970, UTC.
-    pub expires_ms: u64,
-    /// Id of the node that has used the code, if any.
-    pub used_by: Option<u64>,
-}
-
-/// A certificate authority of the cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KnownCa {
-    /// Certificate of the CA, DER.
-    pub certificate: Vec<u8>,
-    /// Stage of the CA in a rotation.
-    pub stage: CaStage,
-}
-
-/// A node that was removed from the cluster.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct RemovedNode {
-    /// Name of the node.
-    pub name: String,
-    /// Name of the server on which an operator requested the removal.
-    pub by: String,
-    /// Time of the removal in milliseconds since 1970, UTC.
-    pub time_ms: u64,
-}
-
-/// Ids of the next new rows.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub struct NextIds {
-    /// Id of the next account.
-    pub user: u64,
-    /// Id of the next conversation.
-    pub conversation: u64,
-    /// Id of the next message, counted over the whole cluster. Every other change that a user may see takes its number
-    /// from here, too.
-    pub message: u64,
-}
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.
 pub trait Lookup {
@@ -232,6 +53,15 @@ pub trait Lookup {
 
     /// Id of the conversation with this text id.
     fn conversation_by_legacy_id(&self, legacy_id: &str) -> Result<Option<u64>, Self::Error>;
+
+    /// Value of a setting of the cluster; `None` until it is first set.
+    fn policy(&self, setting: Setting) -> Result<Option<u64>, Self::Error>;
+
+    /// The invitation or reset link with this digest. It may have expired.
+    fn invitation(&self, digest: &[u8; 32]) -> Result<Option<Invitation>, Self::Error>;
+
+    /// Ids of the live administrators who are not suspended, in ascending order.
+    fn admins(&self) -> Result<Vec<u64>, Self::Error>;
 }
 
 /// The rows of the state as one transaction sees them. All methods return an error only if storage fails.
@@ -325,8 +155,36 @@ pub trait Rows: Lookup + Sized {
     /// The active CA and its successor, in this order. Empty until the first CA rotation starts.
     fn known_cas(&self) -> Result<Vec<KnownCa>, Self::Error>;
 
+    /// Revision of the record for browsers, 0 if there is none.
+    fn web_revision(&self) -> Result<u64, Self::Error>;
+
     /// Value of a user's key in the small table `name`, or 0 if it has none. Rules use [`crate::records::Table`].
     fn record(&self, owner: u64, name: &str, key: u64) -> Result<u64, Self::Error>;
+
+    /// Number of a user's keys in the small table `name` that have a value.
+    fn record_count(&self, owner: u64, name: &str) -> Result<u64, Self::Error>;
+
+    /// Whether an account was ever created.
+    fn has_accounts(&self) -> Result<bool, Self::Error>;
+
+    /// Number of invitations to sign up that are still valid at `time_ms`.
+    fn invitation_count(&self, time_ms: u64) -> Result<u64, Self::Error>;
+
+    /// Text of a message, or `None` if it was deleted or never sent.
+    fn text(&self, conversation: u64, number: u64) -> Result<Option<String>, Self::Error>;
+
+    /// The open report with this id.
+    fn report(&self, id: u64) -> Result<Option<Report>, Self::Error>;
+
+    /// Reporter, conversation and message number of each open report.
+    fn reported(&self) -> Result<Vec<(u64, u64, u64)>, Self::Error>;
+
+    /// The highest number up to which a conversation's messages were stored before `before_ms`, with at most `count_max`
+    /// undeleted ones. `None` if no row, message or tombstone, is that old.
+    fn expired_upto(&self, conversation: u64, before_ms: u64, count_max: u32) -> Result<Option<u64>, Self::Error>;
+
+    /// The import of the file with this digest, if it has begun.
+    fn import(&self, digest: &[u8; 32]) -> Result<Option<ImportProgress>, Self::Error>;
 
     /// Stores one change.
     fn store(&mut self, change: &Change<'_>) -> Result<(), Self::Error>;
@@ -688,11 +546,74 @@ pub enum Change<'a> {
         /// Name or topic, where the notice has one.
         text: &'a str,
     },
-    /// The oldest messages and tombstones of a deleted room are removed without a trace.
+    /// The oldest rows of a deleted room, messages and tombstones, are removed.
     RoomPurged {
         /// Id of the room.
         room: u64,
         /// Most messages, and most tombstones, that are removed.
         count_max: u32,
+    },
+    /// An account has other flags.
+    FlagsSet {
+        /// Id of the account.
+        id: u64,
+        /// The flags as they are afterwards.
+        flags: Flags,
+        /// Number of this change.
+        changed: u64,
+    },
+    /// A setting of the cluster is set.
+    PolicySet {
+        /// The setting.
+        setting: Setting,
+        /// Its new value.
+        value: u64,
+    },
+    /// An invitation or reset link is new, or has fewer uses left.
+    InvitationSet {
+        /// SHA-256 of its code.
+        digest: &'a [u8; 32],
+        /// The invitation as it is afterwards.
+        invitation: &'a Invitation,
+    },
+    /// Invitations and reset links are removed, if there are any.
+    InvitationsDropped(InvitationFilter<'a>),
+    /// A new report, under an id above all earlier ones.
+    ReportAdded(&'a Report),
+    /// The report with this id is removed.
+    ReportDropped(u64),
+    /// A new row of the audit log. The oldest of its class is removed beyond [`wire::limits::AUDIT_ROWS_MAX`].
+    Audited(AuditRow<'a>),
+    /// The oldest rows of a conversation or room, messages and tombstones, are removed.
+    MessagesExpired {
+        /// Id of the conversation or room.
+        conversation: u64,
+        /// Only rows up to this number are removed.
+        upto: u64,
+        /// Most messages, and most tombstones, that are removed.
+        count_max: u32,
+    },
+    /// The floor of a room has risen, because its messages have expired.
+    RoomFloorRaised {
+        /// Id of the room.
+        room: u64,
+        /// New value of [`Retention::floor`](crate::room::Retention::floor).
+        floor: u64,
+        /// Number of this change.
+        changed: u64,
+    },
+    /// An import has begun or advanced. [`NextIds`] rise above the ids that it has reserved.
+    ImportAdvanced {
+        /// SHA-256 of its file.
+        digest: &'a [u8; 32],
+        /// The import as it is afterwards.
+        progress: ImportProgress,
+    },
+    /// The certificates and URLs for browsers are replaced.
+    WebSet {
+        /// Number of such changes so far, this one included.
+        revision: u64,
+        /// The encoded record.
+        value: &'a [u8],
     },
 }

@@ -8,8 +8,8 @@ use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
 
 use super::import;
+use super::machine::progress::Progress;
 use super::machine::state_snapshot;
-use super::machine::state_tx::Progress;
 use super::schema::{self, OpenError};
 use super::tables::roster;
 

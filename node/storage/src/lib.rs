@@ -20,6 +20,7 @@
 //! * [`raft_log`]: the Raft log in `log.db`.
 //! * [`machine`], [`tables`], [`schema`]: the apply thread, and the rows and migrations of `state.db`.
 //! * [`import`]: conversion of a pre-release backup.
+//! * [`original`]: reader of a database of the original system.
 //! * [`query`], [`inspect`]: read-only queries.
 //! * [`machine::snapshot`]: Raft snapshot files.
 //! * `sqlite`: helpers for both databases.
@@ -33,6 +34,7 @@ pub mod free_space;
 pub mod import;
 pub mod inspect;
 pub mod machine;
+pub mod original;
 pub mod query;
 pub mod raft_log;
 mod schema;

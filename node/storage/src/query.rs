@@ -3,25 +3,30 @@
 //! A reader sees the last committed transaction. The caller makes sure with a read barrier that this is fresh enough.
 //!
 //! This file has the queries of the legacy dialect. Those of v2 are in [`people`], [`devices`], [`conversations`],
-//! [`rooms`], [`timeline`] and [`sync`].
+//! [`rooms`], [`timeline`], [`sync`] and [`admin`].
 
+pub mod admin;
 mod codes;
 pub mod conversations;
 pub mod devices;
+pub mod maintenance;
 pub mod people;
 pub mod rooms;
 pub mod sync;
 pub mod timeline;
+pub mod transfer;
 
 use std::ops::Range;
 use std::path::Path;
 use std::rc::Rc;
 
+use chat_state::admin::Invitation;
 use chat_state::state::{Conversation, Lookup, User};
 use rusqlite::{Connection, params};
 use wire::replication::entry::LogId;
+use wire::v2::admin::Setting;
 
-use super::machine::state_tx::Progress;
+use super::machine::progress::Progress;
 use super::schema::{self, OpenError};
 use super::tables::rows::{self, Prepared, sql, u64_at};
 
@@ -45,10 +50,14 @@ pub struct Account {
     pub name: String,
     /// Nickname of the account.
     pub nickname: String,
-    /// Password hash, Argon2id in PHC text form.
+    /// Password hash: Argon2id in PHC text form, or the digest of a bot's token.
     pub password_hash: String,
     /// Number of unread messages that one request returns.
     pub view_limit: u32,
+    /// Whether logins are refused.
+    pub suspended: bool,
+    /// Time at which the password was set with a reset link, in milliseconds since 1970; 0 if it was not.
+    pub reset_ms: u64,
 }
 
 /// Leaves out the password hash, which must not be logged.
@@ -160,7 +169,7 @@ impl StateReader {
     /// The live account with this name.
     pub fn account(&self, name: &str) -> Result<Option<Account>, QueryError> {
         Ok(self.find_one(
-            "SELECT id, name, nickname, password_hash, view_limit FROM users
+            "SELECT id, name, nickname, password_hash, view_limit, suspended, reset_ms FROM users
              WHERE name = ?1 AND deleted_ms IS NULL",
             [name],
             |row| {
@@ -170,6 +179,8 @@ impl StateReader {
                     nickname: row.get(2)?,
                     password_hash: row.get(3)?,
                     view_limit: row.get(4)?,
+                    suspended: row.get(5)?,
+                    reset_ms: u64_at(row, 6)?,
                 })
             },
         )?)
@@ -325,5 +336,17 @@ impl Lookup for StateReader {
 
     fn conversation_by_legacy_id(&self, legacy_id: &str) -> Result<Option<u64>, QueryError> {
         Ok(rows::conversation_by_legacy_id(&self.connection, legacy_id)?)
+    }
+
+    fn policy(&self, setting: Setting) -> Result<Option<u64>, QueryError> {
+        Ok(super::tables::admin::policy(&self.connection, setting)?)
+    }
+
+    fn invitation(&self, digest: &[u8; 32]) -> Result<Option<Invitation>, QueryError> {
+        Ok(super::tables::admin::invitation(&self.connection, digest)?)
+    }
+
+    fn admins(&self) -> Result<Vec<u64>, QueryError> {
+        Ok(super::tables::admin::admins(&self.connection)?)
     }
 }

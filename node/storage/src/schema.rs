@@ -22,7 +22,12 @@ const APPLICATION_ID: i32 = 0x536d_7261;
 pub(super) const BASELINE_VERSION: u32 = 14;
 
 /// The baseline schema, followed by one migration per later format version. Released steps never change.
-pub(super) const MIGRATIONS: &[&str] = &[include_str!("schema/baseline.sql"), include_str!("schema/rooms.sql")];
+pub(super) const MIGRATIONS: &[&str] = &[
+    include_str!("schema/baseline.sql"),
+    include_str!("schema/rooms.sql"),
+    include_str!("schema/admin.sql"),
+    include_str!("schema/web.sql"),
+];
 
 /// Newest format that this build knows.
 pub(super) const VERSION: u32 = BASELINE_VERSION + MIGRATIONS.len() as u32 - 1;
@@ -168,7 +173,7 @@ pub(super) fn prepare_writer(path: &Path, connection: &mut Connection) -> Result
         .map_err(sqlite)?;
     // No checkpoint on close either, because the last fsync may have failed. The next start-up checkpoints everything.
     connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true).map_err(sqlite)?;
-    connection.set_prepared_statement_cache_capacity(96);
+    connection.set_prepared_statement_cache_capacity(128);
     migrate(connection, MIGRATIONS).map_err(sqlite)
 }
 
@@ -195,7 +200,7 @@ pub(super) fn open_any_version(path: &Path, name: &Path) -> Result<Connection, O
              PRAGMA cache_size = -{READER_CACHE_KIB};"
         ))
         .map_err(sqlite)?;
-    connection.set_prepared_statement_cache_capacity(96);
+    connection.set_prepared_statement_cache_capacity(128);
     Ok(connection)
 }
 

@@ -1,89 +1,19 @@
-//! Accounts: sign-up, passwords and deletion.
+//! Accounts: passwords and deletion.
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use wire::limits::{NAME_RESERVATION_MS, VIEW_LIMIT_DEFAULT};
-use wire::names::{Keys, search_key};
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::{AdminRefusal, Outcome};
 use wire::replication::op::Auth;
+use wire::v2::admin::AdminAct;
 
-use super::{addresses, devices, rooms};
-use crate::op::{Cost, EncodedOp, Op};
-use crate::rule::{Context, Rejection, RuleResult, change_number, key_is_bounded, name_is_bounded};
-use crate::state::{Change, Lookup, NameKeys, Revocation, Rows, State};
+use super::{addresses, audit, devices, rooms};
+use crate::admin::{Flags, InvitationFilter, Subject};
+use crate::op::{Cost, Op};
+use crate::rule::{Context, Rejection, RuleResult, change_number, live, require};
+use crate::state::{Change, Lookup, Revocation, Rows, State};
 
 /// Largest password hash in bytes. An Argon2id PHC text takes about a hundred.
-const PASSWORD_HASH_BYTES_MAX: usize = 256;
-
-/// Creates an account. It is refused if the name collides with that of another account, or of a recently deleted one.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Signup<'a> {
-    /// User name.
-    pub username: &'a str,
-    /// Keys of the user name.
-    #[serde(borrow)]
-    pub keys: NameKeys<'a>,
-    /// Name that others see.
-    pub nickname: &'a str,
-    /// Search key of the nickname.
-    pub nickname_search: &'a str,
-    /// Password hash: Argon2id in PHC text form.
-    pub password_hash: &'a str,
-}
-
-impl Signup<'_> {
-    /// Encodes a sign-up with the keys of its names. The caller has checked that the names are allowed.
-    pub fn with_keys(username: &str, nickname: &str, password_hash: &str) -> EncodedOp {
-        let Keys { fold, skeleton, search } = &Keys::of(username);
-        let keys = NameKeys { fold, skeleton, search };
-        EncodedOp::new(&Signup { username, keys, nickname, nickname_search: &search_key(nickname), password_hash })
-    }
-}
-
-impl Op for Signup<'_> {
-    fn cost(&self) -> Cost {
-        Cost { needs_free_space: true, ..Cost::SMALL }
-    }
-
-    fn authorize(&self, auth: Auth) -> bool {
-        matches!(auth, Auth::Anonymous)
-    }
-
-    fn validate(&self) -> bool {
-        let NameKeys { fold, skeleton, search } = self.keys;
-        [self.username, self.nickname].into_iter().all(name_is_bounded)
-            && [fold, skeleton, search, self.nickname_search].into_iter().all(key_is_bounded)
-            && self.password_hash.len() <= PASSWORD_HASH_BYTES_MAX
-    }
-
-    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let Signup { username: name, keys, nickname, nickname_search, password_hash } = *self;
-        // The name of a deleted account stays reserved for a while. Otherwise messages for that person would reach
-        // somebody else.
-        let since_ms = at.time_ms.saturating_sub(NAME_RESERVATION_MS);
-        let colliding = state.users_colliding(name, (keys.fold, keys.skeleton), since_ms)?;
-        // The exact name is looked up too, because another build may have computed other keys for it.
-        if !colliding.is_empty() || state.user_named(name)?.is_some() {
-            return Err(Rejection::Refused(Refusal::NameTaken));
-        }
-        let (id, view_limit, time_ms) = (state.next_ids().user, VIEW_LIMIT_DEFAULT, at.time_ms);
-        state.write(&Change::UserAdded {
-            id,
-            name,
-            keys,
-            nickname,
-            nickname_search,
-            password_hash,
-            view_limit,
-            time_ms,
-        })?;
-        Ok(Outcome::UserCreated { user: id })
-    }
-
-    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
-        Ok(false)
-    }
-}
+pub(crate) const PASSWORD_HASH_BYTES_MAX: usize = 256;
 
 /// Sets the password, and logs the user out everywhere.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,8 +36,8 @@ impl Op for SetPassword<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        state.write(&Change::PasswordSet { id: at.user, password_hash: self.password_hash })?;
-        log_out_everywhere(state, at, at.user, Revocation::PasswordChanged)?;
+        require(!live(state, at.user)?.flags.bot, AdminRefusal::IsBot)?;
+        set_password(state, at, at.user, self.password_hash, Revocation::PasswordChanged)?;
         Ok(Outcome::Done)
     }
 
@@ -116,7 +46,7 @@ impl Op for SetPassword<'_> {
     }
 }
 
-/// Deletes the account. It leaves all rooms, its messages stay, and its name is reserved for [`NAME_RESERVATION_MS`].
+/// Deletes the account. It leaves all rooms, its messages stay, and its name is reserved for `NAME_RESERVATION_MS`.
 ///
 /// A device is enough to authorize it, because the request of a legacy client carries no password.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -136,10 +66,8 @@ impl Op for DeleteAccount {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        log_out_everywhere(state, at, at.user, Revocation::AccountDeleted)?;
-        rooms::roles::leave_all(state, at.user)?;
-        let changed = change_number(state);
-        state.write(&Change::UserDeleted { id: at.user, time_ms: at.time_ms, changed })?;
+        require_other_admin(state, at.user)?;
+        delete(state, at, at.user)?;
         Ok(Outcome::Done)
     }
 
@@ -148,15 +76,72 @@ impl Op for DeleteAccount {
     }
 }
 
+/// Sets the password of a live account, logs it out everywhere, and voids its reset link.
+pub(crate) fn set_password<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    password_hash: &str,
+    why: Revocation,
+) -> Result<(), Rejection<S::Error>> {
+    state.write(&Change::PasswordSet { id: user, password_hash })?;
+    log_out_everywhere(state, at, user, why)?;
+    drop_invitations(state, at, InvitationFilter::ResetOf(user))?;
+    let reset_ms = if why == Revocation::PasswordReset { at.time_ms } else { 0 };
+    Ok(change_flags(state, user, |flags| flags.reset_ms = reset_ms)?)
+}
+
+/// Deletes a live account.
+pub(crate) fn delete<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
+    log_out_everywhere(state, at, user, Revocation::AccountDeleted)?;
+    drop_invitations(state, at, InvitationFilter::ResetOf(user))?;
+    drop_invitations(state, at, InvitationFilter::MadeBy(user))?;
+    rooms::roles::leave_all(state, user)?;
+    let changed = change_number(state);
+    state.write(&Change::UserDeleted { id: user, time_ms: at.time_ms, changed })
+}
+
+/// Refuses to take away the last administrator.
+pub(crate) fn require_other_admin<S: State>(state: &S, user: u64) -> Result<(), Rejection<S::Error>> {
+    require(state.admins()? != [user], AdminRefusal::LastAdmin)
+}
+
+/// Changes the flags of an account. Nothing is written if they stay the same.
+pub(crate) fn change_flags<S: State>(state: &mut S, id: u64, change: impl FnOnce(&mut Flags)) -> Result<(), S::Error> {
+    let Some(account) = state.user(id)? else { return Ok(()) };
+    let mut flags = account.flags;
+    change(&mut flags);
+    if flags == account.flags {
+        return Ok(());
+    }
+    let changed = change_number(state);
+    state.write(&Change::FlagsSet { id, flags, changed })
+}
+
+/// Removes invitations. Earlier cluster versions have none, and their state hash must not see this change.
+pub(crate) fn drop_invitations<S: State>(
+    state: &mut S,
+    at: Context,
+    which: InvitationFilter<'_>,
+) -> Result<(), S::Error> {
+    if at.cluster_version < audit::SINCE { Ok(()) } else { state.write(&Change::InvitationsDropped(which)) }
+}
+
 pub(crate) fn log_out_all<S: State>(state: &mut S, at: Context) -> RuleResult<S> {
     for user in state.logged_in_users()? {
         log_out_everywhere(state, at, user, Revocation::Operator)?;
     }
+    audit::record(state, at, AdminAct::LogOutAll, Subject::default())?;
     Ok(Outcome::Done)
 }
 
 /// Logs out all devices of a user, and ends the logins that are bound to an address.
-fn log_out_everywhere<S: State>(state: &mut S, at: Context, user: u64, why: Revocation) -> Result<(), S::Error> {
+pub(crate) fn log_out_everywhere<S: State>(
+    state: &mut S,
+    at: Context,
+    user: u64,
+    why: Revocation,
+) -> Result<(), S::Error> {
     for device in state.live_devices(user)? {
         devices::log_out(state, at, user, device, why)?;
     }

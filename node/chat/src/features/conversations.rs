@@ -6,6 +6,7 @@ use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::Code;
 
+use super::blocks::refuse_if_either_blocks;
 use crate::op::{Cost, Invalid, Op};
 use crate::resolve::free_id;
 use crate::rule::{Context, Rejection, RuleResult, change_number, live, name_is_bounded};
@@ -35,7 +36,8 @@ impl Op for OpenConversation<'_> {
         let Some(other) = state.user_named(self.other)? else {
             return Err(Rejection::Refused(Refusal::PeerGone { name: self.other.to_owned() }));
         };
-        let id = direct_with(state, at, other)?;
+        // A block hides no earlier messages, so the conversation can still be opened.
+        let id = state.direct(at.user, other)?.map_or_else(|| direct_with(state, at, other), Ok)?;
         let conversation = state.conversation(id)?.ok_or(Rejection::Refused(Refusal::NoSuchConversation))?;
         Ok(Outcome::Conversation { id, legacy_id: conversation.legacy_id.clone() })
     }
@@ -56,18 +58,15 @@ pub fn check_peer_name(name: &str) -> Result<(), Invalid> {
     Ok(())
 }
 
-pub(crate) fn refuse_if_peer_gone<S: State>(
-    state: &S,
-    conversation: u64,
-    user: u64,
-) -> Result<(), Rejection<S::Error>> {
+/// Refuses a message into a direct conversation whose other member is deleted, blocked or blocking.
+pub(crate) fn check_peer<S: State>(state: &S, conversation: u64, user: u64) -> Result<(), Rejection<S::Error>> {
     let Some(conversation) = state.conversation(conversation)? else {
         return Err(Rejection::Refused(Refusal::NoSuchConversation));
     };
     if let [one, two] = conversation.members[..] {
         let other = if one == user { two } else { one };
         match state.user(other)? {
-            Some(peer) if peer.live => {}
+            Some(peer) if peer.live => refuse_if_either_blocks(state, user, other)?,
             Some(peer) => return Err(Rejection::Refused(Refusal::PeerGone { name: peer.name.clone() })),
             None => return Err(Rejection::Refused(Refusal::NoSuchConversation)),
         }
@@ -76,7 +75,9 @@ pub(crate) fn refuse_if_peer_gone<S: State>(
 }
 
 /// Id of the direct conversation of `at.user` with the live account `other`. It is created if there is none.
+/// It is refused if one of the two has blocked the other.
 pub(crate) fn direct_with<S: State>(state: &mut S, at: Context, other: u64) -> Result<u64, Rejection<S::Error>> {
+    refuse_if_either_blocks(state, at.user, other)?;
     if let Some(id) = state.direct(at.user, other)? {
         return Ok(id);
     }

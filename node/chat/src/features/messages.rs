@@ -1,21 +1,23 @@
-//! Messages: sending, deletion and retention. Deleting a message leaves a tombstone, which sync passes on to clients.
+//! Messages: sending and deletion. Deleting a message leaves a tombstone, which sync passes on to clients.
+
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{
-    DELETE_INDICES_MAX, EXPIRED_MESSAGES_PER_COMMAND_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_AGE_MS_MIN,
-    MESSAGE_TEXT_BYTES_MAX,
-};
+use wire::limits::{DELETE_INDICES_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX};
 use wire::names::{found_by, looks_like};
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
+use wire::v2::admin::AdminAct;
 use wire::v2::{Code, request};
 
-use super::conversations::{check_peer_name, direct_with, refuse_if_peer_gone};
+use super::audit;
+use super::conversations::{check_peer, check_peer_name, direct_with};
 use super::rooms::timeline;
+use crate::admin::Subject;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::resolve::{Chat, Resolved, resolve};
 use crate::rule::{Context, Rejection, RuleResult, bounded, change_number, live};
-use crate::state::{Change, Lookup, MessageLocation, Rows, State};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// Destination of a message. For an account or a name, the direct conversation is created if there is none. The
 /// sender's own account selects their notes.
@@ -117,11 +119,13 @@ impl Op for SendMessage<'_> {
     }
 
     fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
-        // Number 1 of a room is the notice of its creation.
-        let (Outcome::Sent { conversation, id, .. } | Outcome::Posted { conversation, id, number: 2.., .. }) = *first
-        else {
+        let (Outcome::Sent { conversation, id, .. } | Outcome::Posted { conversation, id, .. }) = *first else {
             return Ok(false);
         };
+        // The creation of a room has the same kind of outcome, for its notice.
+        if matches!(first, Outcome::Posted { number: 1, .. }) && rows.sender(conversation, 1)? != Some(user) {
+            return Ok(false);
+        }
         Ok(!rows.has_other_text(id, self.text)? && self.to.may_have_meant(rows, user, conversation)?)
     }
 }
@@ -131,7 +135,7 @@ impl Recipient<'_> {
     fn conversation<S: State>(self, state: &mut S, at: Context) -> Result<u64, Rejection<S::Error>> {
         let refusal = match self {
             Recipient::Chat(chat) => match resolve(&**state, at.user, &live(state, at.user)?.name, chat)? {
-                Resolved::Existing(id) => return refuse_if_peer_gone(state, id, at.user).map(|()| id),
+                Resolved::Existing(id) => return check_peer(state, id, at.user).map(|()| id),
                 Resolved::New { other } => return direct_with(state, at, other),
                 Resolved::PeerGone { name } => Refusal::PeerGone { name: bounded(&name)? },
                 Resolved::Unknown => Refusal::NoSuchConversation,
@@ -225,13 +229,19 @@ impl Op for DeleteMessages<'_> {
         // All messages are checked before the first is deleted. One that is gone already is no error, because the
         // request is fulfilled.
         let mut live_ones = Vec::with_capacity(wanted.len());
+        let mut moderated = BTreeMap::new();
         for number in wanted {
             let Some(sender) = state.sender(conversation, number)? else { continue };
             match in_room {
                 _ if sender == at.user => {}
                 // The answer must not reveal whether a hidden message exists.
                 Some(own) if number <= own.floor => continue,
-                Some(own) if timeline::may_moderate(state, conversation, own, sender)? => {}
+                Some(_) if sender == 0 && is_permanent_notice(state, at, conversation, number)? => {
+                    return Err(Rejection::Refused(Refusal::NotYours));
+                }
+                Some(own) if timeline::may_moderate(state, conversation, own, sender)? => {
+                    *moderated.entry(sender).or_insert(0) += 1;
+                }
                 Some(_) | None => return Err(Rejection::Refused(Refusal::NotYours)),
             }
             live_ones.push(number);
@@ -239,6 +249,14 @@ impl Op for DeleteMessages<'_> {
         for &number in &live_ones {
             let changed = change_number(state);
             state.write(&Change::MessageDeleted { conversation, number, changed })?;
+        }
+        for (user, value) in moderated {
+            audit::record(
+                state,
+                at,
+                AdminAct::DeleteMessages,
+                Subject { user, room: conversation, value, setting: None },
+            )?;
         }
         Ok(Outcome::Deleted { count: live_ones.len() as u32 })
     }
@@ -256,19 +274,8 @@ impl Op for DeleteMessages<'_> {
     }
 }
 
-/// Retention: deletes messages that are at least `age_ms` old at the time of the entry.
-pub(crate) fn delete_old<S: State>(state: &mut S, at: Context, messages: &[u64], age_ms: u64) -> RuleResult<S> {
-    if messages.len() > EXPIRED_MESSAGES_PER_COMMAND_MAX || age_ms < MESSAGE_AGE_MS_MIN {
-        return Err(Rejection::Refused(Refusal::Malformed));
-    }
-    let mut count = 0;
-    for &id in messages {
-        let Some(MessageLocation { conversation, number, time_ms }) = state.locate_message(id)? else { continue };
-        if time_ms.saturating_add(age_ms) <= at.time_ms {
-            let changed = change_number(state);
-            state.write(&Change::MessageDeleted { conversation, number, changed })?;
-            count += 1;
-        }
-    }
-    Ok(Outcome::Deleted { count })
+/// Whether a notice cannot be deleted, because it may be all that tells the members who can read the room. Only notices
+/// with a text, such as an offensive topic, need moderation.
+fn is_permanent_notice<S: State>(state: &S, at: Context, room: u64, number: u64) -> Result<bool, S::Error> {
+    Ok(at.cluster_version >= audit::SINCE && state.text(room, number)?.is_none_or(|text| text.is_empty()))
 }

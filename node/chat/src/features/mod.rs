@@ -4,30 +4,44 @@
 
 pub mod accounts;
 pub(crate) mod addresses;
+pub mod admin;
+pub mod audit;
+pub mod blocks;
 pub mod conversations;
 pub mod devices;
 pub(crate) mod gaps;
+pub mod import;
 pub(crate) mod join_codes;
 pub mod messages;
 pub(crate) mod nodes;
 pub mod pins;
 pub mod receipts;
+pub mod retention;
 pub mod rooms;
 pub(crate) mod sessions;
 pub mod settings;
+pub mod signup;
 pub(crate) mod void;
 
 // Every op, under the name that has its log tag: that of its request, or one in `wire::replication::op`.
 crate::op::ops! {
-    signup: accounts::Signup<'a>,
     password: accounts::SetPassword<'a>,
     delete_account: accounts::DeleteAccount,
     bind_address: addresses::BindAddress,
+    administer: admin::Administer,
+    bot: admin::SetBot<'a>,
+    invite: admin::Invite,
+    report: admin::ReportMessage<'a>,
+    reset: admin::ResetPassword<'a>,
+    set_policy: admin::SetPolicy,
+    set_up: admin::SetUp<'a>,
+    block: blocks::SetBlocked,
     open: conversations::OpenConversation<'a>,
     add_device: devices::AddDevice<'a>,
     login: devices::LoginDevice<'a>,
     resume: devices::ResumeDevice,
     revoke: devices::RevokeDevice,
+    import: import::Import<'a>,
     send: messages::SendMessage<'a>,
     delete: messages::DeleteMessages<'a>,
     pin: pins::SetPinned,
@@ -39,5 +53,7 @@ crate::op::ops! {
     login_legacy: sessions::LoginLegacy<'a>,
     nickname: settings::SetNickname<'a>,
     view_limit: settings::SetViewLimit,
+    signup: signup::Signup<'a>,
+    register: signup::Register<'a>,
     void: void::Void,
 }

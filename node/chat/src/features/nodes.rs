@@ -1,6 +1,6 @@
-//! Node removal, node keys, and CA rotation.
+//! Node removal, node keys, CA rotation, and the record for browsers.
 
-use wire::limits::{CA_CERTIFICATE_BYTES_MAX, SERVER_NAME_BYTES_MAX};
+use wire::limits::{CA_CERTIFICATE_BYTES_MAX, SERVER_NAME_BYTES_MAX, WEB_RECORD_BYTES_MAX};
 use wire::replication::command::{CaStage, Outcome, Refusal};
 
 use crate::rule::{Context, Rejection, RuleResult};
@@ -56,5 +56,16 @@ pub(crate) fn set_ca_stage<S: State>(state: &mut S, certificate: &[u8], stage: C
         state.write(&Change::OrphanKeysDropped)?;
     }
     state.write(&Change::CaSet { certificate, stage })?;
+    Ok(Outcome::Done)
+}
+
+pub(crate) fn set_web<S: State>(state: &mut S, replaces: u64, value: &[u8]) -> RuleResult<S> {
+    if value.len() > WEB_RECORD_BYTES_MAX {
+        return Err(Rejection::Refused(Refusal::Malformed));
+    }
+    if state.web_revision()? != replaces {
+        return Err(Rejection::Refused(Refusal::Superseded));
+    }
+    state.write(&Change::WebSet { revision: replaces + 1, value })?;
     Ok(Outcome::Done)
 }

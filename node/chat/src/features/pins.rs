@@ -12,7 +12,7 @@ use crate::rule::{Context, Rejection, RuleResult};
 use crate::state::{Rows, State};
 
 /// Has the value 1 for the id of each conversation that a user has pinned.
-const PINS: Table = Table::new(request::Pin::TABLE);
+pub(crate) const PINS: Table = Table::new(request::Pin::TABLE);
 
 /// Pins or unpins one of the user's conversations. The other members do not see it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

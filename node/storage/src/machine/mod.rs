@@ -4,6 +4,7 @@ pub mod apply;
 pub mod change_hook;
 pub(super) mod commit_wait;
 pub mod hashes;
+pub(super) mod progress;
 mod room_cache;
 pub mod snapshot;
 pub mod state;

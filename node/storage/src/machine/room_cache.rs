@@ -45,6 +45,21 @@ impl RoomCache {
         rooms::set_room(connection, id, room)
     }
 
+    /// Raises the floor of a room, and with it that of each member.
+    pub(super) fn raise_floor(
+        &mut self,
+        connection: &Connection,
+        id: u64,
+        floor: u64,
+        changed: u64,
+    ) -> rusqlite::Result<()> {
+        let Some(mut room) = self.room(connection, id)?.map(|cached| Room::clone(&cached.room)) else { return Ok(()) };
+        room.retention.floor = floor;
+        self.memberships.retain(|(room, _), _| *room != id);
+        self.set_room(connection, id, &room)?;
+        self.count(connection, id, |counters| counters.touched = changed)
+    }
+
     /// Changes the counters of a room. Does nothing if there is no such room.
     pub(super) fn count(
         &mut self,

@@ -20,9 +20,9 @@ use sha2::{Digest, Sha256};
 use wire::limits::SNAPSHOT_CHUNK_BYTES;
 use wire::replication::entry::{LogId, Membership};
 
+use super::progress::Progress;
 use super::state::{Checkpointer, OpenError, StateDb, write_snapshot};
 use super::state_snapshot::{self, RemoveOnDrop};
-use super::state_tx::Progress;
 use crate::fault::{self, FaultLatch};
 use crate::free_space::{self, DiskFull};
 use crate::raft_log::entry::Position;

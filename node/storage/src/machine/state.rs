@@ -17,8 +17,9 @@ use rusqlite::Connection;
 use wire::replication::entry::{Entry, LogId, Membership, Payload};
 
 use super::hashes::{Hashes, StateHash};
+use super::progress::Progress;
 use super::state_snapshot;
-use super::state_tx::{Progress, Tx};
+use super::state_tx::Tx;
 use crate::fault::FaultLatch;
 use crate::schema;
 use crate::sqlite::checkpoints::Checkpoints;

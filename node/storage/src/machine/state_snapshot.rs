@@ -16,7 +16,7 @@ use std::time::Duration;
 use rusqlite::backup::{Backup, StepResult};
 use rusqlite::{Connection, OpenFlags};
 
-use super::state_tx::Progress;
+use super::progress::Progress;
 use crate::free_space::DiskFull;
 use crate::schema::{self, OpenError};
 use crate::sqlite::wal::{passive_checkpoint, wal_path};

@@ -5,125 +5,25 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::rc::Rc;
 
+use chat_state::admin::{ImportProgress, Invitation, Report};
 use chat_state::room::{self, Notice, Room};
 use chat_state::state::{
     Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NameKeys,
     NextIds, Person, Position, Rows, Token, User,
 };
 use rusqlite::{Connection, params};
-use wire::replication::entry::{LogId, Membership};
+use wire::v2::admin::Setting;
 
+use super::progress::Progress;
 use super::room_cache::RoomCache;
-use crate::schema::OpenError;
 use crate::tables::new_messages::NewMessages;
-use crate::tables::rows::{Prepared as _, sql};
+use crate::tables::rows::{Prepared as _, capped, sql};
 use crate::tables::usage::Changes;
 use crate::tables::writers::{KeptOutcomes, Writers};
-use crate::tables::{device_rows, name_keys, records, rooms, roster, rows};
-use node_base::tunables::{cluster_version, tunables};
-
-/// Apply progress of a database: the single row of table `progress`.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Progress {
-    /// Last applied entry.
-    pub(crate) applied: Option<LogId>,
-    /// Log id of the membership entry.
-    pub(crate) membership_log_id: Option<LogId>,
-    pub(crate) membership: Membership,
-    /// Chained hash of the state.
-    pub(crate) state_hash: [u8; 32],
-    pub(crate) next: NextIds,
-    /// Highest cluster version of any applied entry.
-    pub(crate) cluster_version: u16,
-}
-
-impl Progress {
-    /// The last applied entry.
-    pub fn applied(&self) -> Option<LogId> {
-        self.applied
-    }
-
-    /// Members as of that entry.
-    pub fn membership(&self) -> &Membership {
-        &self.membership
-    }
-
-    /// Chained hash of the state.
-    pub fn state_hash(&self) -> [u8; 32] {
-        self.state_hash
-    }
-
-    /// Rejects a state whose cluster version this process does not support. It would apply later entries incorrectly.
-    pub(crate) fn check_cluster_version(&self, path: &Path) -> Result<(), OpenError> {
-        let (found, known) = (self.cluster_version, cluster_version());
-        if found > known { Err(OpenError::ClusterVersion { path: path.to_owned(), found, known }) } else { Ok(()) }
-    }
-
-    /// Reads the row, or writes the first one into a new database.
-    pub(crate) fn load_or_begin(connection: &Connection) -> rusqlite::Result<Progress> {
-        if let Some(progress) = Progress::load(connection)? {
-            return Ok(progress);
-        }
-        let progress = Progress {
-            applied: None,
-            membership_log_id: None,
-            membership: Membership::default(),
-            state_hash: [0; 32],
-            next: NextIds { user: 1, conversation: 1, message: 1 },
-            cluster_version: 0,
-        };
-        progress.store(connection)?;
-        Ok(progress)
-    }
-
-    /// Reads the row, if there is one.
-    pub(crate) fn load(connection: &Connection) -> rusqlite::Result<Option<Progress>> {
-        connection.find_one(
-            "SELECT applied, membership_log_id, membership, state_hash, next_user, next_conversation, next_message,
-                    cluster_version
-             FROM progress",
-            [],
-            |row| {
-                Ok(Progress {
-                    applied: rows::optional_blob(row, 0)?,
-                    membership_log_id: rows::optional_blob(row, 1)?,
-                    membership: rows::optional_blob(row, 2)?.unwrap_or_default(),
-                    state_hash: row.get(3)?,
-                    next: NextIds {
-                        user: rows::u64_at(row, 4)?,
-                        conversation: rows::u64_at(row, 5)?,
-                        message: rows::u64_at(row, 6)?,
-                    },
-                    cluster_version: row.get(7)?,
-                })
-            },
-        )
-    }
-
-    fn store(&self, connection: &Connection) -> rusqlite::Result<()> {
-        let blob = |id: &LogId| wire::replication::encode(id);
-        connection.write(
-            "INSERT INTO progress (only, applied, membership_log_id, membership, state_hash, next_user,
-                                   next_conversation, next_message, cluster_version)
-             VALUES (0, ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)
-             ON CONFLICT (only) DO UPDATE SET applied = ?1, membership_log_id = ?2, membership = ?3,
-                state_hash = ?4, next_user = ?5, next_conversation = ?6, next_message = ?7, cluster_version = ?8",
-            params![
-                self.applied.as_ref().map(blob),
-                self.membership_log_id.as_ref().map(blob),
-                wire::replication::encode(&self.membership),
-                self.state_hash,
-                sql(self.next.user),
-                sql(self.next.conversation),
-                sql(self.next.message),
-                self.cluster_version,
-            ],
-        )
-    }
-}
+use crate::tables::{admin, device_rows, expiry, imports, name_keys, records, rooms, roster, rows};
+use node_base::tunables::tunables;
 
 /// A conversation in the cache of a transaction.
 struct CachedConversation {
@@ -133,11 +33,13 @@ struct CachedConversation {
     unwritten: bool,
 }
 
+type RecordValues = BTreeMap<(u64, u64), u64>;
+
 /// A transaction under way, with its cache.
 pub(crate) struct Tx<'c> {
     connection: &'c Connection,
     pub(crate) progress: Progress,
-    /// Whether the roster has changed: a removed node, a node key, or a CA.
+    /// Whether the roster has changed: a removed node, a node key, a CA, or the record for browsers.
     pub(crate) nodes: bool,
     /// Whether a text was deleted.
     pub(crate) deleted: bool,
@@ -148,6 +50,8 @@ pub(crate) struct Tx<'c> {
     conversations: RefCell<BTreeMap<u64, CachedConversation>>,
     rooms: RefCell<RoomCache>,
     devices: RefCell<BTreeMap<u64, Device>>,
+    /// Values of records by table, owner and key. Every direct message looks up two blocks.
+    records: RefCell<BTreeMap<String, RecordValues>>,
     writers: Writers,
     new_messages: RefCell<NewMessages>,
 }
@@ -166,6 +70,7 @@ impl<'c> Tx<'c> {
             conversations: RefCell::default(),
             rooms: RefCell::default(),
             devices: RefCell::default(),
+            records: RefCell::default(),
             writers: Writers::default(),
             new_messages: RefCell::default(),
         }
@@ -223,11 +128,6 @@ impl<'c> Tx<'c> {
     }
 }
 
-/// A time in a form that SQL can compare. Times above `i64::MAX` become the maximum, and are never reached.
-fn capped(ms: u64) -> i64 {
-    i64::try_from(ms).unwrap_or(i64::MAX)
-}
-
 impl Lookup for Tx<'_> {
     type Error = rusqlite::Error;
 
@@ -270,6 +170,18 @@ impl Lookup for Tx<'_> {
         }
         Ok(found)
     }
+
+    fn policy(&self, setting: Setting) -> rusqlite::Result<Option<u64>> {
+        admin::policy(self.connection, setting)
+    }
+
+    fn invitation(&self, digest: &[u8; 32]) -> rusqlite::Result<Option<Invitation>> {
+        admin::invitation(self.connection, digest)
+    }
+
+    fn admins(&self) -> rusqlite::Result<Vec<u64>> {
+        admin::admins(self.connection)
+    }
 }
 
 impl Rows for Tx<'_> {
@@ -298,13 +210,14 @@ impl Rows for Tx<'_> {
 
     fn locate_message(&self, id: u64) -> rusqlite::Result<Option<MessageLocation>> {
         self.messages()?.find_one(
-            "SELECT conversation, number, time_ms FROM messages WHERE id = ?1 AND deleted = 0",
+            "SELECT conversation, number, time_ms, sender FROM messages WHERE id = ?1 AND deleted = 0",
             [sql(id)],
             |row| {
                 Ok(MessageLocation {
                     conversation: rows::u64_at(row, 0)?,
                     number: rows::u64_at(row, 1)?,
                     time_ms: rows::u64_at(row, 2)?,
+                    sender: rows::u64_at(row, 3)?,
                 })
             },
         )
@@ -420,8 +333,50 @@ impl Rows for Tx<'_> {
         roster::known_cas(self.connection)
     }
 
+    fn web_revision(&self) -> rusqlite::Result<u64> {
+        Ok(roster::web(self.connection)?.0)
+    }
+
     fn record(&self, owner: u64, name: &str, key: u64) -> rusqlite::Result<u64> {
-        records::value(self.connection, owner, name, key)
+        if let Some(&value) = self.records.borrow().get(name).and_then(|table| table.get(&(owner, key))) {
+            return Ok(value);
+        }
+        let value = records::value(self.connection, owner, name, key)?;
+        self.records.borrow_mut().entry(name.to_owned()).or_default().insert((owner, key), value);
+        Ok(value)
+    }
+
+    fn record_count(&self, owner: u64, name: &str) -> rusqlite::Result<u64> {
+        records::count(self.connection, owner, name)
+    }
+
+    fn has_accounts(&self) -> rusqlite::Result<bool> {
+        self.connection.prepare_cached("SELECT 1 FROM users")?.exists([])
+    }
+
+    fn invitation_count(&self, time_ms: u64) -> rusqlite::Result<u64> {
+        admin::invitation_count(self.connection, time_ms)
+    }
+
+    fn text(&self, conversation: u64, number: u64) -> rusqlite::Result<Option<String>> {
+        let query = "SELECT text FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0";
+        self.messages()?.find_one(query, [conversation, number].map(sql), |row| row.get(0))
+    }
+
+    fn report(&self, id: u64) -> rusqlite::Result<Option<Report>> {
+        admin::report(self.connection, id)
+    }
+
+    fn reported(&self) -> rusqlite::Result<Vec<(u64, u64, u64)>> {
+        admin::reported(self.connection)
+    }
+
+    fn expired_upto(&self, conversation: u64, before_ms: u64, count_max: u32) -> rusqlite::Result<Option<u64>> {
+        expiry::expired_upto(self.messages()?, conversation, before_ms, count_max)
+    }
+
+    fn import(&self, digest: &[u8; 32]) -> rusqlite::Result<Option<ImportProgress>> {
+        imports::progress(self.connection, digest)
     }
 
     fn store(&mut self, change: &Change<'_>) -> rusqlite::Result<()> {
@@ -447,7 +402,7 @@ impl Rows for Tx<'_> {
                         sql(time_ms)
                     ],
                 )?;
-                self.progress.next.user = id + 1;
+                self.progress.next.user = self.progress.next.user.max(id + 1);
             }
             Change::UserDeleted { id, time_ms, changed } => self.delete_user(id, time_ms, changed)?,
             Change::ViewLimitSet { id, limit, changed } => self.set_view_limit(id, limit, changed)?,
@@ -482,6 +437,33 @@ impl Rows for Tx<'_> {
                 self.number(changed);
             }
             Change::RoomPurged { room, count_max } => self.purge_room(room, count_max)?,
+            Change::MessagesExpired { conversation, upto, count_max } => {
+                self.remove_messages(conversation, upto, count_max)?;
+            }
+            Change::RoomFloorRaised { room, floor, changed } => {
+                self.number(changed);
+                self.rooms.get_mut().raise_floor(db, room, floor, changed)?;
+            }
+            Change::FlagsSet { id, flags, changed } => {
+                admin::set_flags(db, id, flags, changed)?;
+                self.users.get_mut().remove(&id);
+                self.number(changed);
+            }
+            Change::PolicySet { setting, value } => admin::set_policy(db, setting, value)?,
+            Change::InvitationSet { digest, invitation } => admin::set_invitation(db, digest, invitation)?,
+            Change::InvitationsDropped(which) => admin::drop_invitations(db, which)?,
+            Change::ReportAdded(report) => admin::add_report(db, report)?,
+            Change::ReportDropped(id) => {
+                db.write("DELETE FROM reports WHERE id = ?1", [sql(id)])?;
+                self.deleted = true;
+            }
+            Change::Audited(row) => admin::add_audit_row(db, row)?,
+            Change::ImportAdvanced { digest, progress } => {
+                imports::set_progress(db, digest, progress)?;
+                let next = &mut self.progress.next;
+                next.user = next.user.max(progress.first_user + progress.people);
+                next.conversation = next.conversation.max(progress.first_conversation + progress.conversations);
+            }
             Change::MessageDeleted { conversation, number, changed } => {
                 self.delete_message(conversation, number, changed)?
             }
@@ -502,6 +484,7 @@ impl Rows for Tx<'_> {
             }
             Change::RecordSet { owner, name, key, value, changed } => {
                 records::set(db, (owner, name, key), value, changed)?;
+                self.records.get_mut().remove(name);
                 self.number(changed);
             }
             Change::CodeAdded { hash, expires_ms } => {
@@ -574,6 +557,11 @@ impl Rows for Tx<'_> {
                 roster::set_ca_stage(db, certificate, stage)?;
                 self.nodes = true;
             }
+            Change::WebSet { revision, value } => {
+                db.write("DELETE FROM web", [])?;
+                db.write("INSERT INTO web (revision, value) VALUES (?1, ?2)", params![sql(revision), value])?;
+                self.nodes = true;
+            }
             Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,
             Change::OrphanKeysDropped => {
                 roster::drop_orphan_keys(db, &self.progress.membership)?;
@@ -597,6 +585,7 @@ impl Tx<'_> {
             params![sql(id), sql(time_ms), sql(changed)],
         )?;
         records::delete_all(self.connection, id)?;
+        self.records.get_mut().clear();
         self.users.get_mut().remove(&id);
         self.number(changed);
         Ok(())
@@ -646,7 +635,7 @@ impl Tx<'_> {
                 params![sql(id), sql(member)],
             )?;
         }
-        self.progress.next.conversation = id + 1;
+        self.progress.next.conversation = self.progress.next.conversation.max(id + 1);
         self.number(changed);
         Ok(())
     }
@@ -687,13 +676,18 @@ impl Tx<'_> {
         self.rooms.get_mut().count(self.connection, id, |room| room.touched = touched)
     }
 
-    fn purge_room(&mut self, id: u64, count_max: u32) -> rusqlite::Result<()> {
+    /// Removes messages and tombstones, and returns how many rows that were.
+    fn remove_messages(&mut self, conversation: u64, upto: u64, count_max: u32) -> rusqlite::Result<usize> {
         self.deleted = true;
-        let removed = rooms::purge(self.messages()?, id, count_max)?;
+        let removed = expiry::remove(self.messages()?, conversation, upto, count_max)?;
         for &(sender, bytes) in &removed {
             self.free_text(sender, bytes);
         }
-        if removed.len() >= count_max as usize {
+        Ok(removed.len())
+    }
+
+    fn purge_room(&mut self, id: u64, count_max: u32) -> rusqlite::Result<()> {
+        if self.remove_messages(id, u64::MAX, count_max)? >= count_max as usize {
             return Ok(());
         }
         self.rooms.get_mut().count(self.connection, id, |room| room.last_number = 0)

@@ -21,6 +21,8 @@ pub struct Profile {
     pub nickname: String,
     /// Number of unread messages that one request returns.
     pub view_limit: u32,
+    /// Whether the user is an administrator.
+    pub admin: bool,
 }
 
 /// A search for live accounts by user name or nickname, with its progress. It goes through the user names in byte
@@ -73,7 +75,7 @@ impl StateReader {
     /// The live account with this name, without the data for a login.
     pub fn person_named(&self, username: &str) -> Result<Option<Person>, QueryError> {
         Ok(self.find_one(
-            "SELECT id, name, nickname, deleted_ms IS NULL FROM users WHERE name = ?1 AND deleted_ms IS NULL",
+            "SELECT id, name, nickname, deleted_ms IS NULL, bot FROM users WHERE name = ?1 AND deleted_ms IS NULL",
             [username],
             |row| person_at(row, 0),
         )?)
@@ -121,18 +123,26 @@ impl StateReader {
     /// A live account as its owner sees it.
     pub fn profile(&self, user: u64) -> Result<Option<Profile>, QueryError> {
         Ok(self.find_one(
-            "SELECT name, nickname, view_limit FROM users WHERE id = ?1 AND deleted_ms IS NULL",
+            "SELECT name, nickname, view_limit, admin FROM users WHERE id = ?1 AND deleted_ms IS NULL",
             [sql(user)],
-            |row| Ok(Profile { user, username: row.get(0)?, nickname: row.get(1)?, view_limit: row.get(2)? }),
+            |row| {
+                Ok(Profile {
+                    user,
+                    username: row.get(0)?,
+                    nickname: row.get(1)?,
+                    view_limit: row.get(2)?,
+                    admin: row.get(3)?,
+                })
+            },
         )?)
     }
 }
 
 /// Query for all live accounts after a user name, in order. The index alone answers it.
-pub(crate) const SEARCHED: &str = "SELECT id, name, nickname, 1, search, nickname_search FROM users
+pub(crate) const SEARCHED: &str = "SELECT id, name, nickname, 1, bot, search, nickname_search FROM users
     INDEXED BY users_searched WHERE deleted_ms IS NULL AND name > ?1 ORDER BY name";
 
 /// Whether a row with the columns of [`SEARCHED`] matches the pattern.
 pub(super) fn fits(pattern: &Pattern, row: &Row<'_>) -> rusqlite::Result<bool> {
-    Ok(pattern.matches_key(row.get_ref(4)?.as_str()?) || pattern.matches_key(row.get_ref(5)?.as_str()?))
+    Ok(pattern.matches_key(row.get_ref(5)?.as_str()?) || pattern.matches_key(row.get_ref(6)?.as_str()?))
 }

@@ -110,6 +110,14 @@ impl StateReader {
         Ok(self.joined(user, id)?.is_some())
     }
 
+    /// The role of `user` in a room, member or not; `None` if the room does not exist or is deleted.
+    pub fn role_in_room(&self, user: u64, id: u64) -> Result<Option<Role>, QueryError> {
+        if rooms::room(&self.connection, id)?.is_none_or(|(room, _)| room.state == RoomState::Gone) {
+            return Ok(None);
+        }
+        Ok(Some(rooms::membership(&self.connection, id, user)?.unwrap_or(Membership::NONE).role))
+    }
+
     /// Number of messages of others above `number`, without notices, and at most [`ROOM_UNREAD_MAX`].
     pub(super) fn unread_in_room(&self, user: u64, id: u64, number: u64) -> Result<u64, QueryError> {
         let query = "SELECT count(*) FROM (SELECT 1 FROM messages
@@ -129,9 +137,30 @@ impl StateReader {
         skip: u64,
         count: usize,
     ) -> Result<(Vec<ListedRoom>, bool), QueryError> {
-        let mut statement = self.connection.prepare_cached(&format!(
-            "SELECT search, id, {ROOM} FROM rooms INDEXED BY rooms_listed WHERE public AND state = 0 ORDER BY search, id"
-        ))?;
+        self.list_rooms("INDEXED BY rooms_listed WHERE public AND state = 0", user, pattern, skip, count)
+    }
+
+    /// As [`StateReader::directory`], with private and archived rooms too. It is for administrators only.
+    pub fn all_rooms(
+        &self,
+        user: u64,
+        pattern: &Pattern,
+        skip: u64,
+        count: usize,
+    ) -> Result<(Vec<ListedRoom>, bool), QueryError> {
+        self.list_rooms("WHERE state <> 2", user, pattern, skip, count)
+    }
+
+    fn list_rooms(
+        &self,
+        filter: &str,
+        user: u64,
+        pattern: &Pattern,
+        skip: u64,
+        count: usize,
+    ) -> Result<(Vec<ListedRoom>, bool), QueryError> {
+        let query = format!("SELECT search, id, {ROOM} FROM rooms {filter} ORDER BY search, id");
+        let mut statement = self.connection.prepare_cached(&query)?;
         let (mut rows, mut listed, mut skipped) = (statement.query([])?, Vec::new(), 0);
         while let Some(row) = rows.next()? {
             if !pattern.matches_key(row.get_ref(0)?.as_str().map_err(rusqlite::Error::from)?) {
@@ -172,7 +201,8 @@ impl StateReader {
             }
         }
         let mut statement = self.connection.prepare_cached(
-            "SELECT id, name, nickname, 1, search, nickname_search, role FROM room_members JOIN users ON id = user
+            "SELECT id, name, nickname, 1, bot, search, nickname_search, role
+             FROM room_members JOIN users ON id = user
              WHERE room = ?1 AND role BETWEEN ?2 AND ?3 AND read_mark >= ?4 AND joined < ?5 AND user <> ?6
                 AND deleted_ms IS NULL
              ORDER BY user",
@@ -189,7 +219,7 @@ impl StateReader {
             if u64_at(row, 0)? > filter.after {
                 page.more = page.members.len() == filter.count;
                 if !page.more {
-                    page.members.push((person_at(row, 0)?, role_at(row, 6)?));
+                    page.members.push((person_at(row, 0)?, role_at(row, 7)?));
                 }
             }
         }
@@ -233,11 +263,5 @@ impl StateReader {
             params![sql(conversation), sql(after), count],
             |row| Ok(Deletion { id: u64_at(row, 0)?, conversation, number: u64_at(row, 1)? }),
         )?)
-    }
-
-    /// Id of a deleted room that still has messages.
-    pub fn room_to_purge(&self) -> Result<Option<u64>, QueryError> {
-        let query = "SELECT id FROM rooms INDEXED BY rooms_deleted WHERE state = 2 AND last_number > 0 LIMIT 1";
-        Ok(self.find_one(query, [], |row| u64_at(row, 0))?)
     }
 }

@@ -10,7 +10,7 @@ use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX};
 
 use super::rooms::Joined;
 use super::{QueryError, StateReader};
-use crate::tables::rows::{self, Prepared as _, sql, u64_at};
+use crate::tables::rows::{self, sql, u64_at};
 
 /// A message that is not deleted.
 #[derive(Clone, PartialEq, Eq)]
@@ -55,17 +55,6 @@ impl fmt::Debug for StoredMessage {
     }
 }
 
-/// Result of one retention scan.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ExpiredMessages {
-    /// Ids of old messages that are not deleted.
-    pub messages: Vec<u64>,
-    /// Last id scanned. All messages up to it are expired.
-    pub upto: u64,
-    /// Whether further old messages may follow.
-    pub more: bool,
-}
-
 /// A part of a conversation's history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Span {
@@ -94,23 +83,6 @@ pub struct HistoryPage {
 }
 
 impl StateReader {
-    /// Retention scan: finds messages older than `before_ms` (milliseconds since 1970) among `count` messages with ids
-    /// above `after`. Later messages have higher ids, so the scan stops at the first newer one.
-    pub fn old_messages(&self, after: u64, before_ms: u64, count: usize) -> Result<ExpiredMessages, QueryError> {
-        let rows = self.find_all(
-            "SELECT id, time_ms, deleted FROM messages WHERE id > ?1 ORDER BY id LIMIT ?2",
-            params![sql(after), count as i64],
-            |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?, row.get::<_, bool>(2)?)),
-        )?;
-        let found = rows.len();
-        let old: Vec<_> = rows.into_iter().take_while(|(_, time_ms, _)| *time_ms < before_ms).collect();
-        Ok(ExpiredMessages {
-            upto: old.last().map_or(after, |(id, ..)| *id),
-            more: old.len() == found && found == count,
-            messages: old.into_iter().filter(|(.., deleted)| !deleted).map(|(id, ..)| id).collect(),
-        })
-    }
-
     /// Up to `count` messages above number `after`, oldest first, with at most `view_limit` unread ones. Own messages
     /// between and after them are included. `None` if the user is not in the conversation.
     pub fn next(

@@ -1,6 +1,9 @@
 //! Row-level access to the tables of `state.db`.
 
+pub(super) mod admin;
 pub(super) mod device_rows;
+pub(super) mod expiry;
+pub(crate) mod imports;
 pub(super) mod name_keys;
 pub(super) mod new_messages;
 pub mod records;

@@ -21,6 +21,12 @@ pub(crate) fn value(connection: &Connection, owner: u64, name: &str, key: u64) -
     Ok(connection.find_one(query, params![sql(owner), name, sql(key)], |row| u64_at(row, 0))?.unwrap_or(0))
 }
 
+/// Number of a user's records in one table, without tombstones.
+pub(crate) fn count(connection: &Connection, owner: u64, name: &str) -> rusqlite::Result<u64> {
+    connection
+        .count("SELECT count(*) FROM records WHERE owner = ?1 AND name = ?2 AND value <> 0", params![sql(owner), name])
+}
+
 pub(crate) fn set(
     connection: &Connection,
     (owner, name, key): (u64, &str, u64),

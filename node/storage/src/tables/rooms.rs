@@ -1,16 +1,18 @@
 //! The tables `rooms` and `room_members`.
 
-use chat_state::room::{Membership, Room, RoomState};
+use chat_state::room::{Membership, Retention, Room, RoomState};
 use rusqlite::{Connection, Row, params};
 use wire::v2::room::Role;
 
 use super::rows::{Prepared as _, sql, u64_at};
 
 /// Columns that [`room_at`] reads.
-pub(crate) const ROOM: &str = "state, name, search, topic, public, history_from, announce, size, rooms.changed";
+pub(crate) const ROOM: &str =
+    "state, name, search, topic, public, history_from, announce, size, rooms.changed, days, expired";
 
-/// Columns that [`membership_at`] reads.
-pub(crate) const MEMBERSHIP: &str = "role, floor, read_mark, joined";
+/// Columns of `room_members` joined with `rooms` that [`membership_at`] reads. Retention raises the floor of all members
+/// without writing their rows.
+pub(crate) const MEMBERSHIP: &str = "role, max(floor, expired), max(read_mark, expired), joined";
 
 /// Values of the column `state`, by their numbers.
 const STATES: [RoomState; 3] = [RoomState::Live, RoomState::Archived, RoomState::Gone];
@@ -38,6 +40,7 @@ pub(crate) fn room_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Room> {
         announce: row.get(at + 6)?,
         size: u64_at(row, at + 7)?,
         changed: u64_at(row, at + 8)?,
+        retention: Retention { days: u64_at(row, at + 9)?, floor: u64_at(row, at + 10)? },
     })
 }
 
@@ -65,7 +68,7 @@ pub(crate) fn room(connection: &Connection, id: u64) -> rusqlite::Result<Option<
 }
 
 pub(crate) fn membership(connection: &Connection, room: u64, user: u64) -> rusqlite::Result<Option<Membership>> {
-    let query = format!("SELECT {MEMBERSHIP} FROM room_members WHERE user = ?1 AND room = ?2");
+    let query = format!("SELECT {MEMBERSHIP} FROM room_members JOIN rooms ON id = room WHERE user = ?1 AND room = ?2");
     connection.find_one(&query, [sql(user), sql(room)], |row| membership_at(row, 0))
 }
 
@@ -82,8 +85,8 @@ pub(crate) fn rooms_of(connection: &Connection, user: u64) -> rusqlite::Result<V
 pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite::Result<Option<(u64, Membership)>> {
     connection.find_one(
         &format!(
-            "SELECT user, {MEMBERSHIP} FROM room_members WHERE room = ?1 AND role >= 3 AND user <> ?2
-             ORDER BY role DESC, joined LIMIT 1"
+            "SELECT user, {MEMBERSHIP} FROM room_members JOIN rooms ON id = room
+             WHERE room = ?1 AND role >= 3 AND user <> ?2 ORDER BY role DESC, joined LIMIT 1"
         ),
         [sql(room), sql(of)],
         |row| Ok((u64_at(row, 0)?, membership_at(row, 1)?)),
@@ -92,13 +95,14 @@ pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite
 
 /// Inserts a room or replaces its settings. Its [`Counters`] stay.
 pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlite::Result<()> {
-    let Room { state, name, search, topic, public, history_from, announce, size, changed } = room;
+    let Room { state, name, search, topic, public, history_from, announce, size, changed, retention } = room;
     let state = STATES.iter().position(|known| known == state).map(|number| number as u8);
     connection.write(
-        "INSERT INTO rooms (id, state, name, search, topic, public, history_from, announce, size, changed, touched)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10)
+        "INSERT INTO rooms (id, state, name, search, topic, public, history_from, announce, size, changed, touched,
+                            days, expired)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10, ?11, ?12)
          ON CONFLICT (id) DO UPDATE SET state = ?2, name = ?3, search = ?4, topic = ?5, public = ?6, history_from = ?7,
-            announce = ?8, size = ?9, changed = ?10",
+            announce = ?8, size = ?9, changed = ?10, days = ?11, expired = ?12",
         params![
             sql(id),
             state,
@@ -109,7 +113,9 @@ pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlit
             history_from.map(sql),
             announce,
             sql(*size),
-            sql(*changed)
+            sql(*changed),
+            sql(retention.days),
+            sql(retention.floor)
         ],
     )
 }
@@ -127,23 +133,8 @@ pub(crate) fn set_membership(
     changed: u64,
 ) -> rusqlite::Result<()> {
     connection.write(
-        &format!(
-            "INSERT OR REPLACE INTO room_members (user, room, {MEMBERSHIP}, changed) VALUES (?, ?, ?, ?, ?, ?, ?)"
-        ),
+        "INSERT OR REPLACE INTO room_members (user, room, role, floor, read_mark, joined, changed)
+         VALUES (?, ?, ?, ?, ?, ?, ?)",
         [user, room, role.number(), floor, read, joined, changed].map(sql),
-    )
-}
-
-/// Removes the oldest `count_max` messages of a room, and as many tombstones. Returns the sender and the bytes of text
-/// of each removed row.
-pub(crate) fn purge(connection: &Connection, room: u64, count_max: u32) -> rusqlite::Result<Vec<(u64, i64)>> {
-    connection.find_all(
-        "DELETE FROM messages WHERE id IN (
-            SELECT * FROM (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 0 ORDER BY number LIMIT ?2)
-            UNION ALL
-            SELECT * FROM (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 1 ORDER BY changed LIMIT ?2))
-         RETURNING sender, octet_length(text)",
-        params![sql(room), count_max],
-        |row| Ok((u64_at(row, 0)?, row.get(1)?)),
     )
 }

@@ -25,6 +25,8 @@ pub struct Roster {
     pub keys: BTreeMap<u64, [u8; 32]>,
     /// The active CA and its successor, in this order. Empty until the first CA rotation starts.
     pub known_cas: Vec<KnownCa>,
+    /// Revision and content of the encoded record for browsers; 0 and empty if there is none.
+    pub web: (u64, Vec<u8>),
     /// Highest cluster version of any applied entry. The cluster version never drops below it.
     pub cluster_version: u16,
 }
@@ -46,6 +48,7 @@ impl Roster {
             members: membership.nodes.iter().map(|member| member.id).collect(),
             keys: keys.into_iter().collect(),
             known_cas: known_cas(connection)?,
+            web: web(connection)?,
             cluster_version,
         })
     }
@@ -67,6 +70,13 @@ pub(crate) fn known_cas(connection: &Connection) -> rusqlite::Result<Vec<KnownCa
         };
         Ok(KnownCa { certificate: row.get(0)?, stage })
     })
+}
+
+/// Reads [`Roster::web`].
+pub(crate) fn web(connection: &Connection) -> rusqlite::Result<(u64, Vec<u8>)> {
+    let found =
+        connection.find_one("SELECT revision, value FROM web", [], |row| Ok((rows::u64_at(row, 0)?, row.get(1)?)));
+    Ok(found?.unwrap_or_default())
 }
 
 /// Moves a CA to a rotation stage, and deletes the CAs that it replaces.

@@ -1,5 +1,8 @@
 //! Row lookups shared by the write transaction and the readers, and the SQLite encoding of column values.
 
+use std::sync::LazyLock;
+
+use chat_state::admin::Flags;
 use chat_state::state::{Conversation, JoinCode, MemberReceipts, Person, User};
 use rusqlite::types::Type;
 use rusqlite::{Connection, OptionalExtension, Params, Row, params};
@@ -29,6 +32,11 @@ pub(crate) trait Prepared {
         self.connection().prepare_cached(query)?.query_map(params, read)?.collect()
     }
 
+    /// Reads the one number that a query such as `count(*)` returns.
+    fn count(&self, query: &str, params: impl Params) -> rusqlite::Result<u64> {
+        self.connection().prepare_cached(query)?.query_row(params, |row| u64_at(row, 0))
+    }
+
     /// Executes a statement that changes rows.
     fn write(&self, statement: &str, params: impl Params) -> rusqlite::Result<()> {
         self.connection().prepare_cached(statement)?.execute(params).map(drop)
@@ -44,6 +52,11 @@ impl Prepared for Connection {
 /// A u64 as SQLite stores it, with the same 64 bits.
 pub(crate) fn sql(value: u64) -> i64 {
     value.cast_signed()
+}
+
+/// A time or bound in a form that SQL can compare. Values above `i64::MAX` become the maximum, and are never reached.
+pub(crate) fn capped(value: u64) -> i64 {
+    i64::try_from(value).unwrap_or(i64::MAX)
 }
 
 /// Reads a u64 column.
@@ -68,24 +81,36 @@ pub(crate) fn damaged(column: usize, error: impl std::error::Error + Send + Sync
     rusqlite::Error::FromSqlConversionFailure(column, Type::Blob, Box::new(error))
 }
 
+/// Columns of `users` that [`flags_at`] reads.
+pub(crate) const FLAGS: &str = "admin, suspended, bot, erasing, reset_ms";
+
+/// Reads the columns [`FLAGS`], from column `at` on.
+pub(crate) fn flags_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Flags> {
+    let (admin, suspended, bot, erasing) = (row.get(at)?, row.get(at + 1)?, row.get(at + 2)?, row.get(at + 3)?);
+    Ok(Flags { admin, suspended, bot, erasing, reset_ms: u64_at(row, at + 4)? })
+}
+
 pub(crate) fn user(connection: &Connection, id: u64) -> rusqlite::Result<Option<User>> {
-    connection.find_one("SELECT name, deleted_ms IS NULL, view_limit FROM users WHERE id = ?1", [sql(id)], |row| {
-        Ok(User { name: row.get(0)?, live: row.get(1)?, view_limit: row.get(2)? })
+    static QUERY: LazyLock<String> =
+        LazyLock::new(|| format!("SELECT name, deleted_ms IS NULL, view_limit, {FLAGS} FROM users WHERE id = ?1"));
+    connection.find_one(&QUERY, [sql(id)], |row| {
+        Ok(User { name: row.get(0)?, live: row.get(1)?, view_limit: row.get(2)?, flags: flags_at(row, 3)? })
     })
 }
 
-/// Reads id, user name, nickname and existence, from column `at` on.
+/// Reads id, user name, nickname, existence and the column `bot`, from column `at` on.
 pub(crate) fn person_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Person> {
     Ok(Person {
         user: u64_at(row, at)?,
         username: row.get(at + 1)?,
         nickname: row.get(at + 2)?,
         live: row.get(at + 3)?,
+        bot: row.get(at + 4)?,
     })
 }
 
 pub(crate) fn person(connection: &Connection, id: u64) -> rusqlite::Result<Option<Person>> {
-    let query = "SELECT id, name, nickname, deleted_ms IS NULL FROM users WHERE id = ?1";
+    let query = "SELECT id, name, nickname, deleted_ms IS NULL, bot FROM users WHERE id = ?1";
     connection.find_one(query, [sql(id)], |row| person_at(row, 0))
 }
 

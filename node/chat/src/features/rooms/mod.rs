@@ -4,7 +4,8 @@
 //! * [`roles`]: joining, leaving, and every other change of a role.
 //! * [`timeline`]: who may post and delete, read positions, and notices.
 //!
-//! Invariants: a room with members has an owner, and its `size` is the number of its members. No rule reads the list of
+//! Invariants: a room with members has an owner, unless it is the default room or an administrator has
+//! removed the owner. Its `size` is the number of its members. No rule reads the list of
 //! members, and a message changes no membership.
 
 pub mod roles;

@@ -4,13 +4,17 @@ use serde::{Deserialize, Serialize};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX};
 use wire::replication::command::{Outcome, Reach, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
+use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::{Act, Role};
 use wire::v2::{Code, request};
 
-use super::timeline::{add_notice, require, set_membership};
+use super::timeline::{add_notice, set_membership};
+use crate::admin::Subject;
+use crate::features::audit::{self, is_admin};
+use crate::features::blocks::refuse_if_blocked;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Room, RoomState};
-use crate::rule::{Context, Rejection, RuleResult, change_number};
+use crate::rule::{Context, Rejection, RuleResult, change_number, require};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Gives users a role in a room, either all of them or none. Users who have the role already are skipped.
@@ -52,7 +56,8 @@ impl Op for SetRole {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let (id, own) = (self.room, state.membership(self.room, at.user)?);
-        let Some(room) = state.room(id)?.filter(|room| room.public || own.is_some()) else {
+        let is_admin = is_admin(state, at.user)?;
+        let Some(room) = state.room(id)?.filter(|room| room.public || own.is_some() || is_admin) else {
             return Err(Rejection::Refused(Refusal::NoSuchConversation));
         };
         require(room.state != RoomState::Gone, RoomRefusal::Deleted)?;
@@ -61,13 +66,21 @@ impl Op for SetRole {
         let mut users = if self.users.is_empty() { vec![at.user] } else { self.users.clone() };
         users.sort_unstable();
         users.dedup();
-        let mut changing = Vec::new();
+        let (mut changing, mut overruled) = (Vec::new(), Vec::new());
         for user in users {
             let was = state.membership(id, user)?.unwrap_or(Membership::NONE);
-            let changes = if user == at.user {
-                self.check_own(state, &room, user, own)?
+            let checked = if user == at.user {
+                self.check_own(state, &room, user, own)
             } else {
-                self.check_other(state, &room, own, (user, was.role))?
+                self.check_other(state, &room, (at.user, own), (user, was.role))
+            };
+            let changes = match checked {
+                Err(Rejection::Refused(Refusal::Room(why))) if is_admin && is_missing_role(&why) => {
+                    let changes = self.check_as_admin(state, &room, at.user, (user, was.role))?;
+                    overruled.extend(changes.then_some(user));
+                    changes
+                }
+                checked => checked?,
             };
             if changes {
                 changing.push((user, was));
@@ -84,7 +97,12 @@ impl Op for SetRole {
             set_membership(state, id, user, Membership { role: self.role, ..membership })?;
         }
         resize(state, id, &room, size)?;
-        let is_announced = is_small(&room, size) && !changing.is_empty();
+        for &user in &overruled {
+            let subject = Subject { user, room: id, value: self.role.number(), setting: None };
+            audit::record(state, at, AdminAct::SetRole, subject)?;
+        }
+        // The members must see it when an administrator lets somebody in, whatever the size of the room.
+        let is_announced = (is_small(&room, size) && !changing.is_empty()) || !overruled.is_empty();
         if is_announced {
             self.announce(state, at, &changing)?;
         }
@@ -127,12 +145,12 @@ impl SetRole {
         Ok(true)
     }
 
-    /// Checks a change of somebody else's role by a user with the role `own`, and returns whether there is one.
+    /// Checks a change of somebody else's role by the user `by` with the role `own`, and returns whether there is one.
     fn check_other<S: State>(
         &self,
         state: &S,
         room: &Room,
-        own: Role,
+        (by, own): (u64, Role),
         (user, was): (u64, Role),
     ) -> Result<bool, Rejection<S::Error>> {
         require(own.is_member(), RoomRefusal::NotMember)?;
@@ -147,9 +165,26 @@ impl SetRole {
         }
         if self.role.is_member() && !was.is_member() {
             require(self.role == Role::Member && !self.demote, RoomRefusal::NotAdded(name))?;
+            refuse_if_blocked(state, by, user)?;
             return check_new_member(state, room, user, was).map(|()| true);
         }
         require(own > was, RoomRefusal::NeedsHigherRole).map(|()| true)
+    }
+
+    /// Checks a change for which an administrator lacks the role, and returns whether there is one.
+    fn check_as_admin<S: State>(
+        &self,
+        state: &S,
+        room: &Room,
+        by: u64,
+        (user, was): (u64, Role),
+    ) -> Result<bool, Rejection<S::Error>> {
+        live_name(state, user)?;
+        if self.role.is_member() && !was.is_member() {
+            refuse_if_blocked(state, by, user)?;
+            check_new_member(state, room, user, Role::Out)?;
+        }
+        Ok(!self.skips(was))
     }
 
     /// Adds one notice for the acting user's own change, and one for the others.
@@ -172,6 +207,12 @@ impl SetRole {
         }
         Ok(())
     }
+}
+
+/// Whether a write is refused only because of a role, which does not bind an administrator.
+fn is_missing_role(why: &RoomRefusal) -> bool {
+    use RoomRefusal::{Banned, NeedsHigherRole, NeedsModerator, NeedsOwner, NotAdded, NotMember};
+    matches!(why, NotMember | NeedsModerator | NeedsOwner | NeedsHigherRole | NotAdded(_) | Banned(_))
 }
 
 fn live_name<S: State>(state: &S, user: u64) -> Result<String, Rejection<S::Error>> {
@@ -199,7 +240,7 @@ pub(super) fn check_new_member<S: State>(
 /// A returning user gets a new floor like anybody else, so the visible messages are always one interval.
 pub(super) fn new_member<S: State>(state: &S, id: u64, room: &Room, was: Membership) -> Result<Membership, S::Error> {
     let last = state.last_number(id)?;
-    let floor = room.history_from.unwrap_or(last).max(was.floor);
+    let floor = room.history_from.unwrap_or(last).max(was.floor).max(room.retention.floor);
     Ok(Membership { role: Role::Member, floor, read: last, joined: change_number(state) })
 }
 
@@ -207,14 +248,24 @@ fn is_small(room: &Room, new_size: u64) -> bool {
     room.size.min(new_size) <= SMALL_ROOM_MEMBERS_MAX
 }
 
-/// Stores the new size of a room. An empty room is archived, because nobody could manage it.
+/// Stores the new size of a room. An empty room is archived, because it has no owner, unless it is the default room.
 fn resize<S: State>(state: &mut S, id: u64, room: &Room, size: u64) -> Result<(), S::Error> {
     if size == room.size {
         return Ok(());
     }
     let touched = is_small(room, size).then(|| change_number(state));
-    let stage = if size == 0 { RoomState::Archived } else { room.state };
+    let stage =
+        if size == 0 && state.policy(Setting::DefaultRoom)? != Some(id) { RoomState::Archived } else { room.state };
     state.write(&Change::RoomSet { id, room: &Room { size, state: stage, ..room.clone() }, touched })
+}
+
+/// Puts a new account into a room, without a notice. A room that is full, archived or deleted is skipped.
+pub(crate) fn admit<S: State>(state: &mut S, id: u64, user: u64, role: Role) -> Result<(), S::Error> {
+    let room = state.room(id)?.filter(|room| room.state == RoomState::Live && room.size < ROOM_MEMBERS_MAX);
+    let (Some(room), None) = (room, state.membership(id, user)?) else { return Ok(()) };
+    let membership = new_member(state, id, &room, Membership::NONE)?;
+    set_membership(state, id, user, Membership { role, ..membership })?;
+    resize(state, id, &room, room.size + 1)
 }
 
 /// Takes a deleted account out of all its rooms, without notices. Where it was the last owner, the longest-standing

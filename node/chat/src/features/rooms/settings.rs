@@ -1,20 +1,26 @@
 //! Creating a room, changing its settings, and deleting it.
 
+use std::rc::Rc;
+
 use serde::{Deserialize, Serialize};
 use wire::limits::{EXPIRED_MESSAGES_PER_COMMAND_MAX, ITEMS_PER_REQUEST_MAX, TOPIC_BYTES_MAX};
-use wire::replication::command::{Outcome, Reach, RoomRefusal};
+use wire::replication::command::{AdminRefusal, Outcome, Reach, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::text::CharAt;
+use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::{Act, Role};
 use wire::v2::{Code, request};
 use wire::{names, v2};
 
 use super::roles::{check_new_member, new_member};
-use super::timeline::{add_notice, enter, require, set_membership};
+use super::timeline::{add_notice, enter, set_membership};
+use crate::admin::Subject;
+use crate::features::audit::{self, is_admin};
+use crate::features::blocks::refuse_if_blocked;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
-use crate::room::{Membership, Room, RoomState};
-use crate::rule::{Context, RuleResult, change_number, key_is_bounded, name_is_bounded};
-use crate::state::{Change, Rows, State};
+use crate::room::{Membership, Retention, Room, RoomState};
+use crate::rule::{Context, Rejection, RuleResult, change_number, key_is_bounded, name_is_bounded, require};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// The settings of a room that a write carries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,12 +58,12 @@ impl Settings<'_> {
         Ok(encode(Settings { name, search: &names::search_key(name), topic, public, history, announce, archived }))
     }
 
-    fn validate(&self) -> bool {
+    pub(crate) fn validate(&self) -> bool {
         name_is_bounded(self.name) && key_is_bounded(self.search) && self.topic.len() <= TOPIC_BYTES_MAX
     }
 
     /// A room with these settings in place of those of `was`, whose newest message has `last_number`.
-    fn replace(&self, was: &Room, last_number: u64) -> Room {
+    pub(crate) fn replace(&self, was: &Room, last_number: u64) -> Room {
         // History opens from now on, and starts over when the room becomes public. So no message gains readers whom its
         // author could not expect.
         let opened = was.history_from.filter(|_| was.public || !self.public);
@@ -109,6 +115,8 @@ impl Op for CreateRoom<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let may_create = state.policy(Setting::RoomCreation)?.unwrap_or(0) == 0 || is_admin(state, at.user)?;
+        require(may_create, AdminRefusal::RoomCreation)?;
         let mut others: Vec<u64> = self.users.iter().copied().filter(|user| *user != at.user).collect();
         others.sort_unstable();
         others.dedup();
@@ -117,6 +125,7 @@ impl Op for CreateRoom<'_> {
         let members = || [(at.user, Role::Owner)].into_iter().chain(others.iter().map(|&user| (user, Role::Member)));
         for (user, _) in members() {
             check_new_member(state, &room, user, Role::Out)?;
+            refuse_if_blocked(state, at.user, user)?;
         }
 
         state.write(&Change::RoomSet { id, room: &room, touched: Some(changed) })?;
@@ -171,8 +180,8 @@ impl Op for ConfigureRoom<'_> {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let id = self.room;
-        let (was, own) = enter(state, id, at.user)?;
-        require(own.role >= Role::Moderator, RoomRefusal::NeedsModerator)?;
+        let (was, own, is_admin) = manage(state, id, at.user)?;
+        require(own >= Role::Moderator || is_admin, RoomRefusal::NeedsModerator)?;
         require(self.seen == was.changed, RoomRefusal::Outdated)?;
         let last_number = state.last_number(id)?;
         let mut room = self.settings.map_or_else(Room::default, |settings| settings.replace(&was, last_number));
@@ -184,9 +193,14 @@ impl Op for ConfigureRoom<'_> {
             return Ok(Outcome::RoomChanged(Reach { notified: 0, added: 0 }));
         }
         let only_topic = room == Room { topic: room.topic.clone(), ..Room::clone(&was) };
-        require(own.role == Role::Owner || only_topic, RoomRefusal::NeedsOwner)?;
+        let is_own_right = own == Role::Owner || (own == Role::Moderator && only_topic);
+        require(is_own_right || is_admin, RoomRefusal::NeedsOwner)?;
         require(was.state == RoomState::Live || room.state != RoomState::Archived, RoomRefusal::Archived)?;
 
+        if !is_own_right {
+            let act = if room.state == RoomState::Gone { AdminAct::DeleteRoom } else { AdminAct::ConfigureRoom };
+            audit::record(state, at, act, Subject { room: id, ..Subject::default() })?;
+        }
         room.changed = change_number(state);
         state.write(&Change::RoomSet { id, room: &room, touched: Some(room.changed) })?;
         if room.state == RoomState::Gone {
@@ -211,6 +225,35 @@ impl Op for ConfigureRoom<'_> {
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
         Ok(matches!(first, Outcome::RoomChanged(_)))
     }
+}
+
+/// A room, the role of `user` in it, and whether the user is an administrator. Only administrators need not be members.
+fn manage<S: State>(state: &S, id: u64, user: u64) -> Result<(Rc<Room>, Role, bool), Rejection<S::Error>> {
+    if !is_admin(state, user)? {
+        return enter(state, id, user).map(|(room, own)| (room, own.role, false));
+    }
+    let room = state.room(id)?.ok_or(Rejection::Refused(Refusal::NoSuchConversation))?;
+    require(room.state != RoomState::Gone, RoomRefusal::Deleted)?;
+    Ok((room, state.membership(id, user)?.map_or(Role::Out, |own| own.role), true))
+}
+
+/// Sets the retention period of a room. It deletes other people's messages, so it is always audited.
+pub(crate) fn set_retention<S: State>(state: &mut S, at: Context, id: u64, days: u64) -> RuleResult<S> {
+    let (was, own, is_admin) = manage(state, id, at.user)?;
+    require(own == Role::Owner || is_admin, RoomRefusal::NeedsOwner)?;
+    if was.retention.days == days {
+        return Ok(Outcome::Done);
+    }
+    let (retention, changed) = (Retention { days, ..was.retention }, change_number(state));
+    state.write(&Change::RoomSet {
+        id,
+        room: &Room { retention, changed, ..Room::clone(&was) },
+        touched: Some(changed),
+    })?;
+    add_notice(state, at, id, (Act::SetRetention, &[], &days.to_string()))?;
+    let subject = Subject { room: id, setting: Some(Setting::MessageDays), value: days, user: 0 };
+    audit::record(state, at, AdminAct::SetPolicy, subject)?;
+    Ok(Outcome::RoomChanged(Reach { notified: was.size, added: 0 }))
 }
 
 /// Removes the next batch of a deleted room's messages.

@@ -6,7 +6,7 @@ use wire::replication::command::{Outcome, Reach, Refusal, RoomRefusal};
 use wire::v2::room::{Act, Role};
 
 use crate::room::{Membership, Notice, Room, RoomState};
-use crate::rule::{Context, Rejection, change_number};
+use crate::rule::{Context, Rejection, change_number, require};
 use crate::state::{Change, Rows, State};
 
 /// A room and the membership of `user`, who must be a member.
@@ -21,11 +21,6 @@ pub(crate) fn enter<S: State>(state: &S, id: u64, user: u64) -> Result<(Rc<Room>
     require(own.role.is_member(), RoomRefusal::NotMember)?;
     require(room.state != RoomState::Gone, RoomRefusal::Deleted)?;
     Ok((room, own))
-}
-
-/// Refuses the write unless `condition` holds.
-pub(super) fn require<E>(condition: bool, otherwise: RoomRefusal) -> Result<(), Rejection<E>> {
-    if condition { Ok(()) } else { Err(Rejection::Refused(Refusal::Room(otherwise))) }
 }
 
 /// Checks that `user` may post in a room, and returns how many people that reaches.

@@ -71,8 +71,11 @@ fn every_change_is_reported_to_its_audience() {
     assert_eq!(effects(&reports), []);
     let revoked =
         |device| (10, vec![BOB], EffectKind::DeviceRevoked { user: BOB, device, why: Revocation::AccountDeleted });
-    let person =
-        |live| EffectKind::Person(Person { user: BOB, username: "bob".into(), nickname: "Bobby".into(), live }.into());
+    let person = |live| {
+        EffectKind::Person(
+            Person { user: BOB, username: "bob".into(), nickname: "Bobby".into(), live, bot: false }.into(),
+        )
+    };
     let cleared = EffectKind::Cleared { conversation: 1, user: BOB, upto: 2 };
     for (user, op, expected) in [
         (

@@ -1,9 +1,11 @@
 //! Tests of the state machine, on an in-memory database unless a test needs a second reader.
 
 mod addresses;
+mod admin;
 mod devices;
 mod effects;
 mod exactly_once;
+mod import;
 mod names;
 mod pins;
 mod receipts;

@@ -208,6 +208,20 @@ fn ca_rotation_follows_its_stages_and_an_offer_can_be_replaced() {
 }
 
 #[test]
+fn web_record_is_set_only_from_its_current_revision() {
+    let mut m = Machine::new();
+    let set = |replaces, value| Command::SetWeb { replaces, value };
+    assert_eq!(m.apply(set(1, b"early")), refused(Refusal::Superseded));
+    assert_eq!(m.apply(set(0, b"first")), Outcome::Done);
+    assert_eq!(m.apply(set(0, b"concurrent")), refused(Refusal::Superseded));
+    assert_eq!(m.db.roster().web, (1, b"first".to_vec()));
+    let long = vec![7; wire::limits::WEB_RECORD_BYTES_MAX + 1];
+    assert_eq!(m.apply(set(1, &long)), refused(Refusal::Malformed));
+    assert_eq!(m.apply(set(1, &long[1..])), Outcome::Done);
+    assert_eq!(m.db.roster().web, (2, long[1..].to_vec()));
+}
+
+#[test]
 fn finished_ca_rotation_deletes_all_join_codes_and_keys_without_a_member() {
     use wire::replication::entry::{Member, Membership, Payload};
 

@@ -146,7 +146,10 @@ impl DeviceData {
             EffectKind::Room { .. } | EffectKind::Membership { .. } | EffectKind::RoomRead { .. } => {
                 panic!("no step creates a room")
             }
-            EffectKind::DeviceRevoked { .. } | EffectKind::MembersChanged => {}
+            EffectKind::DeviceRevoked { .. }
+            | EffectKind::RoomFloor { .. }
+            | EffectKind::Block { .. }
+            | EffectKind::MembersChanged => {}
         }
     }
 

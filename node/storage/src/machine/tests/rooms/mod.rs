@@ -16,7 +16,7 @@ use wire::v2::room::Room;
 use super::*;
 use crate::tables::rooms;
 
-const PRIVATE: Room<'_> = Room {
+pub(super) const PRIVATE: Room<'_> = Room {
     name: "team",
     topic: "",
     public: false,
@@ -26,14 +26,15 @@ const PRIVATE: Room<'_> = Room {
     gone: false,
     size: 0,
     changed: 0,
+    days: 0,
 };
-const PUBLIC: Room<'_> = Room { public: true, history: true, ..PRIVATE };
+pub(super) const PUBLIC: Room<'_> = Room { public: true, history: true, ..PRIVATE };
 
 /// A machine on disk, with a second connection that looks at its rows.
-struct Fixture {
+pub(super) struct Fixture {
     machine: Machine,
     connection: Connection,
-    directory: TempDir,
+    pub(super) directory: TempDir,
 }
 
 impl Deref for Fixture {
@@ -51,7 +52,7 @@ impl DerefMut for Fixture {
 }
 
 impl Fixture {
-    fn with_users<const N: usize>(names: [&str; N]) -> (Fixture, [u64; N]) {
+    pub(super) fn with_users<const N: usize>(names: [&str; N]) -> (Fixture, [u64; N]) {
         let (directory, mut machine, _) = Machine::on_disk();
         let ids = names.map(|name| machine.signup(name));
         let connection = Connection::open(directory.path().join("state.db")).unwrap();
@@ -59,20 +60,20 @@ impl Fixture {
     }
 
     /// The result of a query for one number.
-    fn number(&self, query: &str) -> u64 {
+    pub(super) fn number(&self, query: &str) -> u64 {
         self.connection.query_row(query, [], |row| crate::tables::rows::u64_at(row, 0)).unwrap()
     }
 
-    fn role(&self, room: u64, user: u64) -> Role {
+    pub(super) fn role(&self, room: u64, user: u64) -> Role {
         rooms::membership(&self.connection, room, user).unwrap().map_or(Out, |found| found.role)
     }
 
-    fn stored(&self, room: u64) -> chat_state::room::Room {
+    pub(super) fn stored(&self, room: u64) -> chat_state::room::Room {
         rooms::room(&self.connection, room).unwrap().unwrap().0
     }
 
     /// A `configure` that has seen the current settings.
-    fn configure(&self, room: u64, settings: Room<'_>) -> EncodedOp {
+    pub(super) fn configure(&self, room: u64, settings: Room<'_>) -> EncodedOp {
         ops::configure(room, Room { changed: self.stored(room).changed, ..settings })
     }
 
@@ -94,17 +95,17 @@ impl Fixture {
     }
 
     #[track_caller]
-    fn accept(&mut self, user: u64, op: EncodedOp) {
+    pub(super) fn accept(&mut self, user: u64, op: EncodedOp) {
         assert_eq!(self.attempt(user, op), None);
     }
 
     #[track_caller]
-    fn refuse(&mut self, user: u64, op: EncodedOp, why: RoomRefusal) {
+    pub(super) fn refuse(&mut self, user: u64, op: EncodedOp, why: RoomRefusal) {
         assert_eq!(self.attempt(user, op), Some(Refusal::Room(why)));
     }
 
     #[track_caller]
-    fn post(&mut self, user: u64, room: u64, text: &str) -> u64 {
+    pub(super) fn post(&mut self, user: u64, room: u64, text: &str) -> u64 {
         match self.write(user, ops::send(Chat::Id(room), text)) {
             Outcome::Posted { number, .. } => number,
             other => panic!("{other:?}"),
@@ -112,7 +113,7 @@ impl Fixture {
     }
 
     /// Lets `owner` give members of a room their roles.
-    fn assign(&mut self, owner: u64, room: u64, roles: &[(u64, Role)]) {
+    pub(super) fn assign(&mut self, owner: u64, room: u64, roles: &[(u64, Role)]) {
         for &(user, role) in roles {
             self.write(owner, ops::set_role(room, &[user], role));
             assert_eq!(self.role(room, user), role);

@@ -1,0 +1,164 @@
+//! The rows of administration (docs/adr/0049). They enter the state hash, so their fields never change after a release.
+
+use serde::Serialize;
+use wire::v2::admin::{AdminAct, Setting};
+
+/// What administrators have decided about an account.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct Flags {
+    /// Whether the user is an administrator.
+    pub admin: bool,
+    /// Whether logins are refused.
+    pub suspended: bool,
+    /// Whether the account is a bot, whose password is a token that an administrator has set.
+    pub bot: bool,
+    /// Whether the account is deleted, and its messages still have to be.
+    pub erasing: bool,
+    /// Time at which the current password was set with a reset link, in milliseconds since 1970; 0 if it was not.
+    pub reset_ms: u64,
+}
+
+/// An invitation to sign up, or a password reset link. It is stored under the SHA-256 of its code.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Invitation {
+    /// Id of the administrator who made it; 0 for an operator.
+    pub by: u64,
+    /// Id of the user whose password it resets; 0 for an invitation to sign up.
+    pub user: u64,
+    /// Whether the new account becomes the first administrator.
+    pub admin: bool,
+    /// Uses that are left, at least 1.
+    pub uses: u64,
+    /// Time of its creation in milliseconds since 1970.
+    pub created_ms: u64,
+    /// End of validity in milliseconds since 1970.
+    pub expires_ms: u64,
+    /// Ids of the rooms that a new account joins.
+    pub rooms: Vec<u64>,
+}
+
+/// Selects invitations.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub enum InvitationFilter<'a> {
+    /// The one with this digest.
+    Digest(&'a [u8; 32]),
+    /// The reset link for the user with this id.
+    ResetOf(u64),
+    /// Those that the administrator with this id has made.
+    MadeBy(u64),
+    /// Those that would create the first administrator.
+    FirstAdmin,
+    /// Those that are no longer valid at this time, in milliseconds since 1970.
+    Expired(u64),
+}
+
+/// A copy of a message that a user has reported.
+#[derive(Clone, PartialEq, Eq, Serialize)]
+pub struct Report {
+    /// Time of the report in milliseconds since 1970.
+    pub time_ms: u64,
+    /// Id of the user who has reported the message.
+    pub by: u64,
+    /// Id of the conversation or room.
+    pub conversation: u64,
+    /// Number of the message in it.
+    pub number: u64,
+    /// User id of the sender.
+    pub sender: u64,
+    /// Text of the message, cut to [`wire::limits::REPORT_TEXT_BYTES_MAX`].
+    pub text: String,
+    /// The reason that the reporter gave.
+    pub reason: String,
+}
+
+/// Leaves out the texts, which must not be logged.
+impl std::fmt::Debug for Report {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let Report { by, conversation, number, .. } = self;
+        write!(f, "Report({by}, {conversation}, {number})")
+    }
+}
+
+/// What an administrative action has affected; see [`wire::v2::admin::AuditEntry`]. 0 stands for nothing.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct Subject {
+    /// Id of a user.
+    pub user: u64,
+    /// Id of a room.
+    pub room: u64,
+    /// A setting.
+    pub setting: Option<Setting>,
+    /// A number that the act defines.
+    pub value: u64,
+}
+
+impl Subject {
+    /// The user with this id, and nothing else.
+    pub fn user(user: u64) -> Subject {
+        Subject { user, ..Subject::default() }
+    }
+}
+
+/// Class of a row of the audit log. Each has its own limit, so that cheap actions cannot push out rows that matter more.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub enum AuditClass {
+    /// An action of an administrator or operator.
+    Admin = 0,
+    /// An action of an ordinary user as the moderator or owner of a room.
+    Moderation = 1,
+    /// The use of a reset link, by which an account may have been taken over.
+    Reset = 2,
+}
+
+/// A row of the audit log. It never holds the text of a message.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct AuditRow<'a> {
+    /// Class of the row.
+    pub class: AuditClass,
+    /// Time of the action in milliseconds since 1970.
+    pub time_ms: u64,
+    /// Id of the user who acted; 0 for an operator.
+    pub by: u64,
+    /// What was done.
+    pub act: AdminAct,
+    /// What it was done to.
+    pub subject: Subject,
+    /// Name of the subject's room, which a deleted room does not keep.
+    pub room_name: &'a str,
+}
+
+/// An import, finished or not; see [`crate::features::import`]. It is stored under the SHA-256 of its file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct ImportProgress {
+    /// User id of the person with number 1.
+    pub first_user: u64,
+    /// Number of reserved user ids.
+    pub people: u64,
+    /// Id of the conversation with number 1.
+    pub first_conversation: u64,
+    /// Number of reserved conversation ids.
+    pub conversations: u64,
+    /// Whether the cluster had accounts before the import.
+    pub had_accounts: bool,
+    /// Number of items of the whole import.
+    pub items: u64,
+    /// Number of items that were applied.
+    pub position: u64,
+}
+
+impl ImportProgress {
+    /// User id of the person with this number, if the import has one.
+    pub fn user(&self, number: u64) -> Option<u64> {
+        (1..=self.people).contains(&number).then(|| self.first_user + number - 1)
+    }
+
+    /// Id of the conversation or room with this number, if the import has one.
+    pub fn conversation(&self, number: u64) -> Option<u64> {
+        (1..=self.conversations).contains(&number).then(|| self.first_conversation + number - 1)
+    }
+
+    /// Whether the import has reserved this user id.
+    pub fn has_user(&self, id: u64) -> bool {
+        (self.first_user..self.first_user + self.people).contains(&id)
+    }
+}

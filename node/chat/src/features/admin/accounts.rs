@@ -1,0 +1,177 @@
+//! Promotion, suspension and deletion of accounts, and the resolution of reports.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
+use wire::replication::command::{AdminRefusal, Outcome, Refusal};
+use wire::replication::op::Auth;
+use wire::v2::admin::AdminAct;
+use wire::v2::{Code, request};
+
+use crate::admin::{InvitationFilter, Subject};
+use crate::features::accounts::{self, change_flags, log_out_everywhere, require_other_admin};
+use crate::features::audit::{self, may_administer, require_admin};
+use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
+use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
+use crate::state::{Change, Lookup, MessageLocation, Revocation, Rows, State, User};
+
+/// An action on an account or a report. One that would change nothing succeeds, and is not audited.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Administer {
+    /// Makes a user an administrator, or an ordinary user.
+    SetAdmin {
+        /// Id of the account.
+        user: u64,
+        /// Whether the user is an administrator afterwards.
+        admin: bool,
+    },
+    /// Suspends an account, or ends its suspension.
+    SetSuspended {
+        /// Id of the account.
+        user: u64,
+        /// Whether the account is suspended afterwards.
+        suspended: bool,
+    },
+    /// Deletes an account.
+    Delete {
+        /// Id of the account.
+        user: u64,
+        /// Whether its messages are deleted too, by later commands.
+        with_messages: bool,
+    },
+    /// Removes a report.
+    Resolve {
+        /// Id of the report.
+        report: u64,
+        /// Whether the reported message is deleted too.
+        delete: bool,
+    },
+}
+
+impl Prepare for request::Administer {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        let &request::Administer { user, report, .. } = self;
+        Ok(EncodedOp::new(&match AdminAct::from_number(self.act) {
+            Some(AdminAct::Promote) => Administer::SetAdmin { user, admin: true },
+            Some(AdminAct::Demote) => Administer::SetAdmin { user, admin: false },
+            Some(AdminAct::Suspend) => Administer::SetSuspended { user, suspended: true },
+            Some(AdminAct::Unsuspend) => Administer::SetSuspended { user, suspended: false },
+            Some(AdminAct::DeleteAccount) => Administer::Delete { user, with_messages: false },
+            Some(AdminAct::EraseAccount) => Administer::Delete { user, with_messages: true },
+            Some(AdminAct::DismissReport) => Administer::Resolve { report, delete: false },
+            Some(AdminAct::DeleteReported) => Administer::Resolve { report, delete: true },
+            Some(_) | None => return Err(Invalid::new(Code::Malformed, "act is a number from 1 to 8")),
+        }))
+    }
+}
+
+impl Op for Administer {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        may_administer(auth)
+    }
+
+    fn validate(&self) -> bool {
+        true
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        require_admin(state, at)?;
+        match *self {
+            Administer::SetAdmin { user, admin } => set_admin(state, at, user, admin)?,
+            Administer::SetSuspended { user, suspended } => set_suspended(state, at, user, suspended)?,
+            Administer::Delete { user, with_messages } => {
+                require_other_admin(state, user)?;
+                target(state, at, user)?;
+                accounts::delete(state, at, user)?;
+                change_flags(state, user, |flags| flags.erasing = with_messages)?;
+                let act = if with_messages { AdminAct::EraseAccount } else { AdminAct::DeleteAccount };
+                audit::record(state, at, act, Subject::user(user))?;
+            }
+            Administer::Resolve { report, delete } => resolve(state, at, report, delete)?,
+        }
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        Ok(*first == Outcome::Done)
+    }
+}
+
+/// The live account `user`.
+pub(super) fn account<S: State>(state: &S, user: u64) -> Result<Rc<User>, Rejection<S::Error>> {
+    // `Refusal::NoSuchUser` would mean the administrator's own account.
+    state.user(user)?.filter(|account| account.live).map_or_else(|| refuse(AdminRefusal::UnknownUser(user)), Ok)
+}
+
+/// The live account `user`, which must not be an administrator unless an operator acts.
+pub(super) fn target<S: State>(state: &S, at: Context, user: u64) -> Result<Rc<User>, Rejection<S::Error>> {
+    let account = account(state, user)?;
+    require(at.user == 0 || !account.flags.admin, AdminRefusal::NeedsOperator).map(|()| account)
+}
+
+fn set_admin<S: State>(state: &mut S, at: Context, user: u64, admin: bool) -> Result<(), Rejection<S::Error>> {
+    let flags = account(state, user)?.flags;
+    if flags.admin == admin {
+        return Ok(());
+    }
+    if admin {
+        require(!flags.bot, AdminRefusal::IsBot)?;
+        // Whoever holds one of these links would become an administrator.
+        state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
+        state.write(&Change::InvitationsDropped(InvitationFilter::FirstAdmin))?;
+    } else {
+        // Otherwise an administrator could demote another one, and then take over the account.
+        require(at.user == 0 || at.user == user, AdminRefusal::NeedsOperator)?;
+        require_other_admin(state, user)?;
+        state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
+    }
+    change_flags(state, user, |flags| flags.admin = admin)?;
+    Ok(audit::record(state, at, if admin { AdminAct::Promote } else { AdminAct::Demote }, Subject::user(user))?)
+}
+
+/// An operator may suspend even the last administrator, whose account may have been stolen.
+fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, suspended: bool) -> Result<(), Rejection<S::Error>> {
+    if target(state, at, user)?.flags.suspended == suspended {
+        return Ok(());
+    }
+    if suspended {
+        log_out_everywhere(state, at, user, Revocation::Suspended)?;
+        state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
+        state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
+    }
+    change_flags(state, user, |flags| flags.suspended = suspended)?;
+    Ok(audit::record(state, at, if suspended { AdminAct::Suspend } else { AdminAct::Unsuspend }, Subject::user(user))?)
+}
+
+fn resolve<S: State>(state: &mut S, at: Context, id: u64, delete: bool) -> Result<(), Rejection<S::Error>> {
+    let Some(report) = state.report(id)? else { return refuse(AdminRefusal::NoSuchReport) };
+    let (conversation, number) = (report.conversation, report.number);
+    if delete && state.sender(conversation, number)?.is_some() {
+        let changed = change_number(state);
+        state.write(&Change::MessageDeleted { conversation, number, changed })?;
+    }
+    state.write(&Change::ReportDropped(id))?;
+    let act = if delete { AdminAct::DeleteReported } else { AdminAct::DismissReport };
+    Ok(audit::record(state, at, act, Subject { value: id, ..Subject::user(report.sender) })?)
+}
+
+/// Deletes a batch of the messages of an account that was deleted with them.
+pub(crate) fn erase<S: State>(state: &mut S, user: u64, messages: &[u64], is_last: bool) -> RuleResult<S> {
+    let is_erasing = state.user(user)?.is_some_and(|account| account.flags.erasing);
+    require(is_erasing && messages.len() <= EXPIRED_MESSAGES_PER_COMMAND_MAX, Refusal::Malformed)?;
+    for &id in messages {
+        if let Some(MessageLocation { conversation, number, sender, .. }) = state.locate_message(id)?
+            && sender == user
+        {
+            let changed = change_number(state);
+            state.write(&Change::MessageDeleted { conversation, number, changed })?;
+        }
+    }
+    change_flags(state, user, |flags| flags.erasing = !is_last)?;
+    Ok(Outcome::Done)
+}

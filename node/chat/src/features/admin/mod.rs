@@ -1,0 +1,22 @@
+//! Administration (docs/adr/0049).
+//!
+//! * [`accounts`]: promotion, suspension and deletion of accounts, and the resolution of reports.
+//! * [`bots`]: accounts with a token in place of a password.
+//! * [`invitations`]: invitations, password reset links, and the link that creates the first administrator.
+//! * [`policy`]: the settings of the cluster.
+//! * [`reports`]: copies of messages for the administrators.
+//!
+//! Invariants: every write of an administrator or operator that changes something adds a row to the audit log. No
+//! administrator can take over, suspend or remove another one. An invitation is void once its maker has lost the role.
+
+pub mod accounts;
+pub mod bots;
+pub mod invitations;
+pub mod policy;
+pub mod reports;
+
+pub use accounts::Administer;
+pub use bots::SetBot;
+pub use invitations::{Invite, ResetPassword, SetUp};
+pub use policy::SetPolicy;
+pub use reports::ReportMessage;

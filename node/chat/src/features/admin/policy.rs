@@ -1,0 +1,77 @@
+//! The settings of the cluster, and the retention period of a room.
+
+use serde::{Deserialize, Serialize};
+use wire::replication::command::{AdminRefusal, Outcome, Refusal, RoomRefusal};
+use wire::replication::op::Auth;
+use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::{Code, request};
+
+use crate::admin::Subject;
+use crate::features::audit::{self, may_administer, require_admin};
+use crate::features::rooms::settings::set_retention;
+use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
+use crate::room::RoomState;
+use crate::rule::{Context, Rejection, RuleResult, require};
+use crate::state::{Change, Lookup, Rows, State};
+
+/// Changes a setting. From then on the nodes' own flags for it have no effect.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetPolicy {
+    /// The setting.
+    pub setting: Setting,
+    /// New value, which [`Setting::accepts`].
+    pub value: u64,
+    /// Id of a room, for [`Setting::MessageDays`] only; 0 for the cluster.
+    pub room: u64,
+}
+
+impl Prepare for request::SetPolicy {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        let setting = Setting::from_number(self.key).ok_or_else(|| Invalid::new(Code::Malformed, "unknown setting"))?;
+        let op = SetPolicy { setting, value: self.value, room: self.conversation };
+        if !op.validate() {
+            let of_room = if op.room == 0 { "" } else { " of a room" };
+            return Err(Invalid::new(Code::Malformed, format!("{}{of_room} cannot be {}", setting.name(), op.value)));
+        }
+        Ok(EncodedOp::new(&op))
+    }
+}
+
+impl Op for SetPolicy {
+    fn cost(&self) -> Cost {
+        // A room gets a notice. The period of the cluster must be settable on a full disk.
+        Cost { needs_free_space: self.room != 0, ..Cost::SMALL }
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        may_administer(auth)
+    }
+
+    fn validate(&self) -> bool {
+        self.setting.accepts(self.value) && (self.room == 0 || self.setting == Setting::MessageDays)
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let SetPolicy { setting, value, room } = *self;
+        if room != 0 {
+            return set_retention(state, at, room, value);
+        }
+        require_admin(state, at)?;
+        let room = if setting == Setting::DefaultRoom { value } else { 0 };
+        if room != 0 {
+            // New accounts join without a notice, so this must not be a silent way into a private room.
+            let found = state.room(room)?.ok_or(Rejection::Refused(Refusal::NoSuchConversation))?;
+            require(found.public, AdminRefusal::DefaultRoomPrivate)?;
+            require(found.state == RoomState::Live, RoomRefusal::Archived)?;
+        }
+        if state.policy(setting)? != Some(value) {
+            state.write(&Change::PolicySet { setting, value })?;
+            audit::record(state, at, AdminAct::SetPolicy, Subject { room, setting: Some(setting), value, user: 0 })?;
+        }
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        Ok(matches!(first, Outcome::Done | Outcome::RoomChanged(_)))
+    }
+}

@@ -1,0 +1,45 @@
+//! Who administers, and the audit log of what they do (docs/adr/0049).
+
+use wire::replication::command::AdminRefusal;
+use wire::replication::op::Auth;
+use wire::v2::admin::AdminAct;
+
+use crate::admin::{AuditClass, AuditRow, Subject};
+use crate::rule::{Context, Rejection, require};
+use crate::state::{Change, Lookup, Rows, State};
+
+/// Cluster version that introduced administration.
+pub const SINCE: u16 = 4;
+
+/// Credential of an operator for the ops of administration. They run with user 0.
+pub const OPERATOR: Auth = Auth::Operator { user: 0 };
+
+/// Whether a credential is of a kind that may administer. [`require_admin`] checks its user.
+pub(crate) fn may_administer(auth: Auth) -> bool {
+    auth == OPERATOR || matches!(auth, Auth::Sequenced { .. })
+}
+
+/// Whether `user` is an administrator, or 0 for an operator.
+pub(crate) fn is_admin<S: State>(state: &S, user: u64) -> Result<bool, S::Error> {
+    Ok(user == 0 || state.user(user)?.is_some_and(|account| account.flags.admin))
+}
+
+/// Refuses a write that neither an administrator nor an operator has made.
+pub(crate) fn require_admin<S: State>(state: &S, at: Context) -> Result<(), Rejection<S::Error>> {
+    require(is_admin(state, at.user)?, AdminRefusal::NeedsAdmin)
+}
+
+/// Adds a row to the audit log, unless the cluster version has none yet.
+pub(crate) fn record<S: State>(state: &mut S, at: Context, act: AdminAct, subject: Subject) -> Result<(), S::Error> {
+    if at.cluster_version < SINCE {
+        return Ok(());
+    }
+    let class = match (act == AdminAct::UseResetLink, is_admin(state, at.user)?) {
+        (true, _) => AuditClass::Reset,
+        (false, true) => AuditClass::Admin,
+        (false, false) => AuditClass::Moderation,
+    };
+    let room = state.room(subject.room)?;
+    let room_name = room.as_ref().map_or("", |room| &room.name);
+    state.write(&Change::Audited(AuditRow { class, time_ms: at.time_ms, by: at.user, act, subject, room_name }))
+}

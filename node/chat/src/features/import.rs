@@ -1,0 +1,508 @@
+//! Import of accounts, rooms and messages from another system (docs/operations/import-export.md).
+//!
+//! An import is a list of [`Item`]s, identified by the digest of its file. The state records how many of them were
+//! applied, so a batch may be repeated, and any node can resume after a failover.
+//!
+//! [`Item::Begin`] reserves a range of user ids and one of conversation ids. All other items refer to people and
+//! conversations by their number in those ranges, from 1, so an import cannot touch anything that it did not create.
+//!
+//! Nothing is pushed to imported people, and nobody writes between imported messages: a room is private and archived
+//! until [`Item::Publish`], and an account has no password until [`Item::Activate`]. The importer sends those last.
+
+use std::rc::Rc;
+
+use serde::{Deserialize, Serialize};
+use wire::limits::{
+    BLOCKS_PER_USER_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX,
+    TOPIC_BYTES_MAX, VIEW_LIMIT_MAX,
+};
+use wire::replication::command::{Outcome, Refusal, RoomRefusal, Writer};
+use wire::replication::op::Auth;
+use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::room::Role;
+
+use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
+use super::admin::bots::TOKEN_PREFIX;
+use super::audit::{self, OPERATOR};
+use super::blocks::BLOCKS;
+use super::pins::PINS;
+use super::rooms::settings::Settings;
+use super::signup::Signup;
+use crate::admin::{ImportProgress, InvitationFilter, Subject};
+use crate::op::{Cost, Op};
+use crate::resolve::free_id;
+use crate::room::{Membership, Notice, Retention, Room, RoomState};
+use crate::rule::{Context, Rejection, RuleResult, change_number, require};
+use crate::state::{Change, Lookup, Rows, State};
+
+/// Most items in one [`Import`]. It bounds the time for which one command delays all other writes.
+pub const ITEMS_MAX: usize = 2048;
+
+/// Most people, and most conversations, of one import.
+pub const COUNT_MAX: u64 = 1 << 24;
+
+/// Latest time that an import may hold, in milliseconds since 1970: the end of the year 9999.
+pub const TIME_MS_MAX: u64 = 253_402_300_799_999;
+
+/// Applies a batch of the items of an import.
+///
+/// Items that were applied before are skipped. The batch stops at an item that conflicts with the state. It is refused
+/// only if that is its first new item, so the importer learns of the conflict when it resumes from the stored position.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Import<'a> {
+    /// SHA-256 of the imported file.
+    pub digest: [u8; 32],
+    /// Number of items before this batch. The batch is refused unless all of them were applied.
+    pub position: u64,
+    /// The items, at most [`ITEMS_MAX`].
+    #[serde(borrow)]
+    pub items: Vec<Item<'a>>,
+}
+
+/// One step of an import. Times are milliseconds since 1970. Positions in a conversation count its imported messages.
+///
+/// It does not implement `Debug`, because it holds message texts and password hashes.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Item<'a> {
+    /// The first item, and only that.
+    Begin {
+        /// Number of people, at most [`COUNT_MAX`].
+        people: u64,
+        /// Number of rooms and direct conversations, at most [`COUNT_MAX`].
+        conversations: u64,
+        /// Number of items, including this one.
+        items: u64,
+    },
+    /// Creates an account that cannot log in. Its name may collide with other imported names (docs/adr/0023), but not
+    /// with that of another account.
+    Person {
+        /// Number of the person.
+        person: u64,
+        /// The names. The password hash is ignored.
+        #[serde(borrow)]
+        names: Signup<'a>,
+        /// View limit for legacy clients.
+        view_limit: u32,
+        /// Whether the account is a bot.
+        bot: bool,
+        /// Time of the sign-up.
+        created_ms: u64,
+        /// Time of the deletion, for a deleted account.
+        deleted_ms: Option<u64>,
+    },
+    /// Creates a room that is private and archived.
+    Room {
+        /// Number of the room.
+        conversation: u64,
+        /// Its settings, of which only the name and the topic take effect.
+        #[serde(borrow)]
+        settings: Settings<'a>,
+    },
+    /// Creates a direct conversation.
+    Direct {
+        /// Number of the conversation.
+        conversation: u64,
+        /// Its members; twice the same for notes to self.
+        people: [u64; 2],
+        /// Time of its creation.
+        created_ms: u64,
+    },
+    /// Appends a message.
+    Message {
+        /// Number of the conversation or room.
+        conversation: u64,
+        /// Number of the sender.
+        person: u64,
+        /// Time of the message.
+        time_ms: u64,
+        /// Text, from 1 to [`MESSAGE_TEXT_BYTES_MAX`] bytes.
+        text: &'a str,
+    },
+    /// Appends a notice to a room.
+    Notice {
+        /// Number of the room.
+        conversation: u64,
+        /// The notice, with numbers of people in place of user ids.
+        notice: Notice,
+        /// Time of the notice.
+        time_ms: u64,
+        /// Name or topic, at most [`TOPIC_BYTES_MAX`] bytes.
+        text: &'a str,
+    },
+    /// Sets a person's role and positions in a room, or positions in a direct conversation.
+    Member {
+        /// Number of the conversation or room.
+        conversation: u64,
+        /// Number of the person.
+        person: u64,
+        /// Role in a room; ignored in a direct conversation.
+        role: Role,
+        /// The person does not see messages up to this position.
+        floor: u64,
+        /// The person has read up to this position.
+        read: u64,
+        /// Delivery receipt in a direct conversation; ignored in a room.
+        delivered: u64,
+        /// Whether the person has pinned the conversation.
+        pinned: bool,
+    },
+    /// Makes one person block another.
+    Block {
+        /// Number of the person who blocks.
+        person: u64,
+        /// Number of the blocked person.
+        blocked: u64,
+    },
+    /// Gives a room its settings.
+    Publish {
+        /// Number of the room.
+        conversation: u64,
+        /// The settings.
+        #[serde(borrow)]
+        settings: Settings<'a>,
+        /// Floor of new members, if the settings share the history.
+        history_from: u64,
+        /// Retention period of the room; 0 for none.
+        days: u64,
+    },
+    /// Changes a setting, unless the cluster had accounts before the import, whose messages it could delete.
+    Policy {
+        /// The setting.
+        setting: Setting,
+        /// Its value; for [`Setting::DefaultRoom`] the number of a room, or 0.
+        value: u64,
+    },
+    /// Gives an account its password and flags.
+    Activate {
+        /// Number of the person.
+        person: u64,
+        /// Password hash; [`TOKEN_PREFIX`] for none.
+        password_hash: &'a str,
+        /// Whether the person is an administrator.
+        admin: bool,
+        /// Whether the account is suspended.
+        suspended: bool,
+        /// See [`Flags::reset_ms`](crate::admin::Flags::reset_ms).
+        reset_ms: u64,
+    },
+}
+
+impl Op for Import<'_> {
+    fn cost(&self) -> Cost {
+        Cost { needs_free_space: true, ..Cost::SMALL }
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        auth == OPERATOR
+    }
+
+    fn validate(&self) -> bool {
+        self.items.len() <= ITEMS_MAX && self.items.iter().all(Item::validate)
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let stored = state.import(&self.digest)?;
+        let mut progress = match (stored, self.position, self.items.first()) {
+            (Some(progress), ..) => progress,
+            (None, 0, Some(&Item::Begin { people, conversations, items })) => {
+                let (next, had_accounts) = (state.next_ids(), state.has_accounts()?);
+                let (first_user, first_conversation) = (next.user, next.conversation);
+                audit::record(state, at, AdminAct::Import, Subject::default())?;
+                ImportProgress {
+                    first_user,
+                    people,
+                    first_conversation,
+                    conversations,
+                    had_accounts,
+                    items,
+                    position: 1,
+                }
+            }
+            (None, ..) => return Err(Rejection::Refused(Refusal::Malformed)),
+        };
+        let repeated = progress.position.checked_sub(self.position).ok_or(Rejection::Refused(Refusal::Malformed))?;
+        for item in self.items.iter().skip(usize::try_from(repeated).unwrap_or(usize::MAX)) {
+            let applied = require(progress.position < progress.items, Refusal::Malformed)
+                .and_then(|()| Importer { state: &mut *state, at, progress }.apply(item));
+            match applied {
+                // An administrator may delete a room during the import, which must still be able to finish.
+                Ok(()) | Err(Rejection::Refused(Refusal::Room(RoomRefusal::Deleted))) => progress.position += 1,
+                Err(Rejection::Refused(_)) if stored != Some(progress) => break,
+                Err(rejection) => return Err(rejection),
+            }
+        }
+        if stored != Some(progress) {
+            state.write(&Change::ImportAdvanced { digest: &self.digest, progress })?;
+        }
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+impl Item<'_> {
+    /// Whether all fields are within their bounds. References are checked against the state.
+    pub fn validate(&self) -> bool {
+        match *self {
+            Item::Begin { people, conversations, items } => people.max(conversations) <= COUNT_MAX && items != 0,
+            Item::Person { names, view_limit, created_ms, deleted_ms, .. } => {
+                names.validate()
+                    && (1..=VIEW_LIMIT_MAX).contains(&view_limit)
+                    && created_ms.max(deleted_ms.unwrap_or(0)) <= TIME_MS_MAX
+            }
+            Item::Room { settings, .. } => settings.validate(),
+            Item::Direct { created_ms, .. } => created_ms <= TIME_MS_MAX,
+            Item::Message { time_ms, text, .. } => {
+                time_ms <= TIME_MS_MAX && (1..=MESSAGE_TEXT_BYTES_MAX).contains(&text.len())
+            }
+            Item::Notice { time_ms, text, .. } => time_ms <= TIME_MS_MAX && text.len() <= TOPIC_BYTES_MAX,
+            Item::Member { .. } => true,
+            Item::Block { person, blocked } => person != blocked,
+            Item::Publish { settings, days, .. } => settings.validate() && Setting::MessageDays.accepts(days),
+            Item::Policy { setting, value } => setting.accepts(value),
+            Item::Activate { password_hash, reset_ms, .. } => {
+                password_hash.len() <= PASSWORD_HASH_BYTES_MAX && reset_ms <= TIME_MS_MAX
+            }
+        }
+    }
+}
+
+type Step<S, T = ()> = Result<T, Rejection<<S as State>::Error>>;
+
+/// Applies single items. Each is either refused before its first change, or applied in full.
+struct Importer<'s, S> {
+    state: &'s mut S,
+    at: Context,
+    progress: ImportProgress,
+}
+
+impl<S: State> Importer<'_, S> {
+    fn apply(&mut self, item: &Item<'_>) -> Step<S> {
+        match *item {
+            Item::Begin { .. } => Err(Rejection::Refused(Refusal::Malformed)),
+            Item::Person { person, names, view_limit, bot, created_ms, deleted_ms } => {
+                let id = self.add_user(person, names, view_limit, created_ms)?;
+                change_flags(self.state, id, |flags| flags.bot = bot)?;
+                let Some(time_ms) = deleted_ms else { return Ok(()) };
+                let changed = change_number(self.state);
+                self.write(&Change::UserDeleted { id, time_ms, changed })
+            }
+            Item::Room { conversation, settings } => {
+                let (id, changed) = (self.unused_conversation(conversation)?, change_number(self.state));
+                let hidden = Settings { public: false, history: false, archived: true, ..settings };
+                let room = &Room { changed, ..hidden.replace(&Room::default(), 0) };
+                self.write(&Change::RoomSet { id, room, touched: Some(changed) })
+            }
+            Item::Direct { conversation, people, created_ms } => self.add_direct(conversation, people, created_ms),
+            Item::Message { conversation, person, time_ms, text } => {
+                let (conversation, sender) = (self.conversation_id(conversation)?, self.user(person)?);
+                match self.state.conversation(conversation)? {
+                    Some(direct) => require(direct.members.contains(&sender), Refusal::NoSuchConversation)?,
+                    None => drop(self.room(conversation)?),
+                }
+                let (id, number) = (change_number(self.state), self.state.last_number(conversation)? + 1);
+                // No device has written it, so none may take it for its own write.
+                let writer = Writer { device: 0, epoch: 0 };
+                self.write(&Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq: 0 })
+            }
+            Item::Notice { conversation, notice, time_ms, text } => {
+                let room = self.conversation_id(conversation)?;
+                self.room(room)?;
+                let user_or_none = |person| if person == 0 { Ok(0) } else { self.user(person) };
+                let notice = Notice { by: user_or_none(notice.by)?, user: user_or_none(notice.user)?, ..notice };
+                let (id, number) = (change_number(self.state), self.state.last_number(room)? + 1);
+                self.write(&Change::NoticeAdded { id, room, number, time_ms, notice, text })
+            }
+            Item::Member { conversation, person, role, floor, read, delivered, pinned } => {
+                let (id, user) = (self.conversation_id(conversation)?, self.user(person)?);
+                let last = self.state.last_number(id)?;
+                let [floor, read, delivered] = [floor, read, delivered].map(|position| position.min(last));
+                match self.state.conversation(id)? {
+                    Some(direct) => {
+                        require(direct.members.contains(&user), Refusal::NoSuchConversation)?;
+                        self.set_receipts(id, user, [floor, read, delivered])?;
+                    }
+                    None => self.add_member(id, user, Membership { role, floor, read: read.max(floor), joined: 0 })?,
+                }
+                if pinned && self.is_live(user)? {
+                    PINS.put(self.state, user, id, 1)?;
+                }
+                Ok(())
+            }
+            Item::Block { person, blocked } => {
+                let (user, blocked) = (self.user(person)?, self.user(blocked)?);
+                if self.is_live(user)? {
+                    require(BLOCKS.len(self.state, user)? < BLOCKS_PER_USER_MAX, Refusal::Malformed)?;
+                    BLOCKS.put(self.state, user, blocked, 1)?;
+                }
+                Ok(())
+            }
+            Item::Publish { conversation, settings, history_from, days } => {
+                let id = self.conversation_id(conversation)?;
+                let (was, last, changed) = (self.room(id)?, self.state.last_number(id)?, change_number(self.state));
+                let retention = Retention { days, ..was.retention };
+                let room = &Room { retention, changed, ..settings.replace(&was, history_from.min(last)) };
+                self.write(&Change::RoomSet { id, room, touched: Some(changed) })
+            }
+            Item::Policy { setting, value } => self.set_policy(setting, value),
+            Item::Activate { person, password_hash, admin, suspended, reset_ms } => {
+                let id = self.user(person)?;
+                // An administrator may have deleted the account during the import, or reset its password.
+                if self.state.password_hash(id)?.as_deref() != Some(TOKEN_PREFIX) {
+                    return Ok(());
+                }
+                self.write(&Change::PasswordSet { id, password_hash })?;
+                self.set_flags(id, admin, suspended, reset_ms)
+            }
+        }
+    }
+
+    fn write(&mut self, change: &Change<'_>) -> Step<S> {
+        Ok(self.state.write(change)?)
+    }
+
+    fn user_id(&self, person: u64) -> Step<S, u64> {
+        self.progress.user(person).ok_or(Rejection::Refused(Refusal::NoSuchUser))
+    }
+
+    /// User id of a person who was imported.
+    fn user(&self, person: u64) -> Step<S, u64> {
+        let id = self.user_id(person)?;
+        require(self.state.user(id)?.is_some(), Refusal::NoSuchUser).map(|()| id)
+    }
+
+    fn is_live(&self, user: u64) -> Step<S, bool> {
+        Ok(self.state.user(user)?.is_some_and(|account| account.live))
+    }
+
+    fn conversation_id(&self, number: u64) -> Step<S, u64> {
+        self.progress.conversation(number).ok_or(Rejection::Refused(Refusal::NoSuchConversation))
+    }
+
+    fn unused_conversation(&self, number: u64) -> Step<S, u64> {
+        let id = self.conversation_id(number)?;
+        require(self.state.room(id)?.is_none() && self.state.conversation(id)?.is_none(), Refusal::Malformed)?;
+        Ok(id)
+    }
+
+    fn room(&self, id: u64) -> Step<S, Rc<Room>> {
+        let room = self.state.room(id)?.ok_or(Rejection::Refused(Refusal::NoSuchConversation))?;
+        require(room.state != RoomState::Gone, RoomRefusal::Deleted).map(|()| room)
+    }
+
+    fn add_user(&mut self, person: u64, names: Signup<'_>, view_limit: u32, time_ms: u64) -> Step<S, u64> {
+        let Signup { username: name, keys, nickname, nickname_search, .. } = names;
+        let id = self.user_id(person)?;
+        require(self.state.user(id)?.is_none(), Refusal::Malformed)?;
+        let since_ms = self.at.time_ms.saturating_sub(NAME_RESERVATION_MS);
+        let colliding = self.state.users_colliding(name, (keys.fold, keys.skeleton), since_ms)?;
+        let is_free = colliding.into_iter().all(|other| self.progress.has_user(other));
+        require(is_free && self.state.user_named(name)?.is_none(), Refusal::NameTaken)?;
+        let password_hash = TOKEN_PREFIX;
+        self.write(&Change::UserAdded {
+            id,
+            name,
+            keys,
+            nickname,
+            nickname_search,
+            password_hash,
+            view_limit,
+            time_ms,
+        })?;
+        Ok(id)
+    }
+
+    fn add_direct(&mut self, number: u64, [one, other]: [u64; 2], time_ms: u64) -> Step<S> {
+        let (id, one, other) = (self.unused_conversation(number)?, self.user(one)?, self.user(other)?);
+        require(self.state.direct(one, other)?.is_none(), Refusal::Malformed)?;
+        let name = |user| self.state.user(user).map(|found| found.map(|found| found.name.clone()).unwrap_or_default());
+        let legacy_id = &free_id(&**self.state, &name(one)?, &name(other)?)?;
+        let pair = [one.min(other), one.max(other)];
+        let (members, changed) = (if one == other { &pair[..1] } else { &pair[..] }, change_number(self.state));
+        self.write(&Change::ConversationAdded { id, legacy_id, members, time_ms, changed })
+    }
+
+    fn set_receipts(&mut self, conversation: u64, user: u64, [upto, read, delivered]: [u64; 3]) -> Step<S> {
+        let was = self.state.member_receipts(conversation, user)?;
+        let (read, delivered) = (read.max(was.read), delivered.max(read).max(was.delivered));
+        if (read, delivered) != (was.read, was.delivered) {
+            let changed = change_number(self.state);
+            self.write(&Change::ReceiptsAdvanced { conversation, user, delivered, read, changed })?;
+        }
+        if upto > was.cleared {
+            let changed = change_number(self.state);
+            self.write(&Change::ViewCleared { conversation, user, upto, changed })?;
+        }
+        Ok(())
+    }
+
+    fn add_member(&mut self, id: u64, user: u64, mut membership: Membership) -> Step<S> {
+        let room = self.room(id)?;
+        // Others can add an imported person to rooms meanwhile. A refusal would keep the import from ever finishing.
+        let is_full = room.size >= ROOM_MEMBERS_MAX || self.state.rooms_of(user)?.len() as u64 >= ROOMS_PER_USER_MAX;
+        if self.state.membership(id, user)?.is_some() || (is_full && membership.role.is_member()) {
+            return Ok(());
+        }
+        if !self.is_live(user)? {
+            membership.role = membership.role.min(Role::Out);
+        }
+        if membership.role.is_member() {
+            self.write(&Change::RoomSet {
+                id,
+                room: &Room { size: room.size + 1, ..Room::clone(&room) },
+                touched: None,
+            })?;
+        }
+        let changed = change_number(self.state);
+        membership.joined = changed;
+        self.write(&Change::MembershipSet { room: id, user, membership, changed })
+    }
+
+    fn set_policy(&mut self, setting: Setting, mut value: u64) -> Step<S> {
+        if self.progress.had_accounts {
+            return Ok(());
+        }
+        let mut room = 0;
+        if setting == Setting::DefaultRoom {
+            if value != 0 {
+                room = self.conversation_id(value)?;
+                self.room(room)?;
+            }
+            value = room;
+            self.delete_unused_default_room()?;
+        }
+        self.write(&Change::PolicySet { setting, value })?;
+        let subject = Subject { room, setting: Some(setting), value, user: 0 };
+        Ok(audit::record(self.state, self.at, AdminAct::SetPolicy, subject)?)
+    }
+
+    /// Deletes the default room of a new cluster, which would otherwise stay beside the imported one of the same name.
+    fn delete_unused_default_room(&mut self) -> Step<S> {
+        let id = self.state.policy(Setting::DefaultRoom)?.unwrap_or(0);
+        let is_empty = self.state.room(id)?.is_some_and(|room| room.size == 0) && self.state.last_number(id)? == 0;
+        if !is_empty || id >= self.progress.first_conversation {
+            return Ok(());
+        }
+        let changed = change_number(self.state);
+        self.write(&Change::RoomSet { id, room: &Room { changed, ..Room::default() }, touched: Some(changed) })
+    }
+
+    fn set_flags(&mut self, id: u64, admin: bool, suspended: bool, reset_ms: u64) -> Step<S> {
+        let admin = admin && self.state.user(id)?.is_some_and(|account| !account.flags.bot);
+        if admin || suspended {
+            self.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(id)))?;
+        }
+        if admin {
+            // Whoever holds this link would become an administrator too.
+            self.write(&Change::InvitationsDropped(InvitationFilter::FirstAdmin))?;
+            audit::record(self.state, self.at, AdminAct::Promote, Subject::user(id))?;
+        }
+        Ok(change_flags(self.state, id, |flags| {
+            flags.admin |= admin;
+            flags.suspended |= suspended;
+            flags.reset_ms = reset_ms;
+        })?)
+    }
+}

@@ -1,0 +1,67 @@
+//! Retention: messages expire by a floor for each conversation, so their rows can be removed (docs/adr/0049).
+
+use wire::limits::{EXPIRED_MESSAGES_PER_COMMAND_MAX, MESSAGE_AGE_MS_MIN};
+use wire::replication::command::{Outcome, Refusal};
+use wire::v2::admin::Setting;
+
+use crate::rule::{Context, Rejection, RuleResult, change_number};
+use crate::state::{Change, Lookup, MessageLocation, Rows, State};
+
+/// Messages, and tombstones, that one command removes. Tied to the cluster version.
+pub const EXPIRED_ROWS_MAX: u32 = 2048;
+
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
+/// Time before which messages have expired at `now_ms`, under the shorter of two periods in days. 0 stands for no
+/// period, and the result is 0 if there is none.
+pub fn expired_before_ms(now_ms: u64, cluster_days: u64, room_days: u64) -> u64 {
+    let days = [cluster_days, room_days].into_iter().filter(|days| *days != 0).min();
+    days.map_or(0, |days| now_ms.saturating_sub(days.saturating_mul(DAY_MS)))
+}
+
+/// Removes a batch of expired messages. The outcome is [`Outcome::Done`], or a refusal if nothing has expired.
+///
+/// The period is read here and not by the proposing node, so a command that is overtaken by a longer one deletes nothing.
+pub(crate) fn expire<S: State>(state: &mut S, conversation: u64, now_ms: u64, default_days: u64) -> RuleResult<S> {
+    let room = state.room(conversation)?.map(|room| room.retention);
+    let cluster_days = state.policy(Setting::MessageDays)?.unwrap_or(default_days);
+    let before_ms = expired_before_ms(now_ms, cluster_days, room.map_or(0, |room| room.days));
+    let Some(upto) = state.expired_upto(conversation, before_ms, EXPIRED_ROWS_MAX)? else {
+        return Err(Rejection::Refused(Refusal::NoSuchConversation));
+    };
+    state.write(&Change::MessagesExpired { conversation, upto, count_max: EXPIRED_ROWS_MAX })?;
+    if room.is_some_and(|room| room.floor < upto) {
+        let changed = change_number(state);
+        state.write(&Change::RoomFloorRaised { room: conversation, floor: upto, changed })?;
+    }
+    // To the members of a direct conversation this looks like a cleared view, which every client understands.
+    for &user in state.conversation(conversation)?.iter().flat_map(|direct| &direct.members) {
+        if state.member_receipts(conversation, user)?.cleared < upto {
+            let changed = change_number(state);
+            state.write(&Change::ViewCleared { conversation, user, upto, changed })?;
+        }
+    }
+    Ok(Outcome::Done)
+}
+
+/// Retention up to cluster version 3: deletes messages that are at least `age_ms` old at the time of the entry.
+pub(crate) fn expire_with_tombstones<S: State>(
+    state: &mut S,
+    at: Context,
+    messages: &[u64],
+    age_ms: u64,
+) -> RuleResult<S> {
+    if messages.len() > EXPIRED_MESSAGES_PER_COMMAND_MAX || age_ms < MESSAGE_AGE_MS_MIN {
+        return Err(Rejection::Refused(Refusal::Malformed));
+    }
+    let mut count = 0;
+    for &id in messages {
+        let Some(MessageLocation { conversation, number, time_ms, .. }) = state.locate_message(id)? else { continue };
+        if time_ms.saturating_add(age_ms) <= at.time_ms {
+            let changed = change_number(state);
+            state.write(&Change::MessageDeleted { conversation, number, changed })?;
+            count += 1;
+        }
+    }
+    Ok(Outcome::Deleted { count })
+}

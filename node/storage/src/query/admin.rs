@@ -1,0 +1,223 @@
+//! Queries of administration (docs/adr/0049): accounts, invitations, reports, the audit log and blocks.
+//!
+//! None of them checks who asks. The caller does, with [`StateReader::is_admin`].
+
+use chat_state::admin::{Invitation, Report};
+use chat_state::state::Lookup;
+use data_encoding::HEXLOWER;
+use wire::limits::PEOPLE_COUNTED_MAX;
+use wire::names::Pattern;
+use wire::v2::request::Block;
+
+use super::people::{Person, Search};
+use super::{QueryError, StateReader};
+use crate::tables::admin::{INVITATION, REPORT, invitation_at, report_at};
+use crate::tables::records;
+use crate::tables::rows::{Prepared as _, capped, person_at, sql, u64_at};
+
+/// A live account as administrators see it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedAccount {
+    /// Names and id.
+    pub person: Person,
+    /// Whether the user is an administrator.
+    pub admin: bool,
+    /// Whether the account is suspended.
+    pub suspended: bool,
+    /// Time of the sign-up in milliseconds since 1970.
+    pub created_ms: u64,
+    /// Last recorded use of a logged-in device in milliseconds since 1970; 0 if there is no such device.
+    pub seen_ms: u64,
+    /// Number of devices that are logged in.
+    pub devices: u64,
+}
+
+/// An invitation or reset link, with the people whom it names.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedInvitation {
+    /// SHA-256 of the code, in lowercase hexadecimal form.
+    pub digest: String,
+    /// The administrator who made it; `None` for an operator.
+    pub by: Option<Person>,
+    /// The user whose password it resets; `None` for an invitation to sign up.
+    pub person: Option<Person>,
+    /// The stored row.
+    pub invitation: Invitation,
+}
+
+/// An open report, with the people and the room that it names.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedReport {
+    /// Id of the report.
+    pub id: u64,
+    /// The user who reported the message.
+    pub by: Person,
+    /// The sender of the message.
+    pub sender: Person,
+    /// Name of the room; empty for a direct conversation or a deleted room.
+    pub room_name: String,
+    /// The stored row.
+    pub report: Report,
+}
+
+/// A row of the audit log, with the people whom it names. See [`wire::v2::admin::AuditEntry`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedAuditRow {
+    /// Id of the row.
+    pub id: u64,
+    /// Time of the action in milliseconds since 1970.
+    pub time_ms: u64,
+    /// Number of the act.
+    pub act: u64,
+    /// The user who acted; `None` for an operator.
+    pub by: Option<Person>,
+    /// The user who was affected, if any.
+    pub person: Option<Person>,
+    /// Id of the room that was affected; 0 for none.
+    pub room: u64,
+    /// Name of that room at the time.
+    pub room_name: String,
+    /// Number of a setting; 0 for none.
+    pub setting: u64,
+    /// A number that the act defines.
+    pub value: u64,
+}
+
+/// A part of a list, and whether the list goes on after it.
+pub type Page<T> = (Vec<T>, bool);
+
+impl StateReader {
+    /// Whether `user` is an administrator whose account is neither deleted nor suspended.
+    pub fn is_admin(&self, user: u64) -> Result<bool, QueryError> {
+        Ok(self.user(user)?.is_some_and(|account| account.live && account.flags.admin && !account.flags.suspended))
+    }
+
+    /// Whether either of two users has blocked the other.
+    pub fn is_blocked(&self, one: u64, other: u64) -> Result<bool, QueryError> {
+        let blocks = |owner, key| records::value(&self.connection, owner, Block::TABLE, key).map(|value| value != 0);
+        Ok(blocks(one, other)? || blocks(other, one)?)
+    }
+
+    /// The live account with this id.
+    pub fn listed_account(&self, user: u64) -> Result<Option<ListedAccount>, QueryError> {
+        Ok(self.find_one(
+            "SELECT users.id, users.name, nickname, 1, bot, admin, suspended, users.created_ms,
+                    coalesce(max(seen_ms), 0), count(devices.id)
+             FROM users LEFT JOIN devices ON devices.user = users.id AND revoked_ms IS NULL
+             WHERE users.id = ?1 AND deleted_ms IS NULL GROUP BY users.id",
+            [sql(user)],
+            |row| {
+                Ok(ListedAccount {
+                    person: person_at(row, 0)?,
+                    admin: row.get(5)?,
+                    suspended: row.get(6)?,
+                    created_ms: u64_at(row, 7)?,
+                    seen_ms: u64_at(row, 8)?,
+                    devices: u64_at(row, 9)?,
+                })
+            },
+        )?)
+    }
+
+    /// At most `count` live accounts that match `pattern`, by user name, after the first `skip`. The number is that of
+    /// all matches, counted up to [`PEOPLE_COUNTED_MAX`] beyond these.
+    pub fn accounts(&self, pattern: Pattern, skip: u64, count: usize) -> Result<(Vec<ListedAccount>, u64), QueryError> {
+        let search = Search { counted_after: PEOPLE_COUNTED_MAX, ..Search::new(pattern, skip, count) };
+        let Search { people, total, .. } = self.search(search, usize::MAX)?;
+        let accounts = people.iter().filter_map(|person| self.listed_account(person.user).transpose());
+        Ok((accounts.collect::<Result<_, _>>()?, total))
+    }
+
+    /// The invitation or reset link with this digest, if it is valid at `now_ms`.
+    pub fn valid_invitation(&self, digest: &[u8; 32], now_ms: u64) -> Result<Option<ListedInvitation>, QueryError> {
+        let found = self.invitation(digest)?.filter(|found| now_ms < found.expires_ms);
+        found.map(|invitation| self.listed_invitation(digest, invitation)).transpose()
+    }
+
+    /// At most `count` invitations and reset links that are valid at `now_ms`, the newest first, after the first `skip`.
+    pub fn invitations(&self, now_ms: u64, skip: u64, count: usize) -> Result<Page<ListedInvitation>, QueryError> {
+        let rows = self.find_all(
+            &format!(
+                "SELECT digest, {INVITATION} FROM invitations WHERE expires_ms > ?1
+                 ORDER BY created_ms DESC, digest LIMIT ?2 OFFSET ?3"
+            ),
+            [capped(now_ms), one_more(count), capped(skip)],
+            |row| Ok((row.get::<_, [u8; 32]>(0)?, invitation_at(row, 1)?)),
+        )?;
+        let listed = rows.into_iter().map(|(digest, invitation)| self.listed_invitation(&digest, invitation));
+        Ok(page(listed.collect::<Result<_, _>>()?, count))
+    }
+
+    fn listed_invitation(&self, digest: &[u8; 32], invitation: Invitation) -> Result<ListedInvitation, QueryError> {
+        let (by, person) = (self.person(invitation.by)?, self.person(invitation.user)?);
+        Ok(ListedInvitation { digest: HEXLOWER.encode(digest), by, person, invitation })
+    }
+
+    /// At most `count` open reports with an id below `before`, the newest first. 0 begins with the newest.
+    pub fn reports(&self, before: u64, count: usize) -> Result<Page<ListedReport>, QueryError> {
+        let rows = self.find_all(
+            &format!(
+                "SELECT id, coalesce((SELECT name FROM rooms WHERE rooms.id = conversation), ''), {REPORT}
+                 FROM reports WHERE id < ?1 ORDER BY id DESC LIMIT ?2"
+            ),
+            [upper_bound(before), one_more(count)],
+            |row| Ok((u64_at(row, 0)?, row.get(1)?, report_at(row, 2)?)),
+        )?;
+        let mut listed = Vec::with_capacity(rows.len());
+        for (id, room_name, report) in rows {
+            // Both exist, because a deleted account keeps its row.
+            if let (Some(by), Some(sender)) = (self.person(report.by)?, self.person(report.sender)?) {
+                listed.push(ListedReport { id, by, sender, room_name, report });
+            }
+        }
+        Ok(page(listed, count))
+    }
+
+    /// At most `count` rows of the audit log with an id below `before`, the newest first. 0 begins with the newest.
+    pub fn audit_log(&self, before: u64, count: usize) -> Result<Page<ListedAuditRow>, QueryError> {
+        let mut statement = self.connection.prepare_cached(
+            "SELECT id, time_ms, act, by, user, room, room_name, setting, value FROM audit
+             WHERE id < ?1 ORDER BY id DESC LIMIT ?2",
+        )?;
+        let (mut rows, mut listed) = (statement.query([upper_bound(before), one_more(count)])?, Vec::new());
+        while let Some(row) = rows.next()? {
+            listed.push(ListedAuditRow {
+                id: u64_at(row, 0)?,
+                time_ms: u64_at(row, 1)?,
+                act: u64_at(row, 2)?,
+                by: self.person(u64_at(row, 3)?)?,
+                person: self.person(u64_at(row, 4)?)?,
+                room: u64_at(row, 5)?,
+                room_name: row.get(6)?,
+                setting: u64_at(row, 7)?,
+                value: u64_at(row, 8)?,
+            });
+        }
+        Ok(page(listed, count))
+    }
+
+    /// Number of messages from before `before_ms` in one conversation, or in all if `conversation` is 0. Notices and
+    /// deleted messages do not count. No index has the time, so this reads every message in question.
+    pub fn count_older(&self, conversation: u64, before_ms: u64) -> Result<u64, QueryError> {
+        const OLDER: &str = "SELECT count(*) FROM messages WHERE deleted = 0 AND sender <> 0 AND time_ms < ?1";
+        Ok(match conversation {
+            0 => self.count(OLDER, [capped(before_ms)])?,
+            one => self.count(&format!("{OLDER} AND conversation = ?2"), [capped(before_ms), sql(one)])?,
+        })
+    }
+}
+
+/// The SQL limit that shows whether a list goes on after `count` rows.
+fn one_more(count: usize) -> i64 {
+    capped((count as u64).saturating_add(1))
+}
+
+fn upper_bound(before: u64) -> i64 {
+    if before == 0 { i64::MAX } else { capped(before) }
+}
+
+fn page<T>(mut rows: Vec<T>, count: usize) -> Page<T> {
+    let more = rows.len() > count;
+    rows.truncate(count);
+    (rows, more)
+}

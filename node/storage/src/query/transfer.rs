@@ -1,0 +1,341 @@
+//! The lines of an export (docs/operations/import-export.md), and the progress of imports.
+//!
+//! An export holds no id or number of its cluster. People and conversations are numbered from 1, in the order of their
+//! creation, and a position in a conversation counts the exported messages up to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+
+use chat_state::admin::ImportProgress;
+use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::room::{Notice, RoomState};
+use rusqlite::{Connection, Row};
+use serde::{Deserialize, Serialize};
+use wire::limits::VIEW_LIMIT_DEFAULT;
+use wire::v2::admin::Setting;
+use wire::v2::request::{Block, Pin};
+use wire::v2::room::Role;
+
+use super::{QueryError, StateReader};
+use crate::tables::rooms::{MEMBERSHIP, ROOM, membership_at, room_at};
+use crate::tables::rows::{FLAGS, Prepared as _, flags_at, postcard_at, u64_at};
+use crate::tables::{admin, imports};
+
+/// Version of the format. A release reads all versions up to its own.
+pub const FORMAT_VERSION: u32 = 1;
+
+/// Names of the roles in an export.
+pub const ROLES: [(&str, Role); 5] = [
+    ("banned", Role::Banned),
+    ("out", Role::Out),
+    ("member", Role::Member),
+    ("moderator", Role::Moderator),
+    ("owner", Role::Owner),
+];
+
+/// One line of an export. The document named above describes the fields.
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "kebab-case", deny_unknown_fields)]
+#[expect(missing_docs, reason = "the fields are specified with the format")]
+pub enum Line {
+    Samira { version: u32 },
+    Person(PersonLine),
+    Block { person: u64, blocked: u64 },
+    Room(RoomLine),
+    Direct { id: u64, people: [u64; 2], created_ms: u64 },
+    Message { conversation: u64, person: u64, time_ms: u64, text: String },
+    Notice { conversation: u64, time_ms: u64, act: u64, by: u64, person: u64, count: u64, text: String },
+    Member(MemberLine),
+    Policy { setting: String, value: u64 },
+    End { lines: u64 },
+}
+
+/// An account, deleted or not.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[expect(missing_docs, reason = "the fields are specified with the format")]
+pub struct PersonLine {
+    pub id: u64,
+    pub name: String,
+    pub nickname: String,
+    #[serde(skip_serializing_if = "is_default")]
+    pub password_hash: Option<String>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub admin: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub suspended: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub bot: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub view_limit: Option<u32>,
+    pub created_ms: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub reset_ms: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub deleted_ms: Option<u64>,
+}
+
+/// A room that is not deleted.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[expect(missing_docs, reason = "the fields are specified with the format")]
+pub struct RoomLine {
+    pub id: u64,
+    pub name: String,
+    #[serde(skip_serializing_if = "is_default")]
+    pub topic: String,
+    #[serde(skip_serializing_if = "is_default")]
+    pub public: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub announce: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub archived: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub history_from: Option<u64>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub days: u64,
+}
+
+/// The relation of a person to a conversation or room.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+#[expect(missing_docs, reason = "the fields are specified with the format")]
+pub struct MemberLine {
+    pub conversation: u64,
+    pub person: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub role: Option<String>,
+    pub floor: u64,
+    pub read: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub delivered: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub pinned: bool,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+/// Errors of an export.
+#[derive(Debug, thiserror::Error)]
+pub enum ExportError {
+    /// SQLite cannot read the database.
+    #[error("the state database failed")]
+    Sqlite(#[from] rusqlite::Error),
+    /// The receiver of the lines has failed.
+    #[error("the export cannot be written")]
+    Write(#[from] io::Error),
+}
+
+impl StateReader {
+    /// The import of the file with this digest, if it has begun.
+    pub fn import(&self, digest: &[u8; 32]) -> Result<Option<ImportProgress>, QueryError> {
+        Ok(imports::progress(&self.connection, digest)?)
+    }
+
+    /// Whether an account was ever created.
+    pub fn has_accounts(&self) -> Result<bool, QueryError> {
+        Ok(self.count("SELECT EXISTS (SELECT 1 FROM users)", [])? != 0)
+    }
+
+    /// Passes all lines of an export to `write`, from one read transaction. It needs 8 bytes of memory per message.
+    ///
+    /// # Errors
+    /// See [`ExportError`].
+    pub fn export(&self, mut write: impl FnMut(&Line) -> io::Result<()>) -> Result<(), ExportError> {
+        let transaction = self.connection.unchecked_transaction()?;
+        let mut lines = 0;
+        let mut emit = |line: Line| {
+            lines += 1;
+            write(&line)
+        };
+        let export = Export::new(&transaction)?;
+        emit(Line::Samira { version: FORMAT_VERSION })?;
+        export.people(&mut emit)?;
+        export.conversations(&mut emit)?;
+        export.messages(&mut emit)?;
+        export.members(&mut emit)?;
+        export.policy(&mut emit)?;
+        Ok(write(&Line::End { lines })?)
+    }
+}
+
+type Emit<'e> = &'e mut dyn FnMut(Line) -> io::Result<()>;
+
+/// Selects the messages that are exported. Those of an account that is being erased count as deleted.
+const KEPT: &str = "deleted = 0 AND sender NOT IN (SELECT id FROM users WHERE erasing)";
+
+/// Translates the ids and numbers of a cluster into those of its export.
+struct Export<'c> {
+    connection: &'c Connection,
+    /// User ids, ascending.
+    users: Vec<u64>,
+    /// Ids of the exported conversations and rooms, ascending.
+    conversations: Vec<u64>,
+    /// Numbers of the exported messages of each conversation, ascending.
+    numbers: BTreeMap<u64, Vec<u64>>,
+    /// The default room if nobody has used it. Every new cluster has one, so it is left out.
+    unused_room: Option<u64>,
+}
+
+/// Number of an id in the export; 0 if it is not exported.
+fn number_in(ids: &[u64], id: u64) -> u64 {
+    ids.binary_search(&id).map_or(0, |index| index as u64 + 1)
+}
+
+impl<'c> Export<'c> {
+    fn new(connection: &'c Connection) -> rusqlite::Result<Export<'c>> {
+        let ids = |query: &str| connection.find_all(query, [], |row| u64_at(row, 0));
+        let mut numbers = BTreeMap::<u64, Vec<u64>>::new();
+        let query = format!("SELECT conversation, number FROM messages WHERE {KEPT} ORDER BY conversation, number");
+        connection.find_all(&query, [], |row| {
+            numbers.entry(u64_at(row, 0)?).or_default().push(u64_at(row, 1)?);
+            Ok(())
+        })?;
+        let memberless = ids("SELECT id FROM rooms WHERE state <> 2 AND id NOT IN (SELECT room FROM room_members)")?;
+        let unused_room = admin::policy(connection, Setting::DefaultRoom)?
+            .filter(|room| memberless.contains(room) && !numbers.contains_key(room));
+        let mut conversations =
+            ids("SELECT id FROM conversations UNION SELECT id FROM rooms WHERE state <> 2 ORDER BY 1")?;
+        conversations.retain(|id| Some(*id) != unused_room);
+        Ok(Export { connection, users: ids("SELECT id FROM users ORDER BY id")?, conversations, numbers, unused_room })
+    }
+
+    fn person_at(&self, row: &Row<'_>, column: usize) -> rusqlite::Result<u64> {
+        Ok(number_in(&self.users, u64_at(row, column)?))
+    }
+
+    fn position(&self, conversation: u64, number: u64) -> u64 {
+        self.numbers.get(&conversation).map_or(0, |numbers| numbers.partition_point(|kept| *kept <= number) as u64)
+    }
+
+    /// Emits the line that `read` makes of each row, if any.
+    fn each(
+        &self,
+        emit: Emit<'_>,
+        query: &str,
+        read: impl Fn(&Row<'_>) -> rusqlite::Result<Option<Line>>,
+    ) -> Result<(), ExportError> {
+        let mut statement = self.connection.prepare(query)?;
+        let mut rows = statement.query([])?;
+        while let Some(row) = rows.next()? {
+            read(row)?.map_or(Ok(()), &mut *emit)?;
+        }
+        Ok(())
+    }
+
+    fn people(&self, emit: Emit<'_>) -> Result<(), ExportError> {
+        let query = format!(
+            "SELECT id, name, nickname, password_hash, view_limit, created_ms, deleted_ms, {FLAGS} FROM users ORDER BY id"
+        );
+        self.each(emit, &query, |row| {
+            let (flags, deleted_ms) = (flags_at(row, 7)?, row.get::<_, Option<i64>>(6)?.map(i64::cast_unsigned));
+            let is_live = deleted_ms.is_none();
+            Ok(Some(Line::Person(PersonLine {
+                id: self.person_at(row, 0)?,
+                name: row.get(1)?,
+                nickname: row.get(2)?,
+                password_hash: row.get::<_, Option<String>>(3)?.filter(|hash| hash != TOKEN_PREFIX),
+                admin: is_live && flags.admin,
+                suspended: is_live && flags.suspended,
+                bot: flags.bot,
+                view_limit: Some(row.get(4)?).filter(|limit| *limit != VIEW_LIMIT_DEFAULT),
+                created_ms: u64_at(row, 5)?,
+                reset_ms: if is_live { flags.reset_ms } else { 0 },
+                deleted_ms,
+            })))
+        })?;
+        let query = format!(
+            "SELECT owner, key FROM records WHERE name = '{}' AND value <> 0 ORDER BY owner, key",
+            Block::TABLE
+        );
+        self.each(emit, &query, |row| {
+            Ok(Some(Line::Block { person: self.person_at(row, 0)?, blocked: self.person_at(row, 1)? }))
+        })
+    }
+
+    fn conversations(&self, emit: Emit<'_>) -> Result<(), ExportError> {
+        let room_query = format!("SELECT {ROOM} FROM rooms WHERE id = ?1");
+        for (id, &stored) in (1..).zip(&self.conversations) {
+            let key = [stored.cast_signed()];
+            let query = "SELECT low, high, created_ms FROM conversations WHERE id = ?1";
+            let direct = self.connection.find_one(query, key, |row| {
+                let people = [self.person_at(row, 0)?, self.person_at(row, 1)?];
+                Ok(Line::Direct { id, people, created_ms: u64_at(row, 2)? })
+            })?;
+            if let Some(direct) = direct {
+                emit(direct)?;
+            } else if let Some(room) = self.connection.find_one(&room_query, key, |row| room_at(row, 0))? {
+                emit(Line::Room(RoomLine {
+                    id,
+                    name: room.name,
+                    topic: room.topic,
+                    public: room.public,
+                    announce: room.announce,
+                    archived: room.state == RoomState::Archived,
+                    history_from: room.history_from.map(|from| self.position(stored, from.max(room.retention.floor))),
+                    days: room.retention.days,
+                }))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// In the order of the whole cluster, by which clients sort their lists of conversations.
+    fn messages(&self, emit: Emit<'_>) -> Result<(), ExportError> {
+        let query = format!(
+            "SELECT conversation, sender, time_ms, text, notice FROM messages NOT INDEXED WHERE {KEPT} ORDER BY id"
+        );
+        self.each(emit, &query, |row| {
+            let conversation = number_in(&self.conversations, u64_at(row, 0)?);
+            let (person, time_ms, text) = (self.person_at(row, 1)?, u64_at(row, 2)?, row.get(3)?);
+            let line = if person == 0 {
+                let Notice { act, by, user, count } = postcard_at(row, 4)?;
+                let [by, person] = [by, user].map(|user| number_in(&self.users, user));
+                Line::Notice { conversation, time_ms, act: act.number(), by, person, count, text }
+            } else {
+                Line::Message { conversation, person, time_ms, text }
+            };
+            Ok((conversation != 0).then_some(line))
+        })
+    }
+
+    /// Members of a room are in the order in which they joined, which decides who succeeds an owner.
+    fn members(&self, emit: Emit<'_>) -> Result<(), ExportError> {
+        let query = format!("SELECT key, owner FROM records WHERE name = '{}' AND value <> 0", Pin::TABLE);
+        let pair = |row: &Row<'_>| Ok((u64_at(row, 0)?, u64_at(row, 1)?));
+        let pins = BTreeSet::from_iter(self.connection.find_all(&query, [], pair)?);
+        let member = |row: &Row<'_>, role: Option<Role>, numbers: [u64; 3]| {
+            let (id, user) = pair(row)?;
+            let [floor, read, delivered] = numbers.map(|number| self.position(id, number));
+            let role = ROLES.iter().find(|named| Some(named.1) == role).map(|named| named.0.to_owned());
+            let (conversation, person) = (number_in(&self.conversations, id), number_in(&self.users, user));
+            let line =
+                MemberLine { conversation, person, role, floor, read, delivered, pinned: pins.contains(&(id, user)) };
+            Ok((conversation != 0).then_some(Line::Member(line)))
+        };
+        let query = "SELECT conversation, user, cleared, read_mark, delivered_mark FROM members ORDER BY 1, 2";
+        self.each(emit, query, |row| member(row, None, [u64_at(row, 2)?, u64_at(row, 3)?, u64_at(row, 4)?]))?;
+        let query = format!(
+            "SELECT room, user, {MEMBERSHIP} FROM room_members JOIN rooms ON id = room ORDER BY room, joined, user"
+        );
+        self.each(emit, &query, |row| {
+            let own = membership_at(row, 2)?;
+            member(row, Some(own.role), [own.floor, own.read, 0])
+        })
+    }
+
+    fn policy(&self, emit: Emit<'_>) -> Result<(), ExportError> {
+        for setting in Setting::ALL {
+            let value = match admin::policy(self.connection, setting)? {
+                Some(_) if setting == Setting::DefaultRoom && self.unused_room.is_some() => continue,
+                Some(room) if setting == Setting::DefaultRoom => number_in(&self.conversations, room),
+                Some(value) => value,
+                None => continue,
+            };
+            emit(Line::Policy { setting: setting.name().to_owned(), value })?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,127 @@
+//! The tables `policy`, `invitations`, `reports` and `audit`, and the flags in `users`.
+
+use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Report, Subject};
+use rusqlite::{Connection, Row, params};
+use wire::limits::AUDIT_ROWS_MAX;
+use wire::v2::admin::Setting;
+
+use super::rows::{Prepared as _, capped, postcard_at, sql, u64_at};
+
+/// Columns that [`invitation_at`] reads.
+pub(crate) const INVITATION: &str = "by, user, admin, uses, created_ms, expires_ms, rooms";
+
+/// Columns that [`report_at`] reads.
+pub(crate) const REPORT: &str = "time_ms, by, conversation, number, sender, text, reason";
+
+/// Reads the columns [`INVITATION`], from column `at` on.
+pub(crate) fn invitation_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Invitation> {
+    Ok(Invitation {
+        by: u64_at(row, at)?,
+        user: u64_at(row, at + 1)?,
+        admin: row.get(at + 2)?,
+        uses: u64_at(row, at + 3)?,
+        created_ms: u64_at(row, at + 4)?,
+        expires_ms: u64_at(row, at + 5)?,
+        rooms: postcard_at(row, at + 6)?,
+    })
+}
+
+/// Reads the columns [`REPORT`], from column `at` on.
+pub(crate) fn report_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Report> {
+    Ok(Report {
+        time_ms: u64_at(row, at)?,
+        by: u64_at(row, at + 1)?,
+        conversation: u64_at(row, at + 2)?,
+        number: u64_at(row, at + 3)?,
+        sender: u64_at(row, at + 4)?,
+        text: row.get(at + 5)?,
+        reason: row.get(at + 6)?,
+    })
+}
+
+pub(crate) fn policy(connection: &Connection, setting: Setting) -> rusqlite::Result<Option<u64>> {
+    connection.find_one("SELECT value FROM policy WHERE setting = ?1", [sql(setting.number())], |row| u64_at(row, 0))
+}
+
+pub(crate) fn set_policy(connection: &Connection, setting: Setting, value: u64) -> rusqlite::Result<()> {
+    connection
+        .write("INSERT OR REPLACE INTO policy (setting, value) VALUES (?1, ?2)", [setting.number(), value].map(sql))
+}
+
+/// See [`chat_state::state::Lookup::admins`].
+pub(crate) fn admins(connection: &Connection) -> rusqlite::Result<Vec<u64>> {
+    let query = "SELECT id FROM users WHERE admin AND NOT suspended AND deleted_ms IS NULL ORDER BY id";
+    connection.find_all(query, [], |row| u64_at(row, 0))
+}
+
+pub(crate) fn set_flags(connection: &Connection, user: u64, flags: Flags, changed: u64) -> rusqlite::Result<()> {
+    let Flags { admin, suspended, bot, erasing, reset_ms } = flags;
+    connection.write(
+        "UPDATE users SET admin = ?2, suspended = ?3, bot = ?4, erasing = ?5, reset_ms = ?6, changed = ?7 WHERE id = ?1",
+        params![sql(user), admin, suspended, bot, erasing, sql(reset_ms), sql(changed)],
+    )
+}
+
+pub(crate) fn invitation(connection: &Connection, digest: &[u8; 32]) -> rusqlite::Result<Option<Invitation>> {
+    let query = format!("SELECT {INVITATION} FROM invitations WHERE digest = ?1");
+    connection.find_one(&query, [digest], |row| invitation_at(row, 0))
+}
+
+/// See [`chat_state::state::Rows::invitation_count`].
+pub(crate) fn invitation_count(connection: &Connection, time_ms: u64) -> rusqlite::Result<u64> {
+    connection.count("SELECT count(*) FROM invitations WHERE user = 0 AND expires_ms > ?1", [capped(time_ms)])
+}
+
+pub(crate) fn set_invitation(connection: &Connection, digest: &[u8; 32], new: &Invitation) -> rusqlite::Result<()> {
+    let &Invitation { by, user, admin, uses, created_ms, expires_ms, ref rooms } = new;
+    let rooms = postcard::to_allocvec(rooms).expect("numbers always encode");
+    connection.write(
+        &format!("INSERT OR REPLACE INTO invitations (digest, {INVITATION}) VALUES (?, ?, ?, ?, ?, ?, ?, ?)"),
+        params![digest, sql(by), sql(user), admin, sql(uses), sql(created_ms), capped(expires_ms), rooms],
+    )
+}
+
+pub(crate) fn drop_invitations(connection: &Connection, which: InvitationFilter<'_>) -> rusqlite::Result<()> {
+    match which {
+        InvitationFilter::Digest(digest) => connection.write("DELETE FROM invitations WHERE digest = ?1", [digest]),
+        InvitationFilter::ResetOf(user) => connection.write("DELETE FROM invitations WHERE user = ?1", [sql(user)]),
+        InvitationFilter::MadeBy(user) => connection.write("DELETE FROM invitations WHERE by = ?1", [sql(user)]),
+        InvitationFilter::FirstAdmin => connection.write("DELETE FROM invitations WHERE admin", []),
+        InvitationFilter::Expired(at) => {
+            connection.write("DELETE FROM invitations WHERE expires_ms <= ?1", [capped(at)])
+        }
+    }
+}
+
+pub(crate) fn report(connection: &Connection, id: u64) -> rusqlite::Result<Option<Report>> {
+    connection.find_one(&format!("SELECT {REPORT} FROM reports WHERE id = ?1"), [sql(id)], |row| report_at(row, 0))
+}
+
+/// See [`chat_state::state::Rows::reported`].
+pub(crate) fn reported(connection: &Connection) -> rusqlite::Result<Vec<(u64, u64, u64)>> {
+    let query = "SELECT by, conversation, number FROM reports ORDER BY id";
+    connection.find_all(query, [], |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?, u64_at(row, 2)?)))
+}
+
+pub(crate) fn add_report(connection: &Connection, report: &Report) -> rusqlite::Result<()> {
+    let &Report { time_ms, by, conversation, number, sender, ref text, ref reason } = report;
+    connection.write(
+        &format!("INSERT INTO reports ({REPORT}) VALUES (?, ?, ?, ?, ?, ?, ?)"),
+        params![sql(time_ms), sql(by), sql(conversation), sql(number), sql(sender), text, reason],
+    )
+}
+
+pub(crate) fn add_audit_row(connection: &Connection, row: AuditRow<'_>) -> rusqlite::Result<()> {
+    let AuditRow { class, time_ms, by, act, subject: Subject { user, room, setting, value }, room_name } = row;
+    let (class, setting) = (class as u8, setting.map_or(0, Setting::number));
+    let position = sql(connection.count("SELECT ifnull(max(position), 0) + 1 FROM audit WHERE class = ?1", [class])?);
+    let [time_ms, by, act, user, room, setting, value] =
+        [time_ms, by, act.number(), user, room, setting, value].map(sql);
+    connection.write(
+        "INSERT INTO audit (time_ms, by, act, user, room, setting, value, room_name, class, position)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
+        params![time_ms, by, act, user, room, setting, value, room_name, class, position],
+    )?;
+    connection
+        .write("DELETE FROM audit WHERE class = ?1 AND position <= ?2", params![class, position - sql(AUDIT_ROWS_MAX)])
+}
