@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use tokio::io::DuplexStream;
 use tokio::sync::{mpsc, oneshot};
 use wire::session::server::Identity;
 use wire::v2::Code;
@@ -151,7 +152,7 @@ impl Event {
     }
 }
 
-/// HTTP/2 connection that the poll thread hands over to the gRPC thread.
+/// HTTP connection that the poll thread hands over to the gRPC thread.
 #[derive(Debug)]
 pub struct HandedOver {
     /// Socket in non-blocking mode.
@@ -168,8 +169,24 @@ pub struct HandedOver {
     pub slots: HeldSlots,
 }
 
-/// Channel on which the poll thread hands over HTTP/2 connections.
+/// Channel on which the poll thread hands over connections of one HTTP version.
 pub type Handover = mpsc::Sender<HandedOver>;
+
+/// Byte stream of a WebSocket, which the poll thread serves like a TCP connection (ADR 50).
+#[derive(Debug)]
+pub struct Tunnel {
+    /// The poll thread's end of an in-memory pipe.
+    pub pipe: DuplexStream,
+    /// Dropped with the pipe, which ends the WebSocket even while it waits for a client that does not read.
+    pub open: oneshot::Sender<Infallible>,
+    /// Address of the client, not that of its proxy.
+    pub peer: SocketAddr,
+    /// Protection of the client's connection.
+    pub secure: Security,
+    /// Slots of the HTTP connection. They bound the number of waiting tunnels, and are released before the tunnel gets
+    /// its own slot.
+    pub slots: Arc<HeldSlots>,
+}
 
 /// Relation of an outgoing message to the frames that came in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -308,6 +325,10 @@ pub(crate) struct Queue {
     pub(crate) outgoing: Vec<Outgoing>,
     /// Connections that have lost a push and must be closed.
     pub(crate) lost: HashSet<ConnId>,
+    /// New tunnels.
+    pub(crate) tunnels: Vec<Tunnel>,
+    /// Tunnels whose pipe has become readable or writable, each at most once per direction.
+    pub(crate) ready: Vec<ConnId>,
     /// Memory that the pushes in `outgoing` take.
     pushed_bytes: usize,
     /// Shared frames in `outgoing`, by address.
@@ -345,7 +366,7 @@ impl Queue {
     }
 
     fn is_empty(&self) -> bool {
-        self.outgoing.is_empty() && self.lost.is_empty()
+        self.outgoing.is_empty() && self.lost.is_empty() && self.tunnels.is_empty() && self.ready.is_empty()
     }
 }
 
@@ -358,13 +379,26 @@ impl Replies {
     /// Sends a batch to the poll thread and never blocks. Several batches may share one wake-up. Messages to one
     /// connection arrive in the order in which they were sent.
     pub fn send(&self, batch: Vec<Outgoing>) {
-        if batch.is_empty() {
-            return;
+        if !batch.is_empty() {
+            self.enqueue(|queue| queue.add(batch, &self.shared.frame_bytes));
         }
+    }
+
+    /// Passes a new tunnel to the poll thread.
+    pub fn open_tunnel(&self, tunnel: Tunnel) {
+        self.enqueue(|queue| queue.tunnels.push(tunnel));
+    }
+
+    /// Reports to the poll thread that the pipe of a tunnel is ready.
+    pub(crate) fn note_ready(&self, conn: ConnId) {
+        self.enqueue(|queue| queue.ready.push(conn));
+    }
+
+    fn enqueue(&self, add: impl FnOnce(&mut Queue)) {
         let was_empty = {
             let mut queue = self.shared.queue.lock().unwrap_or_else(PoisonError::into_inner);
             let was_empty = queue.is_empty();
-            queue.add(batch, &self.shared.frame_bytes);
+            add(&mut queue);
             was_empty
         };
         // If the queue was not empty, a wake-up is already on its way.

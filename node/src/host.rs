@@ -28,6 +28,26 @@ fn is_host(host: &str) -> bool {
     }
 }
 
+/// The host of `HOST:PORT`, without brackets.
+pub fn host_of(address: &str) -> &str {
+    address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']'])
+}
+
+/// The host of a base URL, without brackets. `None` unless `url` is `http://` or `https://`, an ASCII host, and
+/// perhaps a port.
+pub fn url_host(url: &str) -> Option<&str> {
+    let authority = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://")).filter(|it| it.is_ascii())?;
+    if is_host_port(authority) {
+        return Some(host_of(authority));
+    }
+    is_host_port(&format!("{authority}:443")).then(|| authority.trim_matches(['[', ']']))
+}
+
+/// Whether a host name or an IP address without brackets means this machine.
+pub fn is_loopback(host: &str) -> bool {
+    host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.to_canonical().is_loopback())
+}
+
 /// Whether `name` can be the name of a server or a cluster: 1 to 64 ASCII letters, digits, dots, hyphens and
 /// underscores, and not dots alone. Status lines of `key=value` show such names, so they have no spaces, and directories are
 /// named after them.

@@ -8,11 +8,13 @@
 //! * [`run`]: a node's lifecycle, from opening the data directory to graceful shutdown.
 //! * [`transport`], [`bridge`], [`service`]: a client's bytes become requests, requests become commands and queries.
 //! * [`fairness`], [`slot_pool`]: rate limits, fair queues, per-subnet quotas and the connection limit.
-//! * [`grpc`], [`serial`]: the same path for gRPC clients and for boards on serial links.
+//! * [`http`](mod@crate::http), [`grpc`], [`serial`]: the same path for browsers, gRPC clients and boards on serial links.
 //! * [`chat_state`], [`storage`], [`query_pool`]: the replicated state machine, its SQLite databases, and their readers.
 //! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
 //! * [`backup`]: backups and disaster recovery.
+//! * [`transfer`]: export, and import from other systems.
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
+//! * [`web`]: names and certificates for browsers.
 //! * [`operator`], [`config`], [`telemetry`], [`histogram`]: admin commands, configuration, logs and metrics.
 //! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
 //! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
@@ -32,6 +34,7 @@ pub mod config;
 pub mod fairness;
 pub mod grpc;
 pub mod host;
+pub mod http;
 pub mod limits;
 pub mod listen;
 pub mod operator;
@@ -41,13 +44,16 @@ pub mod payload;
 pub mod query_pool;
 pub mod quic;
 pub mod raft;
+mod replayed;
 pub mod run;
 pub mod serial;
 pub mod service;
 pub mod slot_pool;
 pub mod telemetry;
+pub mod transfer;
 pub mod transport;
 pub mod trust;
+pub mod web;
 
 pub use node_base::{causes, env, histogram, task, trace_hooks, tunables};
 pub use node_storage as storage;

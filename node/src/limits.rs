@@ -301,7 +301,11 @@ pub const DISK_REPORT_INTERVAL: Duration = Duration::from_secs(5);
 /// Time after which a report of a low or slow disk is void if it was not repeated.
 pub const DISK_REPORT_VALIDITY: Duration = DISK_REPORT_INTERVAL.saturating_mul(3);
 
-// ---- gRPC and serial links ---------------------------------------------------------------------------------
+// ---- HTTP, gRPC and serial links ---------------------------------------------------------------------------
+
+/// HTTP/1.1 connections at once, each with up to 50 KB of buffers. A further one evicts the oldest of the subnet with
+/// the most. They count as client connections too. A WebSocket counts here only until its upgrade.
+pub const HTTP_CONNECTIONS_MAX: usize = 1024;
 
 /// gRPC connections at once. Each costs a task and the buffers of HTTP/2, up to 80 KB if it sends half a header over
 /// TLS. They count as client connections too.

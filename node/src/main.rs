@@ -16,13 +16,16 @@ use node::backup::archive::{Input, Options};
 use node::backup::restore::CaChoice;
 use node::backup::{BackupError, Takeover, archive, destination, recover, restore, schedule, sealed};
 use node::cluster::export::export;
-use node::config::args::{AccountCommand, AdminCommand, CaCommand, Cli, MembersCommand, RunArgs, RunningNode};
+use node::config::args::{AdminCommand, CaCommand, Cli, MembersCommand, RunArgs, RunningNode, WebCommand};
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
-use node::operator::admin::{self, AccountName, AskError, Barrier, LoggedOut, Request, Rotated, Status};
-use node::operator::{commands, confirm, doctor, manual, remote, report};
+use node::operator::admin::{self, AskError, Barrier, Request, Rotated, Status};
+use node::operator::manage::Manager;
+use node::operator::{commands, confirm, doctor, manual, remote, report, web};
 use node::os::{arguments, terminal};
-use node::{run, storage, telemetry};
+use node::storage::query::StateReader;
+use node::transfer::report::Imported;
+use node::{run, storage, telemetry, transfer};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
@@ -93,6 +96,7 @@ fn main() -> ExitCode {
 fn resolve(args: RunArgs) -> Result<Config, Failure> {
     let config = Config::resolve(args).map_err(Failure::usage)?;
     usable_data_dir(Some(config.data_dir.clone()))?;
+    node::web::Settings::load(&config.web).map_err(Failure::usage)?;
     Ok(config)
 }
 
@@ -117,6 +121,14 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Init { run } => {
             let config = resolve(*run)?;
             print(&commands::init(&config).map_err(|error| Failure::new(&*error, FAILED))?)
+        }
+        AdminCommand::Export { file, node } => export_state(node, &file),
+        AdminCommand::Import { args, node } => {
+            let directory = usable_data_dir(node.data_dir)?;
+            // Fails if no node runs, before a large file is read.
+            admin::ask::<Barrier>(&directory, &Request::Barrier)?;
+            let imported = transfer::import::run(&args, &directory, &StateReader::open(&directory.join("state.db"))?)?;
+            show_sanitized(node.json, &imported, Imported::text)
         }
         AdminCommand::Backup { file, node, passphrase_file, force, .. } => back_up(node, &file, passphrase_file, force),
         AdminCommand::Restore { file, node, name, passphrase_file, new_ca, check, drill, yes } => {
@@ -182,18 +194,13 @@ fn administer(command: AdminCommand) -> Outcome {
             let same_server = report::same_server(node.data_dir.as_deref());
             ask_and_show(&node, &Request::RemoveMember { member }, |removed| report::removed(removed, &same_server))
         }
-        AdminCommand::Account { command: AccountCommand::Password { account, node } } => {
-            ask_and_show(&node, &Request::ResetPassword { account }, report::password_reset)
-        }
-        AdminCommand::Account { command: AccountCommand::Delete { account, yes, node } } => {
-            let found: AccountName = ask(&node, &Request::FindAccount { account })?;
-            confirm::ask(&confirm::account_deletion(&terminal::sanitize_fields(&found).account), yes)?;
-            ask_and_show(&node, &Request::DeleteAccount { account: found.account }, report::account_deleted)
-        }
-        AdminCommand::Account { command: AccountCommand::LogoutAll { yes, node } } => {
-            let counted: LoggedOut = ask(&node, &Request::LogoutAll { confirm: false })?;
-            confirm::ask(&report::logout_warning(counted.devices), yes)?;
-            ask_and_show(&node, &Request::LogoutAll { confirm: true }, report::logged_out)
+        AdminCommand::Account { command, node } => print(&Manager::from(node).account(command)?),
+        AdminCommand::Invite { command, node } => print(&Manager::from(node).invite(command)?),
+        AdminCommand::Policy { command, node } => print(&Manager::from(node).policy(command)?),
+        AdminCommand::Audit { limit, node } => print(&Manager::from(node).audit(limit.get())?),
+        AdminCommand::Web { command: WebCommand::Show, node } => ask_and_show(&node, &Request::Web, web::report),
+        AdminCommand::Web { command: WebCommand::Rotate { yes }, node } => {
+            show_sanitized(node.json, &web::rotate(&data_dir(node.data_dir), yes)?, web::report)
         }
         AdminCommand::Ca { command: CaCommand::Rotate { finish, yes, node } } => rotate(&node, finish, yes),
         AdminCommand::Ca { command: CaCommand::Export { node } } => {
@@ -263,6 +270,37 @@ fn is_dash(path: &Path) -> bool {
     path == Path::new("-")
 }
 
+/// Waits until the state in `data` is current. Returns why it may not be, if so, and the exit code for a copy of it.
+///
+/// A copy of a stopped server is deliberate. One of a running server that is cut off must not pass for a good one.
+fn staleness(data: &Path) -> (Option<&'static str>, u8) {
+    match admin::ask::<Barrier>(data, &Request::Barrier) {
+        Ok(Barrier { is_current: true }) => (None, DONE),
+        Ok(Barrier { is_current: false }) => (Some("this server has no majority, or is behind it"), CANNOT_WRITE),
+        Err(AskError::NotRunning { .. }) => (Some("this server is not running"), DONE),
+        Err(_) => (Some("this server did not answer"), CANNOT_WRITE),
+    }
+}
+
+/// Writes an export to `file`, or to standard output.
+fn export_state(node: RunningNode, file: &Path) -> Outcome {
+    if is_dash(file) && io::stdout().is_terminal() {
+        let reason = "an export is not written to a terminal. Redirect standard output, or name a file";
+        return Err(Failure { reason: reason.into(), code: USAGE });
+    }
+    let data = usable_data_dir(node.data_dir)?;
+    let (doubt, code) = staleness(&data);
+    let state = StateReader::open(&data.join("state.db"))?;
+    if let Some(doubt) = doubt {
+        terminal::print_error(format_args!("node: warning: the export may lack recent changes: {doubt}"));
+    }
+    if is_dash(file) {
+        return Ok(transfer::export::write(&state, io::stdout().lock()).map(|_| code)?);
+    }
+    let counts = transfer::export::write_file(&state, file)?;
+    show(node.json, &counts, |counts| format!("Exported {counts} to {}.", file.display())).and(Ok(code))
+}
+
 /// Makes a backup in `file`, or on standard output.
 fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, force: bool) -> Outcome {
     if is_dash(file) && io::stdout().is_terminal() {
@@ -270,13 +308,7 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, for
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
     let (data, passphrase) = (usable_data_dir(node.data_dir)?, secret(passphrase_file)?);
-    // A backup of a stopped server is deliberate. One of a running server that is cut off must not pass for a good one.
-    let (doubt, code) = match admin::ask::<Barrier>(&data, &Request::Barrier) {
-        Ok(Barrier { is_current: true }) => (None, DONE),
-        Ok(Barrier { is_current: false }) => (Some("this server has no majority, or is behind it"), CANNOT_WRITE),
-        Err(AskError::NotRunning { .. }) => (Some("this server is not running"), DONE),
-        Err(_) => (Some("this server did not answer"), CANNOT_WRITE),
-    };
+    let (doubt, code) = staleness(&data);
     let options = Options { passphrase: passphrase.as_deref().map(String::as_str), force, stale: doubt.is_some() };
     let manifest = match is_dash(file) {
         true => archive::stream(&data, io::stdout().as_fd().try_clone_to_owned()?.into(), options)?,

@@ -22,7 +22,10 @@ use crate::cluster::rejoin::{self, rejoin};
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
 use crate::env::{Clock, Entropy};
-use crate::limits::{DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_CALLS_MAX, GRPC_HANDED_OVER_MAX, LEADER_TRANSFER_TIMEOUT};
+use crate::limits::{
+    DRAIN_TIMEOUT, GOSSIP_BATCHES_MAX, GRPC_CALLS_MAX, GRPC_HANDED_OVER_MAX, HTTP_CONNECTIONS_MAX,
+    LEADER_TRANSFER_TIMEOUT,
+};
 use crate::listen::{self, Bound, ListenError};
 use crate::operator::notice::{Notice, say};
 use crate::operator::running::RunningNode;
@@ -39,7 +42,7 @@ use crate::storage::raft_log::log_store;
 use crate::storage::tables::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
-use crate::{grpc, serial, service, task, transport, tunables};
+use crate::{grpc, http, serial, service, task, transport, tunables, web};
 
 /// Interval between checks that the data directory is still in place.
 const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -81,6 +84,9 @@ pub enum RunError {
     /// The keys and certificates for TLS cannot be used.
     #[error(transparent)]
     Tls(#[from] TlsError),
+    /// The operator's certificate for browsers cannot be used.
+    #[error(transparent)]
+    WebCertificate(#[from] web::CertificateError),
     /// The transport did not start.
     #[error(transparent)]
     Transport(#[from] transport::StartError),
@@ -380,25 +386,41 @@ async fn serve(
         None => error.into(),
     })?;
     let consensus = Arc::new(consensus);
+    let parts = web::Parts { clock, consensus: consensus.clone(), data: data.clone(), identity: identity.clone() };
+    let web = web::Web::start(parts, web::Settings::load(&config.web)?, &fault_latch);
     let queries =
         Queries::start(&data.file("state.db"), QUERY_THREADS, fault_latch.clone())?.beside(consensus.apply.clone());
 
     let (to_service, batches) = mpsc::channel(INPUT_BATCHES_MAX);
     let tls = setup::client_server(chains.clone())?;
     let (handover, handed_over) = mpsc::channel(GRPC_HANDED_OVER_MAX);
+    let (web_handover, web_handed_over) = mpsc::channel(HTTP_CONNECTIONS_MAX);
     let leadership = consensus.leadership.clone();
     let transport_config = transport::Config {
         members: transport::Members::new(move |address| leadership.has_member_at(address)),
         max_clients: config.max_clients,
         plaintext: config.plaintext,
         http2: Some(handover),
-        ..transport::Config::new(clock, tls)
+        http1: Some(web_handover),
+        site: web.site(),
+        ..transport::Config::new(clock, tls.clone())
     };
     let (transport, replies) = transport::start(transport_config, listener, to_service)?;
     let (called, calls) = mpsc::channel(GRPC_INPUT_BATCHES_MAX);
     let call_replies = CallReplies::default();
     let answers = bridge::answers();
     let node_names = service::NodeNames { cluster: identity.cluster_id.clone(), node: identity.name.clone() };
+    let http = http::serve(http::Parts {
+        handed_over: web_handed_over,
+        transport: replies.clone(),
+        tls,
+        site: web.site(),
+        leadership: consensus.leadership.clone(),
+        node_names: node_names.clone(),
+        plaintext: config.plaintext,
+        files: config.web_files.clone(),
+        proxies: config.web_proxy.clone(),
+    });
     let parts = service::Parts {
         clock,
         entropy,
@@ -406,7 +428,8 @@ async fn serve(
         queries: queries.clone(),
         replies,
         call_replies: call_replies.clone(),
-        pin: chains.announced_pin(),
+        chains: chains.clone(),
+        site: web.site(),
         quota,
         node_names: node_names.clone(),
         answers: answers.clone(),
@@ -423,7 +446,7 @@ async fn serve(
         replies: call_replies.clone(),
     };
     serial_links.serve(parts).map_err(RunError::Thread)?;
-    let grpc = grpc::start(grpc::Parts {
+    let parts = grpc::Parts {
         clock,
         handed_over,
         tls: setup::grpc_server(chains.clone())?,
@@ -434,8 +457,8 @@ async fn serve(
         node_names,
         legacy: config.legacy_grpc,
         answers,
-    })
-    .map_err(RunError::Thread)?;
+    };
+    let grpc = grpc::start(parts, http).map_err(RunError::Thread)?;
 
     let (stats, log) = (transport.stats(), config.log);
     let schedule = config.backups.clone().map(|plan| {
@@ -456,6 +479,7 @@ async fn serve(
         config: Mutex::new(config),
         managed,
         chains,
+        web,
         schedule,
         admin_http: admin_http.as_ref().and_then(|listener| listener.local_addr().ok()),
         leaving: AtomicBool::new(false),

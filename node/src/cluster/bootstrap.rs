@@ -272,7 +272,7 @@ pub async fn bootstrap_or_join(
         }
         let identity = bootstrap(config, data, listen)?;
         let (cluster_id, directory) = (identity.cluster_id.clone(), data.path().to_owned());
-        tracing::warn!(cluster_id, directory = %directory.display(), "bootstrapped a new cluster");
+        tracing::info!(cluster_id, directory = %directory.display(), "bootstrapped a new cluster");
         report(Progress::Bootstrapped { cluster_id, directory });
         return Ok(identity);
     }

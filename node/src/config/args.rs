@@ -1,17 +1,22 @@
 //! The command line, as clap parses it. Doc comments on arguments, commands and values are the text of `--help`.
 
 use std::fmt::Display;
+use std::net::IpAddr;
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use ipnet::IpNet;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 
+use super::manage::{AccountCommand, InviteCommand, PolicyCommand};
 use super::serial::Serial;
 use super::size::Size;
-use super::time::Time;
+use super::time::{self, Time};
+use super::transfer::ImportArgs;
 use crate::fairness::rate::Rate;
 use crate::host::valid_name;
 use crate::limits::JOIN_CODE_LIFETIME_MAX;
@@ -89,11 +94,41 @@ pub enum AdminCommand {
         #[command(subcommand)]
         command: MembersCommand,
     },
-    /// Reset a password, delete an account, or log out all devices
+    /// List, add, promote, suspend, reset or delete accounts
     Account {
         /// Command for the account.
         #[command(subcommand)]
         command: AccountCommand,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Create, list or revoke invitations
+    Invite {
+        /// Command for the invitations.
+        #[command(subcommand)]
+        command: InviteCommand,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Show or change the settings of the whole cluster: sign-up, room creation, retention and the default room
+    Policy {
+        /// Command for the settings.
+        #[command(subcommand)]
+        command: PolicyCommand,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Show the audit log: what administrators and operators have done
+    Audit {
+        /// Number of entries to show; the newest are chosen
+        #[arg(long, value_name = "N", default_value = "100")]
+        limit: NonZeroUsize,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
     },
     /// Export or rotate the cluster's certificate authority (CA)
     #[command(alias = "authority")]
@@ -101,6 +136,33 @@ pub enum AdminCommand {
         /// Command for the cluster's CA.
         #[command(subcommand)]
         command: CaCommand,
+    },
+    /// Show the address and the certificate for browsers, or replace the root that devices install
+    Web {
+        /// Command for the web certificate.
+        #[command(subcommand)]
+        command: WebCommand,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Write the accounts, rooms, messages and policy as JSON Lines, which `node import` reads
+    Export {
+        /// New file to write, or `-` for standard output. It holds all messages and the password hashes
+        #[arg(value_name = "FILE", default_value = "-")]
+        file: PathBuf,
+        /// Data directory of the node.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Add the accounts and messages of an export, of the original system or of Slack. Run it again to resume
+    Import {
+        /// The file and its format.
+        #[command(flatten)]
+        args: ImportArgs,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
     },
     /// Back up all cluster data into one file while the server keeps running
     Backup {
@@ -208,41 +270,6 @@ pub enum MembersCommand {
     },
 }
 
-/// Commands for user accounts.
-#[derive(Debug, Subcommand)]
-pub enum AccountCommand {
-    /// Give an account a new password, which is shown once, and log out all its devices
-    Password {
-        /// User name of the account
-        #[arg(value_name = "NAME")]
-        account: String,
-        /// Data directory of the node to ask.
-        #[command(flatten)]
-        node: RunningNode,
-    },
-    /// Permanently delete an account. Its messages stay in the conversations of others
-    Delete {
-        /// User name of the account
-        #[arg(value_name = "NAME")]
-        account: String,
-        /// Do not ask for confirmation
-        #[arg(long)]
-        yes: bool,
-        /// Data directory of the node to ask.
-        #[command(flatten)]
-        node: RunningNode,
-    },
-    /// Log out every device of every account, for example after a server was stolen
-    LogoutAll {
-        /// Do not ask for confirmation
-        #[arg(long)]
-        yes: bool,
-        /// Data directory of the node to ask.
-        #[command(flatten)]
-        node: RunningNode,
-    },
-}
-
 /// Commands for the certificate authority of a cluster.
 #[derive(Debug, Subcommand)]
 pub enum CaCommand {
@@ -266,6 +293,19 @@ pub enum CaCommand {
     },
 }
 
+/// Commands for the names and certificates under which browsers are served.
+#[derive(Debug, Subcommand)]
+pub enum WebCommand {
+    /// Show the URLs, the certificate and the fingerprint of the root
+    Show,
+    /// Replace the root, with this server's --web-name and --web-network; every device must then install the new one
+    Rotate {
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
 /// Parses the name of a server.
 fn server_name(text: &str) -> Result<String, &'static str> {
     let wrong = "1 to 64 letters, digits, dots, dashes and underscores are allowed";
@@ -274,10 +314,7 @@ fn server_name(text: &str) -> Result<String, &'static str> {
 
 /// Parses the lifetime of a join code, from 1 s to [`JOIN_CODE_LIFETIME_MAX`].
 fn lifetime(text: &str) -> Result<Duration, String> {
-    match text.parse() {
-        Ok(Time(lifetime)) if (Duration::from_secs(1)..=JOIN_CODE_LIFETIME_MAX).contains(&lifetime) => Ok(lifetime),
-        _ => Err(format!("give a number and a unit, like 90s, 15m or 2h, from 1s to {}", Time(JOIN_CODE_LIFETIME_MAX))),
-    }
+    time::lifetime(text, JOIN_CODE_LIFETIME_MAX)
 }
 
 /// Position in `--help` after all options of a command, and before `--help` itself.
@@ -287,10 +324,10 @@ const LAST_OPTION: usize = 100;
 #[derive(Debug, Args)]
 pub struct RunningNode {
     /// Data directory of the running node [default: ./samira-data]
-    #[arg(long, env = "SAMIRA_DATA_DIR", value_name = "DIR")]
+    #[arg(long, global = true, env = "SAMIRA_DATA_DIR", value_name = "DIR", display_order = LAST_OPTION)]
     pub data_dir: Option<PathBuf>,
     /// Print one JSON object
-    #[arg(long, display_order = LAST_OPTION)]
+    #[arg(long, global = true, display_order = LAST_OPTION)]
     pub json: bool,
 }
 
@@ -355,10 +392,34 @@ pub struct RunArgs {
     /// Clients that may connect without TLS [default: loopback]
     #[arg(long, env = "SAMIRA_PLAINTEXT", value_enum)]
     pub plaintext: Option<Plaintext>,
+    /// PEM file with a certificate chain for browsers; `node reload` reads it again [default: from the cluster's web CA]
+    #[arg(long, env = "SAMIRA_WEB_CERT", value_name = "FILE")]
+    pub web_cert: Option<PathBuf>,
+    /// PEM file with the key of that certificate
+    #[arg(long, env = "SAMIRA_WEB_KEY", value_name = "FILE")]
+    pub web_key: Option<PathBuf>,
+    /// URL at which browsers reach this server, like `https://n1.example.org:5555` [default: from its address]
+    #[arg(long, env = "SAMIRA_WEB_URL", value_name = "URL")]
+    pub web_url: Option<String>,
+    /// DNS names that lead to all servers. The web CA takes them from the server that creates or rotates it [default: none]
+    #[arg(long, env = "SAMIRA_WEB_NAME", value_name = "NAME", value_delimiter = ',')]
+    pub web_name: Option<Vec<String>>,
+    /// Networks of the servers that are not private, like 192.0.2.0/24, for the web CA [default: none]
+    #[arg(long, env = "SAMIRA_WEB_NETWORK", value_name = "CIDR", value_delimiter = ',')]
+    pub web_network: Option<Vec<IpNet>>,
+    /// Whether to announce the cluster's name samira-XXXX.local with multicast DNS [default: true]
+    #[arg(long, env = "SAMIRA_WEB_MDNS", value_name = "BOOL")]
+    pub web_mdns: Option<bool>,
+    /// Directory with the browser client, as `cargo xtask web` builds it [default: the one in this program]
+    #[arg(long, env = "SAMIRA_WEB_FILES", value_name = "DIR")]
+    pub web_files: Option<PathBuf>,
+    /// IP addresses of reverse proxies, whose X-Forwarded-For and X-Forwarded-Proto are trusted [default: none]
+    #[arg(long, env = "SAMIRA_WEB_PROXY", value_name = "ADDR", value_delimiter = ',')]
+    pub web_proxy: Option<Vec<IpAddr>>,
     /// Serial links to boards: a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, or tcp:ADDR:PORT [default: none]
     #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINK", value_delimiter = ',')]
     pub serial: Option<Vec<Serial>>,
-    /// Whether users may sign up themselves [default: open]
+    /// Whether users may sign up themselves, until the policy sets `signup` [default: open]
     #[arg(long, env = "SAMIRA_SIGNUP", value_enum)]
     pub signup: Option<Signup>,
     /// How a legacy gRPC caller without a token is recognised: by the connection on which it logged in, and on this machine also
@@ -366,11 +427,12 @@ pub struct RunArgs {
     #[arg(long, env = "SAMIRA_LEGACY_GRPC", value_enum)]
     pub legacy_grpc: Option<LegacyGrpc>,
     /// Days after which an unused device expires and has to log in again, 0 for never. The longest value of all voters
-    /// applies [default: 90]
+    /// applies, until the policy sets `device-days` [default: 90]
     #[arg(long, env = "SAMIRA_DEVICE_DAYS", value_name = "DAYS")]
     pub device_days: Option<u32>,
     /// Message retention in days; older ones are deleted on all servers and devices, 0 keeps them forever. The longest
-    /// value of all voters applies, once `node reload` has confirmed it [default: 0]
+    /// value of all voters applies, once `node reload` has confirmed it, and until the policy sets `message-days`
+    /// [default: 0]
     #[arg(long, env = "SAMIRA_MESSAGE_DAYS", value_name = "DAYS")]
     pub message_days: Option<u32>,
     /// Maximum concurrent client connections [default: 10000]
@@ -433,6 +495,10 @@ pub struct RunArgs {
     #[arg(long, env = "SAMIRA_TEST_CLUSTER_VERSION", value_name = "VERSION", hide = true)]
     #[serde(skip)]
     pub test_cluster_version: Option<u16>,
+    /// Whether a new cluster gets its default room and a link for its first administrator. Most tests turn it off.
+    #[arg(long, env = "SAMIRA_TEST_FIRST_RUN", value_name = "BOOL", hide = true)]
+    #[serde(skip)]
+    pub test_first_run: Option<bool>,
     /// How to log [default: pretty]
     #[arg(long, env = "SAMIRA_LOG", value_enum)]
     pub log: Option<LogFormat>,

@@ -115,6 +115,27 @@ pub enum ConfigError {
         /// Value as given.
         value: String,
     },
+    /// `--web-url` is not a base URL.
+    #[error("--web-url {value:?} is not a URL without a path, like https://chat.example.org:5555")]
+    WebUrl {
+        /// Value as given.
+        value: String,
+    },
+    /// A `--web-name` is not a DNS name.
+    #[error("--web-name {value:?} is not a DNS name with a dot, like chat.example.org")]
+    WebName {
+        /// Value as given.
+        value: String,
+    },
+    /// The web CA would get too many constraints.
+    #[error("--web-name and --web-network take at most {max} values each")]
+    WebConstraints {
+        /// Most values of each.
+        max: usize,
+    },
+    /// The operator's certificate lacks one of its settings.
+    #[error("--web-cert and --web-key need each other, and --web-url or --web-name with a name of the certificate")]
+    WebCertificate,
     /// `--max-clients` is 0, so that nobody could connect.
     #[error("--max-clients must be at least 1")]
     NoClients,

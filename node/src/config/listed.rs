@@ -34,6 +34,9 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         expect_cluster,
         bootstrap,
         plaintext,
+        web,
+        web_files,
+        web_proxy,
         serial,
         signup,
         legacy_grpc,
@@ -48,6 +51,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         auto_rejoin,
         trust_data,
         test_cluster_version: _,
+        first_run: _,
         log,
     } = config;
     let none = || "none".to_owned();
@@ -73,7 +77,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
             if passphrase_file.is_some() { "with" } else { "without" }
         ),
     };
-    let serial: Vec<_> = serial.iter().map(ToString::to_string).collect();
+    let (web_cert, web_key) = web.certificate.as_ref().map(|(chain, key)| (chain.display(), key.display())).unzip();
     let listed = [
         ("name", name.clone()),
         ("cluster-name", cluster_name.clone()),
@@ -85,7 +89,15 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("expect-cluster", expect_cluster.clone().unwrap_or_else(|| "any".to_owned())),
         ("bootstrap", bootstrap.to_string()),
         ("plaintext", written(plaintext)),
-        ("serial", if serial.is_empty() { none() } else { serial.join(",") }),
+        ("web-cert", joined(web_cert)),
+        ("web-key", joined(web_key)),
+        ("web-url", joined(&web.url)),
+        ("web-name", joined(&web.names)),
+        ("web-network", joined(&web.networks)),
+        ("web-mdns", web.mdns.to_string()),
+        ("web-files", web_files.as_ref().map_or_else(|| "embedded".to_owned(), |files| files.display().to_string())),
+        ("web-proxy", joined(web_proxy)),
+        ("serial", joined(serial)),
         ("signup", written(signup)),
         ("legacy-grpc", written(legacy_grpc)),
         ("device-days", days(device_days)),
@@ -131,6 +143,12 @@ pub fn unknown_variables() -> Vec<String> {
     };
     let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());
     names.filter(|name| name.starts_with("SAMIRA_") && !known(name)).collect()
+}
+
+/// Values between commas, or `none`.
+fn joined(values: impl IntoIterator<Item: ToString>) -> String {
+    let values: Vec<_> = values.into_iter().map(|value| value.to_string()).collect();
+    if values.is_empty() { "none".to_owned() } else { values.join(",") }
 }
 
 /// The word for a choice, as it is written on the command line.

@@ -12,9 +12,10 @@ use super::error::ConfigError;
 use super::serial::Serial;
 use super::size::Size;
 use super::time::Time;
+use super::web::WebConfig;
 use crate::causes::causes;
 use crate::fairness::rate::{Rate, Rates};
-use crate::host::{is_host_port, is_link_local, valid_name};
+use crate::host::{host_of, is_host_port, is_link_local, valid_name};
 use crate::limits::{DEVICE_DAYS_MIN, MAX_CLIENTS_DEFAULT};
 use crate::trust::join_code::JoinCode;
 
@@ -75,6 +76,12 @@ pub struct Config {
     pub bootstrap: bool,
     /// Clients that may connect without TLS.
     pub plaintext: Plaintext,
+    /// Names and certificates for browsers.
+    pub web: WebConfig,
+    /// Directory with the browser client. `None`: the files that are embedded in the binary.
+    pub web_files: Option<PathBuf>,
+    /// Addresses of trusted reverse proxies.
+    pub web_proxy: Vec<IpAddr>,
     /// Serial links on which boards are served.
     pub serial: Vec<Serial>,
     /// Whether people may sign up by themselves.
@@ -103,6 +110,8 @@ pub struct Config {
     pub trust_data: bool,
     /// Highest cluster version that this server supports. Only tests set it, to emulate an older release.
     pub test_cluster_version: Option<u16>,
+    /// Whether a new cluster gets its default room and a link for its first administrator. Only tests turn it off.
+    pub first_run: bool,
     /// Format of the logs.
     pub log: LogFormat,
 }
@@ -200,6 +209,7 @@ impl Config {
             message_days: new.message_days,
             rates: new.rates,
             disk_reserve: new.disk_reserve,
+            web: new.web.clone(),
             ..self.clone()
         }
     }
@@ -211,6 +221,7 @@ impl Config {
     pub fn resolve(mut args: RunArgs) -> Result<Self, ConfigError> {
         let mut file = args.config.as_deref().map(read).transpose()?.unwrap_or_default();
         let backups = BackupPlan::resolve(&mut args, &mut file)?;
+        let web = WebConfig::resolve(&mut args, &mut file)?;
         let admin_http = args.admin_http.or(file.admin_http).map(loopback).transpose()?;
         let listen = args.listen.or(file.listen).unwrap_or_else(|| format!("[::]:{PORT_DEFAULT}"));
         let resolved = listen.to_socket_addrs().ok().and_then(|mut found| found.next());
@@ -265,6 +276,9 @@ impl Config {
             expect_cluster,
             bootstrap: args.bootstrap.or(file.bootstrap).unwrap_or(true),
             plaintext: args.plaintext.or(file.plaintext).unwrap_or(Plaintext::Loopback),
+            web,
+            web_files: args.web_files.or(file.web_files),
+            web_proxy: args.web_proxy.or(file.web_proxy).unwrap_or_default(),
             serial: args.serial.or(file.serial).unwrap_or_default(),
             signup: args.signup.or(file.signup).unwrap_or(Signup::Open),
             legacy_grpc: args.legacy_grpc.or(file.legacy_grpc).unwrap_or(LegacyGrpc::Failover),
@@ -284,6 +298,7 @@ impl Config {
             auto_rejoin: args.auto_rejoin.or(file.auto_rejoin).unwrap_or(true),
             trust_data: args.trust_data,
             test_cluster_version: args.test_cluster_version,
+            first_run: args.test_first_run.unwrap_or(true),
             log: args.log.or(file.log).unwrap_or(LogFormat::Pretty),
         })
     }
@@ -319,7 +334,7 @@ pub fn data_dir(given: Option<PathBuf>) -> PathBuf {
 
 /// Whether an address is link-local, so that it is valid on one network link only.
 fn is_link_local_address(address: &str) -> bool {
-    let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
+    let host = host_of(address);
     let ip = host.split('%').next().unwrap_or(host).parse::<IpAddr>();
     host.contains('%') || ip.is_ok_and(is_link_local)
 }

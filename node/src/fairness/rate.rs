@@ -184,6 +184,11 @@ impl<K: Eq + Hash> TokenBuckets<K> {
         }
     }
 
+    /// Fills the bucket of `key`.
+    pub fn refill(&mut self, key: &K) {
+        self.full_at.remove(key);
+    }
+
     /// Time until the bucket of `key` is full.
     fn full_in(&self, key: &K, now: Instant) -> Duration {
         self.full_at.get(key).map_or(Duration::ZERO, |full_at| full_at.saturating_duration_since(now))

@@ -26,9 +26,11 @@ pub(super) fn bytes_of(path: &str) -> Option<usize> {
     let (service, call) = path.strip_prefix('/')?.rsplit_once('/')?;
     match (service, call) {
         (LEGACY_SERVICE, "GetMessages" | "GetChats" | "GetUsersToDisplay") => Some(GRPC_LIST_BYTES_MAX),
-        (V2_SERVICE, "GetHistory" | "NextUnread" | "Sync" | "ListConversations" | "FindPeople") => {
-            Some(REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX)
-        }
+        (
+            V2_SERVICE,
+            "GetHistory" | "NextUnread" | "Sync" | "ListConversations" | "FindPeople" | "ListAccounts"
+            | "ListInvitations" | "ListReports" | "GetAuditLog",
+        ) => Some(REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX),
         _ => None,
     }
 }

@@ -1,7 +1,7 @@
 //! gRPC on the same port as all other client protocols. The poll thread hands over connections that begin with HTTP/2,
 //! and TLS connections that request it by ALPN.
 //!
-//! A dedicated thread serves them, so that unauthenticated requests never delay Raft heartbeats.
+//! A dedicated thread serves them, and browsers too, so that unauthenticated requests never delay Raft heartbeats.
 //!
 //! Reading order:
 //!
@@ -100,17 +100,22 @@ pub struct GrpcHandle {
     thread: JoinHandle<()>,
 }
 
-/// Starts the gRPC thread.
+/// Starts the gRPC thread. It also runs `http`, the server for browsers, which must end once the transport has ended.
 ///
 /// # Errors
 /// Fails when the operating system refuses a thread or an epoll instance.
-pub fn start(parts: Parts) -> io::Result<GrpcHandle> {
+pub fn start(parts: Parts, http: impl Future<Output = ()> + Send + 'static) -> io::Result<GrpcHandle> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let (stop, stopped) = watch::channel(false);
     let thread = thread::Builder::new().name("grpc".into()).spawn(move || {
-        if let Err(error) = runtime.block_on(serve(parts, stopped)) {
-            tracing::error!(%error, "the gRPC server failed");
-        }
+        runtime.block_on(async {
+            let http = task::spawn(http);
+            if let Err(error) = serve(parts, stopped).await {
+                tracing::error!(%error, "the gRPC server failed");
+            }
+            // WebSockets carry the transport's last replies, and would end with the runtime.
+            let _ = tokio::time::timeout(DRAIN_TIMEOUT, http).await;
+        });
     })?;
     Ok(GrpcHandle { stop, thread })
 }

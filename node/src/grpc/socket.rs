@@ -21,6 +21,7 @@ use super::answers::Flow;
 use crate::bridge::{ConnKey, HandedOver, Origin, Security};
 use crate::env::Clock;
 use crate::limits::{GRPC_CONNECTIONS_MAX, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, REFUSED_WAITING_MAX};
+use crate::replayed::{Replayed, Stream};
 use crate::service::legacy::calls::Connection;
 use crate::slot_pool::HeldSlots;
 use crate::task;
@@ -97,7 +98,7 @@ pub(super) async fn accept(
         let connection = Arc::new(Connection::new(numbers.fetch_add(1, Ordering::Relaxed), stopping.clone()));
         let lease = Arc::new(Lease { slots, _permit: permit, called: AtomicBool::new(false) });
         let peer = Peer { address: peer, secure, connection, flow: Flow::new(clock), refused, lease };
-        let socket = Replayed { socket, read, at: 0 };
+        let socket = Replayed::new(socket, read);
         let ready = ready.clone();
         if secure != Security::Tls {
             if ready.send(Ok(Socket::new(socket, peer))).await.is_err() {
@@ -147,11 +148,6 @@ impl Socket {
     }
 }
 
-/// A connection with or without TLS.
-trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
-
 impl Connected for Socket {
     type ConnectInfo = Peer;
 
@@ -197,77 +193,5 @@ impl AsyncWrite for Socket {
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.get_mut().stream).poll_shutdown(cx)
-    }
-}
-
-/// Socket whose first bytes were already read by the poll thread.
-#[derive(Debug)]
-struct Replayed {
-    socket: TcpStream,
-    read: Vec<u8>,
-    at: usize,
-}
-
-impl AsyncRead for Replayed {
-    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let this = self.get_mut();
-        if this.read.is_empty() {
-            return Pin::new(&mut this.socket).poll_read(cx, buf);
-        }
-        let rest = &this.read[this.at..];
-        let count = rest.len().min(buf.remaining());
-        buf.put_slice(&rest[..count]);
-        this.at += count;
-        if this.at == this.read.len() {
-            this.read = Vec::new();
-        }
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl AsyncWrite for Replayed {
-    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.get_mut().socket).poll_write(cx, buf)
-    }
-
-    fn poll_write_vectored(
-        self: Pin<&mut Self>,
-        cx: &mut Context<'_>,
-        bufs: &[io::IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.get_mut().socket).poll_write_vectored(cx, bufs)
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        self.socket.is_write_vectored()
-    }
-
-    fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.get_mut().socket).poll_flush(cx)
-    }
-
-    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.get_mut().socket).poll_shutdown(cx)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn replays_buffered_bytes_first() {
-        use tokio::io::{AsyncReadExt, AsyncWriteExt};
-        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let mut client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-        let (socket, _) = listener.accept().await.unwrap();
-        client.write_all(b" world").await.unwrap();
-        client.shutdown().await.unwrap();
-        let mut replayed = Replayed { socket, read: b"hello".to_vec(), at: 0 };
-        let mut two = [0; 2];
-        replayed.read_exact(&mut two).await.unwrap();
-        let mut rest = String::new();
-        replayed.read_to_string(&mut rest).await.unwrap();
-        assert_eq!((&two, rest.as_str()), (b"he", "llo world"));
     }
 }

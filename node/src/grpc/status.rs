@@ -57,12 +57,19 @@ fn grpc_code(code: Code) -> Grpc {
         Code::Malformed | Code::NameRefused => Grpc::InvalidArgument,
         Code::UnknownRequest => Grpc::Unimplemented,
         Code::NameTaken => Grpc::AlreadyExists,
-        Code::NoSuchUser | Code::NoSuchConversation | Code::NoSuchDevice => Grpc::NotFound,
-        Code::SignupClosed | Code::NotYours | Code::NotAllowed | Code::WrongPassword | Code::TooManyFailedLogins => {
-            Grpc::PermissionDenied
-        }
+        Code::NoSuchUser
+        | Code::NoSuchConversation
+        | Code::NoSuchDevice
+        | Code::NoSuchMessage
+        | Code::BadInvitation => Grpc::NotFound,
+        Code::SignupClosed
+        | Code::NotYours
+        | Code::NotAllowed
+        | Code::WrongPassword
+        | Code::TooManyFailedLogins
+        | Code::Suspended => Grpc::PermissionDenied,
         // RESOURCE_EXHAUSTED and ABORTED would ask for a retry, which gets the same refusal under the same number.
-        Code::RoomFull | Code::Outdated => Grpc::FailedPrecondition,
+        Code::RoomFull | Code::Outdated | Code::LimitReached | Code::LastAdmin => Grpc::FailedPrecondition,
         code => match code.remedy() {
             Remedy::Retry => Grpc::Unavailable,
             Remedy::LogIn => Grpc::Unauthenticated,

@@ -1,10 +1,9 @@
-//! Administration over a Unix socket in the data directory. Whoever may use the socket (mode 0600) is an administrator.
+//! Administration over a Unix socket in the data directory. Whoever may use the socket (mode 0600) is an operator.
 //!
 //! Requests and answers are JSON objects, one per line. Requests are `{"command":"status"}`,
 //! `{"command":"join-code","valid_s":60}`, `{"command":"members"}`, `{"command":"remove-member","member":"n3"}`,
 //! `{"command":"log","filter":"debug"}`, `{"command":"reload"}`, `{"command":"barrier"}`,
-//! `{"command":"reset-password","account":"ann"}`, `{"command":"logout-all","confirm":true}`,
-//! `{"command":"find-account","account":"ann"}`, `{"command":"delete-account","account":"ann"}` and
+//! `{"command":"logout-all","confirm":true}`, `{"command":"manage","action":"show-account","account":"ann"}` and
 //! `{"command":"rotate-authority"}`. An answer is an object of the type that [`Request`] names, or `{"error":"…"}`.
 //!
 //! This module has both sides: the server in a running node, and the client in commands such as `node status`.
@@ -31,13 +30,15 @@ use crate::raft::election::leader::Quorum;
 use crate::raft::monitor::clocks::is_skewed;
 use crate::raft::monitor::forks::Fork;
 use crate::service::LoginFailureCounts;
+use crate::service::admin::import::BATCH_BYTES_MAX;
+use crate::service::admin::protocol::{Action, Secret};
 use crate::task;
 
 /// Administrators served at once. Further ones wait.
 const ADMIN_CONNECTIONS_MAX: usize = 8;
 
-/// Bytes of one administrative request.
-const ADMIN_REQUEST_BYTES_MAX: u64 = 4096;
+/// Bytes of one administrative request. The largest is a batch of an import, in base64.
+const ADMIN_REQUEST_BYTES_MAX: u64 = BATCH_BYTES_MAX as u64 * 4 / 3 + 4096;
 
 /// Bytes of the answer to one. The status of a large cluster takes some 100 KB.
 const ADMIN_ANSWER_BYTES_MAX: u64 = 4 << 20;
@@ -73,6 +74,10 @@ pub enum Request {
         /// starts no other change.
         replaces: Option<String>,
     },
+    /// URLs and certificate for browsers. The answer is a [`WebStatus`](crate::web::WebStatus).
+    Web,
+    /// Replaces the web CA. The answer is a [`WebStatus`](crate::web::WebStatus).
+    RotateWeb,
     /// Changes the log filter until the process ends. The answer is a [`Logged`].
     Log {
         /// Filter, as in `SAMIRA_LOG_FILTER`.
@@ -85,20 +90,12 @@ pub enum Request {
     },
     /// Read barrier: waits until `state.db` has everything that was acknowledged. The answer is a [`Barrier`].
     Barrier,
-    /// A new password for an account. The answer is a [`PasswordReset`].
-    ResetPassword {
-        /// User name of the account.
-        account: String,
-    },
-    /// Lookup of an account, which changes nothing. The answer is an [`AccountName`].
-    FindAccount {
-        /// User name of the account.
-        account: String,
-    },
-    /// Deletion of an account. The answer is an [`AccountName`].
-    DeleteAccount {
-        /// User name of the account.
-        account: String,
+    /// A request about accounts, invitations, policy or the audit log. [`Action`] names the answers.
+    Manage(Action),
+    /// A batch of an import. The answer is a [`BatchAnswer`](crate::service::admin::import::BatchAnswer).
+    Import {
+        /// The op [`chat_state::features::Import`], in postcard and then base64.
+        batch: Secret,
     },
     /// Logout of every device of every account. The answer is a [`LoggedOut`].
     LogoutAll {
@@ -165,6 +162,9 @@ pub struct Status {
     /// The highest cluster version that all voters support.
     #[serde(default, rename = "rule_level")]
     pub cluster_version: u16,
+    /// Whether the cluster could have an administrator, and has none who can log in.
+    #[serde(default)]
+    pub needs_administrator: bool,
     /// Status of scheduled backups, if they are configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backups: Option<BackupStatus>,
@@ -352,22 +352,6 @@ pub struct Unconfirmed {
 pub struct Barrier {
     /// Whether a majority has confirmed in time that `state.db` is up to date.
     pub is_current: bool,
-}
-
-/// Answer to a new password for an account.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PasswordReset {
-    /// User name of the account.
-    pub account: String,
-    /// The new password, as its owner types it.
-    pub password: String,
-}
-
-/// Answer to the lookup or the deletion of an account.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AccountName {
-    /// Exact user name of the account.
-    pub account: String,
 }
 
 /// Answer to the logout of all devices.

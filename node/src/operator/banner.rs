@@ -1,9 +1,12 @@
 //! The start-up banner. Goldens in `snapshots/start-up` hold the exact text.
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
+
+use super::qr;
+use crate::web::WebStatus;
 
 /// Facts about a node that has started.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,6 +27,8 @@ pub struct Banner {
     pub leader: Option<(String, String)>,
     /// Warning for an operator while the cluster can lose no server.
     pub warning: Option<String>,
+    /// Whether to say how the cluster gets an administrator.
+    pub needs_administrator: bool,
     /// Whether this start bootstrapped the cluster.
     pub bootstrapped: bool,
     /// Id of the cluster.
@@ -32,6 +37,10 @@ pub struct Banner {
     pub data_dir: PathBuf,
     /// Pin of the cluster's CA, for clients.
     pub pin: String,
+    /// URL and certificate for browsers.
+    pub web: WebStatus,
+    /// Whether the text ends with that URL as a QR code.
+    pub has_qr_code: bool,
     /// Path by which this program was started, used in the commands of the text.
     pub program: String,
     /// A new join code, if one was made.
@@ -55,6 +64,11 @@ impl Banner {
         fact("protocols", "SAMIRA/2, JSON/2, SAMIRA/1, JSON, gRPC; TLS".to_owned());
         fact("data", self.data_dir.display().to_string());
         fact("client link", client_link(&self.address, &self.pin));
+        fact("browser", self.web.url.clone());
+        trust_facts(&self.web).into_iter().for_each(|(what, value)| fact(what, value));
+        if self.needs_administrator {
+            fact("admins", no_administrator(&self.program, &self.data_dir));
+        }
         if let Some(warning) = &self.warning {
             lines.push(format!("  WARNING       {warning}"));
         }
@@ -79,6 +93,9 @@ impl Banner {
                 "To add a server: `{program} join-code --data-dir {data}` prints the line to run on the next machine."
             ));
         }
+        if self.has_qr_code {
+            lines.push(format!("Open in a browser:\n{}", qr::with_link(&self.web.url).trim_end()));
+        }
         lines.join("\n") + "\n"
     }
 
@@ -91,6 +108,8 @@ impl Banner {
             "address": self.address, "role": self.role.0, "term": self.role.1, "leader": leader.map(|(name, _)| name),
             "leader_address": leader.map(|(_, address)| address), "data_dir": self.data_dir,
             "client_link": client_link(&self.address, &self.pin), "warning": self.warning, "join_code": self.join_code,
+            "needs_administrator": self.needs_administrator, "web_url": self.web.url,
+            "web_root_sha256": self.web.root_sha256,
         })
     }
 }
@@ -98,6 +117,12 @@ impl Banner {
 /// Link by which a client finds a cluster and recognises it later.
 pub fn client_link(address: &str, pin: &str) -> String {
     format!("samira://{address}#{pin}")
+}
+
+/// Tells an operator how a cluster gets an administrator.
+pub(super) fn no_administrator(program: &str, data_dir: &Path) -> String {
+    let (program, data) = (shell_word(program), shell_word(&data_dir.display().to_string()));
+    format!("none yet; `{program} invite create --admin --data-dir {data}` prints a link that creates one")
 }
 
 /// Quotes `word` unless a shell reads it as one word anyway.
@@ -108,6 +133,14 @@ fn shell_word(word: &str) -> String {
     } else {
         format!("'{}'", word.replace('\'', r"'\''"))
     }
+}
+
+/// Labelled lines with the trust page and the root's fingerprint, if there is a root.
+pub(super) fn trust_facts(status: &WebStatus) -> Vec<(&'static str, String)> {
+    let (Some(page), Some(fingerprint)) = (&status.trust_url, &status.root_sha256) else { return Vec::new() };
+    // In one piece it would not fit 80 columns.
+    let (first, second) = fingerprint.split_at_checked(48).unwrap_or((fingerprint, ""));
+    vec![("trust page", page.clone()), ("root SHA-256", first.to_owned()), ("", second.to_owned())]
 }
 
 #[cfg(test)]
@@ -124,10 +157,18 @@ mod tests {
             role: ("leader".into(), 1),
             leader: Some(("alpha".into(), "192.168.1.5:5555".into())),
             warning: None,
+            needs_administrator: false,
             bootstrapped: true,
             cluster_id: "0123456789abcdef".into(),
             data_dir: "/srv/samira".into(),
             pin: "abcdefghijklmnopqrstuvwxyz".into(),
+            web: WebStatus {
+                url: "https://samira-0123.local:5555".into(),
+                trust_url: Some("http://samira-0123.local:5555/trust".into()),
+                root_sha256: Some(["AB"; 32].join(":")),
+                ..WebStatus::default()
+            },
+            has_qr_code: false,
             program: "node".into(),
             join_code: Some("abcdefghijklmnopqrstuvwxyz-aaaaaaaaaaaaaaaa".into()),
             next_port: Some(5556),
@@ -145,6 +186,10 @@ Samira server alpha of cluster lab
   protocols     SAMIRA/2, JSON/2, SAMIRA/1, JSON, gRPC; TLS
   data          /srv/samira
   client link   samira://192.168.1.5:5555#abcdefghijklmnopqrstuvwxyz
+  browser       https://samira-0123.local:5555
+  trust page    http://samira-0123.local:5555/trust
+  root SHA-256  AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:
+                AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB:AB
 To add a server, run on the next machine:
   node --peers 192.168.1.5:5555 --join-code abcdefghijklmnopqrstuvwxyz-aaaaaaaaaaaaaaaa
 To add one on this machine, run in another terminal:

@@ -55,14 +55,6 @@ pub fn ask(consequences: &str, yes: bool) -> Result<(), Declined> {
     }
 }
 
-/// Consequences of `node account delete`.
-pub fn account_deletion(account: &str) -> String {
-    format!(
-        "This deletes the account {account} on all servers and logs out its devices. Its owner loses access to all its \
-         conversations, unread messages included. This cannot be undone."
-    )
-}
-
 /// Consequences of `node members remove`. `who` is a name or an id.
 pub fn member_removal(who: &str, status: &Status) -> String {
     let (named, others): (Vec<_>, Vec<_>) =

@@ -14,7 +14,9 @@ use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
 
 use super::admin::{self, MemberStatus, Members, Request, Status, WriteChecked};
+use super::banner::no_administrator;
 use super::remote::{self, RemoteError};
+use super::web;
 use crate::backup::archive;
 use crate::backup::schedule::BackupStatus;
 use crate::causes::causes;
@@ -23,6 +25,7 @@ use crate::env::{Clock, day};
 use crate::limits::REMOTE_TIMEOUT;
 use crate::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
 use crate::storage::free_space;
+use crate::web::WebStatus;
 
 /// Number of fsyncs that `node doctor` times. Their median is not affected by a single slow one.
 const FSYNC_SAMPLES: usize = 15;
@@ -73,6 +76,11 @@ pub fn examine(directory: &Path) -> Examination {
         let behind = if status.waiting_for.is_none() { findings.of_test_write(directory) } else { Vec::new() };
         status.members.iter().for_each(|member| findings.of_member(status, member, behind.contains(&member.id)));
         findings.of_backups(status);
+        // Its warnings, such as a clock outside of the certificate's validity, are among those of the status.
+        match admin::ask::<WebStatus>(directory, &Request::Web) {
+            Ok(web) if !web.warnings.is_empty() => {}
+            web => findings.add("web certificate", web.map(|it| web::certificate(&it)).map_err(|error| causes(&error))),
+        }
     }
     findings.of_disk(directory);
     let clock = Clock::system();
@@ -104,6 +112,10 @@ impl Findings {
                 _ => Err("some server runs an older release, so new features wait: upgrade it".into()),
             },
         );
+        // No fault, because an operator can do everything that an administrator can.
+        if status.needs_administrator {
+            self.add("administrator", Ok(no_administrator("node", &status.data_dir)));
+        }
         // Member and backup warnings are reported by their own checks.
         let mut beside: Vec<String> = status.members.iter().filter_map(MemberStatus::warning).collect();
         beside.extend(status.backups.as_ref().and_then(BackupStatus::warning));

@@ -2,13 +2,15 @@
 //!
 //! * [`admin`]: the admin socket in the data directory, server and client.
 //! * [`commands`]: multi-step commands, such as those that ask before they delete.
+//! * [`manage`]: the commands for accounts, invitations, policy and the audit log.
+//! * [`web`]: the commands for the web certificate.
 //! * [`running`]: a running node's implementation of the admin and monitoring interfaces.
 //! * [`remote`]: public status of a remote server.
 //! * [`confirm`]: checks, warnings and the prompt before a destructive command.
 //! * [`doctor`]: health checks with remedies.
 //! * [`monitoring`], [`metrics`]: HTTP liveness, readiness and Prometheus endpoints.
 //! * [`manual`]: man pages, completions and an example configuration.
-//! * [`notice`], [`banner`]: start-up notices and the banner.
+//! * [`notice`], [`banner`], [`qr`]: start-up notices, the banner, and QR codes for links.
 //! * [`compaction`]: scheduled restarts that compact the database.
 //! * [`report`]: text output of the admin commands.
 
@@ -18,10 +20,13 @@ pub mod commands;
 mod compaction;
 pub mod confirm;
 pub mod doctor;
+pub mod manage;
 pub mod manual;
 mod metrics;
 pub mod monitoring;
 pub mod notice;
+mod qr;
 pub mod remote;
 pub mod report;
 pub mod running;
+pub mod web;

@@ -8,7 +8,10 @@ use serde_json::{Value, json};
 use crate::cluster::bootstrap::Progress;
 use crate::config::args::LogFormat;
 use crate::operator::banner::Banner;
+use crate::operator::qr;
+use crate::operator::report::moment;
 use crate::os::terminal;
+use crate::service::admin::protocol::NewInvitation;
 
 /// A message for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,6 +38,8 @@ pub enum Notice {
     },
     /// The start is complete.
     Started(Box<Banner>),
+    /// The cluster is new, and this link creates its first administrator.
+    Welcome(Box<NewInvitation>),
 }
 
 impl Notice {
@@ -43,10 +48,9 @@ impl Notice {
         let shown = Path::display;
         match self {
             Notice::Progress(Progress::Bootstrapped { cluster_id, directory }) => format!(
-                "BOOTSTRAPPED A NEW CLUSTER, id {cluster_id}: {} was empty, and no --peers were given.\n  \
-                 If this server belongs to a cluster that exists already: stop it now, move this directory away, and see \
-                 whether the right disk is mounted and the right --data-dir is given.\n  \
-                 To keep a later start from bootstrapping another one, add to its unit: --expect-cluster {cluster_id}\n",
+                "Created a new cluster with the id {cluster_id} in {}.\n  \
+                 If this server had data or should join others, stop it and check the disk, --data-dir and --peers.\n  \
+                 With --expect-cluster {cluster_id}, later starts never create another cluster.\n",
                 shown(directory)
             ),
             Notice::Progress(Progress::Replaces { id, name, address }) => format!(
@@ -70,6 +74,12 @@ impl Notice {
             ),
             Notice::Waiting { missing } => format!("waiting: {missing}\n"),
             Notice::Started(banner) => banner.text(),
+            Notice::Welcome(new) => format!(
+                "\nWelcome to Samira. Open this link in a browser or a Samira client to create the administrator's account:\n{}\
+                 It works once, until {}, so keep it secret. `node invite create --admin` replaces it.\n",
+                qr::with_link(&new.link.0),
+                moment(new.invitation.expires_ms)
+            ),
         }
     }
 
@@ -90,6 +100,9 @@ impl Notice {
             }),
             Notice::Waiting { missing } => json!({ "event": "waiting", "missing": missing }),
             Notice::Started(banner) => banner.json(),
+            Notice::Welcome(new) => {
+                json!({ "event": "welcome", "link": new.link, "expires_ms": new.invitation.expires_ms })
+            }
         }
     }
 }

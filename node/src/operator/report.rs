@@ -17,9 +17,10 @@ use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::utc;
 use crate::operator::admin::{
-    AccountName, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members, NewCode, PasswordReset,
-    QuorumStatus, Reloaded, Rotated, Status, Unconfirmed,
+    FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, QuorumStatus, Reloaded, Rotated, Status,
+    Unconfirmed,
 };
+use crate::operator::banner::no_administrator;
 use crate::operator::remote::{PublicMember, PublicStatus};
 use crate::raft::election::leader::TWO_VOTERS;
 use crate::service::LoginFailureCounts;
@@ -107,6 +108,9 @@ pub fn status(status: &Status) -> String {
         fact("monitoring", format!("http://{address}/metrics"));
     }
     fact("client link", status.client_link.clone());
+    if status.needs_administrator {
+        fact("admins", no_administrator("node", &status.data_dir));
+    }
     fact("data", status.data_dir.display().to_string());
     text.push_str("members");
     quorum(&mut text, &status.quorum);
@@ -386,32 +390,6 @@ pub fn config(config: &Config) -> String {
         writeln!(text, "WARNING: {ON_DATA_DISK}").expect("text grows");
     }
     text
-}
-
-/// Output of `node account password`.
-pub fn password_reset(reset: &PasswordReset) -> String {
-    format!(
-        "{} has a new password, which is shown only now:\n  {}\nAll devices of this account were logged out.",
-        reset.account, reset.password
-    )
-}
-
-/// Output of `node account delete`.
-pub fn account_deleted(deleted: &AccountName) -> String {
-    format!("The account {} is deleted. Its messages stay in the conversations of others.", deleted.account)
-}
-
-/// Consequences of `node account logout-all`, shown before the operator confirms.
-pub fn logout_warning(devices: u64) -> String {
-    format!(
-        "This logs out all {devices} devices of all accounts. Everybody must enter their password again, and every \
-         microcontroller needs a new key. No message is deleted."
-    )
-}
-
-/// Output of `node account logout-all`.
-pub fn logged_out(logged_out: &LoggedOut) -> String {
-    format!("Logged out {} devices. Ask everybody to log in and to change their password.", logged_out.devices)
 }
 
 /// Output of `node reload`.

@@ -7,12 +7,16 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use chat_state::features::audit;
+use chat_state::state::Lookup as _;
+use wire::limits::LINK_ADDRESSES_MAX;
 use wire::replication::command::{CaStage, Command, Outcome};
 use wire::replication::entry::Member;
+use wire::v2::admin::Setting;
 
 use super::admin::{
-    AccountName, Administration, Barrier, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus,
-    Members, NewCode, PasswordReset, Reloaded, Request, Rotated, Status, Unconfirmed, WriteChecked, to_line,
+    Administration, Barrier, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members,
+    NewCode, Reloaded, Request, Rotated, Status, Unconfirmed, WriteChecked, to_line,
 };
 use super::banner::{Banner, client_link};
 use super::metrics::{self, Measured};
@@ -22,7 +26,7 @@ use crate::backup::schedule::Schedule;
 use crate::cluster::addresses::interfaces;
 use crate::cluster::identity::{DataDir, Identity};
 use crate::config::args::LogFormat;
-use crate::config::listed::{changed, cluster_wide};
+use crate::config::listed::{self, changed, cluster_wide};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::{Clock, Entropy};
@@ -34,6 +38,8 @@ use crate::raft::Consensus;
 use crate::raft::membership::ca_rotation::Rotation;
 use crate::raft::membership::removal::RemovedMember;
 use crate::raft::monitor::forks::Fork;
+use crate::service::admin::Operator;
+use crate::service::admin::protocol::{Action, NewInvitation};
 use crate::service::{AdminHandle, Policy};
 use crate::storage::{OpenFiles, free_space};
 use crate::telemetry;
@@ -41,6 +47,7 @@ use crate::transport::Stats;
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
 use crate::trust::join_code::JoinCode;
+use crate::web::{self, Web};
 
 /// Time after the start for links to all members, before a node prints how many servers the cluster can lose.
 const STARTUP_LINKS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -61,6 +68,7 @@ pub struct RunningNode {
     /// The service, for counts and changes.
     pub(crate) managed: AdminHandle,
     pub(crate) chains: Arc<Chains>,
+    pub(crate) web: Arc<Web>,
     /// Scheduled backups, if they are configured.
     pub(crate) schedule: Option<Schedule>,
     /// Address for monitoring over HTTP, if it is served.
@@ -78,19 +86,13 @@ impl Administration for RunningNode {
             Request::Members => to_line(Ok(self.members())),
             Request::CheckWrite => to_line(self.check_write().await),
             Request::RotateCa { finish, replaces } => to_line(self.rotate_ca(finish, replaces).await),
+            Request::Web => to_line(Ok(self.web.status())),
+            Request::RotateWeb => to_line(self.web.rotate().await),
             Request::Log { filter } => to_line(set_log_filter(filter)),
             Request::Reload { confirmed_days } => to_line(self.reload(confirmed_days).await),
             Request::Barrier => to_line(Ok(Barrier { is_current: self.consensus.is_current().await })),
-            Request::ResetPassword { account } => {
-                let reset = accounts.reset_password(&account).await;
-                to_line(reset.map(|(account, password)| PasswordReset { account, password: password.to_string() }))
-            }
-            Request::FindAccount { account } => {
-                to_line(accounts.find_account(&account).await.map(|(_, account)| AccountName { account }))
-            }
-            Request::DeleteAccount { account } => {
-                to_line(accounts.delete_account_of(&account).await.map(|account| AccountName { account }))
-            }
+            Request::Manage(action) => to_line(self.manage(action).await),
+            Request::Import { batch } => to_line(accounts.import(&batch.0).await),
             Request::LogoutAll { confirm } => {
                 to_line(accounts.log_out_all(confirm).await.map(|devices| LoggedOut { devices }))
             }
@@ -117,6 +119,8 @@ impl RunningNode {
         let disk = if is_published { self.open_files.warnings(self.data.path()) } else { vec![DISK_HANGS.to_owned()] };
         let state = self.queries.without_commit_wait().run(|reader| reader.state_hash()).await;
         let (hash_at, hash) = state.map_err(|error| error.to_string())?;
+        let (needs_administrator, settings_warnings) =
+            (self.needs_administrator().await, self.settings_warnings().await);
         let faults = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
         // The log is read after the state, which is therefore never shown ahead of the log.
         let indexes = self.consensus.indexes().await;
@@ -152,6 +156,7 @@ impl RunningNode {
                 .waits_for()
                 .or_else(|| leader.is_none().then(|| leadership.waiting_for())),
             cluster_version: leadership.cluster_version(),
+            needs_administrator,
             backups: self.schedule.as_ref().map(Schedule::status),
             admin_http: self.admin_http,
             warnings: leadership
@@ -165,13 +170,68 @@ impl RunningNode {
                 .chain(self.consensus.space.warnings(leadership))
                 .chain(self.consensus.rollback_guard.older_releases())
                 .chain(self.ca_rotation_warning())
-                .chain(self.consensus.settings.warnings())
+                .chain(self.web.warnings())
+                .chain(settings_warnings)
                 .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))
                 .collect(),
             forks,
             leader_id: leader.map(|id| format!("{id:016x}")),
             quorum: leadership.quorum().into(),
         })
+    }
+
+    /// Whether the cluster could have an administrator, and has none. It answers without a majority and while the disk hangs.
+    async fn needs_administrator(&self) -> bool {
+        let admins = self.queries.without_commit_wait().run(|reader| reader.admins()).await;
+        self.consensus.leadership.cluster_version() >= audit::SINCE && admins.is_ok_and(|admins| admins.is_empty())
+    }
+
+    /// Whether the policy has this setting, so that the flag of the same name has no effect.
+    async fn is_in_policy(&self, setting: Setting) -> bool {
+        matches!(self.queries.without_commit_wait().run(move |reader| reader.policy(setting)).await, Ok(Some(_)))
+    }
+
+    /// Warnings about the flags that affect the whole cluster, except those that the policy overrides.
+    async fn settings_warnings(&self) -> Vec<String> {
+        let mut warnings = self.consensus.settings.warnings();
+        for setting in Setting::ALL {
+            // Each warning begins with the name of its setting.
+            let is_about = |warning: &String| warning.starts_with(&format!("{} ", setting.name()));
+            if warnings.iter().any(is_about) && self.is_in_policy(setting).await {
+                warnings.retain(|warning| !is_about(warning));
+            }
+        }
+        warnings
+    }
+
+    fn operator(&self) -> Result<Operator<'_>, String> {
+        let (own, members) = (self.consensus.address(), self.consensus.leadership.members());
+        let url = self.web.site().borrow().url.clone();
+        // Other clients may not resolve a `.local` name, and cannot use a proxy.
+        let query = if url.ends_with(&format!("//{own}")) {
+            String::new()
+        } else {
+            let others = members.into_iter().filter(|(member, is_voter)| *is_voter && member.id != self.identity.node);
+            let all = [own].into_iter().chain(others.map(|(member, _)| member.address));
+            format!("?nodes={}", all.take(LINK_ADDRESSES_MAX).collect::<Vec<_>>().join(","))
+        };
+        Ok(self.managed.operator(format!("{url}/{query}#{}", self.pin()?)))
+    }
+
+    async fn manage(&self, action: Action) -> Result<serde_json::Value, String> {
+        self.operator()?.handle(action).await
+    }
+
+    /// Sets up a cluster that this node has bootstrapped and that has never had an account. The state decides, so a
+    /// start that crashed before it printed the link is followed by one that makes a new link.
+    async fn first_run(&self) -> Option<NewInvitation> {
+        self.web.wait_for_ca().await;
+        let is_on = self.config.lock().unwrap_or_else(PoisonError::into_inner).first_run;
+        if !is_on || !self.identity.bootstrapped {
+            return None;
+        }
+        let made = self.operator().ok()?.first_run().await;
+        made.inspect_err(|error| tracing::warn!(error, "no link for the first administrator was made")).ok()?
     }
 
     /// Commits a new join code. `valid` is its lifetime, if that is not the default.
@@ -223,7 +283,10 @@ impl RunningNode {
     async fn rotate_ca(&self, finish: bool, replaces: Option<String>) -> Result<Rotated, String> {
         let replaces = replaces.map(|pin| pin.parse::<Pin>().map_err(|_| "that is no pin")).transpose()?;
         let rotation = match finish {
-            true => Rotation::Adopted(self.consensus.retire_ca().await?),
+            true => {
+                self.web.wait_until_resealed().await?;
+                Rotation::Adopted(self.consensus.retire_ca().await?)
+            }
             false => self.consensus.rotate_ca(replaces).await?,
         };
         let (pin, waits_for) = match rotation {
@@ -237,31 +300,33 @@ impl RunningNode {
     async fn reload(&self, confirmed_days: Option<u32>) -> Result<Reloaded, String> {
         let unchanged = |error: &dyn std::fmt::Display| format!("all settings stay as they are: {error}");
         let new = Config::read_again().map_err(|error| unchanged(&error))?;
+        let web = web::Settings::load(&new.web).map_err(|error| unchanged(&error))?;
         let (settings, days) = (&self.consensus.settings, new.message_days);
         // The number is compared, because the file may have changed since the operator was asked.
         let is_confirmed = confirmed_days == Some(days);
-        if !is_confirmed && settings.needs_confirmation(days) {
+        if !is_confirmed && settings.needs_confirmation(days) && !self.is_in_policy(Setting::MessageDays).await {
             if !self.consensus.is_current().await {
                 return Err(unchanged(&"without a majority this server cannot tell what message-days would delete"));
             }
             let before_ms = self.clock.unix_ms().saturating_sub(u64::from(days) * 24 * 60 * 60 * 1000);
             return Ok(Reloaded { unconfirmed: Some(Unconfirmed { days, before_ms }), ..Reloaded::default() });
         }
-        let mut config = self.config.lock().unwrap_or_else(PoisonError::into_inner);
-        let taken = config.with_reloadable(&new);
-        let confirmed = self.data.record_retention(days, is_confirmed).map_err(|error| unchanged(&error))?;
-        settings.set_own(cluster_wide(&taken, confirmed));
-        let reloaded = Reloaded {
-            taken_over: changed(&config, &taken),
-            needs_restart: changed(&taken, &new),
-            warnings: settings.warnings(),
-            unconfirmed: None,
+        let reloaded = {
+            let mut config = self.config.lock().unwrap_or_else(PoisonError::into_inner);
+            let taken = config.with_reloadable(&new);
+            let confirmed = self.data.record_retention(days, is_confirmed).map_err(|error| unchanged(&error))?;
+            settings.set_own(cluster_wide(&taken, confirmed));
+            let (mut taken_over, needs_restart) = (changed(&config, &taken), changed(&taken, &new));
+            if self.web.reload(web) && config.web.certificate == taken.web.certificate {
+                taken_over.push(listed::Setting { name: "web-cert".into(), value: "a new certificate".into() });
+            }
+            self.managed.set_policy(Policy::from(&taken));
+            self.consensus.space.set_reserve(taken.disk_reserve);
+            *config = taken;
+            Reloaded { taken_over, needs_restart, ..Reloaded::default() }
         };
-        self.managed.set_policy(Policy::from(&taken));
-        self.consensus.space.set_reserve(taken.disk_reserve);
-        *config = taken;
         tracing::info!(settings = reloaded.taken_over.len(), "the configuration was read again");
-        Ok(reloaded)
+        Ok(Reloaded { warnings: [self.settings_warnings().await, self.web.warnings()].concat(), ..reloaded })
     }
 
     async fn remove(&self, member: &str) -> Result<MemberRemoved, String> {
@@ -328,6 +393,8 @@ impl RunningNode {
         let leadership = &self.consensus.leadership;
         // A restarted node remembers the leader from before. Only an answered read shows that there is a leader now.
         let has_leader = self.consensus.is_current().await;
+        // Before the ready line, so that whoever waits for that line finds the default room.
+        let mut welcome = if has_leader { self.first_run().await } else { None };
         self.say(&Notice::Ready {
             name: self.identity.name.clone(),
             address: listen,
@@ -339,12 +406,15 @@ impl RunningNode {
         if !has_leader {
             self.say(&Notice::Waiting { missing: leadership.waiting_for() });
             self.report_until_leader().await;
+            welcome = self.first_run().await;
         }
         self.wait_for_links().await;
         // Only a person at a terminal is shown a code. Many people may read a journal, and whoever needs a code can
         // make one.
         let wanted = std::io::stdout().is_terminal();
         let join_code = if wanted { self.new_code(None).await.ok().map(|new| new.code) } else { None };
+        let welcome = welcome.filter(|_| wanted);
+        let needs_administrator = welcome.is_none() && self.needs_administrator().await;
         let members = leadership.members();
         let (role, term) = leadership.role();
         let leader = leadership.leader().and_then(|id| members.iter().find(|(member, _)| member.id == id));
@@ -363,15 +433,22 @@ impl RunningNode {
             role: (role.to_owned(), term),
             leader: leader.map(|(member, _)| (member.name.clone(), member.address.clone())),
             warning: leadership.quorum_when_joined(|id| removed.contains_key(&id)).warning(),
+            needs_administrator,
             bootstrapped: self.identity.bootstrapped && !self.identity.begun,
             cluster_id: self.identity.cluster_id.clone(),
             data_dir: self.data.path().to_owned(),
             pin: self.pin().map(|pin| pin.to_string()).unwrap_or_default(),
+            web: self.web.status(),
+            // Beside the welcome, a second QR code would only be scanned by mistake.
+            has_qr_code: wanted && welcome.is_none(),
             program: std::env::args().next().unwrap_or_else(|| "node".into()),
             join_code,
             next_port: listen::free_port(listen, &ports),
         };
         self.say(&Notice::Started(Box::new(banner)));
+        if let Some(welcome) = welcome {
+            self.say(&Notice::Welcome(Box::new(welcome)));
+        }
     }
 
     /// The pin that new clients and servers need.

@@ -443,6 +443,7 @@ impl Consensus {
         };
         let candidate = Candidate { raft: raft.clone(), leadership: leadership.clone(), contact, entropy };
         spawn_membership_tasks(&rotator, &candidate, &own, &credentials, parts.peers, fault_latch);
+        task::spawn(monitor::log_age::purge_old_entries(raft.clone(), clock));
         let forks = ForkDetector::new(leadership.clone(), roster.clone(), data.clone());
         fault_latch.guard("probing for forks", forks.clone().keep_probing());
         fault_latch.guard("recording forks", forks.clone().record_refusals());
@@ -532,6 +533,11 @@ impl Consensus {
     /// Members and removed nodes, as of the last entry that this node has applied.
     pub fn roster(&self) -> Roster {
         self.remover.roster.borrow().clone()
+    }
+
+    /// [`Consensus::roster`], now and after each change.
+    pub fn watch_roster(&self) -> watch::Receiver<Roster> {
+        self.remover.roster.clone()
     }
 
     /// Returns once this node was removed from its cluster. The text is the name of the server on which an operator

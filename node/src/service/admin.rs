@@ -1,23 +1,43 @@
-//! Administrative interface of the service: login statistics, policy reload, and account changes that need no password.
+//! The service as an operator uses it: login statistics, reloaded settings, and administration without a password.
+//!
+//! * [`protocol`]: the requests and answers.
+//! * [`accounts`], [`invitations`], [`policy`]: their handlers, which propose the same ops as an administrator's requests.
+//! * [`import`]: the batches of `node import`.
 
-use chat_state::features::{DeleteAccount, SetPassword};
+mod accounts;
+pub mod import;
+mod invitations;
+mod policy;
+pub mod protocol;
+
+use chat_state::features::admin::Administer;
+use chat_state::features::audit::OPERATOR;
 use chat_state::op::EncodedOp;
-use data_encoding::{BASE32_NOPAD, HEXLOWER};
-use sha2::{Digest, Sha256};
-use wire::replication::command::{Command, Outcome};
-use wire::replication::op::Auth;
-use zeroize::Zeroizing;
+use data_encoding::BASE32_NOPAD;
+use serde::Serialize;
+use serde_json::Value;
+use wire::limits::INVITATIONS_MAX;
+use wire::names::{Pattern, search_key};
+use wire::replication::command::{AdminRefusal, Command, Outcome, Refusal, RoomRefusal};
 
+use self::protocol::{Account, Action, AuditLog, AuditRow, Secret};
 use super::backend::{Backend, Cluster};
+use super::v2::render;
 use super::{LoginFailureCounts, Policy, RealCluster};
+use crate::raft::io::propose::ProposeError;
 use crate::raft::io::read::Freshness;
+use crate::storage::query::admin::ListedAuditRow;
+use crate::storage::query::rooms::ListedRoom;
+use crate::storage::query::{QueryError, StateReader};
 
-/// Random bytes of a temporary password. With login throttling 50 bits are impractical to guess, and ten letters can be
-/// read out on the telephone.
-const SECRET_BYTES: usize = 7;
+/// Rows of a list in one answer, which then stays far below the size limit of the admin socket.
+const PAGE_ROWS_MAX: usize = 1000;
 
-/// Letters of such a password.
-const LETTERS: usize = 10;
+/// Validity of the link for the first administrator, and of that for an added account, in seconds.
+const WEEK_S: u64 = 7 * 24 * 60 * 60;
+
+/// Random bytes of a code or a token.
+const CODE_BYTES: usize = 16;
 
 /// The running service, for reports and commands of an operator.
 #[derive(Debug)]
@@ -33,37 +53,14 @@ impl AdminHandle {
     pub(crate) fn set_policy(&self, policy: Policy) {
         self.0.rate_limits.set_policy(policy);
     }
+
+    /// The handler of an operator's requests. The links that it makes are `client_link`, a slash and a code.
+    pub(crate) fn operator(&self, client_link: String) -> Operator<'_> {
+        Operator { backend: &self.0, client_link }
+    }
 }
 
 impl<C: Cluster> Backend<C> {
-    /// Gives an account a new password and logs out all its devices. Returns the account's exact name and the password.
-    ///
-    /// # Errors
-    /// An error message for the operator.
-    pub(crate) async fn reset_password(&self, name: &str) -> Result<(String, Zeroizing<String>), String> {
-        let (user, name) = self.find_account(name).await?;
-        let secret = Zeroizing::new(self.entropy.bytes::<SECRET_BYTES>().map_err(|error| error.to_string())?);
-        let letters = Zeroizing::new(BASE32_NOPAD.encode(&*secret).to_lowercase());
-        let password = Zeroizing::new(format!("{}-{}", &letters[..LETTERS / 2], &letters[LETTERS / 2..LETTERS]));
-        // Clients send a digest of what somebody types.
-        let digest = HEXLOWER.encode(&Sha256::digest(password.as_bytes()));
-        let hash = self.passwords.hash(digest).await.map_err(|error| error.to_string())?;
-        self.manage(&EncodedOp::new(&SetPassword { password_hash: &hash }).command(Auth::Operator { user })).await?;
-        tracing::info!(account = name, "an operator has set a new password");
-        Ok((name, password))
-    }
-
-    /// Deletes an account, and returns its exact name.
-    ///
-    /// # Errors
-    /// An error message for the operator.
-    pub(crate) async fn delete_account_of(&self, name: &str) -> Result<String, String> {
-        let (user, name) = self.find_account(name).await?;
-        self.manage(&EncodedOp::new(&DeleteAccount).command(Auth::Operator { user })).await?;
-        tracing::info!(account = name, "an operator has deleted an account");
-        Ok(name)
-    }
-
     /// Counts the devices that are logged in, over all accounts. With `confirm` they are logged out.
     ///
     /// # Errors
@@ -80,33 +77,161 @@ impl<C: Cluster> Backend<C> {
 
     async fn require_majority(&self) -> Result<(), String> {
         if self.cluster.barrier().await == Freshness::Stale {
-            return Err("accounts cannot be changed without a majority of the servers: see `node status`".to_owned());
+            return Err("this command needs a majority of the servers: see `node status`".to_owned());
         }
         Ok(())
     }
 
-    /// Id and exact name of the account that an operator has named.
-    ///
-    /// # Errors
-    /// An error message for the operator.
-    pub(crate) async fn find_account(&self, name: &str) -> Result<(u64, String), String> {
-        self.require_majority().await?;
-        let wanted = name.to_owned();
-        let found = self.queries.run(move |reader| reader.found(&wanted)).await.map_err(|error| error.to_string())?;
-        match found {
-            // These commands cannot be undone, so a look-alike is only suggested.
-            Some((_, exact)) if wire::names::found_by(&exact) != wire::names::found_by(name) => {
-                Err(format!("nobody has the user name {name}; if you mean {exact}, use that spelling"))
-            }
-            found => found.ok_or_else(|| format!("nobody has the user name {name}; a nickname is not enough")),
-        }
-    }
-
     async fn manage(&self, command: &Command<'_>) -> Result<(), String> {
         match self.propose(command).await {
-            Ok(Outcome::Done) => Ok(()),
-            Ok(other) => Err(format!("unexpected outcome {other:?}")),
+            Ok(Outcome::Refused(refusal)) => Err(format!("nothing was changed: {}", explain(&refusal))),
+            Ok(_) => Ok(()),
+            Err(error @ (ProposeError::Unknown { .. } | ProposeError::Stopping)) => {
+                Err(format!("{error}; `node audit` on a running server shows whether the change was made"))
+            }
             Err(error) => Err(format!("nothing was changed: {error}")),
+        }
+    }
+}
+
+/// The reason for a refusal, with what an operator can do about it. The texts for clients address a user instead.
+fn explain(refusal: &Refusal) -> String {
+    let text = match refusal {
+        Refusal::NameTaken => "another account has this name or a similar one, or had it until recently",
+        Refusal::Admin(AdminRefusal::LastAdmin) => "this is the last administrator; promote another account first",
+        // Of an operator's ops, only `SetUp` is refused so.
+        Refusal::Admin(AdminRefusal::NeedsAdmin) => {
+            "the cluster has an administrator already; `node account promote NAME` makes another"
+        }
+        Refusal::Admin(AdminRefusal::IsBot) => {
+            "a bot has no password and cannot be an administrator; `node account reset` replaces its token"
+        }
+        Refusal::Admin(AdminRefusal::DefaultRoomPrivate) => "the default room must be public",
+        Refusal::Admin(AdminRefusal::TooManyInvitations) => {
+            return format!("there are {INVITATIONS_MAX} invitations; revoke some first");
+        }
+        Refusal::Room(RoomRefusal::Archived) => "the room is archived",
+        // The others need a concurrent change, or a request that no command sends.
+        other => return format!("the cluster refused it ({other:?})"),
+    };
+    text.to_owned()
+}
+
+/// Handles an operator's requests. Each error is a message for the operator.
+pub(crate) struct Operator<'a> {
+    backend: &'a Backend<RealCluster>,
+    client_link: String,
+}
+
+impl Operator<'_> {
+    /// Carries out a request, and returns the answer that [`Action`] names.
+    ///
+    /// # Errors
+    /// There is no majority, the request names something that does not exist, or a rule forbids it.
+    pub(crate) async fn handle(&self, action: Action) -> Result<Value, String> {
+        fn json(answer: impl Serialize) -> Value {
+            serde_json::to_value(answer).expect("plain structs have a JSON form")
+        }
+        self.backend.require_majority().await?;
+        Ok(match action {
+            Action::ListAccounts { pattern, skip } => json(self.accounts(&pattern, skip).await?),
+            Action::ShowAccount { account } => json(self.account(&account).await?),
+            Action::AddAccount(new) => json(self.add_account(new).await?),
+            Action::SetAdmin { account, admin } => {
+                json(Account { admin, ..self.administer(&account, |user| Administer::SetAdmin { user, admin }).await? })
+            }
+            Action::SetSuspended { account, suspended } => {
+                self.administer(&account, |user| Administer::SetSuspended { user, suspended }).await?;
+                json(self.account(&account).await?)
+            }
+            Action::Reset { account, valid_s } => json(self.reset(&account, valid_s).await?),
+            Action::TemporaryPassword { account } => json(self.temporary_password(&account).await?),
+            Action::DeleteAccount { account, with_messages } => {
+                json(self.administer(&account, |user| Administer::Delete { user, with_messages }).await?)
+            }
+            Action::Invite { uses, valid_s, rooms } => json(self.invite(uses, valid_s, &rooms).await?),
+            Action::SetUp { valid_s } => json(self.set_up(valid_s).await?),
+            Action::ListInvitations { skip } => json(self.invitations(skip).await?),
+            Action::Revoke { id } => json(self.revoke(&id).await?),
+            Action::Policy => json(self.policy().await?),
+            Action::SetPolicy { setting, value, room, confirmed } => {
+                json(self.set_policy(&setting, &value, room.as_deref(), confirmed).await?)
+            }
+            Action::Audit { before, limit } => json(self.audit(before, limit).await?),
+        })
+    }
+
+    async fn audit(&self, before: u64, limit: usize) -> Result<AuditLog, String> {
+        let (rows, more) = self.query(move |reader| reader.audit_log(before, limit.min(PAGE_ROWS_MAX))).await?;
+        let describe = |row: ListedAuditRow| AuditRow {
+            text: render::audit_entry(&row).to_string(),
+            id: row.id,
+            time_ms: row.time_ms,
+            act: row.act,
+            by: row.by.map(|by| by.username),
+            account: row.person.map(|person| person.username),
+            room: (row.room != 0).then_some(row.room_name),
+        };
+        Ok(AuditLog { entries: rows.into_iter().map(describe).collect(), more })
+    }
+
+    async fn query<T: Send + 'static>(
+        &self,
+        query: impl FnOnce(&StateReader) -> Result<T, QueryError> + Send + 'static,
+    ) -> Result<T, String> {
+        self.backend.queries.run(query).await.map_err(|error| error.to_string())
+    }
+
+    /// Applies an op, and waits until queries see it. A follower learns the outcome before it has applied the entry.
+    async fn write(&self, op: EncodedOp) -> Result<(), String> {
+        self.backend.manage(&op.command(OPERATOR)).await?;
+        // The write has succeeded even if the majority is gone by now.
+        self.backend.cluster.barrier().await;
+        Ok(())
+    }
+
+    async fn rooms(&self) -> Result<Rooms, String> {
+        self.query(|reader| Ok(Rooms(reader.all_rooms(0, &Pattern::parse(""), 0, usize::MAX)?.0))).await
+    }
+
+    /// A random code or token, in lowercase base32.
+    fn new_code(&self) -> Result<Secret, String> {
+        let bytes = self.backend.entropy.bytes::<CODE_BYTES>().map_err(|error| error.to_string())?;
+        Ok(Secret(BASE32_NOPAD.encode(&bytes).to_lowercase()))
+    }
+}
+
+/// All rooms that are not deleted.
+struct Rooms(Vec<ListedRoom>);
+
+impl Rooms {
+    fn name(&self, id: u64) -> Option<String> {
+        self.0.iter().find(|listed| listed.id == id).map(|listed| listed.room.name.clone())
+    }
+
+    /// The only room with this name or id. Case and accents do not matter, and `#7` is always an id.
+    fn find(&self, text: &str) -> Result<&ListedRoom, String> {
+        let (only_id, key) = (text.strip_prefix('#').and_then(|id| id.parse::<u64>().ok()), search_key(text));
+        let is_meant = |listed: &&ListedRoom| match only_id {
+            Some(id) => listed.id == id,
+            None => text.parse() == Ok(listed.id) || listed.room.search == key,
+        };
+        let named: Vec<_> = self.0.iter().filter(is_meant).collect();
+        match named[..] {
+            [room] => Ok(room),
+            [] => Err(format!("no room has the name or id {text}")),
+            _ => {
+                let describe = |it: &&ListedRoom| {
+                    format!(
+                        "#{} ({}, {} members)",
+                        it.id,
+                        if it.room.public { "public" } else { "private" },
+                        it.room.size
+                    )
+                };
+                let ids: Vec<_> = named.iter().map(describe).collect();
+                Err(format!("several rooms match {text}; give the id of one, with its #: {}", ids.join(", ")))
+            }
         }
     }
 }

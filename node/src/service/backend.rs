@@ -54,8 +54,17 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Members of the cluster, as clients receive them.
     fn nodes(&self) -> Vec<NodeAddress>;
 
+    /// State of the members, for administrators.
+    fn health(&self) -> Health;
+
+    /// Days for which messages and unused devices are kept while the policy has no value; 0 for ever.
+    fn days_by_flags(&self) -> (u32, u32);
+
     /// Pin by which clients recognise the cluster; empty while the cluster has its first CA.
     fn pin(&self) -> watch::Receiver<String>;
+
+    /// Base URL of the browser client and the present pin, from which clients make links.
+    fn link_parts(&self) -> (String, String);
 
     /// Sends gossip to the other nodes. Delivery is best effort, and nothing is stored.
     fn send_gossip(&self, gossip: Vec<GossipEvent>);
@@ -68,6 +77,22 @@ pub(crate) struct NodeAddress {
     /// Address for clients, as `HOST:PORT`.
     pub(crate) address: String,
     pub(crate) leader: bool,
+}
+
+/// State of the cluster, as this node sees it.
+#[derive(Debug)]
+pub(crate) struct Health {
+    pub(crate) members: Vec<MemberHealth>,
+    /// Problems that need an operator.
+    pub(crate) warnings: Vec<String>,
+}
+
+#[derive(Debug)]
+pub(crate) struct MemberHealth {
+    pub(crate) node: NodeAddress,
+    pub(crate) is_voter: bool,
+    /// Whether it is this node, or has a link to it.
+    pub(crate) is_reached: bool,
 }
 
 /// Names of this node and its cluster, as clients receive them.
@@ -104,6 +129,8 @@ pub(super) enum ReadError {
     Gone,
     /// The session's device was logged out.
     LoggedOut,
+    /// The session has ended, and the account is suspended.
+    Suspended,
     /// The session has no device, because its login happened without a majority. Now a majority confirms reads, so the
     /// client must log in again.
     NoDevice,
@@ -158,12 +185,21 @@ impl<C: Cluster> Backend<C> {
         let known = if device == 0 { None } else { self.queries.run(move |reader| reader.device(device)).await? };
         let is_own =
             account.as_ref().zip(known).is_some_and(|(account, known)| known.user == account.id && !known.revoked);
+        account.iter().for_each(|account| self.note_reset(account));
         // Throttling goes by the typed name, so that it does not depend on whether an account exists.
         let mut attempt = self.login_attempt(name, if is_own { device } else { 0 });
         attempt.name = account.as_ref().map(|account| account.name.as_str().into());
         let hash = account.as_ref().map(|account| account.password_hash.clone());
         let right = self.passwords.verify(attempt, password, hash).await?;
         Ok(Read { value: account.filter(|_| right), stale })
+    }
+
+    /// Lifts the login lockout of an account whose password was reset. The reset is in the replicated state, so every
+    /// node does so before its next password check.
+    pub(super) fn note_reset(&self, account: &Account) {
+        if account.reset_ms != 0 {
+            self.login_throttle.note_reset(AccountHash::of(&account.name), account.reset_ms);
+        }
     }
 
     /// Begins a password check for the account `name`. `device` is one of its devices, or 0.
@@ -226,12 +262,12 @@ impl<C: Cluster> Backend<C> {
     ///
     /// # Errors
     /// [`ProposeError::DiskFull`] when a disk is almost full, [`ProposeError::RateLimited`] when the network has signed
-    /// up too often.
-    pub(super) fn may_sign_up(&self) -> Result<(), ProposeError> {
+    /// up too often. An invitation has its own limit, so a whole class can use it from one address.
+    pub(super) fn may_sign_up(&self, is_invited: bool) -> Result<(), ProposeError> {
         if !self.cluster.has_free_space() {
             return Err(ProposeError::DiskFull);
         }
-        Ok(self.rate_limits.may_sign_up(self.origin.network)?)
+        if is_invited { Ok(()) } else { Ok(self.rate_limits.may_sign_up(self.origin.network)?) }
     }
 
     /// Checks whether `user` may make a write of this cost now, in a conversation that exists.
@@ -254,11 +290,15 @@ impl<C: Cluster> Backend<C> {
     }
 
     /// Proposes a write that the session's user has requested, after the checks of [`Backend::admit`]. A new
-    /// conversation counts towards the user's rate limit.
+    /// conversation counts towards the user's rate limit, from which administrators are exempt.
     pub(super) async fn write_for(&self, who: Identity, op: &EncodedOp) -> Result<Outcome, ProposeError> {
         let Identity { user, device, .. } = who;
-        if op.cost().may_open_conversation {
-            self.rate_limits.may_open(user).inspect_err(|_| self.rate_limits.note_refused(user))?;
+        if op.cost().may_open_conversation
+            && let Err(limited) = self.rate_limits.may_open(user)
+            && !self.queries.run(move |reader| reader.is_admin(user)).await.unwrap_or(false)
+        {
+            self.rate_limits.note_refused(user);
+            return Err(limited.into());
         }
         self.admit(user, op.cost())?;
         let outcome = self.write(Auth::Device { device }, op).await?;
@@ -284,18 +324,17 @@ impl<C: Cluster> Backend<C> {
 /// Returns the reason why a session may not read any more, if there is one. A `stale` node may not have applied a new
 /// account or device yet, so an unknown one is accepted. A session without a device may read only from such a node.
 fn ended(reader: &StateReader, who: Identity, stale: bool) -> Result<Option<ReadError>, QueryError> {
-    let gone = match reader.user(who.user)? {
-        Some(account) => !account.live,
-        None => !stale,
-    };
-    if gone {
+    let account = reader.user(who.user)?;
+    if account.as_ref().map_or(!stale, |account| !account.live) {
         return Ok(Some(ReadError::Gone));
     }
+    // An unknown device may be from after the end of the suspension, so the flag alone ends no session that has one.
+    let suspended = account.is_some_and(|account| account.flags.suspended).then_some(ReadError::Suspended);
     if who.device == 0 {
-        return Ok((!stale).then_some(ReadError::NoDevice));
+        return Ok(suspended.or((!stale).then_some(ReadError::NoDevice)));
     }
     Ok(match reader.device(who.device)? {
-        Some(known) if known.revoked => Some(ReadError::LoggedOut),
+        Some(known) if known.revoked => suspended.or(Some(ReadError::LoggedOut)),
         None if !stale => Some(ReadError::LoggedOut),
         _ => None,
     })

@@ -12,6 +12,7 @@
 //! * [`applied`]: the queue by which applied changes reach the sessions.
 //! * [`v2`]: the v2 dialect, in SAMIRA/2 and JSON/2, with pipelined requests and pushed events.
 //! * [`legacy`]: the dialect of the original system, for legacy clients.
+//! * [`policy`]: the settings in effect, from the replicated policy and the nodes' flags.
 //! * [`rate_limits`]: per-account and per-subnet rate limits.
 //! * [`auth::bearer`]: bearer tokens in gRPC calls.
 //! * [`auth::passwords`]: Argon2id on a dedicated thread.
@@ -22,19 +23,20 @@
 //!
 //! In both dialects the permissions of a client follow from the account that is logged in on its connection.
 
-mod admin;
+pub mod admin;
 mod applied;
 pub(crate) mod auth;
 mod backend;
 pub(crate) mod legacy;
 mod maintenance;
 mod name_keys;
+mod policy;
 mod rate_limits;
 mod sessions;
 mod stall;
 #[cfg(test)]
 mod tests;
-mod v2;
+pub(crate) mod v2;
 mod work;
 
 use std::collections::BTreeSet;
@@ -53,7 +55,7 @@ use wire::replication::rpc::GossipEvent;
 
 pub use self::applied::{AppliedQueue, applied_queue};
 pub use self::backend::NodeNames;
-use self::backend::{Backend, Cluster, NodeAddress};
+use self::backend::{Backend, Cluster, Health, MemberHealth, NodeAddress};
 use self::legacy::Legacy;
 use self::sessions::{Session, Sessions};
 use self::v2::V2;
@@ -69,10 +71,13 @@ use crate::raft::io::propose::{Completion, ProposeError, Ticket};
 use crate::raft::io::read::Freshness;
 use crate::storage::tables::usage::Quota;
 use crate::task;
+use crate::trust::chains::Chains;
+use crate::web::Site;
 pub use admin::AdminHandle;
 pub use auth::login_throttle::Counts as LoginFailureCounts;
 use auth::login_throttle::LoginThrottle;
 use auth::passwords::Passwords;
+pub(crate) use auth::passwords::{hash_password, is_digest};
 pub use rate_limits::Policy;
 use rate_limits::RateLimits;
 
@@ -94,8 +99,10 @@ pub struct Parts {
     pub replies: Replies,
     /// Queues of replies and events to gRPC calls.
     pub call_replies: CallReplies,
-    /// Pin by which clients recognise the cluster; empty while the cluster has its first CA.
-    pub pin: watch::Receiver<String>,
+    /// Source of the pin by which clients recognise the cluster.
+    pub chains: Arc<Chains>,
+    /// Source of the URL for links.
+    pub site: watch::Receiver<Arc<Site>>,
     /// Accounts that have stored as much text as one account may.
     pub quota: Quota,
     /// Names that clients receive in the greeting.
@@ -133,7 +140,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         look_alikes: auth::look_alikes::LookAlikeLogins::default(),
         clock: parts.clock,
         entropy: parts.entropy,
-        cluster: RealCluster { consensus: parts.consensus, pin: parts.pin },
+        cluster: RealCluster { consensus: parts.consensus, chains: parts.chains, site: parts.site },
         queries: parts.queries,
         passwords: Passwords::start(parts.clock, parts.entropy)?,
         rate_limits: RateLimits::new(parts.policy, parts.clock),
@@ -144,7 +151,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     };
     task::spawn(maintenance::device_expiry::expire_idle_devices(backend.clone(), settings.clone()));
     task::spawn(maintenance::retention::enforce_retention(backend.clone(), settings));
-    task::spawn(maintenance::deleted_rooms::purge_deleted_rooms(backend.clone()));
+    task::spawn(maintenance::purge::purge_deleted(backend.clone()));
     let legacy_calls = LegacyCalls(legacy::calls::Calls::new(backend.clone()));
     let verifier = Verifier(backend.clone());
     let managed = AdminHandle(backend.clone());
@@ -181,7 +188,20 @@ pub struct Verifier(pub(crate) Backend<RealCluster>);
 #[derive(Debug, Clone)]
 pub(crate) struct RealCluster {
     consensus: Arc<Consensus>,
-    pin: watch::Receiver<String>,
+    chains: Arc<Chains>,
+    site: watch::Receiver<Arc<Site>>,
+}
+
+impl RealCluster {
+    fn members(&self) -> impl Iterator<Item = MemberHealth> {
+        let leadership = &self.consensus.leadership;
+        let leader = leadership.leader_for_clients();
+        leadership.members().into_iter().map(move |(member, is_voter)| MemberHealth {
+            is_voter,
+            is_reached: leadership.reaches(member.id),
+            node: NodeAddress { leader: leader == Some(member.id), name: member.name, address: member.address },
+        })
+    }
 }
 
 impl Cluster for RealCluster {
@@ -215,19 +235,27 @@ impl Cluster for RealCluster {
     }
 
     fn nodes(&self) -> Vec<NodeAddress> {
-        let leader = self.consensus.leadership.leader_for_clients();
-        let members = self.consensus.leadership.members().into_iter();
-        members
-            .map(|(member, _)| NodeAddress {
-                leader: leader == Some(member.id),
-                name: member.name,
-                address: member.address,
-            })
-            .collect()
+        self.members().map(|member| member.node).collect()
+    }
+
+    fn health(&self) -> Health {
+        let Consensus { leadership, space, .. } = &*self.consensus;
+        let warnings = leadership.quorum().warning().into_iter();
+        let warnings = warnings.chain(space.warnings(leadership)).chain(leadership.slow_disks());
+        let warnings = warnings.chain(leadership.slow_links());
+        Health { members: self.members().collect(), warnings: warnings.collect() }
+    }
+
+    fn days_by_flags(&self) -> (u32, u32) {
+        self.consensus.settings.days_in_effect()
     }
 
     fn pin(&self) -> watch::Receiver<String> {
-        self.pin.clone()
+        self.chains.announced_pin()
+    }
+
+    fn link_parts(&self) -> (String, String) {
+        (self.site.borrow().url.clone(), self.chains.pin().map(|pin| pin.to_string()).unwrap_or_default())
     }
 
     fn send_gossip(&self, gossip: Vec<GossipEvent>) {

@@ -1,6 +1,7 @@
 //! Sign-up and login by name, for both dialects.
 
-use chat_state::features::Signup;
+use chat_state::features::signup::{Register, Signup};
+use chat_state::op::EncodedOp;
 use chat_state::state::Lookup;
 use wire::limits::NAME_RESERVATION_MS;
 use wire::names::Keys;
@@ -25,15 +26,17 @@ impl<C: Cluster> Backend<C> {
         }))
     }
 
-    /// Creates an account. The caller has already checked that the name is allowed.
+    /// Creates an account, with the digest of an invitation's code if there is one. The caller has already checked that
+    /// the name is allowed.
     ///
     /// A name that is known to be taken causes no log entry. Only a request with an outcome in the log counts towards
-    /// the sign-up rate limit of its subnet.
+    /// the sign-up rate limit of its subnet, and only without an invitation.
     pub(super) async fn register(
         &self,
         username: &str,
         nickname: &str,
         password_hash: &str,
+        invitation: Option<[u8; 32]>,
     ) -> Result<Outcome, ProposeError> {
         let (name, Keys { fold, skeleton, .. }) = (username.to_owned(), Keys::of(username));
         // No barrier is needed: a name stays taken for weeks after its account is deleted. Apply uses the leader's
@@ -42,6 +45,12 @@ impl<C: Cluster> Backend<C> {
         let owners = self.queries.run(move |reader| reader.users_colliding(&name, (&fold, &skeleton), since_ms)).await;
         if !owners.map_err(|_| ProposeError::Overloaded)?.is_empty() {
             return Ok(Outcome::Refused(Refusal::NameTaken));
+        }
+        if invitation.is_some() {
+            let register = |signup: Signup<'_>| EncodedOp::new(&Register { signup, invitation });
+            return self
+                .write(Auth::Anonymous, &Signup::with_keys_in(username, nickname, password_hash, register))
+                .await;
         }
         self.rate_limits.sign_up(self.origin.network)?;
         let written = self.write(Auth::Anonymous, &Signup::with_keys(username, nickname, password_hash)).await;

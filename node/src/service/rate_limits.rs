@@ -40,7 +40,7 @@ const OPENED_COUNT_MAX: usize = 10_000;
 /// Settings of the service that `node reload` changes while the node runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Policy {
-    /// Whether clients may sign up.
+    /// Whether clients may sign up, until the replicated policy has a sign-up mode.
     pub signup_open: bool,
     /// Rate limits for requests, writes and sign-ups.
     pub rates: Rates,

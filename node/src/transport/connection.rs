@@ -13,23 +13,23 @@
 
 use std::borrow::Cow;
 use std::io::{self, Read, Write};
-use std::net::{Shutdown, SocketAddr};
-use std::sync::Arc;
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use mio::event::Event as Readiness;
-use mio::net::TcpStream;
 use wire::codec::Codec;
 use wire::samira2::PREFACE;
 
+use super::Config;
 use super::close_reason::CloseReason;
 use super::handshake_queue::{HandshakeQueue, Ticket};
 use super::listener::{Admission, ConnectionKind, Incoming};
 use super::outbox::Outbox;
 use super::phase::{InputBuffer, Phase};
 use super::refusal::{Refusal, encode_close};
-use super::sniff::{Layer, Sniffed, sniff};
-use super::tls::{Tls, wants_http2};
+use super::sniff::{Http, Layer, Sniffed, sniff};
+use super::socket::Socket;
+use super::tls::{Route, Tls, route};
 use crate::bridge::{AnswerMemory, ConnId, Event, HandedOver, InputBatch, Outgoing, OutgoingKind, Payload, Security};
 use crate::limits::{
     BYE_TIMEOUT, FRAME_TIMEOUT, OUTBOX_EPHEMERAL_BYTES_MAX, OUTBOX_PUSH_BYTES_MAX, READ_BYTES_PER_PASS,
@@ -51,9 +51,7 @@ pub(super) struct Io<'a> {
     /// Collects frames and events for the service.
     pub(super) batch: &'a mut InputBatch,
     pub(super) admission: &'a mut Admission,
-    pub(super) tls: &'a Arc<rustls::ServerConfig>,
-    /// Whether HTTP/2 is served by the gRPC thread.
-    pub(super) serves_http2: bool,
+    pub(super) config: &'a Config,
     /// Number of TLS handshakes that may still continue in this pass of the loop.
     pub(super) handshakes_left: &'a mut usize,
     pub(super) handshakes: &'a mut HandshakeQueue,
@@ -66,8 +64,8 @@ pub(super) enum Pumped {
     Idle,
     /// The connection has used up its byte budget and needs another pass.
     More,
-    /// The connection speaks HTTP/2 and must be handed over, see [`Connection::into_handed_over`].
-    HandedOver,
+    /// The connection speaks HTTP and must be handed over, see [`Connection::into_handed_over`].
+    HandedOver(Http),
 }
 
 /// Receiving side of a socket.
@@ -113,7 +111,7 @@ pub(super) struct Connection {
     pub(super) peer: SocketAddr,
     pub(super) kind: ConnectionKind,
     phase: Phase,
-    pub(super) socket: TcpStream,
+    pub(super) socket: Socket,
     receiving: Receiving,
     writable: bool,
     /// Whether the poller has reported the end of the client's input, which may not be read yet.
@@ -128,13 +126,7 @@ pub(super) struct Connection {
 
 impl Connection {
     /// Creates the state of a connection that was just accepted. It has until `deadline` for its first whole frame.
-    pub(super) fn new(
-        id: ConnId,
-        socket: TcpStream,
-        peer: SocketAddr,
-        kind: ConnectionKind,
-        deadline: Instant,
-    ) -> Self {
+    pub(super) fn new(id: ConnId, socket: Socket, peer: SocketAddr, kind: ConnectionKind, deadline: Instant) -> Self {
         Self {
             id,
             peer,
@@ -153,11 +145,13 @@ impl Connection {
     }
 
     /// Converts the connection for the gRPC thread, which serves it or reports the `refusal`. Returns `None` unless it
-    /// has just shown that it speaks HTTP/2.
+    /// has just shown that it speaks HTTP.
     pub(super) fn into_handed_over(self, slots: HeldSlots, refusal: Option<Refusal>) -> Option<HandedOver> {
-        let Phase::HandedOver { read, secure } = self.phase else { return None };
+        let (Phase::HandedOver { read, secure, .. }, Socket::Tcp(socket)) = (self.phase, self.socket) else {
+            return None;
+        };
         let refused = refusal.map(|refusal| (refusal.code(), refusal.text()));
-        Some(HandedOver { socket: self.socket.into(), peer: self.peer, read, secure, refused, slots })
+        Some(HandedOver { socket: socket.into(), peer: self.peer, read, secure, refused, slots })
     }
 
     pub(super) fn incoming(&self) -> Incoming {
@@ -186,6 +180,14 @@ impl Connection {
             self.receiving = Receiving::Ready;
         }
         readable || self.receiving == Receiving::Reset || !self.outbox.is_empty()
+    }
+
+    /// Records that the pipe of a tunnel is ready, in either direction.
+    pub(super) fn handle_tunnel_ready(&mut self) {
+        self.writable = true;
+        if self.receiving == Receiving::Waiting {
+            self.receiving = Receiving::Ready;
+        }
     }
 
     /// Position in the queue of TLS handshakes, while the connection waits there.
@@ -327,9 +329,9 @@ impl Connection {
         self.flush(io.now)?;
         let has_ended = self.receiving == Receiving::Ended;
         match &self.phase {
-            Phase::HandedOver { .. } => return Ok(Pumped::HandedOver),
+            Phase::HandedOver { version, .. } => return Ok(Pumped::HandedOver(*version)),
             Phase::Draining { .. } if self.outbox.is_empty() => {
-                if has_ended || self.socket.shutdown(Shutdown::Write).is_err() {
+                if has_ended || self.socket.shutdown_write().is_err() {
                     return Err(CloseReason::Finished);
                 }
                 self.phase = Phase::Lingering { deadline: io.now + LINGER };
@@ -435,24 +437,28 @@ impl Connection {
 
     /// Recognises the protocol by all bytes so far, and begins the phase that follows.
     fn sniff(&mut self, first: Cow<'_, [u8]>, io: &mut Io<'_>) -> Result<(), CloseReason> {
-        let layer = match &self.tls {
-            Some(tls) => Layer::Inside { asks_for_v2: tls.has_alpn() },
-            None => Layer::Outside,
+        let layer = match (&self.tls, &self.socket) {
+            (Some(tls), _) => Layer::Inside { asks_for_v2: tls.has_alpn() },
+            (None, Socket::Tunnel(_)) => Layer::Inside { asks_for_v2: true },
+            (None, Socket::Tcp(_)) => Layer::Outside,
         };
+        let config = io.config;
         match sniff(&first, layer) {
             Sniffed::NeedMore => self.phase.keep_first(first),
-            // The first message of the handshake shows whether the client wants HTTP/2.
-            Sniffed::Tls => match wants_http2(&first, &io.tls.alpn_protocols) {
+            // The first message of the handshake shows whether the client wants HTTP.
+            Sniffed::Tls => match route(&first, &config.site) {
                 None if first.len() <= TLS_RECORD_BYTES_MAX => self.phase.keep_first(first),
-                // Handshakes for gRPC run on another thread, but wait here like all others.
+                // Handshakes for HTTP run on another thread, but wait here like all others.
                 _ if self.permit != Permit::Granted => {
                     self.permit = Permit::Queued(io.handshakes.push(self.peer.ip().into(), self.id.slot));
                     self.phase.keep_first(first);
                 }
-                Some(true) if io.serves_http2 => self.begin_handover(first, Security::Tls, io)?,
+                Some(Route::HandOver(version)) if config.handover(version).is_some() => {
+                    self.begin_handover(first, version, Security::Tls, io)?;
+                }
                 _ => {
                     self.permit = Permit::Used;
-                    self.tls = Some(Tls::new(io.tls.clone()).map_err(|error| {
+                    self.tls = Some(Tls::new(config.tls.clone()).map_err(|error| {
                         tracing::error!(%error, "cannot start a TLS session");
                         CloseReason::Tls
                     })?);
@@ -460,8 +466,10 @@ impl Connection {
                     self.decrypt(&mut first.into_owned(), io)?;
                 }
             },
-            Sniffed::Http2 if io.serves_http2 => self.begin_handover(first, self.security(), io)?,
-            Sniffed::Http2 | Sniffed::Refused => return Err(CloseReason::Unrecognised),
+            Sniffed::Http(version) if config.handover(version).is_some() => {
+                self.begin_handover(first, version, self.security(), io)?;
+            }
+            Sniffed::Http(_) | Sniffed::Refused => return Err(CloseReason::Unrecognised),
             Sniffed::Watcher => {
                 self.kind = io.admission.watch(self.incoming(), self.kind).ok_or(CloseReason::Unrecognised)?;
                 self.phase = Phase::Watching;
@@ -472,9 +480,20 @@ impl Connection {
     }
 
     /// Marks the connection for the gRPC thread, unless it must be closed without an answer.
-    fn begin_handover(&mut self, first: Cow<'_, [u8]>, secure: Security, io: &mut Io<'_>) -> Result<(), CloseReason> {
-        self.kind = io.admission.decide(self.incoming(), self.kind, secure).ok_or(CloseReason::Unrecognised)?;
-        self.phase = Phase::HandedOver { read: first.into_owned(), secure };
+    fn begin_handover(
+        &mut self,
+        first: Cow<'_, [u8]>,
+        version: Http,
+        secure: Security,
+        io: &mut Io<'_>,
+    ) -> Result<(), CloseReason> {
+        let decided = match version {
+            // The plaintext policy applies per request: the trust page is exempt, and a proxy may have used TLS.
+            Http::V1 => Some(io.admission.readmit(self.incoming(), self.kind)),
+            Http::V2 => io.admission.decide(self.incoming(), self.kind, secure),
+        };
+        self.kind = decided.ok_or(CloseReason::Unrecognised)?;
+        self.phase = Phase::HandedOver { read: first.into_owned(), secure, version };
         Ok(())
     }
 
@@ -502,18 +521,8 @@ impl Connection {
     }
 
     /// Protection of the connection.
-    ///
-    /// The client is on this machine if its address is a loopback address, or the same that it has dialled. No system
-    /// lets another machine connect from its own address.
     fn security(&self) -> Security {
-        let from = self.peer.ip().to_canonical();
-        if self.tls.is_some() {
-            Security::Tls
-        } else if from.is_loopback() || self.socket.local_addr().is_ok_and(|at| at.ip().to_canonical() == from) {
-            Security::Loopback
-        } else {
-            Security::Plain
-        }
+        if self.tls.is_some() { Security::Tls } else { self.socket.security(self.peer.ip()) }
     }
 
     /// Queues a message for the client, with the memory that is reserved for it.

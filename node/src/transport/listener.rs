@@ -11,6 +11,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::sync::Notify;
 
 use super::refusal::Refusal;
+use super::sniff::Http;
 use super::{Config, Members};
 use crate::bridge::{ConnId, Security};
 use crate::config::args::Plaintext;
@@ -18,7 +19,7 @@ use crate::fairness::connection_slots::{Bounds, Full, SlotId};
 use crate::fairness::network::Network;
 use crate::limits::{
     ACCEPT_QUEUE, CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES,
-    GRPC_CONNECTIONS_MAX, REFUSED_WAITING_MAX,
+    GRPC_CONNECTIONS_MAX, HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX,
 };
 use crate::slot_pool::{HeldSlots, Holder, SlotPool};
 
@@ -45,7 +46,8 @@ pub(super) struct Admission {
     plaintext: Plaintext,
     members: Members,
     clients: SlotPool,
-    /// Additional slots for HTTP/2 clients, each of which costs much more.
+    /// Additional slots for HTTP/1.1 and for HTTP/2 clients, each of which costs much more.
+    http1: SlotPool,
     http2: SlotPool,
     refused: SlotPool,
     watchers: SlotPool,
@@ -121,6 +123,7 @@ impl Admission {
             plaintext: config.plaintext,
             members: config.members.clone(),
             clients: pool(config.max_clients),
+            http1: pool(HTTP_CONNECTIONS_MAX),
             http2: pool(GRPC_CONNECTIONS_MAX),
             refused: pool(REFUSED_WAITING_MAX),
             watchers: pool(WATCHERS_MAX),
@@ -155,14 +158,21 @@ impl Admission {
         let decided = match (kind, refusal) {
             (ConnectionKind::Client(_), Some(refusal)) => self.refuse(who, refusal).ok()?,
             (ConnectionKind::Refused(_, slot), Some(refusal)) => return Some(ConnectionKind::Refused(refusal, slot)),
-            (ConnectionKind::Refused(..), None) => match self.admit_client(who) {
-                Ok(admitted) => admitted,
-                Err(Full) => return Some(kind),
-            },
-            (ConnectionKind::Client(_), None) | (ConnectionKind::Watcher(_), _) => return Some(kind),
+            (_, None) | (ConnectionKind::Watcher(_), _) => return Some(self.readmit(who, kind)),
         };
         self.leave(kind);
         Some(decided)
+    }
+
+    /// Gives a slot to a connection that was refused, if one is free now.
+    pub(super) fn readmit(&mut self, who: Incoming, kind: ConnectionKind) -> ConnectionKind {
+        if let ConnectionKind::Refused(..) = kind
+            && let Ok(admitted) = self.admit_client(who)
+        {
+            self.leave(kind);
+            return admitted;
+        }
+        kind
     }
 
     /// Converts another node's connection into a watcher, regardless of the policy for clients. Watchers that are not
@@ -186,8 +196,13 @@ impl Admission {
     }
 
     /// Prepares a connection for the gRPC thread, which serves it or reports the returned refusal. The connection keeps
-    /// its slot, and a client also needs an HTTP/2 slot.
-    pub(super) fn hand_over(&mut self, who: Incoming, kind: ConnectionKind) -> (HeldSlots, Option<Refusal>) {
+    /// its slot, and a client also needs one for its version of HTTP.
+    pub(super) fn hand_over(
+        &mut self,
+        who: Incoming,
+        kind: ConnectionKind,
+        version: Http,
+    ) -> (HeldSlots, Option<Refusal>) {
         let notice = Arc::new(Notify::new());
         let holder = || Holder::Task(notice.clone());
         let (pool, slot, counter, mut refusal) = match kind {
@@ -205,8 +220,13 @@ impl Admission {
         pool.lock().hand_over(slot, holder());
         let mut held = vec![(pool.clone(), slot)];
         if refusal.is_none() {
-            match self.displaced.acquire(&self.http2, who.network(), holder()) {
-                Ok(slot) => held.push((self.http2.clone(), slot)),
+            let pool = match version {
+                Http::V1 => &self.http1,
+                Http::V2 => &self.http2,
+            };
+            match self.displaced.acquire(pool, who.network(), holder()) {
+                Ok(slot) => held.push((pool.clone(), slot)),
+                // Only gRPC connections log in, so only their pool can be without a connection to evict.
                 Err(Full) => refusal = Some(Refusal::Channels),
             }
         }
@@ -434,7 +454,7 @@ mod tests {
     fn handed_over_connections_can_be_evicted() {
         let mut fixture = Fixture::new(Plaintext::Loopback, 2);
         let (who, kind) = fixture.enter(HERE);
-        let (channel, refusal) = fixture.admission.hand_over(who, kind);
+        let (channel, refusal) = fixture.admission.hand_over(who, kind, Http::V2);
         assert_eq!((refusal, fixture.admission.client_count), (None, 0));
         let (_, known) = fixture.enter(HERE);
         fixture.admission.note_login(known, true);

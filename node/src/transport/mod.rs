@@ -4,6 +4,7 @@
 //!
 //! * [`poll_loop`](self): waits for readiness and schedules the connections.
 //! * `connection`: moves the bytes of one socket.
+//! * `socket`: a TCP socket, or the tunnel of a WebSocket.
 //! * `phase`: the connection state machine, with the deadlines of each phase.
 //! * `tls`: encrypts and decrypts, if the client uses TLS.
 //! * `sniff`: recognises the protocol by the first bytes.
@@ -28,6 +29,7 @@ mod phase;
 mod poll_loop;
 mod refusal;
 mod sniff;
+mod socket;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -42,12 +44,14 @@ use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
+use self::sniff::Http;
 use crate::bridge::{self, Handover, Replies};
 use crate::config::args::Plaintext;
 use crate::env::Clock;
 use crate::limits::{HANDSHAKE_TIMEOUT, MAX_CLIENTS_DEFAULT, STALL_TIMEOUT};
+use crate::web::Site;
 
 /// Settings of the transport.
 #[derive(Debug, Clone)]
@@ -66,6 +70,10 @@ pub struct Config {
     pub tls: Arc<rustls::ServerConfig>,
     /// Channel for connections that speak HTTP/2; without it they are refused.
     pub http2: Option<Handover>,
+    /// Channel for connections that speak HTTP/1.1; without it they are refused.
+    pub http1: Option<Handover>,
+    /// Host names under which browsers are served, which identify HTTPS clients that offer no ALPN.
+    pub site: watch::Receiver<Arc<Site>>,
     /// Recognises addresses of cluster members, whose watchers have priority for connection slots.
     pub members: Members,
 }
@@ -81,7 +89,16 @@ impl Config {
             clock,
             tls,
             http2: None,
+            http1: None,
+            site: watch::Sender::default().subscribe(),
             members: Members::default(),
+        }
+    }
+
+    fn handover(&self, version: Http) -> Option<&Handover> {
+        match version {
+            Http::V1 => self.http1.as_ref(),
+            Http::V2 => self.http2.as_ref(),
         }
     }
 }
@@ -149,7 +166,7 @@ pub struct Stats {
 }
 
 impl Stats {
-    /// Number of client connections that are open now, including gRPC connections.
+    /// Number of client connections that are open now, including HTTP and gRPC connections.
     pub fn clients(&self) -> usize {
         self.shared.clients.load(Relaxed) + self.shared.grpc_clients.load(Relaxed)
     }

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!           ┌──another node──▶ Watching
-//!           ├──HTTP/2────────▶ HandedOver
+//!           ├──HTTP──────────▶ HandedOver
 //! Sniffing ─┴──JSON, SAMIRA──▶ Open ──bad bytes, or the server stops──▶ Answering
 //!    │ refused, or TLS fails     │ last message, or TLS fails               │ last message
 //!    ▼                           ▼                                          ▼
@@ -26,6 +26,7 @@ use wire::codec::Codec;
 use wire::frame::Splitter;
 
 use super::close_reason::CloseReason;
+use super::sniff::Http;
 use crate::bridge::{ConnId, Event, InputBatch, Outgoing, Security};
 use crate::limits::{
     FRAMES_PER_PASS, HANDSHAKE_TIMEOUT, LOGIN_TIMEOUT, OUTBOX_BACKPRESSURE_BYTES, PIPELINE_FRAMES_MAX,
@@ -49,7 +50,7 @@ pub(super) enum Phase {
     /// Another node's failure detector waits for this connection to break. Its input is discarded.
     Watching,
     /// The gRPC thread serves the connection from now on, and begins with the bytes that were read here.
-    HandedOver { read: Vec<u8>, secure: Security },
+    HandedOver { read: Vec<u8>, secure: Security, version: Http },
 }
 
 impl Phase {

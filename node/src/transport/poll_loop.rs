@@ -4,7 +4,7 @@
 //!
 //! 1. wait for readiness, replies or a deadline;
 //! 2. queue the replies that have arrived;
-//! 3. accept new connections;
+//! 3. accept new connections and tunnels;
 //! 4. serve each connection that has work, within a byte budget. Unauthenticated connections come last, and only a
 //!    limited number, so that a flood of them delays nobody;
 //! 5. begin a few of the TLS handshakes that wait in the [`HandshakeQueue`];
@@ -19,6 +19,7 @@
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -31,9 +32,11 @@ use super::close_reason::CloseReason;
 use super::connection::{Connection, Io, Pumped};
 use super::handshake_queue::HandshakeQueue;
 use super::listener::{Admission, AfterError, Incoming, after_accept_error};
+use super::sniff::Http;
+use super::socket::Socket;
 use super::table::Table;
 use super::{Config, PollShared, StartError};
-use crate::bridge::{Event, InputBatch, Outgoing, Queue, Replies};
+use crate::bridge::{ConnId, Event, InputBatch, Outgoing, Queue, Replies, Tunnel};
 use crate::fairness::network::Network;
 use crate::host::unmapped;
 use crate::limits::{
@@ -159,7 +162,7 @@ impl PollLoop {
         let now = self.config.clock.monotonic();
         self.note_readiness();
         self.note_stop(now);
-        let Queue { outgoing, lost, .. } = self.replies.take();
+        let Queue { outgoing, lost, tunnels, ready, .. } = self.replies.take();
         for outgoing in outgoing {
             self.deliver(outgoing, now);
         }
@@ -168,6 +171,8 @@ impl PollLoop {
                 self.close_gracefully(conn.slot, CloseReason::OutboxFull, now);
             }
         }
+        ready.into_iter().for_each(|conn| self.note_tunnel_ready(conn));
+        tunnels.into_iter().for_each(|tunnel| self.accept_tunnel(tunnel, now));
         self.accept(now);
         self.handshakes_left = HANDSHAKES_PER_PASS;
         let (known, unauthenticated) = (self.ready.len(), self.unauthenticated.len().min(UNAUTHENTICATED_PER_PASS));
@@ -233,6 +238,13 @@ impl PollLoop {
         }
     }
 
+    fn note_tunnel_ready(&mut self, conn: ConnId) {
+        if let Some(connection) = self.table.get(conn) {
+            connection.handle_tunnel_ready();
+            self.schedule(conn.slot);
+        }
+    }
+
     fn schedule(&mut self, slot: u32) {
         if let Some(connection) = self.table.at(slot) {
             enqueue(connection, &mut self.ready, &mut self.unauthenticated);
@@ -269,25 +281,8 @@ impl PollLoop {
         for _ in 0..ACCEPTS_PER_PASS {
             let Some(listener) = &self.listener else { return };
             match listener.accept() {
-                Ok((socket, peer)) => {
-                    // An IPv4 address arrives mapped into IPv6 if the socket serves both.
-                    let peer = unmapped(peer);
-                    let id = self.table.next_id();
-                    let Some(kind) = self.admission.enter(Incoming { conn: id, address: peer.ip() }) else {
-                        tracing::debug!(%peer, "closed without a reply: too many refused connections are pending");
-                        continue;
-                    };
-                    let deadline = now + self.config.handshake_timeout;
-                    let mut connection = Connection::new(id, socket, peer, kind, deadline);
-                    if let Err(error) = self.register(&mut connection) {
-                        tracing::warn!(%peer, %error, "connection could not be registered");
-                        self.admission.leave(kind);
-                        continue;
-                    }
-                    self.table.insert(connection);
-                    self.after_change(id.slot);
-                    self.close_evicted(now);
-                }
+                // An IPv4 address arrives mapped into IPv6 if the socket serves both.
+                Ok((socket, peer)) => self.admit(Socket::Tcp(socket), unmapped(peer), now),
                 Err(error) => match after_accept_error(&error) {
                     AfterError::Drained => {
                         self.accept_ready = false;
@@ -307,12 +302,32 @@ impl PollLoop {
         }
     }
 
-    fn register(&self, connection: &mut Connection) -> io::Result<()> {
-        let token = Token(connection.id.slot as usize);
-        let socket = &mut connection.socket;
-        // Each reply is a whole message in one write, so waiting for more data would only delay it.
-        socket.set_nodelay(true)?;
-        self.poll.registry().register(socket, token, Interest::READABLE | Interest::WRITABLE)
+    fn accept_tunnel(&mut self, Tunnel { pipe, open, peer, secure, slots }: Tunnel, now: Instant) {
+        // Otherwise the tunnel could evict another connection for the slot that it is about to release.
+        drop(slots);
+        if self.stop_at.is_none() {
+            let conn = self.table.next_id();
+            self.admit(Socket::tunnel(pipe, open, secure, conn, self.replies.clone()), peer, now);
+            // A pipe reports readiness only after it has been read once.
+            self.note_tunnel_ready(conn);
+        }
+    }
+
+    /// Adds a new connection under the table's next id, unless it must be closed without an answer.
+    fn admit(&mut self, mut socket: Socket, peer: SocketAddr, now: Instant) {
+        let id = self.table.next_id();
+        let Some(kind) = self.admission.enter(Incoming { conn: id, address: peer.ip() }) else {
+            tracing::debug!(%peer, "closed without a reply: too many refused connections are pending");
+            return;
+        };
+        if let Err(error) = socket.register(self.poll.registry(), Token(id.slot as usize)) {
+            tracing::warn!(%peer, %error, "connection could not be registered");
+            self.admission.leave(kind);
+            return;
+        }
+        self.table.insert(Connection::new(id, socket, peer, kind, now + self.config.handshake_timeout));
+        self.after_change(id.slot);
+        self.close_evicted(now);
     }
 
     fn serve(&mut self, slot: u32, now: Instant) {
@@ -327,8 +342,7 @@ impl PollLoop {
             now,
             batch: &mut self.batch,
             admission: &mut self.admission,
-            tls: &self.config.tls,
-            serves_http2: self.config.http2.is_some(),
+            config: &self.config,
             handshakes_left: &mut self.handshakes_left,
             handshakes: &mut self.handshakes,
         };
@@ -338,7 +352,7 @@ impl PollLoop {
                 self.after_change(slot);
                 self.schedule(slot);
             }
-            Ok(Pumped::HandedOver) => self.hand_over(slot),
+            Ok(Pumped::HandedOver(version)) => self.hand_over(slot, version),
             Err(reason) => self.remove(slot, reason),
         }
         self.close_evicted(now);
@@ -429,15 +443,15 @@ impl PollLoop {
     }
 
     /// Hands a connection over to the gRPC thread.
-    fn hand_over(&mut self, slot: u32) {
+    fn hand_over(&mut self, slot: u32, version: Http) {
         let Some(connection) = self.detach(slot) else { return };
-        let (slots, refusal) = self.admission.hand_over(connection.incoming(), connection.kind);
+        let (slots, refusal) = self.admission.hand_over(connection.incoming(), connection.kind, version);
         let peer = connection.peer;
         let handed_over = connection.into_handed_over(slots, refusal);
-        let handover = self.config.http2.as_ref().zip(handed_over);
+        let handover = self.config.handover(version).zip(handed_over);
         let is_taken = handover.is_some_and(|(handover, connection)| handover.try_send(connection).is_ok());
         if !is_taken {
-            tracing::debug!(%peer, "closed: too many HTTP/2 connections begin at once");
+            tracing::debug!(%peer, "closed: too many HTTP connections begin at once");
         }
         self.publish();
     }
@@ -453,8 +467,7 @@ impl PollLoop {
     /// Removes a connection from the poller and from the loop's records.
     fn detach(&mut self, slot: u32) -> Option<Box<Connection>> {
         let mut connection = self.table.remove(slot)?;
-        // Closing the socket also deregisters it, so an error here changes nothing.
-        let _ = self.poll.registry().deregister(&mut connection.socket);
+        connection.socket.deregister(self.poll.registry());
         if let Some(at) = connection.noted.deadline {
             self.deadlines.remove(&(at, slot));
         }

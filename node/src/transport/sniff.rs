@@ -8,8 +8,9 @@
 //! | `a1` | another node's failure detector ([`WATCH_PREFACE`]) |
 //! | `a2 53 4d 32` | SAMIRA/2 ([`samira2::PREFACE`]); frames follow |
 //! | `50 52 49 20 2a` … | HTTP/2 (`PRI * HTTP/2.0` …) with gRPC; inside TLS, a client requests it by ALPN (`h2`) |
+//! | any other capital letter | HTTP/1.1: a method; inside TLS, a client requests it by ALPN (`http/1.1`) |
 //!
-//! Everything else is refused, as are TLS and nodes inside TLS, and HTTP/2 inside TLS without ALPN.
+//! Everything else is refused, as are TLS, nodes and HTTP inside TLS or a WebSocket.
 
 use wire::codec::Codec;
 use wire::limits::WATCH_PREFACE;
@@ -27,11 +28,21 @@ const HTTP2: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 pub(super) enum Layer {
     /// Directly on the socket.
     Outside,
-    /// Inside TLS, after decryption.
+    /// Inside TLS, after decryption, or inside a WebSocket.
     Inside {
-        /// Whether the client has requested the v2 dialect by ALPN, and so may not speak the legacy dialect.
+        /// Whether the client has requested the v2 dialect, by ALPN or by using a WebSocket, and so may not speak the
+        /// legacy dialect.
         asks_for_v2: bool,
     },
+}
+
+/// Version of HTTP, which decides the server that a connection is handed over to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Http {
+    /// HTTP/1.1, for browsers.
+    V1,
+    /// HTTP/2, for gRPC.
+    V2,
 }
 
 /// Protocol of the first bytes. These bytes also belong to the first frame or record, except the preface of SAMIRA/2.
@@ -41,8 +52,8 @@ pub(super) enum Sniffed {
     Codec(Codec),
     /// The client begins a TLS handshake.
     Tls,
-    /// The client begins an HTTP/2 connection.
-    Http2,
+    /// The client begins an HTTP connection.
+    Http(Http),
     /// Another node sends nothing more and waits for the connection to break.
     Watcher,
     /// The bytes so far fit several protocols.
@@ -58,8 +69,9 @@ pub(super) fn sniff(bytes: &[u8], layer: Layer) -> Sniffed {
         (None, _) => Sniffed::NeedMore,
         (Some(&WATCH_PREFACE), Layer::Outside) => Sniffed::Watcher,
         (Some(&TLS_HANDSHAKE), Layer::Outside) => Sniffed::Tls,
-        (Some(b'P'), Layer::Outside) if bytes.starts_with(HTTP2) => Sniffed::Http2,
+        (Some(b'P'), Layer::Outside) if bytes.starts_with(HTTP2) => Sniffed::Http(Http::V2),
         (Some(b'P'), Layer::Outside) if HTTP2.starts_with(bytes) => Sniffed::NeedMore,
+        (Some(b'A'..=b'Z'), Layer::Outside) => Sniffed::Http(Http::V1),
         (Some(&first), _) => match Codec::sniff(first) {
             Some(Codec::Samira2) => match samira2::strip_preface(bytes) {
                 Ok(Some(_)) => Sniffed::Codec(Codec::Samira2),
@@ -107,15 +119,16 @@ mod tests {
         for length in 1..HTTP2.len() {
             check(&HTTP2[..length], [Sniffed::NeedMore, Sniffed::Refused, Sniffed::Refused]);
         }
-        check(&[HTTP2, &[0, 0, 6]].concat(), [Sniffed::Http2, Sniffed::Refused, Sniffed::Refused]);
-        check(b"PRI * HTTP/1.1\r\n", [Sniffed::Refused; 3]);
-        check(b"POST / HTTP/1.1\r\n", [Sniffed::Refused; 3]);
+        check(&[HTTP2, &[0, 0, 6]].concat(), [Sniffed::Http(Http::V2), Sniffed::Refused, Sniffed::Refused]);
+        for bytes in [b"G".as_slice(), b"PRI * HTTP/1.1\r\n", b"POST / HTTP/1.1\r\n"] {
+            check(bytes, [Sniffed::Http(Http::V1), Sniffed::Refused, Sniffed::Refused]);
+        }
     }
 
     #[test]
     fn unknown_first_byte_is_refused() {
         for byte in 0..=u8::MAX {
-            if !b"{ \t\r\n\x07\x16\xa2P".contains(&byte) && byte != WATCH_PREFACE {
+            if !b"{ \t\r\n\x07\x16\xa2".contains(&byte) && !byte.is_ascii_uppercase() && byte != WATCH_PREFACE {
                 for layer in [Layer::Outside, INSIDE, BY_NAME] {
                     assert_eq!(sniff(&[byte], layer), Sniffed::Refused, "{byte:#04x}");
                 }

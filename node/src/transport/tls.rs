@@ -17,14 +17,15 @@ use rustls::server::{Acceptor, ServerConnectionData, UnbufferedServerConnection}
 use rustls::unbuffered::{
     ConnectionState, EncodeError, EncodeTlsData, EncryptError, InsufficientSizeError, UnbufferedStatus, WriteTraffic,
 };
+use tokio::sync::watch;
 
+use super::sniff::Http;
 use crate::limits::TLS_RECORD_BYTES_MAX;
+use crate::trust::setup::{ALPN_CLIENT, ALPN_GRPC, ALPN_WEB};
+use crate::web::Site;
 
 /// Bytes that a record adds to its content: header, content type and tag.
 const RECORD_OVERHEAD: usize = 5 + 1 + 16;
-
-/// Name of HTTP/2 in a TLS handshake (ALPN).
-const ALPN_HTTP2: &[u8] = b"h2";
 
 /// Most bytes of content in one record.
 const RECORD_CONTENT_MAX: usize = 16 << 10;
@@ -51,20 +52,39 @@ pub(super) struct Received {
     pub(super) failed: Option<rustls::Error>,
 }
 
-/// Whether the client offers HTTP/2 and none of the protocols in `ours`, by the beginning of its handshake. `None`
-/// means that more bytes are needed. Bytes that are no handshake give `false`.
-pub(super) fn wants_http2(bytes: &[u8], ours: &[Vec<u8>]) -> Option<bool> {
+/// Server that answers a TLS handshake.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Route {
+    /// The poll thread itself, with the cluster certificate.
+    Here,
+    /// The gRPC server with the cluster certificate, or the HTTP/1.1 server with the web certificate.
+    HandOver(Http),
+}
+
+/// Chooses the server by the ClientHello at the beginning of `bytes`. `None` means that more bytes are needed. Bytes
+/// that are no handshake give [`Route::Here`], which answers with an alert.
+pub(super) fn route(bytes: &[u8], site: &watch::Receiver<Arc<Site>>) -> Option<Route> {
     let mut acceptor = Acceptor::default();
     let mut rest = bytes;
     while !rest.is_empty() && acceptor.read_tls(&mut rest).is_ok_and(|count| count > 0) {}
-    match acceptor.accept() {
-        Ok(Some(accepted)) => {
-            let hello = accepted.client_hello();
-            let offers = |wanted: &[u8]| hello.alpn().is_some_and(|mut all| all.any(|protocol| protocol == wanted));
-            Some(offers(ALPN_HTTP2) && !ours.iter().any(|ours| offers(ours)))
-        }
-        Ok(None) => None,
-        Err(_) => Some(false),
+    let Ok(accepted) = acceptor.accept() else { return Some(Route::Here) };
+    let accepted = accepted?;
+    let hello = accepted.client_hello();
+    Some(choose(&Vec::from_iter(hello.alpn().into_iter().flatten()), hello.server_name(), &site.borrow()))
+}
+
+/// Chooses the server by the offered protocols (ALPN) and the server name (SNI), see ADR 50.
+fn choose(protocols: &[&[u8]], name: Option<&str>, site: &Site) -> Route {
+    let names_cluster = name.is_some_and(|name| name.ends_with(".samira"));
+    let names_site = site.certificate.is_some() && site.names.iter().any(|host| Some(host.as_str()) == name);
+    if protocols.contains(&ALPN_CLIENT) {
+        Route::Here
+    } else if (protocols.contains(&ALPN_WEB) && !names_cluster) || (protocols.is_empty() && names_site) {
+        Route::HandOver(Http::V1)
+    } else if protocols.contains(&ALPN_GRPC) {
+        Route::HandOver(Http::V2)
+    } else {
+        Route::Here
     }
 }
 

@@ -10,7 +10,11 @@ use rcgen::{
     BasicConstraints, CertificateParams, CertificateSigningRequestParams, DistinguishedName, DnType,
     ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, PublicKeyData,
 };
+use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce};
+use ring::hkdf::{HKDF_SHA256, Salt};
+use ring::rand::SystemRandom;
 use rustls::pki_types::{CertificateDer, CertificateSigningRequestDer};
+use zeroize::Zeroizing;
 
 use crate::trust::certificate::{JOINING_NODE_NAME, cluster_name, node_name, pinned_name};
 use crate::trust::fingerprint::{Fingerprint, Pin};
@@ -55,6 +59,34 @@ impl Ca {
     /// The private key as PEM. Only the data directory and other voters may receive it.
     pub fn key_pem(&self) -> String {
         self.key.serialize_pem()
+    }
+
+    /// Encrypts a secret for the holders of this CA's key. The result is a random nonce, followed by the text under
+    /// ChaCha20-Poly1305.
+    ///
+    /// # Errors
+    /// The random source failed.
+    pub fn seal(&self, secret: &[u8]) -> Result<Vec<u8>, CaError> {
+        let failed = |_| rcgen::Error::RingUnspecified;
+        let nonce: [u8; NONCE_LEN] = ring::rand::generate(&SystemRandom::new()).map_err(failed)?.expose();
+        let (key, mut text) = (self.sealing_key(), secret.to_vec());
+        key.seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::empty(), &mut text).map_err(failed)?;
+        Ok([&nonce[..], &text].concat())
+    }
+
+    /// Decrypts the result of [`Ca::seal`]; `None` if it is damaged or another CA has sealed it.
+    pub fn open(&self, sealed: &[u8]) -> Option<Zeroizing<Vec<u8>>> {
+        let (nonce, text) = sealed.split_first_chunk()?;
+        let (key, mut text) = (self.sealing_key(), Zeroizing::new(text.to_vec()));
+        let len = key.open_in_place(Nonce::assume_unique_for_key(*nonce), Aad::empty(), &mut text).ok()?.len();
+        text.truncate(len);
+        Some(text)
+    }
+
+    /// Derives a symmetric key from the private key with HKDF (RFC 5869).
+    fn sealing_key(&self) -> LessSafeKey {
+        let secret = Salt::new(HKDF_SHA256, b"samira sealed secrets").extract(self.key.serialized_der());
+        LessSafeKey::new(secret.expand(&[], &CHACHA20_POLY1305).expect("one block is short enough").into())
     }
 
     /// Signs a certificate for the key in `request`, under the names of `node`.
@@ -111,7 +143,7 @@ pub fn key_of_request(request: &[u8]) -> Option<Fingerprint> {
     Some(Fingerprint::of_key(&request.public_key.subject_public_key_info()))
 }
 
-fn name(common: &str) -> DistinguishedName {
+pub(super) fn name(common: &str) -> DistinguishedName {
     let mut name = DistinguishedName::new();
     name.push(DnType::CommonName, common);
     name

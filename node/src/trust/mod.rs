@@ -14,6 +14,7 @@
 //! * [`verifier`]: verifies the peer of a handshake.
 //! * [`setup`]: rustls configuration for QUIC, TCP and gRPC.
 //! * [`unverified`]: a TLS client that does not verify the server.
+//! * [`web_ca`]: a separate, name-constrained CA for browsers.
 
 pub mod ca;
 pub mod certificate;
@@ -24,5 +25,6 @@ pub mod join_code;
 pub mod setup;
 pub mod unverified;
 mod verifier;
+pub mod web_ca;
 
 pub use verifier::WRONG_SERVER;

@@ -6,6 +6,7 @@ use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use rustls::ConfigBuilder;
 use rustls::client::WantsClientCert;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::server::ResolvesServerCert;
 use rustls::time_provider::TimeProvider;
 
 use super::certificate::VALIDATION_TIME;
@@ -25,7 +26,9 @@ pub const ALPN_FORK: &[u8] = b"samira-fork/1";
 pub const ALPN_CLIENT: &[u8] = b"samira/2";
 
 /// ALPN of clients that speak gRPC: HTTP/2.
-const ALPN_GRPC: &[u8] = b"h2";
+pub const ALPN_GRPC: &[u8] = b"h2";
+/// ALPN of browsers. They also offer HTTP/2, which a node speaks only for gRPC.
+pub const ALPN_WEB: &[u8] = b"http/1.1";
 
 /// Clock for rustls that always shows [`VALIDATION_TIME`].
 #[derive(Debug)]
@@ -83,6 +86,14 @@ pub fn grpc_server(chains: Arc<Chains>) -> Result<Arc<rustls::ServerConfig>, Tls
     let mut config = (*client_server(chains)?).clone();
     config.alpn_protocols = vec![ALPN_GRPC.to_vec()];
     Ok(Arc::new(config))
+}
+
+/// Settings as those of [`client_server`] in `clients`, for browsers, which get their certificate from `resolver`.
+pub fn web_server(clients: &rustls::ServerConfig, resolver: Arc<dyn ResolvesServerCert>) -> Arc<rustls::ServerConfig> {
+    let mut config = clients.clone();
+    config.cert_resolver = resolver;
+    config.alpn_protocols = vec![ALPN_WEB.to_vec()];
+    Arc::new(config)
 }
 
 /// Settings to dial other nodes as a member, with [`ALPN_PEER`] or [`ALPN_FORK`]. The key of the other side is checked

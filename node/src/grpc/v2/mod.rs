@@ -38,7 +38,7 @@ impl Service {
         Service { calls }
     }
 
-    /// Sends a sign-up or login, which needs no token, under its name in the v2 dialect.
+    /// Sends a sign-up, login or password reset, which needs no token, under its name in the v2 dialect.
     async fn enter<R: Serialize>(&self, name: &'static str, request: Request<R>) -> Answer<pb::Session> {
         let (caller, request) = Caller::of(request)?;
         let session = self.calls.ask(&caller, None, CallOptions::default(), name, &request, |reply| {
@@ -52,6 +52,8 @@ impl Service {
                 last_seq: session.last_seq,
                 stale: session.stale,
                 failed_logins: session.failed_logins,
+                admin: session.admin,
+                reset_ms: session.reset_ms,
             })
         });
         let session = session.await?;
@@ -231,6 +233,70 @@ impl pb::chat_server::Chat for Service {
 
     async fn get_revisions(&self, request: Request<pb::GetRevisionsRequest>) -> Answer<pb::Revisions> {
         self.ask("revisions", request, |reply| reply.revisions).await
+    }
+
+    // ---- administration ----
+
+    async fn get_invitation(&self, request: Request<pb::GetInvitationRequest>) -> Answer<pb::Invitations> {
+        // The caller has no account yet, so there is no token to check, and a valid code does not count as a login.
+        let (caller, request) = Caller::of(request)?;
+        let options = CallOptions::default();
+        self.calls
+            .ask(&caller, None, options, "invitation", &request, |reply| reply.invitations)
+            .await
+            .map(Response::new)
+    }
+
+    async fn reset_password(&self, request: Request<pb::ResetPasswordRequest>) -> Answer<pb::Session> {
+        self.enter("reset", request).await
+    }
+
+    async fn block(&self, request: Request<pb::BlockRequest>) -> Answer<pb::Done> {
+        self.ask("block", request, |reply| reply.done).await
+    }
+
+    async fn report(&self, request: Request<pb::ReportRequest>) -> Answer<pb::Done> {
+        self.ask("report", request, |reply| reply.done).await
+    }
+
+    async fn get_policy(&self, request: Request<pb::GetPolicyRequest>) -> Answer<pb::Policy> {
+        self.ask("policy", request, |reply| reply.policy).await
+    }
+
+    async fn set_policy(&self, request: Request<pb::SetPolicyRequest>) -> Answer<pb::Done> {
+        self.ask("set_policy", request, |reply| reply.done).await
+    }
+
+    async fn administer(&self, request: Request<pb::AdministerRequest>) -> Answer<pb::Done> {
+        self.ask("administer", request, |reply| reply.done).await
+    }
+
+    async fn invite(&self, request: Request<pb::InviteRequest>) -> Answer<pb::Done> {
+        self.ask("invite", request, |reply| reply.done).await
+    }
+
+    async fn set_bot(&self, request: Request<pb::SetBotRequest>) -> Answer<pb::Done> {
+        self.ask("bot", request, |reply| reply.done).await
+    }
+
+    async fn list_accounts(&self, request: Request<pb::ListAccountsRequest>) -> Answer<pb::Accounts> {
+        self.ask("accounts", request, |reply| reply.accounts).await
+    }
+
+    async fn list_invitations(&self, request: Request<pb::ListInvitationsRequest>) -> Answer<pb::Invitations> {
+        self.ask("invitations", request, |reply| reply.invitations).await
+    }
+
+    async fn list_reports(&self, request: Request<pb::ListReportsRequest>) -> Answer<pb::Reports> {
+        self.ask("reports", request, |reply| reply.reports).await
+    }
+
+    async fn get_audit_log(&self, request: Request<pb::GetAuditLogRequest>) -> Answer<pb::AuditLog> {
+        self.ask("audit", request, |reply| reply.audit).await
+    }
+
+    async fn get_health(&self, request: Request<pb::GetHealthRequest>) -> Answer<pb::Health> {
+        self.ask("health", request, |reply| reply.health).await
     }
 
     // ---- changes, presence and streams ----

@@ -42,6 +42,9 @@ fn is_leader_only(command: &Command<'_>) -> bool {
         | Command::SkipNumbers { .. }
         | Command::ExpireMessages { .. }
         | Command::PurgeRoom { .. }
+        | Command::Expire { .. }
+        | Command::EraseMessages { .. }
+        | Command::SetWeb { .. }
         | Command::LogOutAll => false,
     }
 }

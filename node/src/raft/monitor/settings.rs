@@ -1,4 +1,4 @@
-//! Settings that affect the whole cluster but are configured on each node.
+//! Settings that affect the whole cluster but are configured on each node. They apply until the policy has their key.
 //!
 //! Nodes exchange them when they connect and after a reload, and warn while they differ. A setting that deletes data,
 //! such as retention, takes the most conservative value among the voters. So each deletion asks all voters again, and
@@ -54,12 +54,12 @@ impl Settings {
         self.changed.notified().await;
     }
 
-    /// Age above which messages may be deleted; `None` if they are kept, or if a voter does not answer.
-    pub async fn message_age_max(&self) -> Option<Duration> {
+    /// Days after which messages may be deleted; 0 if they are kept, or if a voter does not answer.
+    pub async fn message_days(&self) -> u64 {
         if self.own().message_days == 0 {
-            return None;
+            return 0;
         }
-        duration(message_days(&self.ask_voters("retention").await?))
+        self.ask_voters("retention").await.map_or(0, |voters| message_days(&voters).into())
     }
 
     /// Time after which an unused device may be logged out; `None` for never, or if a voter does not answer.
@@ -68,6 +68,12 @@ impl Settings {
             return None;
         }
         duration(longest(self.ask_voters("device expiry").await?.iter().map(|voter| voter.device_days)))
+    }
+
+    /// Days for which messages and unused devices are kept by the last known settings of the members; 0 for ever.
+    pub fn days_in_effect(&self) -> (u32, u32) {
+        let all: Vec<_> = self.of_members().into_iter().map(|(_, settings)| settings).chain([self.own()]).collect();
+        (message_days(&all), longest(all.iter().map(|member| member.device_days)))
     }
 
     /// Whether an operator has to confirm before this node changes its `message-days` to `days`.

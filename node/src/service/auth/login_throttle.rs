@@ -166,7 +166,16 @@ impl LoginThrottle {
         LoginAttempt { login_throttle: self.clone(), target, source, name: None }
     }
 
-    /// Records an invalid token for the log.
+    /// Lifts the lockout and refills the bucket of an account whose password was reset at `reset_ms`, once for each reset.
+    pub(in crate::service) fn note_reset(&self, target: AccountHash, reset_ms: u64) {
+        let (now, mut table) = (self.clock.monotonic(), self.lock());
+        if std::mem::replace(table.resets.touch(target, now), reset_ms) != reset_ms {
+            table.buckets.refill(&target);
+            table.lockouts.remove(&target);
+        }
+    }
+
+    /// Records an invalid token or invitation code for the log.
     pub(in crate::service) fn note_invalid_token(&self, network: Network) {
         self.lock().invalid_tokens.note(network);
     }
@@ -230,6 +239,8 @@ struct Table {
     unlogged: TokenBuckets<Network>,
     /// Wrong passwords that the owners have not been notified of.
     missed: ExpiringMap<AccountHash, Missed>,
+    /// Time of the last password reset that has lifted a lockout.
+    resets: ExpiringMap<AccountHash, u64>,
     gossip: Vec<GossipEvent>,
     counts: Counts,
     suspicious_accounts: RefusalCounts<AccountHash>,
@@ -260,6 +271,7 @@ impl Default for Table {
             failed: ExpiringMap::new(PENALTY_TIME, LOGIN_THROTTLE_ENTRIES_MAX),
             unlogged: TokenBuckets::new(UNLOGGED_RATE),
             missed: ExpiringMap::new(LOGINS_REMEMBERED_FOR, LOGIN_THROTTLE_ENTRIES_MAX),
+            resets: ExpiringMap::new(LOGINS_REMEMBERED_FOR, LOGIN_THROTTLE_ENTRIES_MAX),
             gossip: Vec::new(),
             counts: Counts::default(),
             suspicious_accounts: RefusalCounts::default(),

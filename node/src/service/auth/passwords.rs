@@ -21,6 +21,9 @@ use std::time::Duration;
 
 use argon2::password_hash::phc::{Output, ParamsString, PasswordHash, Salt};
 use argon2::{Algorithm, Argon2, Block, Params, Version};
+use chat_state::features::admin::bots::TOKEN_PREFIX;
+use data_encoding::HEXLOWER;
+use sha2::{Digest, Sha256};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep, timeout_at};
 use wire::limits::PASSWORD_DIGITS;
@@ -61,7 +64,7 @@ pub(in crate::service) const NO_DIGEST: &str = "a password is sent as 64 lowerca
                                     normal form C, and never in clear";
 
 /// Whether `password` has the form that clients send: [`PASSWORD_DIGITS`] lowercase hexadecimal digits.
-pub(in crate::service) fn is_digest(password: &str) -> bool {
+pub(crate) fn is_digest(password: &str) -> bool {
     password.len() == PASSWORD_DIGITS && password.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }
 
@@ -342,6 +345,11 @@ fn serve(queue: &Queue, entropy: Entropy) {
     }
 }
 
+/// Hashes a new password on the calling thread, for a command that runs outside the node. `None` without randomness.
+pub(crate) fn hash_password(entropy: Entropy, password: &str) -> Option<String> {
+    Hasher { entropy, memory: Vec::new() }.hash(password)
+}
+
 /// Argon2id with its working memory, which is kept from one hash to the next while jobs wait.
 struct Hasher {
     entropy: Entropy,
@@ -379,9 +387,12 @@ impl Hasher {
             return Ok(None);
         }
         let right = match hash {
-            Some(hash) => self.verify(password, hash),
-            // The password is hashed anyway, so that the time does not reveal that the name is unknown.
-            None => Hasher::params().and_then(|params| self.derive(&params, password, &[0; 16])).map(|_| false),
+            Some(hash) if !hash.starts_with(TOKEN_PREFIX) => self.verify(password, hash),
+            Some(hash) if is_token(password, &hash[TOKEN_PREFIX.len()..]) => Some(true),
+            // The password is hashed anyway, so that the time reveals neither an unknown name nor the kind of account.
+            Some(_) | None => {
+                Hasher::params().and_then(|params| self.derive(&params, password, &[0; 16])).map(|_| false)
+            }
         };
         let right = right.ok_or(PasswordError::Failed)?;
         if !right {
@@ -416,6 +427,13 @@ impl Hasher {
             .ok()?;
         Output::new(&output).ok()
     }
+}
+
+/// Whether the SHA-256 of `password` is the hexadecimal `digest` of a bot's token. An empty digest matches nothing.
+fn is_token(password: &str, digest: &str) -> bool {
+    let stored = HEXLOWER.decode(digest.as_bytes()).ok().and_then(|bytes| Output::new(&bytes).ok());
+    // The comparison of two `Output`s takes constant time.
+    stored.is_some() && stored == Output::new(&Sha256::digest(password)).ok()
 }
 
 #[cfg(test)]
@@ -574,6 +592,22 @@ mod tests {
         let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
         assert_eq!(hasher.check(&attempt(), "anything", None), Ok(Some(false)));
         assert_eq!(hasher.memory.len(), tunables().password_cost.0 as usize, "one block for each KiB");
+    }
+
+    #[test]
+    fn wrong_or_revoked_token_costs_as_much_as_a_wrong_password() {
+        let stored = format!("{TOKEN_PREFIX}{}", HEXLOWER.encode(&Sha256::digest("token")));
+        let cases = [
+            ("token", &*stored, true),
+            ("other", &stored, false),
+            ("token", TOKEN_PREFIX, false),
+            ("", TOKEN_PREFIX, false),
+        ];
+        for (password, hash, is_right) in cases {
+            let mut hasher = Hasher { entropy: Entropy::system(), memory: Vec::new() };
+            assert_eq!(hasher.check(&attempt(), password, Some(hash)), Ok(Some(is_right)), "{password} for {hash}");
+            assert_eq!(hasher.memory.is_empty(), is_right, "{password} for {hash}");
+        }
     }
 
     #[tokio::test]

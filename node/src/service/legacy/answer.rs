@@ -2,7 +2,7 @@
 //! package `chat`.
 
 use wire::legacy::text;
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 
 use super::row::PageRow;
 use crate::raft::io::propose::ProposeError;
@@ -15,6 +15,9 @@ pub(crate) type ErrorText = std::borrow::Cow<'static, str>;
 
 /// Longest description of the cluster's condition in a reply, in characters. Such a description may list many servers.
 const CONDITION_CHARS_MAX: usize = 300;
+
+/// Answers the right password for a suspended account, and the next read of its sessions.
+pub(super) const SUSPENDED: &str = "This account is suspended. Please ask an administrator.";
 
 /// Answer to one request.
 #[derive(Debug, Clone, PartialEq)]
@@ -70,6 +73,7 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
         Refusal::NoSuchConversation => text::NO_SUCH_CHAT.into(),
         Refusal::PeerGone { name } => text::PeerGone(name).to_string().into(),
         Refusal::NotYours => text::NOT_YOUR_MESSAGE.into(),
+        Refusal::Admin(refusal) => admin_refusal_text(refusal),
         // The service prevents these refusals, by its checks and by the numbering of the proposer.
         Refusal::CodeUnknown
         | Refusal::CodeExpired
@@ -90,6 +94,35 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
         | Refusal::PasswordChanged
         | Refusal::Room(_)
         | Refusal::DeviceSequenceGap => text::REFUSED.into(),
+    }
+}
+
+/// Text for a refusal by the policy, a suspension or a block.
+pub(super) fn admin_refusal_text(refusal: &AdminRefusal) -> ErrorText {
+    match refusal {
+        AdminRefusal::Suspended => SUSPENDED.into(),
+        AdminRefusal::SignupClosed => text::SIGNUP_CLOSED.into(),
+        AdminRefusal::NeedsInvitation => {
+            "A new account needs an invitation, which this client cannot use. Please sign up with a newer client."
+                .into()
+        }
+        AdminRefusal::LastAdmin => "You are the only administrator. Please make somebody else one first.".into(),
+        AdminRefusal::Blocking(name) => format!("Cannot send message. You have blocked '{name}'.").into(),
+        AdminRefusal::BlockedBy(name) => format!("Cannot send message. '{name}' does not accept your messages.").into(),
+        // No request of this dialect can cause these refusals.
+        AdminRefusal::NeedsAdmin
+        | AdminRefusal::NeedsOperator
+        | AdminRefusal::BadInvitation
+        | AdminRefusal::UnknownUser(_)
+        | AdminRefusal::IsBot
+        | AdminRefusal::NotBot
+        | AdminRefusal::NoSuchMessage
+        | AdminRefusal::NoSuchReport
+        | AdminRefusal::TooManyInvitations
+        | AdminRefusal::TooManyBlocks
+        | AdminRefusal::TooManyReports
+        | AdminRefusal::DefaultRoomPrivate
+        | AdminRefusal::RoomCreation => text::REFUSED.into(),
     }
 }
 

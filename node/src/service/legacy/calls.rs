@@ -83,10 +83,9 @@ impl<C: Cluster> Calls<C> {
             Arc::clone(&self.cache().open((client_key(call_origin), who.id), self.backend.clock.monotonic()).pages)
         };
         let pages = who.as_ref().map(pages_of).unwrap_or_default();
-        let policy = self.backend.rate_limits.policy();
         let plan = {
             let pages = lock(&pages);
-            dispatch::plan(who.as_ref(), &pages, request, policy.signup_open)
+            dispatch::plan(who.as_ref(), &pages, request)
         };
         let job = match plan {
             Err(text) => return Ok(Answer::Refused(text)),

@@ -2,7 +2,7 @@
 //!
 //! | action                   | permitted for | answered by                              |
 //! |--------------------------|---------------|------------------------------------------|
-//! | `signup`                 | everybody     | job: hash, write                         |
+//! | `signup`                 | everybody     | job: read, hash, write                   |
 //! | `login`                  | everybody     | job: read, hash                          |
 //! | `delete_user`            | own name      | job: write                               |
 //! | `get_chats`              | own name      | job: read                                |
@@ -67,12 +67,7 @@ pub(super) enum LegacyPlan {
 ///
 /// # Errors
 /// The text of a refusal, for the user.
-pub(super) fn plan(
-    who: Option<&LegacyLogin>,
-    pages: &Pages,
-    request: &Request<'_>,
-    signup_open: bool,
-) -> Result<LegacyPlan, ErrorText> {
+pub(super) fn plan(who: Option<&LegacyLogin>, pages: &Pages, request: &Request<'_>) -> Result<LegacyPlan, ErrorText> {
     if matches!(request, Request::Unknown) {
         return Err(text::INVALID_ACTION.into());
     }
@@ -81,7 +76,7 @@ pub(super) fn plan(
     }
     let who = match (request, who) {
         (Request::Signup { username, nickname, password }, _) => {
-            return signup(username.text(), nickname.text(), password.text(), signup_open);
+            return signup(username.text(), nickname.text(), password.text());
         }
         (Request::Login { username, password }, _) => return login(username.text(), password.text()),
         (_, None) => return Err(text::LOG_IN_FIRST.into()),
@@ -179,12 +174,9 @@ fn oneself<'w>(who: &'w LegacyLogin, name: &str) -> Result<&'w LegacyLogin, Erro
     }
 }
 
-fn signup(name: &str, nickname: &str, password: &str, open: bool) -> Result<LegacyPlan, ErrorText> {
+fn signup(name: &str, nickname: &str, password: &str) -> Result<LegacyPlan, ErrorText> {
     if name.is_empty() || nickname.is_empty() || password.is_empty() {
         return Err(text::ALL_FIELDS_REQUIRED.into());
-    }
-    if !open {
-        return Err(text::SIGNUP_CLOSED.into());
     }
     for (which, checked) in [("user name", names::check(name)), ("nickname", names::check_nickname(nickname))] {
         checked.map_err(|reason| text::NameRefused { which, reason }.to_string())?;

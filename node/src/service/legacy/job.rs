@@ -9,10 +9,10 @@ use chat_state::resolve::canonical_id;
 use chat_state::state::Lookup;
 use wire::legacy::text;
 use wire::limits::DEVICE_SEEN_MS;
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 
-use super::answer::{Account, Answer, ErrorText};
+use super::answer::{Account, Answer, ErrorText, SUSPENDED, admin_refusal_text};
 use super::budget::Form;
 use super::history::{View, history};
 use super::login::{Credential, LegacyLogin};
@@ -105,6 +105,7 @@ impl From<ReadError> for Failure {
         match error {
             ReadError::Gone => Failure::Ended(text::ACCOUNT_GONE),
             ReadError::LoggedOut => Failure::Ended(text::LOGGED_OUT),
+            ReadError::Suspended => Failure::Ended(SUSPENDED),
             // The quorum has returned since the session's last check for a device.
             ReadError::NoDevice => read_only(),
             ReadError::Query(error) => error.into(),
@@ -199,9 +200,12 @@ impl<C: Cluster> Backend<C> {
     // ---- accounts and logins ----
 
     async fn signup(&self, username: String, nickname: String, password: String) -> Finished {
-        self.may_sign_up().map_err(|error| Answer::from(&error))?;
+        if let Some(refusal) = self.signup_refusal(false).await? {
+            return Err(refused(admin_refusal_text(&refusal)));
+        }
+        self.may_sign_up(false).map_err(|error| Answer::from(&error))?;
         let hash = self.passwords.hash(password).await?;
-        let result = self.register(&username, &nickname, &hash).await;
+        let result = self.register(&username, &nickname, &hash, None).await;
         let answer = Answer::of_write(&result);
         let Ok(Outcome::UserCreated { user }) = result else { return Ok(answered(answer)) };
         // A session that gets no device now gets one with its next request.
@@ -214,6 +218,9 @@ impl<C: Cluster> Backend<C> {
     async fn login(&self, username: String, password: String) -> Finished {
         let Read { value: account, stale } = self.check_login::<Failure>(&username, password, 0).await?;
         let account = account.ok_or_else(|| not_found(stale, text::CREDENTIALS_INVALID))?;
+        if account.suspended {
+            return Err(refused(SUSPENDED));
+        }
         // The original client keeps the name as it was typed, and compares it with the sender of each message.
         if account.name != username {
             return Err(refused(text::ExactSpelling(&account.name).to_string()));
@@ -223,6 +230,7 @@ impl<C: Cluster> Backend<C> {
         if !stale {
             let device = self.device_of(who.id, password_digest(&account.password_hash)).await;
             who.by = device.map_err(|failure| match failure {
+                Failure::Ended(SUSPENDED) => refused(SUSPENDED),
                 // The password was changed after the check.
                 Failure::Ended(_) => refused(text::CREDENTIALS_INVALID),
                 failure => failure,
@@ -264,6 +272,7 @@ impl<C: Cluster> Backend<C> {
             Ok(Outcome::DeviceAdded { device }) => Ok(Credential::Device(device)),
             Ok(Outcome::Refused(Refusal::PasswordChanged)) => Err(Failure::Ended(text::LOGGED_OUT)),
             Ok(Outcome::Refused(Refusal::NoSuchUser)) => Err(Failure::Ended(text::ACCOUNT_GONE)),
+            Ok(Outcome::Refused(Refusal::Admin(AdminRefusal::Suspended))) => Err(Failure::Ended(SUSPENDED)),
             result => Err(Failure::Answered(Answer::of_write(&result))),
         }
     }
@@ -272,9 +281,9 @@ impl<C: Cluster> Backend<C> {
         refuse_unless_writable(who)?;
         let result = self.write(who.auth(), &EncodedOp::new(&DeleteAccount)).await;
         let update = match &result {
+            Ok(Outcome::Refused(Refusal::Admin(AdminRefusal::LastAdmin))) | Err(_) => LegacyUpdate::Nothing,
             // An account that was gone before counts as deleted, too.
             Ok(_) => LegacyUpdate::LoggedOut,
-            Err(_) => LegacyUpdate::Nothing,
         };
         let answer = match &result {
             Ok(Outcome::Refused(Refusal::NoSuchUser)) => Answer::Done,

@@ -178,8 +178,7 @@ impl<C: Cluster> Legacy<C> {
     }
 
     fn request(&mut self, session: &mut LegacySession, request: &Request<'_>) {
-        let policy = self.work.backend.rate_limits.policy();
-        match dispatch::plan(session.who.as_ref(), &session.pages, request, policy.signup_open) {
+        match dispatch::plan(session.who.as_ref(), &session.pages, request) {
             Err(text) => answer(session, reply::encode(session.client.codec, &Answer::Refused(text))),
             Ok(LegacyPlan::Answer(found)) => answer(session, reply::encode(session.client.codec, &found)),
             Ok(LegacyPlan::Write(op)) => {

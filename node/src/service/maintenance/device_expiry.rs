@@ -9,10 +9,13 @@
 
 use std::time::Duration;
 
+use chat_state::state::Lookup;
 use wire::limits::{DEVICE_SEEN_MS, DEVICES_PER_COMMAND_MAX};
 use wire::replication::command::{Command, Outcome};
+use wire::v2::admin::Setting;
 
 use crate::limits::DEVICE_EXPIRY_INTERVAL;
+use crate::raft::io::read::Freshness;
 use crate::raft::monitor::settings::Settings;
 use crate::service::backend::{Backend, Cluster};
 use crate::task;
@@ -46,18 +49,28 @@ impl<C: Cluster> Backend<C> {
     }
 }
 
-/// Logs out devices that were unused for [`Settings::device_idle_max`], as long as the node runs. The first scan comes
+/// Logs out devices that were unused for [`idle_max`], as long as the node runs. The first scan comes
 /// after [`DEVICE_EXPIRY_INTERVAL`], so that users whose servers were off for a long time can return and find their
 /// devices logged in.
 pub(in crate::service) async fn expire_idle_devices<C: Cluster>(backend: Backend<C>, settings: Settings) {
     let mut ticks = tokio::time::interval_at(backend.clock.now() + DEVICE_EXPIRY_INTERVAL, DEVICE_EXPIRY_INTERVAL);
     loop {
         ticks.tick().await;
-        while let Some(unused) = settings.device_idle_max().await
+        while let Some(unused) = idle_max(&backend, &settings).await
             && expire_batch(&backend, unused).await
         {
             tokio::time::sleep(DEVICE_EXPIRY_BATCH_INTERVAL).await;
         }
+    }
+}
+
+/// Time after which an unused device is logged out, by the policy or else the flags; `None` for never.
+async fn idle_max<C: Cluster>(backend: &Backend<C>, settings: &Settings) -> Option<Duration> {
+    // A stale node may have missed a longer period.
+    (backend.cluster.barrier().await != Freshness::Stale).then_some(())?;
+    match backend.queries.run(|reader| reader.policy(Setting::DeviceDays)).await.ok()? {
+        Some(days) => (days != 0).then(|| Duration::from_secs(days * 24 * 60 * 60)),
+        None => settings.device_idle_max().await,
     }
 }
 

@@ -1,5 +1,5 @@
-//! Background tasks: message retention, device expiry, and the purge of deleted rooms.
+//! Background tasks: message retention, device expiry, and the purge of deleted rooms and accounts.
 
-pub(super) mod deleted_rooms;
 pub(super) mod device_expiry;
+pub(super) mod purge;
 pub(super) mod retention;

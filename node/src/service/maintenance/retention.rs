@@ -1,4 +1,4 @@
-//! Retention: deletion of old messages, as far as the settings of all voters allow it ([`Settings`]).
+//! Retention: expiry of old messages, by the policy or else as far as the flags of all voters allow it ([`Settings`]).
 //!
 //! The log entry carries the leader's time, and a message is deleted only if it has expired by that time too. Followers
 //! do the scanning, so two clocks must agree and one wrong clock deletes nothing. A single-node cluster has only its
@@ -6,63 +6,89 @@
 
 use std::time::Duration;
 
-use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
+use chat_state::state::Lookup;
 use wire::replication::command::{Command, Outcome};
+use wire::v2::admin::Setting;
 
 use crate::raft::monitor::settings::Settings;
 use crate::service::backend::{Backend, Cluster};
+use crate::tunables::tunables;
 
 /// Interval of the message retention job. The retention period is given in days.
 const RETENTION_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
-/// Delay between batches of retention deletes, so that other writes proceed: about 1000 messages a second.
-const RETENTION_BATCH_INTERVAL: Duration = Duration::from_millis(500);
+/// Delay after a scan that has failed, for example during an election.
+const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Deletes messages that are older than [`Settings::message_age_max`], as long as the node runs. The first scan comes
-/// after [`RETENTION_INTERVAL`], when the clocks have had time to be set, or when an operator has changed the settings.
+/// Delay between two batches of one conversation, so that other writes proceed.
+const BATCH_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Conversations that one query examines.
+const SCANNED_AT_ONCE: u32 = 256;
+
+/// Expires messages as long as the node runs. The first scan comes after [`RETENTION_INTERVAL`], when the clocks have
+/// had time to be set, or when somebody has changed the policy or the flags.
 pub(in crate::service) async fn enforce_retention<C: Cluster>(backend: Backend<C>, settings: Settings) {
     let mut ticks = tokio::time::interval_at(backend.clock.now() + RETENTION_INTERVAL, RETENTION_INTERVAL);
-    let mut after = 0;
+    let mut last_audited = None;
     loop {
         tokio::select! {
             _ = ticks.tick() => {}
             () = settings.changed() => {}
+            () = policy_changed(&backend, &mut last_audited) => {}
         }
-        while let Some(max_age) = settings.message_age_max().await
-            && delete_batch(&backend, max_age, &mut after).await
-        {
-            tokio::time::sleep(RETENTION_BATCH_INTERVAL).await;
+        if expire(&backend, || settings.message_days()).await.is_none() {
+            ticks.reset_after(RETRY_INTERVAL);
         }
     }
 }
 
-/// Deletes one batch of old messages, and moves `after` to the last message that is done. Returns whether to go on.
-pub(in crate::service) async fn delete_batch<C: Cluster>(
-    backend: &Backend<C>,
-    max_age: Duration,
-    after: &mut u64,
-) -> bool {
-    if !backend.cluster.is_second_clock() {
-        return false;
+/// Waits for a change of the policy above the row `last_audited` of the audit log, which the first call sets.
+async fn policy_changed<C: Cluster>(backend: &Backend<C>, last_audited: &mut Option<u64>) {
+    loop {
+        let after = last_audited.unwrap_or(0);
+        if let Ok((last, has_changed)) = backend.queries.run(move |reader| reader.policy_changed_after(after)).await
+            && last_audited.replace(last).is_some()
+            && has_changed
+        {
+            return;
+        }
+        tokio::time::sleep(Duration::from_millis(tunables().maintenance_poll_ms)).await;
     }
-    let (age_ms, from) = (max_age.as_millis() as u64, *after);
-    let before = backend.clock.unix_ms().saturating_sub(age_ms);
-    let found =
-        backend.queries.run(move |reader| reader.old_messages(from, before, EXPIRED_MESSAGES_PER_COMMAND_MAX)).await;
-    let Ok(found) = found else { return false };
-    if !found.messages.is_empty() {
-        let wanted = found.messages.len();
-        match backend.propose(&Command::ExpireMessages { messages: found.messages, age_ms }).await {
-            Ok(Outcome::Deleted { count }) => {
-                tracing::info!(count, days = max_age.as_secs() / (24 * 60 * 60), "retention: deleted expired messages");
-                // By the leader's clock some of them have not expired yet.
-                if (count as usize) < wanted {
-                    return false;
-                }
-            }
-            _ => return false,
+}
+
+/// Expires what is due in all conversations. `flag_days` returns the period that applies while the policy has none.
+/// `None` if a read or a write fails.
+pub(in crate::service) async fn expire<C: Cluster, F: Future<Output = u64>>(
+    backend: &Backend<C>,
+    flag_days: impl Fn() -> F,
+) -> Option<()> {
+    if !backend.cluster.is_second_clock() {
+        return Some(());
+    }
+    let policy = backend.queries.run(|reader| reader.policy(Setting::MessageDays)).await.ok()?;
+    // The flags are asked for again before each command, because a voter may have changed its own meanwhile.
+    let default_days = || async { if policy.is_some() { 0 } else { flag_days().await } };
+    let (now_ms, days) = (backend.clock.unix_ms(), policy.unwrap_or(0).max(default_days().await));
+    let mut next = Some(0);
+    while let Some(after) = next {
+        let scan =
+            backend.queries.run(move |reader| reader.expiring(after, SCANNED_AT_ONCE, now_ms, days)).await.ok()?;
+        let mut has_deleted = false;
+        for conversation in scan.found {
+            // It is refused if nothing has expired by the leader's clock, or if another node was faster.
+            let command = Command::Expire { conversation, now_ms, default_days: default_days().await };
+            backend.cluster.is_second_clock().then_some(())?;
+            let outcome = backend.propose(&command).await;
+            has_deleted |=
+                outcome.inspect_err(|error| tracing::info!(%error, "retention is delayed")).ok()? == Outcome::Done;
+        }
+        // The same conversations are scanned again, because one command removes only a batch.
+        if has_deleted {
+            tokio::time::sleep(BATCH_INTERVAL).await;
+        } else {
+            next = scan.next;
         }
     }
-    *after = found.upto;
-    found.more
+    Some(())
 }

@@ -1,6 +1,7 @@
 //! Tests of the service on a cluster of one, without consensus and without sockets.
 
 mod account;
+mod admin;
 mod conversation;
 mod cursors;
 mod determinism;
@@ -137,8 +138,22 @@ impl Cluster for FakeCluster {
         vec![NodeAddress { name: "alpha".into(), address: "127.0.0.1:5555".into(), leader: true }]
     }
 
+    fn health(&self) -> Health {
+        let members = self.nodes().into_iter().map(|node| MemberHealth { node, is_voter: true, is_reached: true });
+        let warnings = (!self.has_free_space()).then(|| "the disk of alpha is nearly full".to_owned());
+        Health { members: members.collect(), warnings: warnings.into_iter().collect() }
+    }
+
+    fn days_by_flags(&self) -> (u32, u32) {
+        (0, 90)
+    }
+
     fn pin(&self) -> watch::Receiver<String> {
         watch::channel(String::new()).1
+    }
+
+    fn link_parts(&self) -> (String, String) {
+        Default::default()
     }
 
     fn send_gossip(&self, _: Vec<GossipEvent>) {}

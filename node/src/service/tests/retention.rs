@@ -1,32 +1,68 @@
-//! Tests of message retention.
+//! Tests of the background tasks that delete messages.
 
-use std::time::Duration;
+use chat_state::features::Administer;
+use chat_state::features::audit::OPERATOR;
+use chat_state::op::EncodedOp;
+use chat_state::resolve::Chat;
+use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
+use wire::v2::room::Room;
 
 use super::{START_MS, Server, as_device, backend, ops};
 use crate::env::{Clock, Entropy};
-use crate::service::maintenance::retention;
+use crate::service::maintenance::{purge, retention};
+use crate::storage::testing::command;
 
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
 #[tokio::test]
 async fn retention_deletes_only_what_expired_by_both_clocks() {
     let server = Server::start().await;
-    let later = START_MS + 40 * DAY.as_millis() as u64;
+    let later = START_MS + 40 * DAY_MS;
     let path = server.directory.path().join("state.db");
-    let backend = backend(&server.cluster, &path, Clock::manual(later), Entropy::seeded(1));
-    let say = async |text| drop(backend.propose(&as_device(1, ops::send_to("bob", text))).await.unwrap());
+    let at = |now_ms| backend(&server.cluster, &path, Clock::manual(now_ms), Entropy::seeded(1));
+    let say = async |text| drop(at(later).propose(&as_device(1, ops::send_to("bob", text))).await.unwrap());
     for username in ["alice", "bob"] {
         server.with(|inner| inner.machine.signup(username));
     }
     say("old").await;
     say("old too").await;
-    let mut after = 0;
     // The leader's clock, which stamps the entries, still stands at the beginning.
-    assert!(!retention::delete_batch(&backend, 30 * DAY, &mut after).await);
-    assert_eq!((server.texts(1).len(), after), (2, 0));
+    retention::expire(&at(later), || async { 30 }).await.unwrap();
+    assert_eq!(server.texts(1).len(), 2);
     server.with(|inner| inner.machine.later_than(later));
     say("new").await;
-    assert!(!retention::delete_batch(&backend, 30 * DAY, &mut after).await);
+    retention::expire(&at(START_MS), || async { 30 }).await.unwrap();
+    retention::expire(&at(later), || async { 0 }).await.unwrap();
+    assert_eq!(server.texts(1).len(), 3);
+    retention::expire(&at(later), || async { 30 }).await.unwrap();
     assert_eq!(server.texts(1), ["new"]);
-    assert!(after > 0, "deleted messages are not looked at again");
+}
+
+#[tokio::test]
+async fn purge_removes_more_than_one_batch_of_a_deleted_room_and_account() {
+    let server = Server::start().await;
+    let backend = backend(
+        &server.cluster,
+        &server.directory.path().join("state.db"),
+        Clock::manual(START_MS),
+        Entropy::seeded(1),
+    );
+    let (room, direct) = server.with(|inner| {
+        let machine = &mut inner.machine;
+        let [alice, bob] = ["alice", "bob"].map(|name| machine.signup(name));
+        let settings = Room { name: "team", ..Room::default() };
+        let room = machine.create_room(bob, settings, &[]);
+        let texts = [as_device(bob, ops::send(Chat::Id(room), "x")), as_device(alice, ops::send_to("bob", "x"))];
+        for text in texts {
+            machine.apply_all(&vec![text; EXPIRED_MESSAGES_PER_COMMAND_MAX + 10]);
+        }
+        machine.apply(as_device(bob, ops::send_to("alice", "stays")));
+        machine.write(bob, ops::configure(room, Room { gone: true, changed: 1, ..settings }));
+        machine.apply(command(OPERATOR, EncodedOp::new(&Administer::Delete { user: alice, with_messages: true })));
+        (room, room + 1)
+    });
+    assert!(!server.texts(room).is_empty());
+    purge::purge_rooms(&backend).await;
+    assert_eq!((purge::erase_account(&backend).await, purge::erase_account(&backend).await), (Some(()), None));
+    assert_eq!((server.texts(room), server.texts(direct)), (vec![], vec!["stays".to_owned()]));
 }

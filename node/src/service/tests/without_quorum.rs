@@ -60,12 +60,17 @@ async fn session_without_a_device_ends_when_quorum_returns() {
         server.set_freshness(Freshness::Stale);
         let alice = server.log_in(codec, "alice").await;
         server.set_freshness(Freshness::Linearizable);
-        let mut codes = Vec::new();
-        while codes.last() != Some(&100) {
-            assert!(codes.iter().all(|code| *code == 105) && codes.len() < 100, "{codes:?}");
-            let nickname = json!({"nickname": "Ann", "seq": 1});
-            codes.push(code(&server.request(alice.client, "nickname", nickname).await));
-        }
+        // The first refusal starts a check on another thread, and writes are refused as read-only until it ends.
+        let first_other_code = async {
+            loop {
+                let nickname = json!({"nickname": "Ann", "seq": 1});
+                match code(&server.request(alice.client, "nickname", nickname).await) {
+                    105 => {}
+                    other => break other,
+                }
+            }
+        };
+        assert_eq!(tokio::time::timeout(Duration::from_secs(30), first_other_code).await, Ok(100));
     }
 }
 

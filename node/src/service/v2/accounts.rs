@@ -1,18 +1,20 @@
 //! Accounts and devices: sign-up, login, resumption with a token, passwords, deletion.
 
 use chat_state::features::accounts::password_digest;
+use chat_state::features::admin::ResetPassword;
 use chat_state::features::settings::check_nickname;
 use chat_state::features::{AddDevice, DeleteAccount, LoginDevice, RevokeDevice, SetPassword};
 use chat_state::op::EncodedOp;
 use chat_state::state::{Lookup, Revocation};
 use sha2::{Digest, Sha256};
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::session::server::Identity;
 use wire::v2::item::Token;
 use wire::v2::reply::{Lost, Session};
 use wire::v2::{Code, Reply};
 
+use super::admin::{CodeDigest, find_code};
 use super::answer;
 use super::rejection::Rejection;
 use super::requester::{Done, Requester, Update};
@@ -25,7 +27,8 @@ use crate::service::backend::{Backend, Cluster, Read};
 
 /// Way to log in. Debug output shows none of its fields, because they hold secrets.
 pub(super) enum Authenticate {
-    SignUp { username: String, nickname: String, password: String, device_name: String, open: bool },
+    SignUp { username: String, nickname: String, password: String, device_name: String, invitation: Option<CodeDigest> },
+    Reset { code: CodeDigest, password: String, device_name: String },
     LogIn { username: String, password: String, device: u64, device_name: String },
     Resume { device: u64, token: Option<Token>, incarnation: u64 },
     SerialLink { device: u64, token: Option<Token> },
@@ -35,6 +38,7 @@ impl std::fmt::Debug for Authenticate {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
             Authenticate::SignUp { .. } => "SignUp",
+            Authenticate::Reset { .. } => "Reset",
             Authenticate::LogIn { .. } => "LogIn",
             Authenticate::Resume { .. } => "Resume",
             Authenticate::SerialLink { .. } => "SerialLink",
@@ -65,8 +69,8 @@ impl std::fmt::Debug for AccountJob {
     }
 }
 
-/// Signs up, logs in or resumes. On a connection that is not `secure` a login gives no token, because others could read
-/// it.
+/// Signs up, resets a password, logs in or resumes. On a connection that is not `secure` a login gives no token, because
+/// others could read it.
 ///
 /// # Errors
 /// [`Rejection`] when the client may not log in, or when a read or write fails.
@@ -78,16 +82,16 @@ pub(super) async fn enter<C: Cluster>(
 ) -> Result<Done, Rejection> {
     let is_new = matches!(enter, Authenticate::SignUp { .. });
     let entered = match enter {
-        Authenticate::SignUp { username, nickname, password, device_name, open } => {
-            if !open {
-                return Err(Rejection::new(
-                    Code::SignupClosed,
-                    "accounts are not made here: ask whoever runs this server",
-                ));
-            }
+        Authenticate::SignUp { username, nickname, password, device_name, invitation } => {
+            check_admission(backend, invitation).await?;
             // This check comes before the account is created, so that a refusal leaves the user name free.
             checks::device_name(&device_name)?;
-            let (user, auth) = sign_up(backend, &username, &nickname, password).await?;
+            let (user, auth) = sign_up(backend, (&username, &nickname), password, invitation).await?;
+            add_device(backend, user, auth, &device_name, secure).await?
+        }
+        Authenticate::Reset { code, password, device_name } => {
+            checks::device_name(&device_name)?;
+            let (user, auth) = reset(backend, code, password).await?;
             add_device(backend, user, auth, &device_name, secure).await?
         }
         Authenticate::LogIn { username, password, device, device_name } => {
@@ -99,8 +103,12 @@ pub(super) async fn enter<C: Cluster>(
     let Authenticated { user, device, token, stale } = entered;
     // The leader may report a write before this node has applied it. After the barrier the read below sees that write.
     let stale = stale || backend.cluster.barrier().await == Freshness::Stale;
-    let read = backend.queries.run(move |reader| Ok((reader.profile(user)?, reader.last_seq(device)?))).await;
-    let (account, last_seq) = read?;
+    let read = backend.queries.run(move |reader| {
+        // A new token of a bot is no takeover that its owner must learn of.
+        let reset_ms = reader.user(user)?.map_or(0, |found| found.flags.reset_ms);
+        Ok((reader.profile(user)?, reader.last_seq(device)?, reset_ms))
+    });
+    let (account, last_seq, reset_ms) = read.await?;
     let account = account.ok_or_else(|| no_account(stale))?;
     let failed = backend.login_throttle.take_missed(AccountHash::of(&account.username));
     let session = Session {
@@ -114,6 +122,8 @@ pub(super) async fn enter<C: Cluster>(
         stale,
         // Wrong passwords from before the sign-up do not concern the owner.
         failed_logins: if is_new { 0 } else { failed.into() },
+        admin: account.admin,
+        reset_ms,
     };
     let update = Update::LoggedIn(Identity { user, device, read_only: stale });
     Ok(Done { update, ..requester.reply(Reply::Session(session)) })
@@ -128,23 +138,48 @@ struct Authenticated {
     stale: bool,
 }
 
+/// Checks the invitation, and whether the sign-up mode admits its holder or, without one, anybody.
+async fn check_admission<C: Cluster>(backend: &Backend<C>, invitation: Option<CodeDigest>) -> Result<(), Rejection> {
+    if let Some(code) = invitation {
+        let found = find_code(backend, code, |found| found.person.is_none()).await?.value;
+        // Otherwise a cluster that starts closed could not get its first administrator.
+        if found.invitation.admin {
+            return Ok(());
+        }
+    }
+    backend.signup_refusal(invitation.is_some()).await?.map_or(Ok(()), |refusal| Err(Rejection::from(&refusal)))
+}
+
 /// Creates an account. Returns its id, and the credential for adding its first device.
 async fn sign_up<C: Cluster>(
     backend: &Backend<C>,
-    username: &str,
-    nickname: &str,
+    (username, nickname): (&str, &str),
     password: String,
+    invitation: Option<CodeDigest>,
 ) -> Result<(u64, Auth), Rejection> {
     let nickname = if nickname.is_empty() { username } else { nickname };
     checks::username(username)?;
     check_nickname(nickname)?;
     checks::password(&password)?;
-    backend.may_sign_up()?;
+    backend.may_sign_up(invitation.is_some())?;
     let hash = backend.passwords.hash(password).await?;
-    match backend.register(username, nickname, &hash).await? {
+    match backend.register(username, nickname, &hash, invitation.map(|code| code.0)).await? {
         Outcome::UserCreated { user } => Ok((user, Auth::Password { user, digest: password_digest(&hash) })),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
         _ => Err(Rejection::new(Code::Malformed, "that is no account")),
+    }
+}
+
+/// Sets a password with a reset link. Returns the id of the account, and the credential for adding a device.
+async fn reset<C: Cluster>(backend: &Backend<C>, code: CodeDigest, password: String) -> Result<(u64, Auth), Rejection> {
+    checks::password(&password)?;
+    find_code(backend, code, |found| found.person.is_some()).await?;
+    let hash = backend.passwords.hash(password).await?;
+    let op = EncodedOp::new(&ResetPassword { digest: code.0, password_hash: &hash });
+    match backend.write(Auth::Anonymous, &op).await? {
+        Outcome::Resumed { user } => Ok((user, Auth::Password { user, digest: password_digest(&hash) })),
+        Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
+        _ => Err(Rejection::from(&AdminRefusal::BadInvitation)),
     }
 }
 
@@ -163,6 +198,10 @@ async fn log_in<C: Cluster>(
         }
         return Err(Rejection::new(Code::BadCredentials, "unknown user name or wrong password"));
     };
+    // Apply refuses a suspended account too, but a login without a majority writes nothing.
+    if account.suspended {
+        return Err(Rejection::from(&AdminRefusal::Suspended));
+    }
     let user = account.id;
     let auth = Auth::Password { user, digest: password_digest(&account.password_hash) };
     if stale {
@@ -329,6 +368,7 @@ async fn prove<C: Cluster>(
         return unconfirmed();
     }
     let account = account.ok_or_else(Rejection::account_unknown)?;
+    backend.note_reset(&account);
     let (attempt, digest) = (backend.login_attempt(&account.name, who.device), password_digest(&account.password_hash));
     match backend.passwords.verify(attempt, password, Some(account.password_hash)).await? {
         true => Ok(Auth::Password { user: who.user, digest }),

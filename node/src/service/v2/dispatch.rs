@@ -4,20 +4,21 @@
 use chat_state::features::Void;
 use chat_state::features::conversations::check_peer_name;
 use chat_state::op::{EncodedOp, Prepare, check_list};
-use wire::limits::{ITEMS_PER_REQUEST_MAX, PEOPLE_PER_REPLY_MAX, WATCHED_MAX};
+use wire::limits::{CONVERSATIONS_PER_REPLY_MAX, ITEMS_PER_REQUEST_MAX, PEOPLE_PER_REPLY_MAX, WATCHED_MAX};
 use wire::v2::item::Mark;
 use wire::v2::{Code, Request, request};
 
 use super::accounts::{AccountJob, Authenticate};
+use super::admin::{AdminJob, CodeDigest};
 use super::job::V2Job;
 use super::rejection::Rejection;
-use super::rooms::{RoomJob, pattern};
+use super::rooms::{RoomJob, at_most, pattern};
 
 /// Action that answers a request.
 #[derive(Debug)]
 pub(super) enum Plan<'r> {
     /// Reply with the greeting, which holds limits, names and nodes.
-    Welcome { frame_max: u64, all: bool, lean: bool, rooms: bool },
+    Welcome { frame_max: u64, all: bool, lean: bool, rooms: bool, admin: bool },
     /// Reply that the request is done, without further work.
     Done,
     /// Propose a write under the device's own sequence number.
@@ -78,13 +79,14 @@ wire::with_idempotent_writes!(idempotent_write);
 ///
 /// # Errors
 /// [`Rejection`] when the request breaks a bound or is not permitted on this connection.
-pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool, signup_open: bool) -> Result<Plan<'r>, Rejection> {
+pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r>, Rejection> {
     let enter = |enter| Ok(Plan::Job(V2Job::Authenticate { enter, secure }));
     let account = |job| Ok(Plan::Job(V2Job::Account(job)));
     let room = |job| Ok(Plan::Job(V2Job::Room(job)));
+    let admin = |job| Ok(Plan::Job(V2Job::Admin(job)));
     match request {
-        &Request::Hello(request::Hello { frame_max, all, lean, rooms, .. }) => {
-            Ok(Plan::Welcome { frame_max, all, lean, rooms })
+        &Request::Hello(request::Hello { frame_max, all, lean, rooms, admin, .. }) => {
+            Ok(Plan::Welcome { frame_max, all, lean, rooms, admin })
         }
         Request::Ping(_) => Ok(Plan::Done),
         Request::Signup(signup) => enter(Authenticate::SignUp {
@@ -92,8 +94,14 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool, signup_open: bool
             nickname: signup.nickname.to_owned(),
             password: signup.password.to_owned(),
             device_name: signup.device_name.to_owned(),
-            open: signup_open,
+            invitation: (!signup.invitation.is_empty()).then(|| CodeDigest::of(signup.invitation)),
         }),
+        Request::Reset(reset) => enter(Authenticate::Reset {
+            code: CodeDigest::of(reset.invitation),
+            password: reset.new_password.to_owned(),
+            device_name: reset.device_name.to_owned(),
+        }),
+        Request::Invitation(link) => Ok(Plan::Job(V2Job::Invitation(CodeDigest::of(link.invitation)))),
         Request::Login(login) => enter(Authenticate::LogIn {
             username: login.username.to_owned(),
             password: login.password.to_owned(),
@@ -134,6 +142,10 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool, signup_open: bool
         Request::Users(users) => {
             Ok(Plan::Job(V2Job::Users { pattern: pattern(users.pattern)?, skip: users.skip, limit: users.limit }))
         }
+        Request::Rooms(rooms) if rooms.all => {
+            let count = at_most(rooms.limit, CONVERSATIONS_PER_REPLY_MAX);
+            admin(AdminJob::AllRooms { pattern: pattern(rooms.pattern)?, skip: rooms.skip, count })
+        }
         Request::Rooms(rooms) => {
             room(RoomJob::Directory { pattern: pattern(rooms.pattern)?, skip: rooms.skip, limit: rooms.limit })
         }
@@ -152,5 +164,13 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool, signup_open: bool
         Request::DeleteAccount(delete) => {
             account(AccountJob::Delete { password: delete.password.to_owned(), confirm: delete.confirm })
         }
+        Request::Policy(policy) => Ok(Plan::Job(V2Job::Policy(policy.clone()))),
+        Request::Accounts(users) => {
+            admin(AdminJob::Accounts { pattern: pattern(users.pattern)?, skip: users.skip, limit: users.limit })
+        }
+        Request::Invitations(page) => admin(AdminJob::Invitations { skip: page.skip }),
+        Request::Reports(page) => admin(AdminJob::Reports(page.clone())),
+        Request::Audit(page) => admin(AdminJob::Audit(page.clone())),
+        Request::Health(_) => admin(AdminJob::Health),
     }
 }

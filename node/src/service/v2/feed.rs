@@ -304,7 +304,9 @@ impl Feed {
 
     /// Handles an applied change for `user`, whose session this is, or for the members of some room.
     pub(super) fn applied(&mut self, effect: &Effect, user: u64) -> PushAction {
-        if matches!(effect.kind, EffectKind::DeviceRevoked { .. } | EffectKind::MembersChanged) {
+        // A block changes only the rows of the user who has made it.
+        let is_others_block = matches!(effect.kind, EffectKind::Block { user: owner, .. } if owner != user);
+        if is_others_block || matches!(effect.kind, EffectKind::DeviceRevoked { .. } | EffectKind::MembersChanged) {
             return PushAction::Nothing;
         }
         self.newest = self.newest.max(effect.id);
@@ -335,6 +337,8 @@ impl Feed {
                 PushAction::Nothing
             }
             EffectKind::Message { .. } => PushAction::Event,
+            // Only the summary has the new floor.
+            EffectKind::RoomFloor { .. } => PushAction::Read,
             // An update has no place for the deletions or settings of a room, except in its summary.
             _ if self.backlogs().withheld.is_empty() => PushAction::Event,
             _ => PushAction::Read,

@@ -15,6 +15,13 @@ const SHORT_ITEM_BYTES: usize = 32;
 /// Names are omitted before a text is truncated to less than this fraction (1/n) of the frame.
 const TEXT_SHARE: usize = 4;
 
+/// Pattern of a frame with this reply.
+macro_rules! reply {
+    ($reply:pat) => {
+        FromNode::Reply { reply: Some($reply), .. }
+    };
+}
+
 /// Codec and largest frame of a client.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Form {
@@ -58,6 +65,11 @@ impl Form {
         if !self.fits(&cut(&message, max / TEXT_SHARE)) {
             leave_out_names(&mut message);
         }
+        // The nodes of `health` cannot be asked for again, so its text is cut first.
+        while !self.fits(&cut(&message, 0))
+            && let reply!(Reply::Health(health)) = &mut message
+            && health.nodes.pop().is_some()
+        {}
         if !self.fits(&cut(&message, 0)) {
             // With `hello.all` a room's summary has the change number of its last message, so no chunk separates them.
             summaries(&mut message).iter_mut().filter(|one| one.role != 0).for_each(|room| room.members.clear());
@@ -94,13 +106,6 @@ impl Form {
     }
 }
 
-/// Pattern of a frame with this reply.
-macro_rules! reply {
-    ($reply:pat) => {
-        FromNode::Reply { reply: Some($reply), .. }
-    };
-}
-
 /// Drops the second half of a list whose rest the client can ask for, or does not need. Returns whether it did.
 fn halve_list(message: &mut FromNode<'_>) -> bool {
     fn halve<T>(list: &mut Vec<T>, least: usize, more: &mut bool) -> bool {
@@ -113,10 +118,15 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
         reply!(Reply::Conversations(page)) => halve(&mut page.conversations, 1, &mut page.more),
         reply!(Reply::Devices(page)) => halve(&mut page.devices, 1, &mut page.more),
         reply!(Reply::Members(page)) => halve(&mut page.members, 1, &mut page.more),
+        reply!(Reply::Accounts(page)) => halve(&mut page.accounts, 1, &mut page.more),
+        reply!(Reply::Invitations(page)) => halve(&mut page.invitations, 1, &mut page.more),
+        reply!(Reply::Reports(page)) => halve(&mut page.reports, 1, &mut page.more),
+        reply!(Reply::Audit(page)) => halve(&mut page.audit, 1, &mut page.more),
         reply!(Reply::Users(page)) => halve(&mut page.people, 1, &mut false),
-        reply!(Reply::Welcome(Welcome { nodes, .. })) | FromNode::Event(Some(Event::Nodes(Nodes { nodes, .. }))) => {
-            halve(nodes, 0, &mut false)
+        reply!(Reply::Welcome(Welcome { nodes, url, .. })) => {
+            !std::mem::take(url).is_empty() || halve(nodes, 0, &mut false)
         }
+        FromNode::Event(Some(Event::Nodes(Nodes { nodes, .. }))) => halve(nodes, 0, &mut false),
         _ => false,
     }
 }
@@ -161,6 +171,18 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         reply!(Reply::Members(page)) => page.members.iter_mut().for_each(|member| person(&mut member.person)),
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
         reply!(Reply::Users(page)) => page.people.iter_mut().for_each(person),
+        reply!(Reply::Accounts(page)) => page.accounts.iter_mut().for_each(|account| person(&mut account.person)),
+        reply!(Reply::Invitations(page)) => {
+            page.invitations.iter_mut().flat_map(|one| [&mut one.by, &mut one.person]).flatten().for_each(person);
+        }
+        reply!(Reply::Reports(page)) => page.reports.iter_mut().for_each(|report| {
+            [&mut report.by, &mut report.person].into_iter().for_each(person);
+            report.name = "";
+        }),
+        reply!(Reply::Audit(page)) => page.audit.iter_mut().for_each(|entry| {
+            [&mut entry.by, &mut entry.person].into_iter().flatten().for_each(person);
+            entry.name = "";
+        }),
         reply!(
             Reply::Session(Session { username, nickname, .. }) | Reply::Profile(Account { username, nickname, .. })
         ) => {
@@ -187,6 +209,10 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
         }
         reply!(Reply::Messages(page)) => page.messages.iter_mut().for_each(item),
         FromNode::Event(Some(Event::Message(pushed))) => item(pushed),
+        reply!(Reply::Reports(page)) => {
+            page.reports.iter_mut().flat_map(|report| [&mut report.content, &mut report.text]).for_each(text);
+        }
+        reply!(Reply::Health(health)) => text(&mut health.text),
         reply!(Reply::Error(error)) => text(&mut error.text),
         FromNode::Event(Some(Event::Bye(bye))) => text(&mut bye.text),
         _ => {}
@@ -197,8 +223,9 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
 #[cfg(test)]
 mod tests {
     use wire::limits::{FRAME_BYTES_MIN, TOPIC_BYTES_MAX};
+    use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, NodeHealth, Report};
     use wire::v2::item::{Member, Node, Record};
-    use wire::v2::reply::Changes;
+    use wire::v2::reply::{Accounts, Audit, Changes, Health, Invitations, Reports};
     use wire::v2::room::{Notice, Room};
 
     use super::*;
@@ -206,7 +233,7 @@ mod tests {
     #[test]
     fn the_largest_single_items_fit_the_smallest_frame() {
         let (name, text, big) = (&*"𠀀".repeat(64), &*"\"".repeat(65_536), 9_999_999_999);
-        let person = Person { user: big, username: name, nickname: name, gone: true };
+        let person = Person { user: big, username: name, nickname: name, gone: true, bot: true };
         let message = Message {
             id: big,
             conversation: big,
@@ -237,6 +264,7 @@ mod tests {
             gone: false,
             size: big,
             changed: big,
+            days: 36_500,
         };
         let room = Conversation {
             members: summary.members[..1].to_vec(),
@@ -247,10 +275,21 @@ mod tests {
         };
         let notice =
             Message { notice: Some(Notice { act: 13, by: big, user: big, count: 128 }), sender: 0, seq: 0, ..message };
-        let account = Account { user: big, username: name, nickname: name, view_limit: 100_000, stale: false };
+        let account =
+            Account { user: big, username: name, nickname: name, view_limit: 100_000, stale: false, admin: true };
         let first = Changes { account: Some(account.clone()), cursor: big, more: true, ..Changes::default() };
         let table = &*"t".repeat(chat_state::records::NAME_BYTES_MAX);
         let records = vec![Record { table, key: u64::MAX, value: u64::MAX }];
+        let (by, time_ms, more, stale) = (Some(person), 1000 * big, true, true);
+        let info =
+            AccountInfo { person, admin: true, suspended: true, created_ms: time_ms, seen_ms: time_ms, devices: big };
+        let (digest, conversations) = (&*"f".repeat(64), vec![big; wire::limits::INVITATION_ROOMS_MAX]);
+        let link = Invitation { digest, by, person: by, admin: true, uses: 5000, expires_ms: time_ms, conversations };
+        let report =
+            Report { id: big, time_ms, by: person, person, conversation: big, name, number: big, content: text, text };
+        let entry =
+            AuditEntry { id: big, time_ms, act: 23, by, person: by, conversation: big, name, key: 5, value: big };
+        let node = NodeHealth { name, address: name, leader: true, voter: true, online: true };
         let replies = [
             Reply::Changes(Changes { records, ..first.clone() }),
             Reply::Changes(Changes { conversations: vec![summary.clone()], ..first.clone() }),
@@ -265,6 +304,11 @@ mod tests {
             Reply::Changes(Changes { messages: vec![message], ..first }),
             Reply::Opened(summary),
             Reply::Profile(account),
+            Reply::Accounts(Accounts { accounts: vec![info; 3], total: big, more, stale }),
+            Reply::Invitations(Invitations { invitations: vec![link; 3], more, stale }),
+            Reply::Reports(Reports { reports: vec![report; 3], more, stale }),
+            Reply::Audit(Audit { audit: vec![entry; 3], more, stale }),
+            Reply::Health(Health { nodes: vec![node; 9], text, stale }),
             Reply::Welcome(Welcome {
                 nodes: vec![Node { name, address: name, leader: true }; 9],
                 ..Welcome::default()

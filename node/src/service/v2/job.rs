@@ -18,15 +18,15 @@ use wire::v2::item::Conversation;
 use wire::v2::{reply, request};
 
 use super::accounts::{self, AccountJob, Authenticate};
+use super::admin::{self, AdminJob, CodeDigest};
 use super::answer;
 use super::feed::{Found, From};
 use super::rejection::Rejection;
 use super::render;
-use super::requester::{ANONYMOUS, Done, Opening, Requester, Update};
+use super::requester::{ANONYMOUS, Done, Opening, Requester, Update, Watchable};
 use super::rooms::{self, RoomJob, at_most};
 use crate::raft::io::read::Freshness;
-use crate::service::backend::{Backend, Cluster, Read};
-use crate::storage::query::devices::DeviceInfo;
+use crate::service::backend::{Backend, Cluster, Read, ReadError};
 use crate::storage::query::people::Search;
 use crate::storage::query::sync::{RoomSync, SyncFrom};
 use crate::storage::query::timeline::{HistoryPage, Span};
@@ -49,6 +49,10 @@ pub(super) enum V2Job {
     },
     Account(AccountJob),
     Room(RoomJob),
+    Admin(AdminJob),
+    Policy(request::Policy),
+    /// Looks up an invitation or a reset link.
+    Invitation(CodeDigest),
     /// Reads the changes after a cursor, for a reply, or for an event if no request waits.
     Sync {
         from: From,
@@ -77,7 +81,7 @@ pub(super) enum V2Job {
         users: Box<[u64]>,
         room: u64,
     },
-    /// Checks whether a message would create a conversation while that is rate limited.
+    /// Checks whether a message would create a conversation while that is rate limited. Administrators are exempt.
     MayOpen(Box<Opening>),
     /// Checks whether a read-only session may write again.
     Recheck,
@@ -88,7 +92,9 @@ impl V2Job {
     /// counted once the answer exists.
     pub(super) fn answer_bytes(&self) -> usize {
         match self {
-            V2Job::Sync { .. } | V2Job::Next(_) | V2Job::History(_) => REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX,
+            V2Job::Sync { .. } | V2Job::Next(_) | V2Job::History(_) | V2Job::Admin(_) => {
+                REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX
+            }
             V2Job::Conversations(_) | V2Job::Users { .. } | V2Job::Room(_) => {
                 CONVERSATIONS_PER_REPLY_MAX * 2 * PREVIEW_BYTES_MAX
             }
@@ -127,6 +133,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
     let undone = job.undone();
     let done = match job {
         V2Job::Authenticate { enter, secure } => accounts::enter(&backend, enter, secure, requester).await,
+        V2Job::Invitation(code) => admin::invitation(&backend, code, requester).await,
         _ if requester.who == ANONYMOUS => {
             // Work of the session itself may begin after its login has ended. Nobody waits for an answer to that.
             let refusal = || Rejection::new(Code::NotLoggedIn, "log in first");
@@ -135,6 +142,8 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
         }
         V2Job::Account(job) => accounts::run(&backend, job, requester).await,
         V2Job::Room(job) => rooms::run(&backend, job, requester).await,
+        V2Job::Admin(job) => admin::run(&backend, job, requester).await,
+        V2Job::Policy(policy) => admin::policy(&backend, policy, requester).await,
         V2Job::Sync { from, rooms, limit } => sync(&backend, requester, from, rooms, limit).await,
         V2Job::Conversations(page) => conversations(&backend, requester, page).await,
         V2Job::Unread => unread(&backend, requester).await,
@@ -263,10 +272,10 @@ async fn may_open<C: Cluster>(
         };
         // A retry under a used sequence number gets its earlier answer.
         let opens = opens && reader.last_seq(who.device)? < opening.seq;
-        Ok((opens, opening))
+        Ok((opens && !reader.is_admin(who.user)?, opening))
     });
-    let (opens, opening) = looked_up.await?.value;
-    if opens {
+    let (is_limited, opening) = looked_up.await?.value;
+    if is_limited {
         backend.rate_limits.note_refused(who.user);
         let Opening { seq, limited, .. } = *opening;
         return Ok(requester.refuse(&Rejection::from(limited), Update::Held { seq, after: limited.after }));
@@ -361,30 +370,31 @@ async fn typing<C: Cluster>(
             let user = requester.who.user;
             Ok(match reader.conversation(conversation)? {
                 Some(direct) if direct.members.contains(&user) => {
-                    Some(GossipEvent::Typing { conversation, user, on, audience: direct.members.clone() })
+                    let other = direct.members.iter().copied().find(|&member| member != user).unwrap_or(user);
+                    let event = GossipEvent::Typing { conversation, user, on, audience: direct.members.clone() };
+                    Some(if reader.is_blocked(user, other)? { Update::Nothing } else { Update::Types(event) })
                 }
-                _ => reader.is_in_room(user, conversation)?.then_some(GossipEvent::RoomTyping {
-                    room: conversation,
-                    user,
-                    on,
-                }),
+                _ => {
+                    let event = GossipEvent::RoomTyping { room: conversation, user, on };
+                    reader.is_in_room(user, conversation)?.then_some(Update::Types(event))
+                }
             })
         })
     };
     // This node's state is recent enough for an event that is worthless a moment later. Only a missing conversation is
     // worth the barrier.
-    let item = match look().await? {
-        Some(item) => item,
+    let update = match look().await? {
+        Some(update) => update,
         None => {
             let stale = backend.cluster.barrier().await == Freshness::Stale;
             look().await?.ok_or_else(|| Rejection::no_such_conversation(stale))?
         }
     };
-    Ok(Done { update: Update::Types(item), ..requester.reply(answer::done()) })
+    Ok(Done { update, ..requester.reply(answer::done()) })
 }
 
 /// Finds the users whose presence the user may see. This node's state is recent enough, because the session repeats the
-/// search when a new conversation appears.
+/// search when a conversation or a block appears.
 async fn watch<C: Cluster>(
     backend: &Backend<C>,
     requester: Requester,
@@ -395,25 +405,22 @@ async fn watch<C: Cluster>(
         let user = requester.who.user;
         let (contacts, members) = (reader.contacts(user)?, reader.fellow_members(user, room, &users)?);
         let is_known = |other: &u64| contacts.binary_search(other).is_ok() || members.binary_search(other).is_ok();
-        Ok((users.iter().copied().filter(is_known).collect(), users))
+        let (mut known, mut blocked) = (Vec::new(), Vec::new());
+        for other in users.iter().copied().filter(is_known) {
+            if reader.is_blocked(user, other)? { blocked.push(other) } else { known.push(other) }
+        }
+        Ok(Box::new(Watchable { wanted: users, known, blocked }))
     });
-    let (known, users) = found.await?;
-    Ok(Done { update: Update::Watches { users, known }, ..requester.reply(answer::done()) })
+    Ok(Done { update: Update::Watches(found.await?), ..requester.reply(answer::done()) })
 }
 
 /// Finds out whether a majority answers again and the device is still logged in there. After [`RECHECK_TIMEOUT`] the
 /// session stays as it is. One without a device ends with the outage.
 async fn recheck<C: Cluster>(backend: &Backend<C>, who: Identity) -> Update {
-    let check = async {
-        if backend.cluster.barrier().await == Freshness::Stale {
-            return Update::Rechecked { writable: false };
-        }
-        if who.device == 0 {
-            return Update::LoggedOut;
-        }
-        let device = backend.queries.run(move |reader| reader.device(who.device)).await;
-        let is_logged_in = |device: DeviceInfo| device.user == who.user && !device.revoked;
-        Update::Rechecked { writable: device.ok().flatten().is_some_and(is_logged_in) }
-    };
-    tokio::time::timeout(RECHECK_TIMEOUT, check).await.unwrap_or(Update::Rechecked { writable: false })
+    match tokio::time::timeout(RECHECK_TIMEOUT, backend.read(who, |_, _| Ok(()))).await {
+        Ok(Ok(read)) => Update::Rechecked { writable: !read.stale },
+        Ok(Err(error @ ReadError::Suspended)) => Update::Revoked(Box::new(error.into())),
+        Ok(Err(ReadError::NoDevice | ReadError::Gone)) if who.device == 0 => Update::LoggedOut,
+        Ok(Err(_)) | Err(_) => Update::Rechecked { writable: false },
+    }
 }

@@ -12,7 +12,7 @@
 //! * [`receipts`]: batches receipts before they are written.
 //! * [`retries`]: retried messages while the disk or quota is full.
 //! * [`presence`]: who is online, over all nodes; never stored.
-//! * [`job`], [`accounts`], [`rooms`]: requests that run as tasks of their own.
+//! * [`job`], [`accounts`], [`rooms`], [`admin`]: requests that run as tasks of their own.
 //! * [`render`], [`answer`]: convert rows and outcomes to messages.
 //! * [`form`]: encodes messages within the client's maximum frame size.
 //! * [`rejection`]: error codes and texts for failed requests.
@@ -21,6 +21,7 @@
 //! see [ADR 4](../../../../docs/adr/0004-idempotent-writes.md).
 
 mod accounts;
+mod admin;
 mod answer;
 mod checks;
 mod dispatch;
@@ -32,7 +33,7 @@ mod push;
 mod receipts;
 mod recent;
 mod rejection;
-mod render;
+pub(crate) mod render;
 mod requester;
 mod retries;
 mod rooms;
@@ -221,7 +222,7 @@ impl<C: Cluster> V2<C> {
             Update::LoggedOut if is_outdated && id.is_none() => {}
             Update::Revoked(_)
             | Update::Types(_)
-            | Update::Watches { .. }
+            | Update::Watches(_)
             | Update::Rechecked { .. }
             | Update::Held { .. }
                 if is_outdated => {}
@@ -264,7 +265,7 @@ impl<C: Cluster> V2<C> {
                 }
             }
             Update::Types(item) => types = session.who().map(|_| item),
-            Update::Watches { users, known } => watches = Some((users, known)),
+            Update::Watches(found) => watches = Some(found),
             Update::Rechecked { writable } => {
                 session.rechecking = false;
                 if writable {
@@ -292,8 +293,8 @@ impl<C: Cluster> V2<C> {
         } else if let Some(id) = id {
             session.machine.handle_answered(id);
         }
-        if let Some((users, known)) = watches {
-            self.watch_known(session, &users, known);
+        if let Some(found) = watches {
+            self.watch_known(session, *found);
         }
         match next {
             Some(Next::Read) => self.read(session, None),

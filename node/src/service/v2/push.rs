@@ -83,6 +83,11 @@ impl<C: Cluster> V2<C> {
                     self.revoked(session, Rejection::revoked(why));
                 }
                 EffectKind::Conversation { .. } => self.refresh_watched(session),
+                EffectKind::Block { user, other } if [user, other].iter().any(|one| session.wanted.contains(one)) => {
+                    self.find_watched(session, None);
+                }
+                // A login without a majority has no device that a suspension could log out.
+                EffectKind::Account { .. } if session.who().is_some_and(|who| who.device == 0) => self.recheck(session),
                 _ => {}
             }
             self.push(session, &effect, frames.as_mut());
@@ -157,11 +162,9 @@ impl<C: Cluster> V2<C> {
     pub(in crate::service) fn missed(&mut self, sessions: &mut Sessions, affects: impl Fn(Identity) -> bool) {
         for session in sessions.all_v2() {
             if session.who().is_some_and(&affects) {
-                // A dropped effect may have removed the user from the room in view, which shrinks the watched users.
-                if session.room_in_view != 0 && !session.watched.is_empty() {
+                // A dropped effect may have changed whose presence the user may see.
+                if !session.wanted.is_empty() {
                     self.find_watched(session, None);
-                } else {
-                    self.refresh_watched(session);
                 }
                 if session.feed.missed() == PushAction::Read {
                     self.read(session, None);
@@ -237,6 +240,8 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
         | EffectKind::Membership { .. }
         | EffectKind::Account { .. }
         | EffectKind::Records { .. }
+        | EffectKind::RoomFloor { .. }
+        | EffectKind::Block { .. }
         | EffectKind::DeviceRevoked { .. }
         | EffectKind::MembersChanged => Event::Update(Changes::default()),
     }

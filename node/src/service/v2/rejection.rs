@@ -5,8 +5,11 @@ use std::time::Duration;
 
 use chat_state::op::Invalid;
 use chat_state::state::Revocation;
-use wire::limits::{DEVICES_PER_USER_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX};
-use wire::replication::command::{Refusal, RoomRefusal};
+use wire::limits::{
+    BLOCKS_PER_USER_MAX, DEVICES_PER_USER_MAX, INVITATIONS_MAX, REPORTS_MAX, REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX,
+    ROOMS_PER_USER_MAX,
+};
+use wire::replication::command::{AdminRefusal, Refusal, RoomRefusal};
 use wire::v2::reply::Error;
 use wire::v2::{Code, Reply};
 
@@ -22,6 +25,8 @@ const RETRY_SOON_MS: u64 = 100;
 
 /// Retry delay in milliseconds, for a cause that outlasts an election.
 const RETRY_LATER_MS: u64 = 1000;
+
+const SUSPENDED: &str = "this account is suspended: ask an administrator";
 
 /// Error reply for a client. `retry_ms` is the retry delay; 0 suggests none.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,6 +64,11 @@ impl Rejection {
                 )),
                 Revocation::Unused => "nobody had used this device for long: log in".into(),
                 Revocation::Operator => "an administrator has logged out all devices: log in again".into(),
+                Revocation::Suspended => SUSPENDED.into(),
+                Revocation::PasswordReset => {
+                    "the password was reset with a link: if you did not expect that, tell an administrator".into()
+                }
+                Revocation::BotTokenChanged => "an administrator has replaced or revoked the token of this bot".into(),
                 Revocation::TokenReused => {
                     "an old token of this device was used again, and somebody may have copied it: log in".into()
                 }
@@ -121,6 +131,7 @@ impl From<&Refusal> for Rejection {
             Refusal::PeerGone { name } => (Code::PeerGone, format!("{name} has deleted the account").into()),
             Refusal::UnknownName { name } => return Rejection::nobody(name),
             Refusal::Room(refusal) => return refusal.into(),
+            Refusal::Admin(refusal) => return refusal.into(),
             Refusal::NotYours => {
                 (Code::NotYours, "you can delete only your own messages, or as a moderator those of lower roles".into())
             }
@@ -196,6 +207,59 @@ impl From<&RoomRefusal> for Rejection {
     }
 }
 
+impl From<&AdminRefusal> for Rejection {
+    fn from(refusal: &AdminRefusal) -> Rejection {
+        let not_allowed = |text: &str| (Code::NotAllowed, text.to_owned());
+        let limit = |text| (Code::LimitReached, text);
+        let (code, text) = match refusal {
+            AdminRefusal::NeedsAdmin => not_allowed("only administrators can do this"),
+            AdminRefusal::NeedsOperator => {
+                not_allowed("this account is an administrator's: only `node account` on a server can do this")
+            }
+            AdminRefusal::LastAdmin => {
+                (Code::LastAdmin, "there would be no administrator left: make somebody else one first".into())
+            }
+            AdminRefusal::Suspended => (Code::Suspended, SUSPENDED.into()),
+            AdminRefusal::SignupClosed => {
+                (Code::SignupClosed, "accounts are not made here: ask whoever runs this server".into())
+            }
+            AdminRefusal::NeedsInvitation => {
+                (Code::SignupClosed, "a new account needs an invitation: ask an administrator for a link".into())
+            }
+            AdminRefusal::BadInvitation => (
+                Code::BadInvitation,
+                "this link is unknown, used up, expired or revoked: ask an administrator for a new one".into(),
+            ),
+            AdminRefusal::UnknownUser(user) => return Rejection::from(&RoomRefusal::UnknownUser(*user)),
+            AdminRefusal::IsBot => {
+                not_allowed("this account is a bot: it has a token instead of a password, and cannot administer")
+            }
+            AdminRefusal::NotBot => not_allowed("this account is not a bot, so it has no token"),
+            AdminRefusal::Blocking(name) => not_allowed(&format!("you have blocked {name}: unblock them first")),
+            AdminRefusal::BlockedBy(name) => {
+                not_allowed(&format!("{name} does not accept your messages, and you cannot add them to rooms"))
+            }
+            AdminRefusal::NoSuchMessage => {
+                (Code::NoSuchMessage, "you can report only a message of somebody else that you can still see".into())
+            }
+            AdminRefusal::NoSuchReport => (Code::NoSuchMessage, "this report was resolved already".into()),
+            AdminRefusal::TooManyInvitations => {
+                limit(format!("there are {INVITATIONS_MAX} invitations: revoke one first"))
+            }
+            AdminRefusal::TooManyBlocks => {
+                limit(format!("you have blocked {BLOCKS_PER_USER_MAX} people: unblock one first"))
+            }
+            AdminRefusal::TooManyReports => limit(format!(
+                "at most {REPORTS_PER_USER_MAX} reports of one user and {REPORTS_MAX} in all can be open: ask an \
+                 administrator to resolve some"
+            )),
+            AdminRefusal::DefaultRoomPrivate => not_allowed("the room that new accounts join must be public"),
+            AdminRefusal::RoomCreation => not_allowed("only administrators can create rooms here"),
+        };
+        Rejection::new(code, text)
+    }
+}
+
 impl From<&ProposeError> for Rejection {
     fn from(error: &ProposeError) -> Rejection {
         match error {
@@ -266,6 +330,7 @@ impl From<ReadError> for Rejection {
         match error {
             ReadError::Gone => Rejection::from(&Refusal::NoSuchUser),
             ReadError::LoggedOut => Rejection::from(&Refusal::DeviceGone),
+            ReadError::Suspended => Rejection::revoked(Revocation::Suspended),
             ReadError::NoDevice => Rejection::new(Code::NotLoggedIn, "a majority answers again: log in once more"),
             ReadError::Query(error) => error.into(),
         }

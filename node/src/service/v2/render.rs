@@ -1,10 +1,12 @@
 //! Conversion of rows into messages of the protocol, which borrow their texts from the rows.
 
 use chat_state::room::RoomState;
+use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, Report};
 use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Person, Record};
 use wire::v2::reply::{Account, Changes, Conversations, Devices, Members, Messages, Revisions, Users};
 use wire::v2::room::{Notice, Role, Room};
 
+use crate::storage::query::admin::{ListedAccount, ListedAuditRow, ListedInvitation, ListedReport};
 use crate::storage::query::conversations::Summary;
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::{self, Profile};
@@ -53,6 +55,7 @@ pub(super) fn room(room: &chat_state::room::Room) -> Room<'_> {
         gone: false,
         size: room.size,
         changed: room.changed,
+        days: room.retention.days,
     }
 }
 
@@ -126,6 +129,7 @@ pub(super) fn account(profile: &Profile, stale: bool) -> Account<'_> {
         nickname: &profile.nickname,
         view_limit: u64::from(profile.view_limit),
         stale,
+        admin: profile.admin,
     }
 }
 
@@ -135,11 +139,57 @@ pub(super) fn person(person: &people::Person) -> Person<'_> {
         username: &person.username,
         nickname: if person.nickname == person.username { "" } else { &person.nickname },
         gone: !person.live,
+        bot: person.bot,
     }
 }
 
 pub(super) fn people(people: &[people::Person], total: u64, stale: bool) -> Users<'_> {
     Users { people: people.iter().map(person).collect(), total, stale }
+}
+
+pub(crate) fn account_info(row: &ListedAccount) -> AccountInfo<'_> {
+    let &ListedAccount { admin, suspended, created_ms, seen_ms, devices, .. } = row;
+    AccountInfo { person: person(&row.person), admin, suspended, created_ms, seen_ms, devices }
+}
+
+pub(crate) fn invitation(row: &ListedInvitation) -> Invitation<'_> {
+    Invitation {
+        digest: &row.digest,
+        by: row.by.as_ref().map(person),
+        person: row.person.as_ref().map(person),
+        admin: row.invitation.admin,
+        uses: row.invitation.uses,
+        expires_ms: row.invitation.expires_ms,
+        conversations: row.invitation.rooms.clone(),
+    }
+}
+
+pub(crate) fn report(row: &ListedReport) -> Report<'_> {
+    Report {
+        id: row.id,
+        time_ms: row.report.time_ms,
+        by: person(&row.by),
+        person: person(&row.sender),
+        conversation: row.report.conversation,
+        name: &row.room_name,
+        number: row.report.number,
+        content: &row.report.text,
+        text: &row.report.reason,
+    }
+}
+
+pub(crate) fn audit_entry(row: &ListedAuditRow) -> AuditEntry<'_> {
+    AuditEntry {
+        id: row.id,
+        time_ms: row.time_ms,
+        act: row.act,
+        by: row.by.as_ref().map(person),
+        person: row.person.as_ref().map(person),
+        conversation: row.room,
+        name: &row.room_name,
+        key: row.setting,
+        value: row.value,
+    }
 }
 
 pub(super) fn devices(devices: &[DeviceInfo], own: u64, stale: bool) -> Devices<'_> {

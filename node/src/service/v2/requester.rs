@@ -62,6 +62,17 @@ pub(super) struct Opening {
     pub(super) limited: RateLimited,
 }
 
+/// The users whose presence a client may see. All lists are sorted.
+#[derive(Debug)]
+pub(super) struct Watchable {
+    /// Users whom the client has asked for.
+    pub(super) wanted: Box<[u64]>,
+    /// Those who share a conversation or the room in view with the user, without `blocked`.
+    pub(super) known: Vec<u64>,
+    /// Those who would be known, but have blocked the user or are blocked by them.
+    pub(super) blocked: Vec<u64>,
+}
+
 /// Result of a job: a frame for the client, and a change of its session.
 #[derive(Debug)]
 pub(in crate::service) struct Done {
@@ -94,14 +105,11 @@ pub(super) enum Update {
         shown: render::MessageRows,
     },
     Types(GossipEvent),
-    Watches {
-        users: Box<[u64]>,
-        known: Vec<u64>,
-    },
+    Watches(Box<Watchable>),
     Rechecked {
         writable: bool,
     },
-    /// The message goes to somebody with whom there is a conversation, or to nobody.
+    /// The message goes to somebody with whom there is a conversation or to nobody, or is an administrator's.
     OpensNothing(Box<Opening>),
     /// The write with this sequence number is refused for this long, and so are later ones.
     Held {

@@ -24,7 +24,7 @@ use super::presence::Presence;
 use super::receipts::ReceiptBatch;
 use super::recent::RecentEffects;
 use super::rejection::Rejection;
-use super::requester::{ANONYMOUS, Done, Opening};
+use super::requester::{ANONYMOUS, Done, Opening, Watchable};
 use super::retries::UsedNumbers;
 use super::session::V2Session;
 use crate::bridge::{ConnId, Outgoing};
@@ -82,13 +82,10 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn step(&mut self, session: &mut V2Session, step: Step<'_>) {
         match step {
-            Step::Execute { id, request } => {
-                let policy = self.work.backend.rate_limits.policy();
-                match dispatch::plan(&request, session.secure, policy.signup_open) {
-                    Ok(plan) => self.execute(session, id, plan),
-                    Err(rejection) => self.answer(session, id, &Err(rejection)),
-                }
-            }
+            Step::Execute { id, request } => match dispatch::plan(&request, session.secure) {
+                Ok(plan) => self.execute(session, id, plan),
+                Err(rejection) => self.answer(session, id, &Err(rejection)),
+            },
             Step::Refuse { id, error } => {
                 if error.code == Code::ReadOnly {
                     self.recheck(session);
@@ -104,9 +101,14 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn execute(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
         match plan {
-            Plan::Welcome { frame_max, all, lean, rooms } => {
+            Plan::Welcome { frame_max, all, lean, rooms, admin } => {
                 session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
                 (session.takes_all, session.is_lean, session.has_rooms) = (all, lean, rooms);
+                let (url, pin) = match (lean, admin) {
+                    (true, _) => Default::default(),
+                    (false, true) => self.work.backend.cluster.link_parts(),
+                    (false, false) => (String::new(), self.pin.clone()),
+                };
                 let welcome = Reply::Welcome(Welcome {
                     samira: session.machine.version().unwrap_or(PROTOCOL_VERSION),
                     cluster: &self.node_names.cluster,
@@ -116,8 +118,10 @@ impl<C: Cluster> V2<C> {
                     text_max: MESSAGE_TEXT_BYTES_MAX as u64,
                     pipeline: PIPELINE_MAX as u64,
                     nodes: if lean { List::new() } else { node_list(&self.nodes) },
-                    pin: if lean { "" } else { &self.pin },
+                    pin: &pin,
                     rooms,
+                    admin,
+                    url: &url,
                 });
                 let reply =
                     session.reply(id, welcome).with_idle_timeout(Duration::from_millis(tunables().silence_ms_max));
@@ -356,17 +360,19 @@ impl<C: Cluster> V2<C> {
         session.watched = users;
     }
 
-    /// Watches the `known` among the `wanted` users, and sends the client which of the new ones are online. `known`
-    /// must be sorted. Nothing happens if the client has sent another list meanwhile.
-    pub(super) fn watch_known(&mut self, session: &mut V2Session, wanted: &[u64], known: Vec<u64>) {
-        if *session.wanted != *wanted {
+    /// Watches the known among the wanted users, and sends the client which of the new ones are online. A user who is
+    /// hidden by a new block goes offline. Nothing happens if the client has sent another list meanwhile.
+    pub(super) fn watch_known(&mut self, session: &mut V2Session, Watchable { wanted, known, blocked }: Watchable) {
+        if session.wanted != wanted {
             return;
         }
         let is_new = |user: &u64| session.watched.binary_search(user).is_err();
-        let added: Vec<u64> = known.iter().copied().filter(is_new).collect();
+        let added = known.iter().copied().filter(is_new).map(|user| (user, true));
+        let hidden = blocked.into_iter().filter(|user| !is_new(user)).map(|user| (user, false));
+        let changed: Vec<_> = added.chain(hidden).filter(|&(user, _)| self.presence.is_online(user)).collect();
         self.watch(session, known.into());
-        for user in added.into_iter().filter(|&user| self.presence.is_online(user)) {
-            self.work.out.push(session.event(Event::Presence(event::Presence { user, online: true })));
+        for (user, online) in changed {
+            self.work.out.push(session.event(Event::Presence(event::Presence { user, online })));
         }
     }
 

@@ -61,19 +61,9 @@ async fn presence_of_a_user_who_has_left_or_whose_room_is_deleted_is_hidden() {
             node.apply(|machine| machine.write(dee, ops::set_role(room, &[], Role::Out))).await;
         }
         node.forget_events();
-        come_online(&mut node, dee).await;
+        node.come_online(dee).await;
         assert_eq!(node.pushed(ann), json!([]), "{deletes_room}");
     }
-}
-
-/// Connects a user who has no session yet.
-async fn come_online(node: &mut Node, user: u64) {
-    let who = wire::session::server::Identity { user, device: 1, read_only: false };
-    let (conn, options) = (ConnId::of_call(1), crate::bridge::CallOptions { listens: true, ..Default::default() });
-    let origin = Origin::of_socket(conn, Ipv4Addr::LOCALHOST.into());
-    let called = Event::Called { conn, origin, secure: Security::Plain, who: Some(who), options };
-    node.server.send_batch(vec![called], Vec::new()).await;
-    node.settle().await;
 }
 
 async fn check_presence_after_removal(drops_effects: bool) {
@@ -93,6 +83,6 @@ async fn check_presence_after_removal(drops_effects: bool) {
         node.set_role(ann, room, &[bob], Role::Out).await;
     }
     node.forget_events();
-    come_online(&mut node, dee).await;
+    node.come_online(dee).await;
     assert_eq!((kinds(&node.pushed(cai)), node.pushed(bob)), (vec!["presence"], json!([])));
 }

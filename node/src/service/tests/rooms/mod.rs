@@ -19,15 +19,15 @@ const IDLE_PASSES: usize = 8;
 
 /// Session of a user.
 #[derive(Debug, Clone, Copy)]
-struct User {
-    client: Client,
-    id: u64,
-    name: &'static str,
+pub(super) struct User {
+    pub(super) client: Client,
+    pub(super) id: u64,
+    pub(super) name: &'static str,
 }
 
 /// Service whose queries run on the thread of the test, so that the test can tell when everything has been pushed.
-struct Node {
-    server: Server,
+pub(super) struct Node {
+    pub(super) server: Server,
     /// Last sequence number of each session's device.
     seqs: HashMap<ConnId, u64>,
     /// Events that the test has not looked at.
@@ -37,20 +37,24 @@ struct Node {
 }
 
 impl Node {
-    fn start(rates: Rates) -> Node {
+    pub(super) fn start(rates: Rates) -> Node {
         let policy = Policy { rates, ..Policy::OPEN };
-        let server = Server::start_with(Clock::system(), Entropy::system(), true, policy, Quota::default());
+        Node::on(Server::start_with(Clock::system(), Entropy::system(), true, policy, Quota::default()))
+    }
+
+    /// Wraps a service that runs its queries on its own thread.
+    pub(super) fn on(server: Server) -> Node {
         Node { server, seqs: HashMap::new(), events: HashMap::new(), codecs: HashMap::new() }
     }
 
-    async fn with_users<const N: usize>(names: [&'static str; N]) -> (Node, [User; N]) {
+    pub(super) async fn with_users<const N: usize>(names: [&'static str; N]) -> (Node, [User; N]) {
         let mut node = Node::start(Rates::OFF);
         let users = node.sign_up(names).await;
         (node, users)
     }
 
     /// Creates accounts, each with a synced session that has asked for rooms.
-    async fn sign_up<const N: usize>(&mut self, names: [&'static str; N]) -> [User; N] {
+    pub(super) async fn sign_up<const N: usize>(&mut self, names: [&'static str; N]) -> [User; N] {
         let mut users = Vec::new();
         for name in names {
             let user = self.enter(Codec::Samira2, "signup", name, json!({"rooms": true})).await;
@@ -61,18 +65,18 @@ impl Node {
     }
 
     /// Logs in another device, which has not synced yet. It uses the other codec.
-    async fn log_in(&mut self, user: User, hello: Value) -> User {
+    pub(super) async fn log_in(&mut self, user: User, hello: Value) -> User {
         self.enter(Codec::Json2, "login", user.name, hello).await
     }
 
     /// Logs in another device, and syncs it.
-    async fn listen(&mut self, user: User, hello: Value) -> User {
+    pub(super) async fn listen(&mut self, user: User, hello: Value) -> User {
         let device = self.log_in(user, hello).await;
         self.sync(device, 0, 0).await;
         device
     }
 
-    async fn enter(&mut self, codec: Codec, request: &str, name: &'static str, mut hello: Value) -> User {
+    pub(super) async fn enter(&mut self, codec: Codec, request: &str, name: &'static str, mut hello: Value) -> User {
         let client = self.server.open(Ipv4Addr::LOCALHOST, codec).await;
         self.codecs.insert(client.conn, codec);
         let user = User { client, id: 0, name };
@@ -84,7 +88,7 @@ impl Node {
     }
 
     /// Waits until the service is idle, and stores the events of all sessions.
-    async fn settle(&mut self) {
+    pub(super) async fn settle(&mut self) {
         let mut idle = 0;
         while idle < IDLE_PASSES {
             let before = (self.server.sent.len(), self.server.queries.count());
@@ -105,7 +109,7 @@ impl Node {
     }
 
     /// Sends a request, and returns the whole reply once the service is idle again.
-    async fn ask(&mut self, user: User, name: &str, content: Value) -> Value {
+    pub(super) async fn ask(&mut self, user: User, name: &str, content: Value) -> Value {
         self.server.send_frames(user.client, &[json!({"id": 9, name: content})]).await;
         loop {
             let frame = self.server.frame(user.client).await;
@@ -118,7 +122,7 @@ impl Node {
     }
 
     /// Sends a request that must succeed, and returns the content of its reply.
-    async fn get(&mut self, user: User, name: &str, content: Value) -> Value {
+    pub(super) async fn get(&mut self, user: User, name: &str, content: Value) -> Value {
         succeeded(name, self.ask(user, name, content).await)
     }
 
@@ -130,12 +134,12 @@ impl Node {
         content
     }
 
-    async fn try_write(&mut self, user: User, name: &str, content: Value) -> Value {
+    pub(super) async fn try_write(&mut self, user: User, name: &str, content: Value) -> Value {
         let content = self.numbered(user, content);
         self.ask(user, name, content).await
     }
 
-    async fn write(&mut self, user: User, name: &str, content: Value) -> Value {
+    pub(super) async fn write(&mut self, user: User, name: &str, content: Value) -> Value {
         succeeded(name, self.try_write(user, name, content).await)
     }
 
@@ -152,24 +156,24 @@ impl Node {
     }
 
     /// Changes the state as another node would.
-    async fn apply<T>(&mut self, change: impl FnOnce(&mut Machine) -> T) -> T {
+    pub(super) async fn apply<T>(&mut self, change: impl FnOnce(&mut Machine) -> T) -> T {
         let result = self.server.with(|inner| change(&mut inner.machine));
         self.settle().await;
         result
     }
 
-    async fn create(&mut self, owner: User, room: Value, users: &[User]) -> u64 {
+    pub(super) async fn create(&mut self, owner: User, room: Value, users: &[User]) -> u64 {
         let sent = self.write(owner, "create", json!({"room": room, "users": ids(users)})).await;
         assert_eq!(sent["number"], 1);
         int(&sent["conversation"])
     }
 
     /// Posts a message, and returns its number.
-    async fn post(&mut self, user: User, room: u64, text: &str) -> u64 {
+    pub(super) async fn post(&mut self, user: User, room: u64, text: &str) -> u64 {
         int(&self.write(user, "send", json!({"conversation": room, "text": text})).await["number"])
     }
 
-    async fn delete(&mut self, user: User, room: u64, numbers: &[u64]) {
+    pub(super) async fn delete(&mut self, user: User, room: u64, numbers: &[u64]) {
         let removed = self.write(user, "delete", json!({"conversation": room, "numbers": numbers})).await;
         assert_eq!(removed["count"], numbers.len());
     }
@@ -195,7 +199,7 @@ impl Node {
     }
 
     /// The user's summary of a room; null if the user is not in it.
-    async fn summary(&mut self, user: User, room: u64) -> Value {
+    pub(super) async fn summary(&mut self, user: User, room: u64) -> Value {
         self.get(user, "conversations", json!({"conversation": room})).await["conversations"][0].clone()
     }
 
@@ -259,12 +263,22 @@ impl Node {
         replies.into()
     }
 
+    /// Connects a user who has no session yet.
+    pub(super) async fn come_online(&mut self, user: u64) {
+        let who = wire::session::server::Identity { user, device: 1, read_only: false };
+        let (conn, options) = (ConnId::of_call(1), crate::bridge::CallOptions { listens: true, ..Default::default() });
+        let origin = Origin::of_socket(conn, Ipv4Addr::LOCALHOST.into());
+        let called = Event::Called { conn, origin, secure: Security::Plain, who: Some(who), options };
+        self.server.send_batch(vec![called], Vec::new()).await;
+        self.settle().await;
+    }
+
     /// Takes the list of events that a session has received since the last call.
-    fn pushed(&mut self, user: User) -> Value {
+    pub(super) fn pushed(&mut self, user: User) -> Value {
         self.events.remove(&user.client.conn).unwrap_or_default().into()
     }
 
-    fn forget_events(&mut self) {
+    pub(super) fn forget_events(&mut self) {
         self.events.clear();
     }
 }
@@ -284,12 +298,12 @@ fn ids(users: &[User]) -> Vec<u64> {
 }
 
 /// A number, which is missing if it is 0.
-fn int(value: &Value) -> u64 {
+pub(super) fn int(value: &Value) -> u64 {
     value.as_u64().unwrap_or(0)
 }
 
 /// A list, which is missing if it is empty.
-fn list(value: &Value) -> &[Value] {
+pub(super) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
@@ -349,6 +363,6 @@ fn roles(frames: &Value) -> Vec<(u64, u64)> {
 }
 
 /// The kinds of a list of events.
-fn kinds(events: &Value) -> Vec<&str> {
+pub(super) fn kinds(events: &Value) -> Vec<&str> {
     list(events).iter().map(|event| event.as_object().unwrap().keys().next().unwrap().as_str()).collect()
 }

@@ -1,0 +1,36 @@
+//! The arguments of `node import`. Doc comments are the text of `--help`.
+
+use std::path::PathBuf;
+
+use clap::{Args, ValueEnum};
+
+/// What to import, and how.
+#[derive(Debug, Args)]
+pub struct ImportArgs {
+    /// File to import
+    #[arg(value_name = "FILE")]
+    pub file: PathBuf,
+    /// Format of the file
+    #[arg(long, value_name = "FORMAT")]
+    pub from: ImportFormat,
+    /// Time zone of the original's server: UTC, an offset like +02:00, or a name like Europe/Berlin
+    #[arg(long, required_if_eq("from", "original"), allow_hyphen_values = true)]
+    pub zone: Option<String>,
+    /// Check the file and show what would be imported, changed and omitted
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Do not ask for confirmation
+    #[arg(long)]
+    pub yes: bool,
+}
+
+/// Formats that can be imported.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum ImportFormat {
+    /// A file that `node export` has written
+    Samira,
+    /// A database of the original Python system
+    Original,
+    /// A Slack export, as a zip archive
+    Slack,
+}

@@ -1,0 +1,31 @@
+//! `/node.json`: public facts about this node, which a browser fetches from all nodes before it dials one.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::routing::get;
+use http::HeaderMap;
+use http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CONTENT_TYPE, ORIGIN};
+use serde_json::json;
+use tokio::sync::watch;
+
+use crate::raft::election::leader::Leadership;
+use crate::service::NodeNames;
+use crate::web::Site;
+
+/// Serves `/node.json`, whose keys are listed in docs/wire.md.
+pub(super) fn routes(site: watch::Receiver<Arc<Site>>, leadership: Leadership, names: NodeNames) -> Router {
+    let describe = move |request: HeaderMap| {
+        let site = site.borrow().clone();
+        let facts = json!({
+            "cluster": names.cluster,
+            "name": names.node,
+            "leader": leadership.leader_for_clients().is_some(),
+            "urls": site.urls,
+        });
+        // The guard has rejected every origin that is not the cluster's own.
+        let cors = request.get(ORIGIN).map(|origin| [(ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone())]);
+        std::future::ready(([(CONTENT_TYPE, "application/json")], cors, facts.to_string()))
+    };
+    Router::new().route("/node.json", get(describe))
+}

@@ -1,0 +1,51 @@
+//! The trust page, from which devices install the root of the web CA. It is also served over plain HTTP, because a
+//! device comes here before it trusts anything.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
+use tokio::sync::watch;
+
+use crate::trust::web_ca::sha256;
+use crate::web::Site;
+
+type Sites = watch::Receiver<Arc<Site>>;
+
+/// Routes for `/trust`, its two assets, and `/root.crt`.
+pub(super) fn routes(site: Sites) -> Router {
+    let asset = |kind, content: &'static str| get(move || async move { uncached(kind, content) });
+    Router::new()
+        .route("/trust", get(page))
+        .route("/trust/style.css", asset("text/css; charset=utf-8", include_str!("trust/style.css")))
+        .route("/trust/link.js", asset("text/javascript; charset=utf-8", include_str!("trust/link.js")))
+        .route("/root.crt", get(root))
+        .with_state(site)
+}
+
+/// The page, or a redirect to the client if there is no root to install. Browsers keep the fragment on a redirect.
+async fn page(State(site): State<Sites>) -> Response {
+    let site = site.borrow().clone();
+    let Some(root) = &site.root else { return Redirect::temporary(&format!("{}/", site.url)).into_response() };
+    let url = site.url.replace('&', "&amp;").replace('"', "&quot;").replace('<', "&lt;");
+    let fingerprint = sha256(root).replace(':', " ");
+    let html = include_str!("trust/index.html").replace("{{fingerprint}}", &fingerprint).replace("{{url}}", &url);
+    uncached("text/html; charset=utf-8", html)
+}
+
+/// The root in DER, which all systems read. As an attachment, iOS would save it instead of offering to install it.
+async fn root(State(site): State<Sites>) -> Response {
+    let Some(root) = site.borrow().root.as_deref().map(<[u8]>::to_vec) else {
+        return (StatusCode::NOT_FOUND, "This server has no root certificate to install.\n").into_response();
+    };
+    let name = [(CONTENT_DISPOSITION, "inline; filename=\"samira-root.crt\"")];
+    (name, uncached("application/x-x509-ca-cert", root)).into_response()
+}
+
+fn uncached(content_type: &'static str, body: impl IntoResponse) -> Response {
+    ([(CONTENT_TYPE, content_type), (CACHE_CONTROL, "no-cache")], body).into_response()
+}

@@ -1,0 +1,195 @@
+//! Output of `node account`, `node invite`, `node policy` and `node audit` for people.
+
+use crate::env::utc;
+use crate::operator::admin::LoggedOut;
+use crate::operator::qr;
+use crate::operator::report::moment;
+use crate::service::admin::protocol::{
+    Account, Accounts, AuditLog, Credentials, Invitation, Invitations, NewInvitation, PolicyChange, PolicyValue,
+    PolicyValues,
+};
+use crate::web::WebStatus;
+
+/// Aligns `rows` in columns.
+fn table<const N: usize>(rows: impl IntoIterator<Item = [String; N]>) -> String {
+    let rows: Vec<_> = rows.into_iter().collect();
+    let widths: [usize; N] = std::array::from_fn(|i| rows.iter().map(|row| row[i].chars().count()).max().unwrap_or(0));
+    let line = |row: &[String; N]| {
+        let cells: Vec<_> = row.iter().zip(widths).map(|(cell, width)| format!("{cell:width$}")).collect();
+        format!("{}\n", cells.join("  ").trim_end())
+    };
+    rows.iter().map(line).collect()
+}
+
+/// A number with its noun.
+fn count(number: u64, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+fn date(ms: u64) -> String {
+    utc(ms).format("%F").to_string()
+}
+
+fn kind(account: &Account) -> String {
+    let role = match account {
+        Account { admin: true, .. } => "administrator",
+        Account { bot: true, .. } => "bot",
+        _ => "user",
+    };
+    format!("{role}{}", if account.suspended { ", suspended" } else { "" })
+}
+
+/// Titles of the [`fields`] of an account.
+const TITLES: [&str; 6] = ["name", "role", "created", "last seen", "devices", "nickname"];
+
+fn fields(account: &Account) -> [String; 6] {
+    let (created, seen) = (date(account.created_ms), account.seen_ms.map_or_else(|| "-".to_owned(), date));
+    [account.account.clone(), kind(account), created, seen, account.devices.to_string(), account.nickname.clone()]
+}
+
+pub(super) fn accounts(Accounts { accounts, .. }: &Accounts) -> String {
+    if accounts.is_empty() {
+        return "No accounts.".to_owned();
+    }
+    table([TITLES.map(str::to_uppercase)].into_iter().chain(accounts.iter().map(fields)))
+}
+
+pub(super) fn account(account: &Account) -> String {
+    table(TITLES.into_iter().zip(fields(account)).map(|(title, field)| [title.to_owned(), field]))
+}
+
+pub(super) fn role(account: &Account) -> String {
+    format!("{} is {} administrator.", account.account, if account.admin { "an" } else { "not an" })
+}
+
+pub(super) fn suspension(Account { account, suspended, .. }: &Account) -> String {
+    match suspended {
+        true => format!("{account} is suspended: its devices are logged out, and it cannot log in."),
+        false => format!("{account} is not suspended, and can log in."),
+    }
+}
+
+pub(super) fn added(credentials: &Credentials) -> String {
+    format!("The account {} is created.\n{}", credentials.account, secret(credentials))
+}
+
+pub(super) fn reset(credentials: &Credentials) -> String {
+    let devices = if credentials.link.is_some() { "are logged out when the link is used" } else { "were logged out" };
+    format!("{}All devices of this account {devices}.", secret(credentials))
+}
+
+/// The link, password or token, if there is one.
+fn secret(Credentials { account, link, expires_ms, password, token }: &Credentials) -> String {
+    let shown = |what, secret| format!("{account} has a new {what}, which is shown only now:\n  {secret}\n");
+    match (link, password, token) {
+        (Some(link), ..) => {
+            let until = moment(expires_ms.unwrap_or_default());
+            format!("With this link {account} can choose a password, once, until {until}:\n{}", qr::with_link(&link.0))
+        }
+        (_, Some(password), _) => shown("password", &password.0),
+        (.., Some(token)) => shown("token", &token.0) + "The bot sends it in place of a password.\n",
+        _ => String::new(),
+    }
+}
+
+pub(super) fn deletion_warning(Account { account, .. }: &Account, with_messages: bool) -> String {
+    let messages = if with_messages { " Every message that it has sent is deleted for everybody." } else { "" };
+    format!(
+        "This deletes the account {account} on all servers and logs out its devices. Its owner loses access to all its \
+         conversations, unread messages included.{messages} This cannot be undone."
+    )
+}
+
+pub(super) fn deleted(Account { account, .. }: &Account, with_messages: bool) -> String {
+    let messages = if with_messages { "are being deleted" } else { "stay in the conversations of others" };
+    format!("The account {account} is deleted. Its messages {messages}.")
+}
+
+pub(super) fn logout_warning(devices: u64) -> String {
+    format!(
+        "This logs out all {devices} devices of all accounts. Everybody must enter their password again, and every \
+         microcontroller needs a new key. No message is deleted."
+    )
+}
+
+pub(super) fn logged_out(logged_out: &LoggedOut) -> String {
+    format!("Logged out {} devices. Ask everybody to log in and to change their password.", logged_out.devices)
+}
+
+pub(super) fn invited(NewInvitation { link, invitation }: &NewInvitation) -> String {
+    let Invitation { id, admin, uses, expires_ms, rooms, .. } = invitation;
+    let whom = if *admin { "the first administrator".to_owned() } else { count(*uses, "account") };
+    let rooms = if rooms.is_empty() { String::new() } else { format!("New accounts join {}. ", rooms.join(", ")) };
+    format!(
+        "This link creates {whom}, until {}. Open it in a browser or a Samira client:\n{}{rooms}The link is shown only now. Its id is {id}.",
+        moment(*expires_ms),
+        qr::with_link(&link.0)
+    )
+}
+
+/// Advice for a link with the mDNS name, which does not cross routers. Empty for other links.
+pub(super) fn mdns_fallback(status: &WebStatus) -> String {
+    match status.urls.first() {
+        Some(address) if status.url.contains(".local:") => {
+            format!("\nIn a browser that does not find that name, use {address} in place of {}.", status.url)
+        }
+        _ => String::new(),
+    }
+}
+
+fn purpose(invitation: &Invitation) -> String {
+    match &invitation.resets {
+        Some(account) => format!("password of {account}"),
+        None if invitation.admin => "first administrator".to_owned(),
+        None => "sign-up".to_owned(),
+    }
+}
+
+pub(super) fn invitations(Invitations { invitations, .. }: &Invitations) -> String {
+    if invitations.is_empty() {
+        return "No invitations.".to_owned();
+    }
+    let row = |it: &Invitation| {
+        let by = it.by.clone().unwrap_or_else(|| "an operator".to_owned());
+        [it.id.clone(), purpose(it), it.uses.to_string(), moment(it.expires_ms), by, it.rooms.join(", ")]
+    };
+    let titles = ["ID", "FOR", "USES LEFT", "EXPIRES", "MADE BY", "ROOMS"].map(str::to_owned);
+    table([titles].into_iter().chain(invitations.iter().map(row)))
+}
+
+pub(super) fn revoked(invitation: &Invitation) -> String {
+    format!("The link {} ({}) is revoked.", invitation.id, purpose(invitation))
+}
+
+/// Name of a setting, with its room if it has one.
+fn setting(PolicyValue { setting, room, .. }: &PolicyValue) -> String {
+    room.as_ref().map_or_else(|| setting.clone(), |room| format!("{setting} of {room}"))
+}
+
+pub(super) fn policy(PolicyValues { settings }: &PolicyValues) -> String {
+    let source = |it: &PolicyValue| if it.is_set { "" } else { "not set: this server's flag, or the default" };
+    table(settings.iter().map(|it| [setting(it), it.value.clone(), source(it).to_owned()]))
+}
+
+pub(super) fn retention_warning(new: &PolicyValue, messages: u64) -> String {
+    format!(
+        "With {} set to {}, all servers and devices permanently delete {} now, and others when they reach that age. Make a \
+         backup first.",
+        setting(new),
+        new.value,
+        count(messages, "message")
+    )
+}
+
+pub(super) fn policy_changed(PolicyChange { new, .. }: &PolicyChange) -> String {
+    format!("{} is {} on all servers.", setting(new), new.value)
+}
+
+/// Prints the oldest row first, as logs are read.
+pub(super) fn audit(AuditLog { entries, more }: &AuditLog) -> String {
+    if entries.is_empty() {
+        return "The audit log is empty.".to_owned();
+    }
+    let older = if *more { "There are older entries: raise --limit to see them.\n" } else { "" };
+    older.to_owned() + &table(entries.iter().rev().map(|row| [moment(row.time_ms), row.text.clone()]))
+}

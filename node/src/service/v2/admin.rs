@@ -1,0 +1,194 @@
+//! The reads of administration, and the lookup of invitation codes (docs/adr/0049). The writes need no code here,
+//! because apply authorizes them.
+
+use chat_state::features::admin::invitations::code_digest;
+use chat_state::features::retention::expired_before_ms;
+use wire::limits::{PEOPLE_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX, REPORT_REASON_BYTES_MAX, REPORT_TEXT_BYTES_MAX};
+use wire::names::Pattern;
+use wire::replication::command::{AdminRefusal, RoomRefusal};
+use wire::v2::admin::{Invitation, NodeHealth};
+use wire::v2::room::Role;
+use wire::v2::{Reply, reply, request};
+
+use super::rejection::Rejection;
+use super::render;
+use super::requester::{Done, Requester};
+use super::rooms::at_most;
+use crate::limits::AUTH_FAILURE_DELAY;
+use crate::raft::io::read::Freshness;
+use crate::service::backend::{Backend, Cluster, Health, Read};
+use crate::storage::query::admin::ListedInvitation;
+use crate::storage::query::{QueryError, StateReader};
+
+/// Accounts, invitations or audit rows in one reply. Each is about as long as a person or two.
+const ROWS_PER_REPLY_MAX: usize = PEOPLE_PER_REPLY_MAX;
+
+/// Reports in one reply, so that it is no longer than a page of messages.
+const REPORTS_PER_REPLY_MAX: usize = REPLY_CONTENT_BYTES_MAX / (REPORT_TEXT_BYTES_MAX + REPORT_REASON_BYTES_MAX);
+
+/// Cost of counting old messages, in small requests. Anybody can own a room, and the count reads all of it.
+const COUNT_UNITS: u32 = 10;
+
+/// A read that only administrators may make.
+#[derive(Debug)]
+pub(super) enum AdminJob {
+    Accounts { pattern: Pattern, skip: u64, limit: u64 },
+    Invitations { skip: u64 },
+    Reports(request::Before),
+    Audit(request::Before),
+    AllRooms { pattern: Pattern, skip: u64, count: usize },
+    Health,
+}
+
+/// SHA-256 of the code of an invitation or reset link. Requests are hashed at once, so no job holds a code.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct CodeDigest(pub(super) [u8; 32]);
+
+impl CodeDigest {
+    pub(super) fn of(code: &str) -> CodeDigest {
+        CodeDigest(code_digest(code))
+    }
+}
+
+/// Runs a read for an administrator. The role is checked in the same state as the read.
+///
+/// # Errors
+/// [`Rejection`] when the user is no administrator, or when the read fails.
+pub(super) async fn run<C: Cluster>(
+    backend: &Backend<C>,
+    job: AdminJob,
+    requester: Requester,
+) -> Result<Done, Rejection> {
+    let (user, now_ms, cluster) = (requester.who.user, backend.clock.unix_ms(), backend.cluster.clone());
+    let read = backend.read(requester.who, move |reader, stale| {
+        if !reader.is_admin(user)? {
+            return Ok(None);
+        }
+        Ok(Some(match job {
+            AdminJob::Accounts { pattern, skip, limit } => {
+                let (rows, total) = reader.accounts(pattern, skip, at_most(limit, ROWS_PER_REPLY_MAX))?;
+                let more = total > skip.saturating_add(rows.len() as u64);
+                let accounts = rows.iter().map(render::account_info).collect();
+                requester.reply(Reply::Accounts(reply::Accounts { accounts, total, more, stale }))
+            }
+            AdminJob::Invitations { skip } => {
+                let (rows, more) = reader.invitations(now_ms, skip, ROWS_PER_REPLY_MAX)?;
+                let invitations = rows.iter().map(render::invitation).collect();
+                requester.reply(Reply::Invitations(reply::Invitations { invitations, more, stale }))
+            }
+            AdminJob::Reports(request::Before { before, limit }) => {
+                let (rows, more) = reader.reports(before, at_most(limit, REPORTS_PER_REPLY_MAX))?;
+                let reports = rows.iter().map(render::report).collect();
+                requester.reply(Reply::Reports(reply::Reports { reports, more, stale }))
+            }
+            AdminJob::Audit(request::Before { before, limit }) => {
+                let (rows, more) = reader.audit_log(before, at_most(limit, ROWS_PER_REPLY_MAX))?;
+                let audit = rows.iter().map(render::audit_entry).collect();
+                requester.reply(Reply::Audit(reply::Audit { audit, more, stale }))
+            }
+            AdminJob::AllRooms { pattern, skip, count } => {
+                let (rooms, more) = reader.all_rooms(user, &pattern, skip, count)?;
+                requester.reply(Reply::Conversations(render::directory(&rooms, more, stale)))
+            }
+            AdminJob::Health => health(requester, &cluster.health(), stale),
+        }))
+    });
+    let Read { value: done, stale } = read.await?;
+    done.ok_or_else(|| needs_admin(stale))
+}
+
+fn health(requester: Requester, Health { members, warnings }: &Health, stale: bool) -> Done {
+    let nodes = members.iter().map(|member| NodeHealth {
+        name: &member.node.name,
+        address: &member.node.address,
+        leader: member.node.leader,
+        voter: member.is_voter,
+        online: member.is_reached,
+    });
+    requester.reply(Reply::Health(reply::Health { nodes: nodes.collect(), text: &warnings.join("\n"), stale }))
+}
+
+/// Refusal for a user who is no administrator. After a `stale` read the promotion may be missing here.
+fn needs_admin(stale: bool) -> Rejection {
+    if stale { Rejection::unconfirmed("you are an administrator") } else { Rejection::from(&AdminRefusal::NeedsAdmin) }
+}
+
+/// Answers `policy`.
+///
+/// # Errors
+/// [`Rejection`] when the request asks for a count and the user may not set that period, or when a read fails.
+pub(super) async fn policy<C: Cluster>(
+    backend: &Backend<C>,
+    request::Policy { days, conversation }: request::Policy,
+    requester: Requester,
+) -> Result<Done, Rejection> {
+    let (user, before_ms) = (requester.who.user, expired_before_ms(backend.clock.unix_ms(), days, 0));
+    if days != 0 {
+        backend.rate_limits.request(user, COUNT_UNITS)?;
+    }
+    let read = backend.read(requester.who, move |reader, stale| {
+        if days == 0 {
+            return Ok(Ok(0));
+        }
+        Ok(match retention_refusal(reader, user, conversation, stale)? {
+            Some(rejection) => Err(rejection),
+            None => Ok(reader.count_older(conversation, before_ms)?),
+        })
+    });
+    let Read { value: count, stale } = read.await?;
+    let policy = reply::Policy { count: count?, stale, ..backend.policy_in_effect().await? };
+    Ok(requester.reply(Reply::Policy(policy)))
+}
+
+/// The reason why `user` may not set the retention period of `room`, or of the cluster if that is 0.
+fn retention_refusal(reader: &StateReader, user: u64, room: u64, stale: bool) -> Result<Option<Rejection>, QueryError> {
+    let is_admin = reader.is_admin(user)?;
+    if room == 0 {
+        return Ok((!is_admin).then(|| needs_admin(stale)));
+    }
+    Ok(match reader.role_in_room(user, room)? {
+        Some(role) if is_admin || role == Role::Owner => None,
+        Some(role) if role.is_member() => Some(Rejection::from(&RoomRefusal::NeedsOwner)),
+        Some(_) | None => Some(Rejection::no_such_conversation(stale)),
+    })
+}
+
+/// Answers `invitation`, which needs no login. The reply has neither the rooms nor the uses that are left.
+///
+/// # Errors
+/// The errors of [`find_code`].
+pub(super) async fn invitation<C: Cluster>(
+    backend: &Backend<C>,
+    code: CodeDigest,
+    requester: Requester,
+) -> Result<Done, Rejection> {
+    let Read { value: found, stale } = find_code(backend, code, |_| true).await?;
+    let invitations = vec![Invitation { uses: 0, conversations: Vec::new(), ..render::invitation(&found) }];
+    Ok(requester.reply(Reply::Invitations(reply::Invitations { invitations, more: false, stale })))
+}
+
+/// Finds a valid invitation or reset link of the kind that `is_wanted` selects, without using it. Callers do so before
+/// they hash a password, so a wrong code costs neither a hash nor a log entry.
+///
+/// A wrong code is throttled like a wrong token: it is logged, and refused after [`AUTH_FAILURE_DELAY`]. Nobody can guess
+/// 128 bits, and a limit for each subnet would let one pupil lock out the class.
+///
+/// # Errors
+/// [`Rejection`] when there is none. Without a majority it is temporary, because this node may lack the entry.
+pub(super) async fn find_code<C: Cluster>(
+    backend: &Backend<C>,
+    CodeDigest(digest): CodeDigest,
+    is_wanted: fn(&ListedInvitation) -> bool,
+) -> Result<Read<ListedInvitation>, Rejection> {
+    let stale = backend.cluster.barrier().await == Freshness::Stale;
+    let now_ms = backend.clock.unix_ms();
+    match backend.queries.run(move |reader| reader.valid_invitation(&digest, now_ms)).await?.filter(is_wanted) {
+        Some(value) => Ok(Read { value, stale }),
+        None if stale => Err(Rejection::unconfirmed("this link is valid")),
+        None => {
+            backend.login_throttle.note_invalid_token(backend.origin.network);
+            tokio::time::sleep(AUTH_FAILURE_DELAY).await;
+            Err(Rejection::from(&AdminRefusal::BadInvitation))
+        }
+    }
+}

@@ -1,0 +1,261 @@
+//! `node import`: reads a file, shows what it will do, sends its batches, and creates reset links.
+
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader, Seek as _};
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
+
+use chat_state::admin::ImportProgress;
+use chat_state::features::Import;
+use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::state::Lookup as _;
+use data_encoding::BASE64;
+use serde::de::DeserializeOwned;
+use sha2::{Digest as _, Sha256};
+use wire::v2::admin::Setting;
+
+use super::dataset::{Conversation, Dataset, Malformed};
+use super::plan::{DatasetKeys, Plan, assign_names};
+use super::readers::{original, samira, slack};
+use super::report::{Imported, ProgressBar, ResetLink};
+use crate::config::transfer::{ImportArgs, ImportFormat};
+use crate::env::{Clock, Entropy};
+use crate::operator::admin::{self, AskError, Barrier, Request};
+use crate::operator::confirm::{self, Declined};
+use crate::os::terminal;
+use crate::service::admin::import::BatchAnswer;
+use crate::service::admin::protocol::{Action, Credentials, Secret};
+use crate::service::hash_password;
+use crate::storage::query::{QueryError, StateReader};
+
+/// How long a request is retried. It covers a failover, and the restart of a server that a majority needs.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Backoff before a retry.
+const RETRY_BACKOFF: Duration = Duration::from_millis(250);
+
+/// Validity of a reset link in seconds. People need longer to learn of a migration than of a reset that they asked for.
+const RESET_VALID_S: u64 = 30 * 24 * 60 * 60;
+
+/// Reasons why an import has failed.
+#[derive(Debug, thiserror::Error)]
+pub enum ImportError {
+    /// The file is unreadable or malformed.
+    #[error("nothing was imported from {}: {reason}", file.display())]
+    Rejected {
+        /// The file that was given.
+        file: PathBuf,
+        /// The reason, with the line or entry. It is sanitized for a terminal.
+        reason: String,
+    },
+    /// The node did not answer before anything was written.
+    #[error(transparent)]
+    Ask(#[from] AskError),
+    /// The operator did not confirm.
+    #[error(transparent)]
+    Declined(#[from] Declined),
+    /// The state cannot be read.
+    #[error(transparent)]
+    Query(#[from] QueryError),
+    /// The import has stopped, perhaps after some writes.
+    #[error("the import has stopped: {0}. Run the same command again, on any server, to resume it")]
+    Stopped(String),
+}
+
+/// Imports a file through the node that runs on `directory`, whose database is `state`.
+///
+/// # Errors
+/// See [`ImportError`].
+pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<Imported, ImportError> {
+    let rejected = |Malformed(reason)| ImportError::Rejected {
+        file: args.file.clone(),
+        reason: terminal::sanitize_fields(&reason),
+    };
+    let (digest, mut data) = read(args).map_err(rejected)?;
+    let target = Target { directory, state, digest };
+    let earlier = target.progress()?;
+    assign_names(&mut data, state, earlier)?;
+    let keys = DatasetKeys::of(&data);
+    let items = check(&Plan::new(&data, &keys), earlier).map_err(rejected)?;
+
+    let had_accounts = earlier.map_or_else(|| state.has_accounts(), |earlier| Ok(earlier.had_accounts))?;
+    let resumed_at_percent = earlier.map(|earlier| earlier.position * 100 / items);
+    let mut report = Imported { dry_run: args.dry_run, resumed_at_percent, ..describe(&mut data, had_accounts) };
+    if args.dry_run {
+        return Ok(report);
+    }
+    confirm::ask(&terminal::sanitize_fields(&report).preview(), args.yes)?;
+
+    if earlier.is_none_or(|earlier| earlier.position < items) {
+        hash_passwords(&mut data)?;
+    }
+    let stopped = |error| match error {
+        ImportError::Ask(error) => ImportError::Stopped(error.to_string()),
+        other => other,
+    };
+    let finished = target.send(&Plan::new(&data, &keys)).map_err(stopped)?;
+    report.reset_links = target.reset_links(finished).map_err(stopped)?;
+    Ok(report)
+}
+
+/// The SHA-256 and the content of the file.
+fn read(args: &ImportArgs) -> Result<([u8; 32], Dataset), Malformed> {
+    let (digest, input) = open(&args.file).map_err(|error| Malformed(error.to_string()))?;
+    let now_ms = Clock::system().unix_ms();
+    let data = match (args.from, &args.zone) {
+        (ImportFormat::Samira, None) => samira::read(input, now_ms),
+        (ImportFormat::Slack, None) => slack::read(input, now_ms),
+        (ImportFormat::Samira | ImportFormat::Slack, Some(_)) => {
+            Err(Malformed("--zone is only for --from original".into()))
+        }
+        (ImportFormat::Original, zone) => match zone.as_deref().and_then(original::parse_zone) {
+            Some(zone) => original::read(&args.file, &zone, now_ms),
+            None => Err(Malformed("--zone must be UTC, an offset like +02:00, or a zone like Europe/Berlin".into())),
+        },
+    };
+    Ok((digest, data?))
+}
+
+/// Opens a file, and computes its SHA-256.
+fn open(path: &Path) -> io::Result<([u8; 32], BufReader<File>)> {
+    if !path.metadata()?.is_file() {
+        return Err(io::Error::other("it is read twice, so it must be a regular file"));
+    }
+    let (mut input, mut hasher) = (BufReader::new(File::open(path)?), Sha256::new());
+    while let bytes @ [_, ..] = input.fill_buf()? {
+        hasher.update(bytes);
+        let length = bytes.len();
+        input.consume(length);
+    }
+    input.rewind()?;
+    Ok((hasher.finalize().into(), input))
+}
+
+/// Checks all items as the op will, and returns their number.
+fn check(plan: &Plan<'_>, earlier: Option<ImportProgress>) -> Result<u64, Malformed> {
+    if let Some(position) = plan.items(0).position(|item| !item.validate()) {
+        return Err(Malformed::at(format_args!("record {position}"), "it exceeds a limit"));
+    }
+    if earlier.is_some_and(|earlier| earlier.items != plan.len()) {
+        return Err(Malformed("its import was begun by another release; use that release to resume it".into()));
+    }
+    Ok(plan.len())
+}
+
+/// The part of the report that depends on the file. It takes the changes out of `data`.
+fn describe(data: &mut Dataset, had_accounts: bool) -> Imported {
+    let mut changes = std::mem::take(&mut data.changes);
+    let mut policy = Vec::new();
+    for (&setting, &value) in &data.policy {
+        let named = match data.conversation(value) {
+            Some(Conversation::Room(room)) if setting == Setting::DefaultRoom => Some(&*room.name),
+            _ => setting.named_values().iter().find(|named| named.1 == value).map(|named| named.0),
+        };
+        let shown = format!("{} = {}", setting.name(), named.unwrap_or(&value.to_string()));
+        if had_accounts {
+            changes.note("Policy omitted, because this cluster has accounts; see `node policy set`", shown);
+        } else {
+            policy.push(shown);
+        }
+    }
+    let admins = data.people.iter().filter(|person| person.admin && !person.bot && person.deleted_ms.is_none());
+    let administrators = admins.map(|person| person.name.clone()).collect();
+    Imported { counts: data.counts(), administrators, policy, changes, ..Imported::default() }
+}
+
+/// Hashes in this process, so that the node's password thread stays free for logins.
+fn hash_passwords(data: &mut Dataset) -> Result<(), ImportError> {
+    let total = data.passwords.len() as u64;
+    let bar = ProgressBar::new("Hashing passwords", total);
+    for (number, person) in (1..).zip(&mut data.people) {
+        if let Some(password) = data.passwords.remove(&number) {
+            let hash = hash_password(Entropy::system(), &password);
+            person.password_hash =
+                Some(hash.ok_or_else(|| ImportError::Stopped("a password cannot be hashed".into()))?);
+            bar.set(total - data.passwords.len() as u64);
+        }
+    }
+    Ok(())
+}
+
+/// The cluster into which one file is imported.
+struct Target<'a> {
+    directory: &'a Path,
+    state: &'a StateReader,
+    digest: [u8; 32],
+}
+
+/// Repeats an idempotent request while the node answers with an error, for up to [`RETRY_TIMEOUT`].
+fn retry<T>(mut attempt: impl FnMut() -> Result<T, AskError>) -> Result<T, AskError> {
+    let clock = Clock::system();
+    let deadline = clock.monotonic() + RETRY_TIMEOUT;
+    loop {
+        match attempt() {
+            Err(AskError::Refused(_) | AskError::Silent { .. }) if clock.monotonic() < deadline => {
+                thread::sleep(RETRY_BACKOFF)
+            }
+            answer => return answer,
+        }
+    }
+}
+
+impl Target<'_> {
+    fn ask<T: DeserializeOwned>(&self, request: &Request) -> Result<T, AskError> {
+        retry(|| admin::ask(self.directory, request))
+    }
+
+    /// The progress of the import after a read barrier.
+    fn progress(&self) -> Result<Option<ImportProgress>, ImportError> {
+        retry(|| match admin::ask(self.directory, &Request::Barrier)? {
+            Barrier { is_current: true } => Ok(()),
+            Barrier { is_current: false } => {
+                Err(AskError::Refused("this server has no majority: see `node status`".into()))
+            }
+        })?;
+        Ok(self.state.import(&self.digest)?)
+    }
+
+    /// Sends all items that the state lacks, and returns the finished import.
+    fn send(&self, plan: &Plan<'_>) -> Result<ImportProgress, ImportError> {
+        let bar = ProgressBar::new("Importing", plan.len());
+        let (mut began_at, mut refused) = (None, None);
+        // A batch that stops at a conflict succeeds. Only the state tells how far it got, and only a batch that begins
+        // there is refused for the true reason.
+        loop {
+            let mut position = match self.progress()? {
+                Some(progress) if progress.position == progress.items => return Ok(progress),
+                progress => progress.map_or(0, |progress| progress.position),
+            };
+            if began_at.replace(position) == Some(position) {
+                return Err(ImportError::Stopped(refused.unwrap_or_else(|| "it makes no progress".into())));
+            }
+            refused = None;
+            while position < plan.len() && refused.is_none() {
+                bar.set(position);
+                let op = Import { digest: self.digest, position, items: plan.batch(position) };
+                let batch = Secret(BASE64.encode(&postcard::to_allocvec(&op).expect("ops always encode")));
+                refused = self.ask::<BatchAnswer>(&Request::Import { batch })?.refused;
+                position += op.items.len() as u64;
+            }
+        }
+    }
+
+    /// Creates a reset link for each imported person who may log in, and has no password.
+    fn reset_links(&self, import: ImportProgress) -> Result<Vec<ResetLink>, ImportError> {
+        let (bar, mut links) = (ProgressBar::new("Creating reset links", import.people), Vec::new());
+        for number in 1..=import.people {
+            let user = import.user(number).map_or(Ok(None), |id| self.state.user(id))?;
+            let Some(user) = user.filter(|user| user.live && !user.flags.bot && !user.flags.suspended) else {
+                continue;
+            };
+            if self.state.account(&user.name)?.is_some_and(|account| account.password_hash == TOKEN_PREFIX) {
+                let reset = Action::Reset { account: user.name.clone(), valid_s: RESET_VALID_S };
+                let Credentials { account, link, .. } = self.ask(&Request::Manage(reset))?;
+                links.extend(link.map(|Secret(link)| ResetLink { account, link }));
+                bar.set(number);
+            }
+        }
+        Ok(links)
+    }
+}

@@ -1,0 +1,228 @@
+//! Turns a dataset into the items of the import op. Their order and number depend only on the file, so a position
+//! means the same to every run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chat_state::admin::ImportProgress;
+use chat_state::features::Signup;
+use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::features::import::{ITEMS_MAX, Item};
+use chat_state::features::rooms::settings::Settings;
+use chat_state::state::{Lookup, NameKeys};
+use postcard::ser_flavors::Size;
+use wire::limits::{NAME_CHARS_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_DEFAULT};
+use wire::names::{Keys, found_by, search_key};
+
+use super::dataset::{Author, Conversation, Dataset, Member, printable};
+
+/// Encoded size at which a batch ends. With one more message it is still well below [`wire::limits::RUN_BYTES_MAX`].
+const BATCH_BYTES: usize = 192 << 10;
+
+/// Renames the people whose names are taken. An import never merges accounts: whoever had signed up under a name would
+/// get the private messages of its owner in the file.
+///
+/// People whom an earlier run has created keep the names that they got then.
+pub(super) fn assign_names<L: Lookup>(
+    data: &mut Dataset,
+    state: &L,
+    earlier: Option<ImportProgress>,
+) -> Result<(), L::Error> {
+    let since_ms = data.now_ms.saturating_sub(NAME_RESERVATION_MS);
+    let is_taken = |name: &str| {
+        let Keys { fold, skeleton, .. } = &Keys::of(name);
+        let mut holders = state.users_colliding(name, (fold, skeleton), since_ms)?;
+        holders.retain(|&user| earlier.is_none_or(|earlier| !earlier.has_user(user)));
+        Ok(!holders.is_empty() || state.user_named(name)?.is_some())
+    };
+    let mut folds: BTreeSet<String> = data.people.iter().map(|person| found_by(&person.name)).collect();
+    let (mut live, mut suffixes) = (BTreeSet::new(), BTreeMap::new());
+    for (number, person) in (1..).zip(&mut data.people) {
+        let created = earlier.and_then(|earlier| earlier.user(number)).map_or(Ok(None), |user| state.user(user))?;
+        let mut name = created.as_ref().map_or(&person.name, |account| &account.name).clone();
+        if created.is_none() && (live.contains(&name) || is_taken(&name)?) {
+            let suffix = suffixes.entry(name.clone()).or_insert(1u64);
+            loop {
+                *suffix += 1;
+                name = format!("{}-{suffix}", printable(&person.name, NAME_CHARS_MAX - 1 - suffix.to_string().len()));
+                if folds.insert(found_by(&name)) && !is_taken(&name)? {
+                    break;
+                }
+            }
+        }
+        if name != person.name {
+            data.changes.note("User names changed, because they are taken", format_args!("{} to {name}", person.name));
+            person.name = name;
+        }
+        if person.deleted_ms.is_none() {
+            live.insert(person.name.clone());
+        }
+    }
+    Ok(())
+}
+
+/// The search and lookup keys of a dataset's names, which its items borrow.
+pub(super) struct DatasetKeys {
+    /// Keys of each person's name, and the search key of the nickname.
+    people: Vec<(Keys, String)>,
+    /// Search key of each conversation's name.
+    rooms: Vec<String>,
+}
+
+impl DatasetKeys {
+    pub(super) fn of(data: &Dataset) -> DatasetKeys {
+        let people = data.people.iter().map(|person| (Keys::of(&person.name), search_key(&person.nickname)));
+        let rooms = data.conversations.iter().map(|conversation| match conversation {
+            Conversation::Room(room) => search_key(&room.name),
+            Conversation::Direct { .. } => String::new(),
+        });
+        DatasetKeys { people: people.collect(), rooms: rooms.collect() }
+    }
+}
+
+/// All items of an import. Those of messages are made on demand, because an item is larger than most texts.
+pub(super) struct Plan<'d> {
+    data: &'d Dataset,
+    before: Vec<Item<'d>>,
+    after: Vec<Item<'d>>,
+}
+
+impl<'d> Plan<'d> {
+    pub(super) fn new(data: &'d Dataset, keys: &'d DatasetKeys) -> Plan<'d> {
+        let (mut before, mut after, mut activations) = (Vec::new(), Vec::new(), Vec::new());
+        for ((person, line), (keys, nickname_search)) in (1..).zip(&data.people).zip(&keys.people) {
+            let keys = NameKeys { fold: &keys.fold, skeleton: &keys.skeleton, search: &keys.search };
+            let names =
+                Signup { username: &line.name, keys, nickname: &line.nickname, nickname_search, password_hash: "" };
+            let (view_limit, created_ms) = (line.view_limit.unwrap_or(VIEW_LIMIT_DEFAULT), line.created_ms);
+            before.push(Item::Person {
+                person,
+                names,
+                view_limit,
+                bot: line.bot,
+                created_ms,
+                deleted_ms: line.deleted_ms,
+            });
+            if line.deleted_ms.is_none() {
+                let password_hash = line.password_hash.as_deref().unwrap_or(TOKEN_PREFIX);
+                let (admin, suspended, reset_ms) = (line.admin, line.suspended, line.reset_ms);
+                activations.push(Item::Activate { person, password_hash, admin, suspended, reset_ms });
+            }
+        }
+        after.extend(data.members.iter().map(|member| {
+            let &Member { conversation, person, role, floor, read, delivered, pinned } = member;
+            Item::Member { conversation, person, role, floor, read, delivered, pinned }
+        }));
+        after.extend(data.blocks.iter().map(|&(person, blocked)| Item::Block { person, blocked }));
+        for ((conversation, found), search) in (1..).zip(&data.conversations).zip(&keys.rooms) {
+            match *found {
+                Conversation::Direct { people, created_ms } => {
+                    before.push(Item::Direct { conversation, people, created_ms })
+                }
+                Conversation::Room(ref room) => {
+                    let settings = Settings {
+                        name: &room.name,
+                        search,
+                        topic: &room.topic,
+                        public: room.public,
+                        history: room.history_from.is_some(),
+                        announce: room.announce,
+                        archived: room.archived,
+                    };
+                    before.push(Item::Room { conversation, settings });
+                    let (history_from, days) = (room.history_from.unwrap_or(0), room.days);
+                    after.push(Item::Publish { conversation, settings, history_from, days });
+                }
+            }
+        }
+        after.extend(data.policy.iter().map(|(&setting, &value)| Item::Policy { setting, value }));
+        after.append(&mut activations);
+        let items = (1 + before.len() + data.messages.len() + after.len()) as u64;
+        let (people, conversations) = (data.people.len() as u64, data.conversations.len() as u64);
+        before.insert(0, Item::Begin { people, conversations, items });
+        Plan { data, before, after }
+    }
+
+    /// Number of items.
+    pub(super) fn len(&self) -> u64 {
+        (self.before.len() + self.data.messages.len() + self.after.len()) as u64
+    }
+
+    /// The items from this position on.
+    pub(super) fn items(&self, position: u64) -> impl Iterator<Item = Item<'d>> {
+        (position as usize..).map_while(|index| {
+            let Some(index) = index.checked_sub(self.before.len()) else { return Some(self.before[index]) };
+            let Some(message) = self.data.messages.get(index) else {
+                return self.after.get(index - self.data.messages.len()).copied();
+            };
+            let (conversation, time_ms, text) =
+                (message.conversation, message.time_ms, &self.data.texts[message.text.clone()]);
+            Some(match message.author {
+                Author::Person(person) => Item::Message { conversation, person, time_ms, text },
+                Author::Notice(ref notice) => Item::Notice { conversation, notice: **notice, time_ms, text },
+            })
+        })
+    }
+
+    /// The items of the batch that begins at this position.
+    pub(super) fn batch(&self, position: u64) -> Vec<Item<'d>> {
+        let mut bytes = 0;
+        let fits = |item: &Item<'_>| {
+            let has_space = bytes < BATCH_BYTES;
+            bytes += postcard::serialize_with_flavor(item, Size::default()).expect("items always encode");
+            has_space
+        };
+        self.items(position).take(ITEMS_MAX).take_while(fits).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chat_state::features::Import;
+    use chat_state::op::EncodedOp;
+    use wire::limits::{MESSAGE_TEXT_BYTES_MAX, RUN_BYTES_MAX};
+    use wire::replication::command::Outcome;
+
+    use super::*;
+    use crate::storage::machine::state::StateDb;
+    use crate::storage::query::StateReader;
+    use crate::storage::query::transfer::PersonLine;
+    use crate::storage::testing::{Machine, START_MS, as_operator};
+
+    fn people(names: &[&str]) -> Dataset {
+        let mut data = Dataset::new(START_MS);
+        for &name in names {
+            data.add_person(PersonLine { name: name.into(), ..PersonLine::default() });
+        }
+        data
+    }
+
+    #[test]
+    fn taken_names_get_a_suffix_that_a_later_run_keeps() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("state.db");
+        let (mut machine, reader) = (Machine::on(StateDb::open(&path).unwrap()), StateReader::open(&path).unwrap());
+        machine.add_account("Ann");
+        for _run in 0..2 {
+            let mut data = people(&["ann", "ann-2", "Bob", "bob", "bob"]);
+            assign_names(&mut data, &reader, reader.import(&[1; 32]).unwrap()).unwrap();
+            assert_eq!(data.changed("taken"), ["ann to ann-3", "bob to bob-2"]);
+            let keys = DatasetKeys::of(&data);
+            let plan = Plan::new(&data, &keys);
+            let op = EncodedOp::new(&Import { digest: [1; 32], position: 0, items: plan.batch(0) });
+            assert_eq!(machine.apply(as_operator(0, op)), Outcome::Done);
+            assert_eq!(reader.import(&[1; 32]).unwrap().unwrap().position, plan.len());
+        }
+    }
+
+    #[test]
+    fn batches_of_long_messages_fit_a_run() {
+        let mut data = people(&["ann"]);
+        for _ in 0..20 {
+            data.add_message(1, Author::Person(1), 0, &"x".repeat(MESSAGE_TEXT_BYTES_MAX), "");
+        }
+        let keys = DatasetKeys::of(&data);
+        let items = Plan::new(&data, &keys).batch(2);
+        assert_eq!(items.len(), 3);
+        assert!(EncodedOp::new(&Import { digest: [1; 32], position: 2, items }).raw().bytes.len() < RUN_BYTES_MAX);
+    }
+}

@@ -1,0 +1,201 @@
+//! Reads a database of the original system.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use tz::{DateTime, TimeZone};
+use wire::limits::VIEW_LIMIT_MAX;
+use wire::v2::room::Role;
+use zeroize::Zeroizing;
+
+use crate::service::is_digest;
+use crate::storage::original::{OriginalDb, OriginalError, User};
+use crate::storage::query::transfer::PersonLine;
+use crate::transfer::dataset::{Author, Conversation, Dataset, Malformed, Member};
+
+impl From<OriginalError> for Malformed {
+    fn from(error: OriginalError) -> Malformed {
+        Malformed(error.to_string())
+    }
+}
+
+/// Parses `UTC`, an offset such as `+02:00`, or the name of a zone in the system's database.
+pub(in crate::transfer) fn parse_zone(name: &str) -> Option<TimeZone> {
+    if name == "UTC" {
+        return Some(TimeZone::utc());
+    }
+    let Some(offset) = name.strip_prefix(['+', '-']) else {
+        // The colon excludes POSIX rules, in which `UTC+2` is two hours behind.
+        return TimeZone::from_posix_tz(&format!(":{name}")).ok();
+    };
+    let (hours, minutes) = offset.split_once(':')?;
+    let (hours, minutes) = (hours.parse::<u8>().ok()?, minutes.parse::<u8>().ok()?);
+    let seconds = (i32::from(hours) * 60 + i32::from(minutes)) * 60;
+    TimeZone::fixed(if name.starts_with('-') { -seconds } else { seconds }).ok().filter(|_| hours < 24 && minutes < 60)
+}
+
+/// Converts a local time such as `2026-11-22T12:07:55.726108`. In the hour that autumn repeats, it takes the first.
+fn parse_time_ms(timestamp: &str, zone: &TimeZone) -> Option<u64> {
+    let (whole, fraction) = timestamp.split_once('.').unwrap_or((timestamp, "0"));
+    let (year, rest) = whole.split_once('-')?;
+    let fields: Vec<u8> = rest.split(['-', 'T', ' ', ':']).map(|field| field.parse().ok()).collect::<Option<_>>()?;
+    let [month, day, hour, minute, second] = fields.try_into().ok()?;
+    let year = year.parse::<u16>().ok()?.into();
+    let time = DateTime::find(year, month, day, hour, minute, second, 0, zone.as_ref()).ok()?.earliest()?;
+    Some(u64::try_from(time.unix_time()).ok()? * 1000 + super::fraction_ms(fraction)?)
+}
+
+/// Reads the database, whose times are local to `zone`.
+pub(in crate::transfer) fn read(path: &Path, zone: &TimeZone, now_ms: u64) -> Result<Dataset, Malformed> {
+    let (database, mut data) = (OriginalDb::open(path)?, Dataset::new(now_ms));
+    let mut by_key = BTreeMap::new();
+    for user in database.users()? {
+        let (key, is_exact) = (user.key.clone(), user.key == user.name);
+        let person = add_user(&mut data, user);
+        // The original shows the messages of `7` to `007` too. They go to the exact name, or else to the older account.
+        let first = by_key.entry(key).or_insert(person);
+        if *first != person {
+            let other = if is_exact { std::mem::replace(first, person) } else { person };
+            let name = |person| data.person(person).map_or("", |found| &found.name);
+            let place = format!("{} to {}", name(other), name(*first));
+            data.changes.note("Messages assigned to another account, whose name is the same number", place);
+        }
+    }
+
+    // Messages of each conversation so far, and how many of them come before a person's first unread one.
+    let (mut lengths, mut read) = (BTreeMap::<u64, u64>::new(), BTreeMap::new());
+    database.messages(|message| {
+        let place = format_args!("message {}", message.id);
+        let time_ms = parse_time_ms(&message.timestamp, zone);
+        let time_ms = time_ms.ok_or_else(|| Malformed::at(place, "its timestamp is not a local time in ISO 8601"))?;
+        let [sender, receiver] = message.people.each_ref().map(|key| match by_key.get(key) {
+            Some(&person) => person,
+            None => *by_key.entry(key.clone()).or_insert(data.add_former_person(key)),
+        });
+        let conversation = data.direct([sender, receiver], time_ms);
+        if data.add_message(conversation, Author::Person(sender), time_ms, &message.text, place) {
+            let length = lengths.entry(conversation).or_default();
+            if !message.is_read && sender != receiver {
+                read.entry((conversation, receiver)).or_insert(*length);
+            }
+            *length += 1;
+        }
+        Ok::<_, Malformed>(())
+    })?;
+
+    for (conversation, direct) in (1..).zip(&data.conversations) {
+        let &Conversation::Direct { people: [one, other], .. } = direct else { continue };
+        for person in [Some(one), (one != other).then_some(other)].into_iter().flatten() {
+            let read = read.get(&(conversation, person)).copied().unwrap_or(u64::MAX);
+            data.members.push(Member {
+                read,
+                delivered: read,
+                ..Member::up_to_date(conversation, person, Role::Member)
+            });
+        }
+    }
+    Ok(data)
+}
+
+fn add_user(data: &mut Dataset, user: User) -> u64 {
+    let User { name, nickname, password, view_limit: stored_limit, .. } = user;
+    let (password, view_limit) = (Zeroizing::new(password), stored_limit.parse().ok());
+    let view_limit = view_limit.filter(|limit| (1..=VIEW_LIMIT_MAX).contains(limit));
+    if view_limit.is_none() && !stored_limit.is_empty() {
+        data.changes.note("Invalid view limits replaced by the default", &name);
+    }
+    if !is_digest(&password) {
+        data.changes.note("Passwords omitted, because no client can send them", &name);
+    }
+    let person =
+        data.add_person(PersonLine { name, nickname, view_limit, created_ms: data.now_ms, ..PersonLine::default() });
+    if is_digest(&password) {
+        data.passwords.insert(person, password);
+    }
+    person
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::storage::testing::tamper;
+
+    const NOW_MS: u64 = 1_800_000_000_000;
+
+    /// Reads a database with these further statements, after `damage` has changed its bytes.
+    fn read_with(statements: &str, damage: fn(&mut Vec<u8>)) -> Result<Dataset, Malformed> {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("chat_app.db");
+        let password = "ab".repeat(32);
+        let base = format!(
+            "CREATE TABLE users (id INTEGER PRIMARY KEY, username TEXT UNIQUE, nickname TEXT, password TEXT);
+             CREATE TABLE userconfig (username TEXT UNIQUE, msg_view_limit INTEGER);
+             CREATE TABLE messages (id INTEGER PRIMARY KEY, sender_id INTEGER, receiver_id INTEGER, content TEXT,
+                                    timestamp TEXT, read INTEGER);
+             INSERT INTO users VALUES (1, 'Ann', 'A', '{password}'), (2, 'ann', 'a', 'clear'), (4, '007', 'B', '{password}');
+             INSERT INTO userconfig VALUES ('Ann', '12'), ('ann', 'abc'), ('gone', 3);"
+        );
+        tamper(&path, &format!("{base}{statements}"));
+        let mut bytes = std::fs::read(&path).unwrap();
+        damage(&mut bytes);
+        std::fs::write(&path, bytes).unwrap();
+        read(&path, &parse_zone("+02:00").unwrap(), NOW_MS)
+    }
+
+    #[test]
+    fn reads_numeric_names_deleted_authors_and_unread_messages() {
+        let messages = "INSERT INTO messages VALUES
+            (1, '007', 'Ann', 'second', '2026-01-01T02:00:01.250000', 0),
+            (2, 'Ann', '007', 'first', '2026-01-01T02:00:00', 1),
+            (3, 'gone', 'ann', CAST(x'610062' AS TEXT), '2026-01-01T02:00:02', 1),
+            (4, 'ann', 'ann', 'note', '2026-01-01T02:00:03', 0)";
+        let data = read_with(messages, |_| {}).unwrap();
+        assert_eq!(data.transcript(), ["1 Ann: first", "1 007: second", "2 gone: a\u{fffd}b", "3 ann: note"]);
+        assert_eq!(data.messages[1].time_ms, 1_767_225_601_250);
+        let unread: Vec<_> = data.members.iter().filter(|member| member.read != u64::MAX).collect();
+        assert!(matches!(unread[..], [Member { conversation: 1, person: 1, read: 1, .. }]), "{unread:?}");
+        assert_eq!(data.members.len(), 5);
+        assert_eq!(
+            data.people.iter().map(|person| person.view_limit).collect::<Vec<_>>(),
+            [Some(12), None, None, None]
+        );
+        assert_eq!(
+            (data.passwords.keys().collect::<Vec<_>>(), data.people[3].deleted_ms),
+            (vec![&1, &3], Some(NOW_MS))
+        );
+        let changes = ["Passwords", "view limits", "deleted accounts", "control"].map(|kind| data.changed(kind));
+        assert_eq!(changes, [["ann"], ["ann"], ["gone"], ["message 3"]]);
+    }
+
+    #[test]
+    fn exact_name_gets_the_messages_of_an_ambiguous_number() {
+        let rows = "INSERT INTO users VALUES (5, '7', 'C', '');
+                    INSERT INTO messages VALUES (1, '007', 'Ann', 'hi', '2026-01-01T02:00:00', 0)";
+        let data = read_with(rows, |_| {}).unwrap();
+        assert_eq!((data.transcript(), data.changed("same number")), (vec!["1 7: hi".to_owned()], vec!["007 to 7"]));
+    }
+
+    #[test]
+    fn damaged_databases_are_rejected() {
+        let error = |statements, damage| read_with(statements, damage).err().expect("it is rejected").0;
+        let bad_time = "INSERT INTO messages VALUES (9, 'Ann', 'ann', 'hi', '2026-02-30T00:00:00', 0)";
+        assert!(error(bad_time, |_| {}).starts_with("message 9: its timestamp"));
+        assert!(error("DROP TABLE messages; CREATE VIEW messages AS SELECT 1", |_| {}).contains("no table messages"));
+        assert!(error("", |bytes| bytes.truncate(bytes.len() - 4096)).contains("damaged"));
+        assert!(error("", |bytes| bytes.fill(b'x')).contains("not a database"));
+    }
+
+    #[test]
+    fn local_times_follow_daylight_saving_time() {
+        let berlin = TimeZone::from_posix_tz("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
+        let utc = |time| parse_time_ms(time, &TimeZone::utc()).unwrap();
+        assert_eq!(parse_time_ms("2026-01-01T12:00:00", &berlin), Some(utc("2026-01-01T11:00:00")));
+        assert_eq!(parse_time_ms("2026-07-01T12:00:00", &berlin), Some(utc("2026-07-01T10:00:00")));
+        assert_eq!(parse_time_ms("2026-10-25T02:30:00", &berlin), Some(utc("2026-10-25T00:30:00")));
+        assert_eq!(
+            parse_time_ms("2026-01-01T00:00:00", &parse_zone("-05:30").unwrap()),
+            Some(utc("2026-01-01T05:30:00"))
+        );
+        assert!(["UTC+2", "+2", "+24:00", "Nowhere/City"].map(parse_zone).iter().all(Option::is_none));
+    }
+}

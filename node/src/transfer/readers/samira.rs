@@ -1,0 +1,218 @@
+//! Reads what `node export` has written.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{BufRead, Read as _};
+
+use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::features::import::TIME_MS_MAX;
+use chat_state::room::Notice;
+use wire::limits::{BLOCKS_PER_USER_MAX, MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
+use wire::v2::admin::Setting;
+use wire::v2::room::{Act, Role};
+
+use crate::storage::query::transfer::{FORMAT_VERSION, Line, MemberLine, PersonLine, ROLES};
+use crate::transfer::dataset::{Author, Conversation, Dataset, Malformed, Member};
+
+/// Longest line in bytes. JSON takes up to six for one byte of text.
+const LINE_BYTES_MAX: u64 = 7 * MESSAGE_TEXT_BYTES_MAX as u64;
+
+/// Reads an export.
+pub(in crate::transfer) fn read(mut input: impl BufRead, now_ms: u64) -> Result<Dataset, Malformed> {
+    let mut reader = Reader { data: Dataset::new(now_ms), ..Reader::default() };
+    let mut bytes = Vec::new();
+    loop {
+        bytes.clear();
+        reader.number += 1;
+        let result = match input.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes) {
+            Ok(0) if reader.has_ended => return Ok(reader.data),
+            Ok(0) => Err("the file is truncated: it lacks the line of type `end`".to_owned()),
+            Ok(length) if length as u64 == LINE_BYTES_MAX => Err("the line is too long".to_owned()),
+            Ok(_) => parse(&bytes).and_then(|line| reader.add(line)),
+            Err(error) => Err(error.to_string()),
+        };
+        result.map_err(|reason| Malformed::at(format_args!("line {}", reader.number), reason))?;
+    }
+}
+
+fn parse(line: &[u8]) -> Result<Line, String> {
+    serde_json::from_slice(line.trim_ascii_end())
+        .map_err(|error| error.to_string().replace("at line 1 column", "at column"))
+}
+
+fn require(condition: bool, otherwise: &str) -> Result<(), String> {
+    if condition { Ok(()) } else { Err(otherwise.to_owned()) }
+}
+
+#[derive(Default)]
+struct Reader {
+    data: Dataset,
+    /// Number of the current line, from 1.
+    number: u64,
+    has_ended: bool,
+    /// Conversation and person of each member so far.
+    members: BTreeSet<(u64, u64)>,
+    /// Number of blocks of each person.
+    blocks: BTreeMap<u64, u64>,
+}
+
+impl Reader {
+    fn add(&mut self, line: Line) -> Result<(), String> {
+        require(!self.has_ended, "the file goes on after its end")?;
+        let is_header = matches!(line, Line::Samira { .. });
+        require(is_header == (self.number == 1), "an export has a line of type `samira` first, and only there")?;
+        let next_conversation = self.data.conversations.len() as u64 + 1;
+        match line {
+            Line::Samira { version } => {
+                require((1..=FORMAT_VERSION).contains(&version), "this version of the format needs a newer release")
+            }
+            Line::Person(person) => self.add_person(person),
+            Line::Block { person, blocked } => {
+                self.require_people([person, blocked])?;
+                require(person != blocked, "nobody can block themselves")?;
+                let count = self.blocks.entry(person).or_default();
+                *count += 1;
+                self.data.blocks.push((person, blocked));
+                require(*count <= BLOCKS_PER_USER_MAX, "the person has too many blocks")
+            }
+            Line::Room(room) => {
+                require(room.id == next_conversation, "ids of conversations must count up from 1")?;
+                require(!room.name.is_empty(), "the room has no name")?;
+                require(Setting::MessageDays.accepts(room.days), "days is out of range")?;
+                self.data.add_room(room);
+                Ok(())
+            }
+            Line::Direct { id, people, created_ms } => {
+                require(id == next_conversation, "ids of conversations must count up from 1")?;
+                self.require_people(people)?;
+                require(self.data.direct(people, created_ms) == id, "these people already have a direct conversation")
+            }
+            Line::Message { conversation, person, time_ms, text } => {
+                require(self.data.admits(conversation, person), "unknown conversation, or a person who is not in it")?;
+                self.add_message(conversation, Author::Person(person), time_ms, &text)
+            }
+            Line::Notice { conversation, time_ms, act, by, person, count, text } => {
+                require(self.is_room(conversation), "unknown room")?;
+                self.require_people([by, person].into_iter().filter(|person| *person != 0))?;
+                let notice = Notice { act: Act::from_number(act).ok_or("unknown act")?, by, user: person, count };
+                self.add_message(conversation, Author::Notice(Box::new(notice)), time_ms, &text)
+            }
+            Line::Member(member) => self.add_member(member),
+            Line::Policy { setting, value } => {
+                let setting =
+                    Setting::ALL.into_iter().find(|known| known.name() == setting).ok_or("unknown setting")?;
+                require(setting.accepts(value), "the value is out of range")?;
+                require(setting != Setting::DefaultRoom || value == 0 || self.is_room(value), "unknown room")?;
+                require(self.data.policy.insert(setting, value).is_none(), "the setting is given twice")
+            }
+            Line::End { lines } => {
+                self.has_ended = true;
+                require(lines == self.number - 1, "lines were added or removed before this one")
+            }
+        }
+    }
+
+    fn is_room(&self, conversation: u64) -> bool {
+        matches!(self.data.conversation(conversation), Some(Conversation::Room(_)))
+    }
+
+    fn require_people(&self, people: impl IntoIterator<Item = u64>) -> Result<(), String> {
+        require(people.into_iter().all(|person| self.data.person(person).is_some()), "unknown person")
+    }
+
+    fn add_person(&mut self, person: PersonLine) -> Result<(), String> {
+        require(person.id == self.data.people.len() as u64 + 1, "ids of people must count up from 1")?;
+        require(!person.name.is_empty(), "the person has no name")?;
+        require(
+            person.view_limit.is_none_or(|limit| (1..=VIEW_LIMIT_MAX).contains(&limit)),
+            "view_limit is out of range",
+        )?;
+        let latest_ms = person.created_ms.max(person.reset_ms).max(person.deleted_ms.unwrap_or(0));
+        require(latest_ms <= TIME_MS_MAX, "a time is out of range")?;
+        let is_hash = |hash: &String| hash.starts_with("$argon2id$") || hash.starts_with(TOKEN_PREFIX);
+        require(person.password_hash.as_ref().is_none_or(is_hash), "password_hash is not an Argon2id hash")?;
+        self.data.add_person(person);
+        Ok(())
+    }
+
+    fn add_message(&mut self, conversation: u64, author: Author, time_ms: u64, text: &str) -> Result<(), String> {
+        // An omitted message would shift the positions of the members.
+        let place = format_args!("line {}", self.number);
+        require(self.data.add_message(conversation, author, time_ms, text, place), "the message is empty")
+    }
+
+    fn add_member(&mut self, member: MemberLine) -> Result<(), String> {
+        let MemberLine { conversation, person, role, floor, read, delivered, pinned } = member;
+        require(self.data.admits(conversation, person), "unknown conversation, or a person who is not in it")?;
+        require(self.members.insert((conversation, person)), "the member is given twice")?;
+        let role = match role {
+            Some(role) => ROLES.iter().find(|named| named.0 == role).ok_or("unknown role")?.1,
+            None => Role::Member,
+        };
+        let member = Member { conversation, person, role, floor, read, delivered, pinned };
+        self.data.add_member(member, format_args!("line {}", self.number));
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const EXPORT: &str = r#"{"type":"samira","version":1}
+{"type":"person","id":1,"name":"ann","nickname":"Ann","password_hash":"$argon2id$x","admin":true,"created_ms":5}
+{"type":"person","id":2,"name":"bob","nickname":"Bob","created_ms":6}
+{"type":"block","person":1,"blocked":2}
+{"type":"room","id":1,"name":"lab","public":true,"history_from":0}
+{"type":"direct","id":2,"people":[1,1],"created_ms":7}
+{"type":"notice","conversation":1,"time_ms":8,"act":1,"by":1,"person":0,"count":0,"text":"lab"}
+{"type":"message","conversation":2,"person":1,"time_ms":9,"text":"hello"}
+{"type":"member","conversation":1,"person":2,"role":"owner","floor":0,"read":1}
+{"type":"policy","setting":"default-room","value":1}
+{"type":"end","lines":10}"#;
+
+    fn error_of(export: &str) -> String {
+        read(export.as_bytes(), 100).err().expect("the export is rejected").0
+    }
+
+    #[test]
+    fn reads_an_export() {
+        let data = read(EXPORT.as_bytes(), 100).unwrap();
+        assert_eq!(data.transcript(), ["1 notice: lab", "2 ann: hello"]);
+        assert_eq!((data.members[0].role, data.members[0].read), (Role::Owner, 1));
+        assert_eq!((&data.blocks[..], data.policy[&Setting::DefaultRoom]), (&[(1, 2)][..], 1));
+        assert!(data.changes.0.is_empty());
+    }
+
+    #[test]
+    fn every_truncation_is_rejected_with_its_line() {
+        for length in 0..EXPORT.len() {
+            let (error, line) = (error_of(&EXPORT[..length]), EXPORT[..length].matches('\n').count() + 1);
+            // A cut just before a line feed leaves a whole line, so the next one is missing.
+            let line = line + usize::from(EXPORT.as_bytes()[length] == b'\n');
+            assert!(error.starts_with(&format!("line {line}: ")), "{length}: {error}");
+        }
+    }
+
+    #[test]
+    fn malformed_lines_are_rejected() {
+        for (from, to, error) in [
+            (r#""version":1"#, r#""version":2"#, "line 1: this version"),
+            ("$argon2id$x", "secret", "line 2: password_hash"),
+            (r#""id":2,"name""#, r#""id":3,"name""#, "line 3: ids of people"),
+            (r#""blocked":2"#, r#""blocked":3"#, "line 4: unknown person"),
+            (r#""public""#, r#""private""#, "line 5: unknown field `private`"),
+            ("[1,1]", "[1,0]", "line 6: unknown person"),
+            (r#""act":1"#, r#""act":99"#, "line 7: unknown act"),
+            (r#""person":1,"time_ms""#, r#""person":2,"time_ms""#, "line 8: unknown conversation, or a person"),
+            ("hello", " ", "line 8: the message is empty"),
+            ("hello", &"x".repeat(LINE_BYTES_MAX as usize), "line 8: the line is too long"),
+            ("owner", "king", "line 9: unknown role"),
+            (r#""value":1"#, r#""value":2"#, "line 10: unknown room"),
+            (r#""lines":10}"#, r#""lines":11}"#, "line 11: lines were added or removed"),
+            (r#""lines":10}"#, "\"lines\":10}\n{\"type\":\"end\",\"lines\":11}", "line 12: the file goes on"),
+        ] {
+            let found = error_of(&EXPORT.replacen(from, to, 1));
+            assert!(found.starts_with(error), "{found}");
+        }
+    }
+}

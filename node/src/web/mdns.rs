@@ -1,0 +1,203 @@
+//! Answers multicast DNS queries (RFC 6762) for the cluster's `.local` name.
+//!
+//! Every node answers with the addresses of all members, so the name outlives any of them. For the same reason there is
+//! no probing and no goodbye. The responder keeps nothing that it receives, so a flood costs it no memory.
+
+use std::convert::Infallible;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6};
+use std::time::Duration;
+
+use simple_dns::rdata::{NSEC, NsecTypeBitMap, RData};
+use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, Question, ResourceRecord, TYPE};
+use socket2::{Domain, Socket, Type};
+use tokio::net::UdpSocket;
+use tokio::time::sleep;
+
+use crate::env::Clock;
+
+const PORT: u16 = 5353;
+const GROUP_V4: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
+const GROUP_V6: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 0xfb);
+
+/// Lifetime of an answer in seconds (section 10), and the same for a one-shot query (section 6.7).
+const TTL_S: u32 = 120;
+const ONE_SHOT_TTL_S: u32 = 10;
+
+/// Minimum interval between multicast answers (section 6).
+const MULTICAST_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A pause follows this many datagrams, which bounds the share of the main thread that a flood can take.
+const BURST_DATAGRAMS: u32 = 16;
+const BURST_PAUSE: Duration = Duration::from_millis(1);
+
+/// Longer datagrams are truncated, and so ignored.
+const DATAGRAM_BYTES_MAX: usize = 1500;
+
+/// Delay before a socket that has failed is opened again.
+const RETRY_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The name that all nodes of a cluster share.
+pub(super) fn local_name(cluster_id: &str) -> String {
+    format!("samira-{cluster_id:.4}.local")
+}
+
+/// What a node answers, and where.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Announcement {
+    pub(super) name: String,
+    /// Addresses of all members.
+    pub(super) addresses: Vec<IpAddr>,
+    /// Address of this node, on whose interface it listens.
+    pub(super) own: IpAddr,
+}
+
+impl Announcement {
+    /// Answers queries until the future is dropped.
+    pub(super) async fn serve(self, clock: Clock) {
+        let Err(error) = self.answer_queries(clock).await;
+        tracing::warn!(%error, name = self.name, "cannot answer mDNS queries; browsers need an address or --web-name");
+        loop {
+            sleep(RETRY_INTERVAL).await;
+            let Err(error) = self.answer_queries(clock).await;
+            tracing::debug!(%error, "cannot answer mDNS queries");
+        }
+    }
+
+    async fn answer_queries(&self, clock: Clock) -> io::Result<Infallible> {
+        let (socket, group) = join(self.own)?;
+        let (mut datagram, mut next_multicast) = (vec![0; DATAGRAM_BYTES_MAX], clock.now());
+        let mut burst = 0;
+        loop {
+            let (len, from) = socket.recv_from(&mut datagram).await?;
+            let is_one_shot = from.port() != PORT;
+            if let Some(answer) = self.answer(&datagram[..len], is_one_shot) {
+                if is_one_shot {
+                    // The source may be forged, so an error says nothing about the socket.
+                    let _ = socket.send_to(&answer, from).await;
+                } else if clock.now() >= next_multicast {
+                    next_multicast = clock.now() + MULTICAST_INTERVAL;
+                    socket.send_to(&answer, group).await?;
+                }
+            }
+            burst = (burst + 1) % BURST_DATAGRAMS;
+            if burst == 0 {
+                sleep(BURST_PAUSE).await;
+            }
+        }
+    }
+
+    /// The response to a datagram; `None` unless it is a query for the addresses of the name.
+    fn answer(&self, datagram: &[u8], is_one_shot: bool) -> Option<Vec<u8>> {
+        let query = Packet::parse(datagram).ok().filter(|packet| !packet.has_flags(PacketFlag::RESPONSE))?;
+        let is_ours = |question: &Question<'_>| {
+            matches!(question.qtype, QTYPE::ANY | QTYPE::TYPE(TYPE::A | TYPE::AAAA))
+                && question.qname.to_string().eq_ignore_ascii_case(&self.name)
+        };
+        let mut response = Packet::new_reply(if is_one_shot { query.id() } else { 0 });
+        let question = query.questions.into_iter().find(is_ours)?;
+        response.set_flags(PacketFlag::AUTHORITATIVE_ANSWER);
+        let (name, ttl) = (Name::new_unchecked(&self.name), if is_one_shot { ONE_SHOT_TTL_S } else { TTL_S });
+        let record = |data| ResourceRecord::new(name.clone(), CLASS::IN, ttl, data).with_cache_flush(!is_one_shot);
+        // The NSEC record says which types exist, so that no resolver waits for the other family (section 6.1).
+        let mut types = [0; 4];
+        for &address in &self.addresses {
+            let data = match address {
+                IpAddr::V4(address) => RData::A(address.into()),
+                IpAddr::V6(address) => RData::AAAA(address.into()),
+            };
+            let code = u16::from(data.type_code());
+            types[usize::from(code / 8)] |= 0x80 >> (code % 8);
+            let data = record(data);
+            let is_asked = data.match_qtype(question.qtype);
+            if is_asked { &mut response.answers } else { &mut response.additional_records }.push(data);
+        }
+        let len = types.iter().rposition(|byte| *byte != 0)? + 1;
+        let type_bit_maps = vec![NsecTypeBitMap { window_block: 0, bitmap: types[..len].to_vec().into() }];
+        response.additional_records.push(record(RData::NSEC(NSEC { next_name: name.clone(), type_bit_maps })));
+        response.questions.extend(is_one_shot.then_some(question));
+        response.build_bytes_vec().ok()
+    }
+}
+
+/// Joins the mDNS group on the interface with the address `own`. Returns the socket and the group.
+///
+/// The socket is bound to the group, so it gets no unicast queries, with which other networks could misuse it.
+fn join(own: IpAddr) -> io::Result<(UdpSocket, SocketAddr)> {
+    let socket = Socket::new(Domain::for_address((own, PORT).into()), Type::DGRAM, None)?;
+    // Avahi and other nodes on this machine use the port too.
+    socket.set_reuse_address(true)?;
+    socket.set_nonblocking(true)?;
+    let group = match own {
+        IpAddr::V4(own) => {
+            socket.set_multicast_all_v4(false)?;
+            socket.join_multicast_v4(&GROUP_V4, &own)?;
+            socket.set_multicast_if_v4(&own)?;
+            socket.set_multicast_ttl_v4(255)?;
+            SocketAddr::from((GROUP_V4, PORT))
+        }
+        IpAddr::V6(_) => {
+            let interface = if_addrs::get_if_addrs()?.into_iter().find(|interface| interface.ip() == own);
+            let index = interface.and_then(|interface| interface.index).ok_or(io::ErrorKind::AddrNotAvailable)?;
+            socket.join_multicast_v6(&GROUP_V6, index)?;
+            socket.set_multicast_hops_v6(255)?;
+            SocketAddrV6::new(GROUP_V6, PORT, 0, index).into()
+        }
+    };
+    socket.bind(&group.into())?;
+    Ok((UdpSocket::from_std(socket.into())?, group))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NAME: &str = "samira-0123.local";
+
+    fn announcement() -> Announcement {
+        let addresses = vec![IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2])];
+        Announcement { name: NAME.into(), own: addresses[0], addresses }
+    }
+
+    fn query(name: &str, kind: TYPE) -> Vec<u8> {
+        let mut query = Packet::new_query(7);
+        query.questions.push(Question::new(Name::new_unchecked(name), kind.into(), CLASS::IN.into(), false));
+        query.build_bytes_vec().unwrap()
+    }
+
+    #[test]
+    fn only_a_one_shot_answer_repeats_the_query_and_is_short_lived() {
+        for (is_one_shot, expected) in [(true, (7, 1, 10, false)), (false, (0, 0, 120, true))] {
+            let answer = announcement().answer(&query("Samira-0123.LOCAL", TYPE::A), is_one_shot).unwrap();
+            let answer = Packet::parse(&answer).unwrap();
+            let [first, _] = &answer.answers[..] else { panic!("{answer:?}") };
+            assert_eq!((answer.id(), answer.questions.len(), first.ttl, first.cache_flush), expected);
+        }
+    }
+
+    #[test]
+    fn missing_family_is_denied() {
+        let answer = announcement().answer(&query(NAME, TYPE::AAAA), false).unwrap();
+        let answer = Packet::parse(&answer).unwrap();
+        let RData::NSEC(types) = &answer.additional_records.last().unwrap().rdata else { panic!("{answer:?}") };
+        assert_eq!((answer.answers.len(), &types.type_bit_maps[0].bitmap[..]), (0, &[0x40][..]));
+    }
+
+    #[test]
+    fn other_datagrams_get_no_answer() {
+        let (announcement, valid) = (announcement(), query(NAME, TYPE::A));
+        let response = announcement.answer(&valid, true).unwrap();
+        for datagram in [query("printer.local", TYPE::A), query(NAME, TYPE::TXT), response.clone()] {
+            assert_eq!(announcement.answer(&datagram, true), None);
+        }
+        for len in 0..valid.len() {
+            assert_eq!(announcement.answer(&valid[..len], true), None);
+        }
+        // No changed byte causes a panic.
+        for (at, byte) in (0..response.len()).flat_map(|at| (0..=255).map(move |byte| (at, byte))) {
+            let mut changed = response.clone();
+            changed[at] = byte;
+            announcement.answer(&changed, false);
+        }
+    }
+}

@@ -1,0 +1,303 @@
+//! The decisions of this module, as functions of what one node knows at one moment.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use rustls::sign::CertifiedKey;
+
+use super::mdns::Announcement;
+use super::record::{Record, SealedCa};
+use super::site::Site;
+use crate::config::web::WebConfig;
+use crate::env::day;
+use crate::host::{host_of, is_loopback, literal, url_host};
+use crate::trust::ca::{Ca, CaError};
+use crate::trust::fingerprint::Pin;
+use crate::trust::web_ca::{Constraints, WebCa, WebKeys, covers, validity_ms};
+
+/// Time before its expiry from which a certificate is reported. ACME clients renew 30 days before.
+const EXPIRY_WARNING_MS: u64 = 14 * 24 * 60 * 60 * 1000;
+
+/// What one node knows at one moment.
+#[derive(Debug)]
+pub(super) struct View {
+    pub(super) node: u64,
+    pub(super) cluster_name: String,
+    /// The cluster's mDNS name.
+    pub(super) local_name: String,
+    pub(super) is_leader: bool,
+    pub(super) now_ms: u64,
+    /// `HOST:PORT` of the members by id, this node included.
+    pub(super) addresses: BTreeMap<u64, String>,
+    pub(super) config: WebConfig,
+    /// The operator's certificate.
+    pub(super) provided: Option<Arc<CertifiedKey>>,
+    /// Revision of `record`.
+    pub(super) revision: u64,
+    pub(super) record: Record,
+    /// Keys of the record's CA, if this node can read them.
+    pub(super) keys: Option<WebKeys>,
+    /// Whether the cluster CA that sealed them is gone, as after a restore without its key.
+    pub(super) is_sealing_ca_retired: bool,
+    /// The newest active cluster CA, if this node has its key.
+    pub(super) cluster_ca: Option<(Pin, Ca)>,
+}
+
+impl View {
+    /// Whether this node needs the web CA. One on loopback does not, because browsers trust `http://127.0.0.1`.
+    pub(super) fn wants_ca(&self) -> bool {
+        let is_configured = !self.config.names.is_empty() || !self.config.networks.is_empty();
+        self.provided.is_none() && (is_configured || !is_loopback(host_of(self.address())))
+    }
+
+    /// The record as this node wants it to be; `None` if it is so already.
+    ///
+    /// Only the leader renews, because nodes with different clocks would replace each other's leaf for ever.
+    pub(super) fn next_record(&self) -> Result<Option<Record>, CaError> {
+        let mut next = self.record.clone();
+        next.urls.retain(|&node, _| node != self.node && (!self.is_leader || self.addresses.contains_key(&node)));
+        next.urls.extend(self.config.url.clone().map(|url| (self.node, url)));
+        if let Some(cluster_ca) = &self.cluster_ca {
+            let hosts = self.member_hosts();
+            let changed = match (&self.record.ca, &self.keys) {
+                (None, _) if self.wants_ca() => Some(self.generate()?),
+                (Some(_), None) if self.is_leader && self.is_sealing_ca_retired => Some(self.generate()?),
+                (Some(ca), Some(keys)) if self.is_leader && ca.public.needs_renewal(&hosts, self.now_ms) => {
+                    Some(ca.public.renew(keys, &hosts, self.now_ms)?)
+                }
+                (Some(ca), Some(keys)) if self.is_leader && ca.sealed_by() != cluster_ca.0 => {
+                    Some((ca.public.clone(), keys.clone()))
+                }
+                _ => None,
+            };
+            if let Some(changed) = changed {
+                next.ca = Some(SealedCa::new(changed, cluster_ca)?);
+            }
+        }
+        Ok((next != self.record).then_some(next))
+    }
+
+    /// Generates a web CA from this node's settings.
+    pub(super) fn generate(&self) -> Result<(WebCa, WebKeys), CaError> {
+        WebCa::generate(&self.cluster_name, self.configured_constraints(), &self.member_hosts(), self.now_ms)
+    }
+
+    pub(super) fn configured_constraints(&self) -> Constraints {
+        Constraints::new(&self.local_name, &self.config.names, &self.config.networks)
+    }
+
+    /// The web CA, unless this node presents the operator's certificate.
+    pub(super) fn ca(&self) -> Option<&WebCa> {
+        self.record.ca.as_ref().filter(|_| self.provided.is_none()).map(|ca| &ca.public)
+    }
+
+    pub(super) fn site(&self) -> Site {
+        let mut names = BTreeSet::from_iter(self.config.names.iter().cloned());
+        names.extend(self.record.ca.iter().flat_map(|ca| ca.public.constraints.names()).cloned());
+        names.extend(self.config.url.as_deref().and_then(url_host).map(str::to_ascii_lowercase));
+        let issued = || self.ca()?.certified_key(self.keys.as_ref()?).map(Arc::new);
+        Site {
+            url: self.url(),
+            urls: self.addresses.keys().map(|&node| self.member_url(node)).collect(),
+            hosts: self.member_hosts().union(&names).cloned().collect(),
+            names: names.into_iter().collect(),
+            certificate: self.provided.clone().or_else(issued),
+            root: self.ca().map(|ca| ca.root.clone().into()),
+        }
+    }
+
+    /// The members' addresses to announce under the mDNS name; empty if this node announces nothing.
+    fn announced(&self) -> Vec<IpAddr> {
+        if !self.config.mdns || self.ca().is_none() {
+            return Vec::new();
+        }
+        let ips = self.addresses.values().filter_map(|address| literal(address)).map(|address| address.ip());
+        ips.filter(|ip| !ip.is_loopback()).collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// `None` if nothing is announced, or if this node's own address is a name.
+    pub(super) fn announcement(&self) -> Option<Announcement> {
+        let (addresses, own) = (self.announced(), literal(self.address())?.ip());
+        addresses.contains(&own).then(|| Announcement { name: self.local_name.clone(), addresses, own })
+    }
+
+    /// Plain HTTP URL of the trust page. A `--web-url` may be that of a proxy, which serves only HTTPS.
+    pub(super) fn trust_url(&self) -> String {
+        let url = self.url();
+        let shared = url.split_once("://").filter(|_| self.config.url.is_none()).map(|(_, authority)| authority);
+        format!("http://{}/trust", shared.unwrap_or(self.address()))
+    }
+
+    /// Port at which others reach this node.
+    fn port(&self) -> u16 {
+        self.address().rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or_default()
+    }
+
+    /// The leaf that this node presents, DER.
+    pub(super) fn leaf(&self) -> Option<&[u8]> {
+        let provided = self.provided.as_ref().and_then(|provided| provided.cert.first());
+        provided.map(|leaf| leaf.as_ref()).or_else(|| Some(self.ca()?.leaf.as_slice()))
+    }
+
+    /// Faults that an operator has to fix, each with its remedy.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        let margin_ms = if self.provided.is_some() { EXPIRY_WARNING_MS } else { 0 };
+        if let Some(valid) = self.leaf().and_then(validity_ms)
+            && !(valid.start..valid.end.saturating_sub(margin_ms)).contains(&self.now_ms)
+        {
+            let remedy = match self.provided {
+                Some(_) => "Check the clock. If it is right, renew --web-cert and run `node reload`",
+                None => "Set the clocks of all servers; the leader then renews it",
+            };
+            let [from, until, now] = [valid.start, valid.end, self.now_ms].map(day);
+            warnings.push(format!(
+                "browsers accept the web certificate only from {from} until {until}, and it is {now} here. {remedy}"
+            ));
+        }
+        let permitted = self.ca().map(|ca| ca.constraints.list());
+        let mut missing = self.configured_constraints().list();
+        missing.retain(|wanted| permitted.as_ref().is_some_and(|permitted| !permitted.contains(wanted)));
+        if !missing.is_empty() {
+            warnings.push(format!(
+                "the web root was made without {}. Run `node web rotate` on this server; every device then needs the new root",
+                missing.join(", ")
+            ));
+        }
+        warnings
+    }
+
+    fn address(&self) -> &str {
+        &self.addresses[&self.node]
+    }
+
+    fn configured_url(&self, node: u64) -> Option<&String> {
+        if node == self.node { self.config.url.as_ref() } else { self.record.urls.get(&node) }
+    }
+
+    /// Hosts of the members' addresses and URLs.
+    fn member_hosts(&self) -> BTreeSet<String> {
+        let of_urls = self.addresses.keys().filter_map(|&node| url_host(self.configured_url(node)?));
+        self.addresses.values().map(|address| host_of(address)).chain(of_urls).map(str::to_ascii_lowercase).collect()
+    }
+
+    fn member_url(&self, node: u64) -> String {
+        let (address, host) = (&self.addresses[&node], host_of(&self.addresses[&node]));
+        let is_plain = is_loopback(host) && !self.leaf().is_some_and(|leaf| covers(leaf, host));
+        let from_address = || format!("{}://{}", if is_plain { "http" } else { "https" }, address.to_ascii_lowercase());
+        self.configured_url(node).cloned().unwrap_or_else(from_address)
+    }
+
+    /// The URL to print. A shared name comes before an address, because a browser keeps its data per origin.
+    fn url(&self) -> String {
+        let names = self.ca().map_or(&self.config.names[..], |ca| ca.constraints.names());
+        let resolves = |name: &&String| **name != self.local_name || !self.announced().is_empty();
+        match names.first().filter(resolves) {
+            Some(name) if self.config.url.is_none() => format!("https://{name}:{}", self.port()),
+            _ => self.member_url(self.node),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::replication::encode;
+
+    use super::*;
+    use crate::env::WRITTEN_MS;
+
+    const YEAR_MS: u64 = 365 * 24 * 60 * 60 * 1000;
+
+    fn cluster_ca() -> (Pin, Ca) {
+        let ca = Ca::generate("c").unwrap();
+        (Pin::of_certificate(ca.certificate()).unwrap(), ca)
+    }
+
+    /// The view of node 1, which leads.
+    fn view(addresses: &[&str]) -> View {
+        View {
+            node: 1,
+            cluster_name: "lab".into(),
+            local_name: "samira-0123.local".into(),
+            is_leader: true,
+            now_ms: WRITTEN_MS + YEAR_MS,
+            addresses: (1..).zip(addresses.iter().map(|address| (*address).to_owned())).collect(),
+            config: WebConfig { certificate: None, url: None, names: Vec::new(), networks: Vec::new(), mdns: true },
+            provided: None,
+            revision: 0,
+            record: Record::default(),
+            keys: None,
+            is_sealing_ca_retired: false,
+            cluster_ca: Some(cluster_ca()),
+        }
+    }
+
+    /// Commits the record that the node wants, and returns the root. One change must be enough.
+    fn commit(view: &mut View) -> Vec<u8> {
+        view.record = Record::decode(&encode(&view.next_record().unwrap().expect("a change is due")));
+        let ca = view.record.ca.as_ref().unwrap();
+        (view.keys, view.is_sealing_ca_retired) = (ca.open(&view.cluster_ca.as_ref().unwrap().1), false);
+        assert_eq!(view.next_record().unwrap(), None);
+        assert!(view.site().certificate.is_some());
+        ca.public.root.clone()
+    }
+
+    #[test]
+    fn loopback_cluster_writes_and_announces_nothing() {
+        let view = view(&["127.0.0.1:5555", "127.0.0.1:5556"]);
+        assert_eq!((view.next_record().unwrap(), view.announced()), (None, Vec::new()));
+        assert_eq!(view.site().url, "http://127.0.0.1:5555");
+        assert_eq!(view.site().urls, ["http://127.0.0.1:5555", "http://127.0.0.1:5556"]);
+    }
+
+    #[test]
+    fn url_is_the_configured_one_or_a_shared_name_or_the_address() {
+        let mut view = view(&["10.0.0.1:5555", "[fd00::2]:5555"]);
+        commit(&mut view);
+        assert_eq!(view.site().url, "https://samira-0123.local:5555");
+        assert_eq!(view.site().hosts, ["10.0.0.1", "fd00::2", "samira-0123.local"]);
+        assert_eq!(view.announced().len(), 2);
+        view.config.mdns = false;
+        assert_eq!(view.site().url, "https://10.0.0.1:5555");
+        view.config.url = Some("https://chat.example".into());
+        commit(&mut view);
+        assert_eq!(view.site().url, "https://chat.example");
+        (view.node, view.config.url) = (2, None);
+        assert_eq!(view.site().urls, ["https://chat.example", "https://[fd00::2]:5555"]);
+    }
+
+    #[test]
+    fn only_the_leader_renews_and_the_root_stays() {
+        let mut view = view(&["10.0.0.1:5555"]);
+        let root = commit(&mut view);
+        (view.now_ms, view.is_leader) = (view.now_ms + 3 * YEAR_MS, false);
+        assert_eq!(view.next_record().unwrap(), None);
+        assert!(view.warnings()[0].contains("Set the clocks"));
+        view.is_leader = true;
+        assert_eq!(commit(&mut view), root);
+        assert_eq!(view.warnings(), [""; 0]);
+    }
+
+    #[test]
+    fn root_is_replaced_only_if_its_keys_are_lost_for_good() {
+        let mut view = view(&["10.0.0.1:5555"]);
+        let root = commit(&mut view);
+        view.cluster_ca = Some(cluster_ca());
+        assert!(view.record.ca.as_ref().unwrap().open(&view.cluster_ca.as_ref().unwrap().1).is_none());
+        assert_eq!(commit(&mut view), root, "sealed again after a rotation of the cluster CA");
+        view.keys = None;
+        assert_eq!(view.next_record().unwrap(), None, "the key of the cluster CA may still arrive");
+        view.is_sealing_ca_retired = true;
+        assert_ne!(commit(&mut view), root);
+    }
+
+    #[test]
+    fn name_that_the_root_lacks_is_reported_and_changes_nothing() {
+        let mut view = view(&["10.0.0.1:5555"]);
+        commit(&mut view);
+        view.config.names.push("chat.example".into());
+        assert_eq!(view.next_record().unwrap(), None);
+        assert!(view.warnings()[0].contains("without chat.example"));
+    }
+}
