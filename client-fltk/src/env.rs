@@ -1,8 +1,10 @@
 //! Time, randomness and core dumps. No other module reads a clock or asks the system for random numbers.
 
+use std::io;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use client_core::engine::Now;
+use client_core::secret::Secret;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 use wire::time::Millis;
@@ -72,6 +74,17 @@ pub fn disable_core_dumps() {
 #[must_use]
 pub fn random() -> u64 {
     getrandom::u64().unwrap_or_default()
+}
+
+/// Generates the code of an invitation or reset link, or the token of a bot.
+///
+/// # Errors
+/// If the OS has no random numbers.
+#[expect(clippy::disallowed_methods, reason = "the only call site")]
+pub fn secret() -> io::Result<Secret> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(|error| io::Error::other(format!("no random numbers: {error}")))?;
+    Ok(Secret::from_random(bytes))
 }
 
 #[cfg(all(test, target_os = "linux"))]

@@ -12,7 +12,7 @@ use crate::profile::{self, ProfileError};
 #[derive(Debug, clap::Args)]
 pub struct Options {
     /// Client link printed by the server. Needed only once; the profile remembers it
-    #[arg(long, global = true, value_name = "LINK", env = "SAMIRA_CONNECT")]
+    #[arg(long, global = true, value_name = "LINK", env = "SAMIRA_CONNECT", hide_env_values = true)]
     connect: Option<Link>,
     /// Profile to use. Each account, and each open window, needs its own
     #[arg(long, global = true, value_name = "NAME", default_value = profile::DEFAULT, env = "SAMIRA_PROFILE")]

@@ -2,16 +2,17 @@
 
 use std::fmt;
 
-use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use wire::v2::item;
 use zeroize::Zeroizing;
 
+use crate::admin::{AccountInfo, AuditEntry, Health, Invitation, Page, Policy, Query, Report};
 use crate::model::{Delta, Message, Model, Person, Refusal, Role, RoomSettings, Target, Text, Write};
+use crate::secret::{Secret, hex_sha256};
 
 /// Lowercase hex SHA-256 of a password, as sent on the wire. Redacted in debug output and zeroized on drop.
 #[derive(Clone, PartialEq, Eq)]
+#[cfg_attr(feature = "serde-secrets", derive(Serialize, Deserialize))]
 pub struct Password(Zeroizing<String>);
 
 impl Password {
@@ -20,7 +21,7 @@ impl Password {
     pub fn of(typed: &str) -> Self {
         // Keyboards of different systems produce different code points for the same letter.
         let typed = Zeroizing::new(wire::names::nfc(typed));
-        Self(Zeroizing::new(HEXLOWER.encode(&Sha256::digest(typed.as_bytes()))))
+        Self(Zeroizing::new(hex_sha256(&typed)))
     }
 
     /// The digest as it is sent to a node.
@@ -41,11 +42,12 @@ pub struct Ticket(pub u64);
 
 /// Command to the driver. Each is answered with one [`Answer`] or one [`Failure`].
 ///
-/// Commands that change the login cannot be serialized, because only the owner of a profile may send them.
+/// Commands that change the login cannot be serialized, because only the owner of a profile may send them. In a
+/// browser every tab may, which the feature `serde-secrets` allows.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub enum Command {
     /// Creates an account and logs in. Answered with [`Answer::Done`].
-    #[serde(skip)]
+    #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
     SignUp {
         /// User name, unique in the cluster.
         username: String,
@@ -53,9 +55,24 @@ pub enum Command {
         nickname: String,
         /// Password of the new account.
         password: Password,
+        /// Code of an invitation, which sign-up may need.
+        invitation: Option<Secret>,
+    },
+    /// Looks up an invitation or a reset link without using it. It needs no login. Answered with [`Answer::Invitation`].
+    #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
+    Invitation(Secret),
+    /// Sets a new password with a reset link, which logs all devices out, and logs in. Answered with [`Answer::Done`].
+    #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
+    Reset {
+        /// Code of the reset link.
+        code: Secret,
+        /// User name from [`Invitation::person`], for a login if the reply is lost.
+        username: String,
+        /// New password.
+        password: Password,
     },
     /// Logs in with a password. Answered with [`Answer::Done`].
-    #[serde(skip)]
+    #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
     LogIn {
         /// User name of the account.
         username: String,
@@ -64,7 +81,7 @@ pub enum Command {
     },
     /// Logs this device out and deletes everything it holds of the account, the outbox included. Answered with
     /// [`Answer::Done`].
-    #[serde(skip)]
+    #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
     LogOut,
     /// Sends a message. Answered with [`Answer::Stored`] once the cluster has stored it, however long that takes.
     Send {
@@ -186,7 +203,7 @@ pub enum Command {
     },
     /// Changes the password, which logs all devices out. This one then logs in again with the new password, as a new
     /// device. Answered with [`Answer::Done`] after that.
-    #[serde(skip)]
+    #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
     ChangePassword {
         /// Current password.
         old: Password,
@@ -194,15 +211,25 @@ pub enum Command {
         new: Password,
     },
     /// Deletes the account, or only counts the unread messages that this would lose. Answered with [`Answer::Count`].
-    #[serde(skip)]
+    #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
     DeleteAccount {
         /// Password of the account.
         password: Password,
         /// True deletes the account; false only counts.
         confirm: bool,
     },
-    /// Skips the reconnect backoff. Answered with [`Answer::Done`] immediately.
+    /// Skips the reconnect backoff, or syncs if connected. Answered with [`Answer::Done`] immediately.
     ConnectNow,
+    /// Reads something about administration. Answered with the variant of [`Answer`] that has the name of the query.
+    Query(Query),
+}
+
+impl Command {
+    /// Whether the command logs in when it succeeds.
+    #[must_use]
+    pub fn is_login(&self) -> bool {
+        matches!(self, Self::LogIn { .. } | Self::SignUp { .. } | Self::Reset { .. })
+    }
 }
 
 /// Conditions that a listed member must all meet. The default lists every member.
@@ -225,7 +252,7 @@ pub struct ListedMember {
     pub role: Role,
 }
 
-/// Room in the public directory.
+/// Room in the public directory, or in the list for administrators.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ListedRoom {
     /// Id of the room.
@@ -297,7 +324,7 @@ pub enum Answer {
         /// Number up to which the answer is complete, and the `after` of the next command.
         upto: u64,
     },
-    /// Public rooms that a search found.
+    /// Rooms that a search found.
     Rooms {
         /// One page of matches, in the order of their names.
         rooms: Vec<ListedRoom>,
@@ -328,6 +355,20 @@ pub enum Answer {
     },
     /// Devices of the account, oldest first.
     Devices(Vec<ListedDevice>),
+    /// Invitation or reset link that a code belongs to.
+    Invitation(Box<Invitation>),
+    /// Settings of the cluster.
+    Policy(Policy),
+    /// Accounts that a search found.
+    Accounts(Page<AccountInfo>),
+    /// Invitations and reset links that can still be used.
+    Invitations(Page<Invitation>),
+    /// Open reports.
+    Reports(Page<Report>),
+    /// Rows of the audit log.
+    Audit(Page<AuditEntry>),
+    /// State of the servers.
+    Health(Health),
 }
 
 /// Why a command failed.

@@ -5,15 +5,18 @@
 //!
 //! * [`link`]: client links, which hold a cluster's addresses and the pin of its CA.
 //! * [`command`]: commands from the application, and events for it. [`writes`] builds the commands for writes.
+//!   [`admin`] has the reads of administration.
 //! * [`engine`]: the state machine that turns commands and bytes from a node into changes, events and bytes.
 //! * [`dial`]: the state machine that connects the engine to a node and fails over to another.
 //! * [`model`]: the user-visible state as plain data, and the rules that update it.
-//! * [`store`]: the trait that the storage of a profile implements.
+//! * [`store`]: the trait that the storage of a profile implements, what its implementations share, and their tests.
 //! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
+//! * [`secret`], [`qr`]: codes of invitations, tokens of bots, and QR codes of links.
 //! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`]: limits and timeouts.
 #![forbid(unsafe_code)]
 
+pub mod admin;
 pub mod app;
 pub mod command;
 pub mod dial;
@@ -21,6 +24,8 @@ pub mod engine;
 pub mod limits;
 pub mod link;
 pub mod model;
+pub mod qr;
 pub mod sanitize;
+pub mod secret;
 pub mod store;
 mod writes;

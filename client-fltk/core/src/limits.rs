@@ -32,6 +32,9 @@ pub const SEND_BUFFER_BYTES_MAX: usize = 256 << 10;
 /// learns of a dead connection within ten seconds, and a lossy link has time to retransmit.
 pub const SILENCE_TIMEOUT_MS: u64 = 8_000;
 
+/// Milliseconds of a day.
+pub const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+
 /// Interval between probes for a majority. The request is small, and the user is waiting for the result.
 pub const MAJORITY_PROBE_MS: u64 = 2_000;
 

@@ -1,25 +1,36 @@
 //! Client links: the addresses of a cluster, and the pin by which a client recognises it.
 //!
 //! A server prints `samira://HOST:PORT#PIN`. `HOST:PORT`, `HOST` and lists with commas are accepted too. An IPv6
-//! address needs brackets when a port follows.
+//! address needs brackets when a port follows. An invitation or reset link ends in `#PIN/CODE`, or in `#/CODE`.
+//!
+//! `https://HOST:PORT/#PIN/CODE` is the same link for a browser, and every client accepts it. A browser sends no
+//! fragment to the server, so the code reaches no proxy's log. If the host is a shared name or a proxy, the query
+//! `?nodes=HOST:PORT,HOST:PORT` lists the addresses for the other clients.
 
 use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
 use data_encoding::{BASE32_NOPAD, BASE32_NOPAD_NOCASE};
+use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
 use crate::limits::{ADDRESSES_MAX, HOST_BYTES_MAX};
+use crate::secret::{Secret, SecretError};
 
 /// TCP port of an address that names none.
 pub const PORT_DEFAULT: u16 = 5555;
 
 const SCHEME: &str = "samira";
 
+const NODES_QUERY: &str = "?nodes=";
+
+/// Characters that are ignored after the pin or the code.
+const PUNCTUATION: &[char] = &['.', ',', ';', ':', '!', '?', ')', ']', '>', '"', '\'', '”', '’', '»', '…'];
+
 /// First 16 bytes of the SHA-256 of the public key (SubjectPublicKeyInfo, DER) of the cluster's CA. Nodes derive the
 /// same pin, which is written as 26 letters and digits of base32.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Pin(pub [u8; 16]);
 
 impl Pin {
@@ -48,7 +59,7 @@ impl FromStr for Pin {
 }
 
 /// Host and port of one server.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Address {
     /// Name or IP address, without brackets; parsing accepts at most [`HOST_BYTES_MAX`] bytes.
     pub host: String,
@@ -81,6 +92,12 @@ impl FromStr for Address {
     type Err = LinkError;
 
     fn from_str(text: &str) -> Result<Self, LinkError> {
+        Self::parse(text, PORT_DEFAULT)
+    }
+}
+
+impl Address {
+    fn parse(text: &str, default_port: u16) -> Result<Self, LinkError> {
         let refuse = || LinkError::Address(text.chars().take(HOST_BYTES_MAX).collect());
         let (host, port) = if let Some(inner) = text.strip_prefix('[') {
             let (host, rest) = inner.split_once(']').ok_or_else(refuse)?;
@@ -97,7 +114,7 @@ impl FromStr for Address {
             text.split_once(':').map_or((text, None), |(host, port)| (host, Some(port)))
         };
         let port = match port {
-            None => PORT_DEFAULT,
+            None => default_port,
             Some(digits) => match digits.parse() {
                 // `parse` also accepts a plus sign.
                 Ok(port @ 1..) if !digits.starts_with('+') => port,
@@ -125,16 +142,24 @@ pub struct Link {
     pub addresses: Vec<Address>,
     /// Pin that the CA of the servers must have; `None` if the link names none.
     pub pin: Option<Pin>,
+    /// Code of an invitation or reset link. `Display` prints it, and `Debug` does not.
+    pub code: Option<Secret>,
 }
 
 impl fmt::Display for Link {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let addresses = self.addresses.iter().map(Address::to_string).collect::<Vec<_>>().join(",");
-        match self.pin {
-            Some(pin) => write!(f, "{SCHEME}://{addresses}#{pin}"),
-            None => f.write_str(&addresses),
+        let addresses = list(&self.addresses);
+        let pin = self.pin.map(|pin| pin.to_string()).unwrap_or_default();
+        match &self.code {
+            Some(code) => write!(f, "{SCHEME}://{addresses}#{pin}/{}", code.as_str()),
+            None if pin.is_empty() => f.write_str(&addresses),
+            None => write!(f, "{SCHEME}://{addresses}#{pin}"),
         }
     }
+}
+
+fn list(addresses: &[Address]) -> String {
+    addresses.iter().map(Address::to_string).collect::<Vec<_>>().join(",")
 }
 
 impl FromStr for Link {
@@ -142,14 +167,26 @@ impl FromStr for Link {
 
     fn from_str(text: &str) -> Result<Self, LinkError> {
         let text = text.trim();
-        let rest = match text.split_once("://") {
-            Some((scheme, rest)) if scheme.eq_ignore_ascii_case(SCHEME) => rest,
-            Some((scheme, _)) => return Err(LinkError::Scheme(scheme.chars().take(16).collect())),
-            None => text,
+        let (origin, rest) = match text.split_once("://") {
+            Some((scheme, rest)) if scheme.eq_ignore_ascii_case(SCHEME) => (None, rest),
+            Some((_, rest)) => (Some(text.parse::<Origin>()?), rest),
+            None => (None, text),
         };
-        let (hosts, pin) = match rest.split_once('#') {
-            Some((hosts, pin)) => (hosts, Some(pin.parse()?)),
-            None => (rest, None),
+        // A link that is copied from a sentence often brings punctuation along.
+        let parts = rest.split_once('#').map(|(hosts, fragment)| (hosts, fragment.trim_end_matches(PUNCTUATION)));
+        let (hosts, pin, code) = match parts {
+            Some((hosts, fragment)) => match fragment.split_once('/') {
+                Some(("", code)) => (hosts, None, Some(code.parse()?)),
+                Some((pin, code)) => (hosts, Some(pin.parse()?), Some(code.parse()?)),
+                None => (hosts, Some(fragment.parse()?), None),
+            },
+            None => (rest, None, None),
+        };
+        let hosts = match (origin, hosts.split_once(NODES_QUERY)) {
+            (None, _) => hosts,
+            // Without a code the link could announce a new pin, and its host would hide who gets the token.
+            (Some(_), Some((_, nodes))) if code.is_some() => nodes,
+            (Some(origin), _) => return Ok(Self { addresses: vec![origin.address], pin, code }),
         };
         let mut addresses: Vec<Address> = Vec::new();
         for host in hosts.trim_end_matches('/').split(',').map(str::trim).filter(|host| !host.is_empty()) {
@@ -160,9 +197,80 @@ impl FromStr for Link {
         }
         match addresses.len() {
             0 => Err(LinkError::Empty),
-            1..=ADDRESSES_MAX => Ok(Self { addresses, pin }),
+            1..=ADDRESSES_MAX => Ok(Self { addresses, pin, code }),
             _ => Err(LinkError::TooMany),
         }
+    }
+}
+
+/// Origin at which a cluster serves its page, written as `https://HOST:PORT` without the scheme's default port.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    /// False for `http`.
+    pub is_https: bool,
+    /// Host and port.
+    pub address: Address,
+}
+
+impl Origin {
+    fn scheme_and_port(is_https: bool) -> (&'static str, u16) {
+        if is_https { ("https", 443) } else { ("http", 80) }
+    }
+}
+
+impl fmt::Display for Origin {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ((scheme, port), address) = (Self::scheme_and_port(self.is_https), self.address.to_string());
+        write!(f, "{scheme}://{}", address.strip_suffix(&format!(":{port}")).unwrap_or(&address))
+    }
+}
+
+impl FromStr for Origin {
+    type Err = LinkError;
+
+    /// Ignores a path, a query and a fragment.
+    fn from_str(text: &str) -> Result<Self, LinkError> {
+        let (scheme, rest) = text.split_once("://").ok_or(LinkError::Empty)?;
+        let is_https = scheme.eq_ignore_ascii_case("https");
+        let (expected, port) = Self::scheme_and_port(is_https);
+        if !scheme.eq_ignore_ascii_case(expected) {
+            return Err(LinkError::Scheme(scheme.chars().take(16).collect()));
+        }
+        let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+        Ok(Self { is_https, address: Address::parse(authority, port)? })
+    }
+}
+
+/// Invitation or reset link in the form that a browser opens. It also parses as a [`Link`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct WebLink {
+    /// Where the page is served; `None` if no node has answered yet.
+    pub origin: Option<Origin>,
+    /// Addresses for the other clients, if that of `origin` is none of a node.
+    pub nodes: Vec<Address>,
+    /// Pin for the other clients. A browser ignores it.
+    pub pin: Option<Pin>,
+    /// Code of the invitation or the reset. `Display` prints it, and `Debug` does not.
+    pub code: Secret,
+}
+
+impl WebLink {
+    /// Warning for whoever passes the link on, if it has a loopback address.
+    #[must_use]
+    pub fn loopback_warning(&self) -> Option<&'static str> {
+        self.origin.as_ref().is_none_or(|origin| origin.address.is_loopback()).then_some(
+            "This link works only on this computer, because it has a loopback address. Ask whoever runs the server to \
+             set --listen and --advertise to an address that others can reach, then create a new link.",
+        )
+    }
+}
+
+impl fmt::Display for WebLink {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let origin = self.origin.as_ref().map(Origin::to_string).unwrap_or_default();
+        let pin = self.pin.map(|pin| pin.to_string()).unwrap_or_default();
+        let query = if self.nodes.is_empty() { "" } else { NODES_QUERY };
+        write!(f, "{origin}/{query}{}#{pin}/{}", list(&self.nodes), self.code.as_str())
     }
 }
 
@@ -172,8 +280,8 @@ pub enum LinkError {
     /// The text names no address.
     #[error("the link has no address: paste the client link that the server printed (samira://HOST:PORT#PIN)")]
     Empty,
-    /// The scheme is not `samira://`.
-    #[error("unsupported scheme {0}://: a client link begins with samira://")]
+    /// The scheme is not `samira://`, `https://` or `http://`.
+    #[error("unsupported scheme {0}://: a client link begins with samira:// or https://")]
     Scheme(String),
     /// The host is malformed or too long.
     #[error("invalid address `{0}`: expected HOST:PORT, HOST or [IPV6]:PORT")]
@@ -184,9 +292,18 @@ pub enum LinkError {
     /// The pin is not 26 letters and digits of base32.
     #[error("invalid pin after #: expected 26 letters and digits (a-z, 2-7); copy the whole link")]
     Pin,
+    /// The code is not 26 letters and digits of base32.
+    #[error("invalid code after /: {}; copy the whole link", SecretError)]
+    Code,
     /// The text names more than [`ADDRESSES_MAX`] addresses.
     #[error("too many addresses: one is enough, the others are discovered (at most {ADDRESSES_MAX})")]
     TooMany,
+}
+
+impl From<SecretError> for LinkError {
+    fn from(_: SecretError) -> Self {
+        Self::Code
+    }
 }
 
 #[cfg(test)]
@@ -194,6 +311,7 @@ mod tests {
     use super::*;
 
     const PIN: &str = "abcdefghijklmnopqrstuvwxya";
+    const CODE: &str = "234567abcdefghijklmnopqrsa";
 
     #[test]
     fn valid_links_round_trip() {
@@ -212,6 +330,18 @@ mod tests {
         check("[::1]", "[::1]:5555");
         check("[fe80::1%eth0]:7,127.0.0.1:8", "[fe80::1%eth0]:7,127.0.0.1:8");
         check(&format!("a,b#{PIN}"), &format!("samira://a:5555,b:5555#{PIN}"));
+        check(&format!("a:1#{PIN}/{}", CODE.to_uppercase()), &format!("samira://a:1#{PIN}/{CODE}"));
+        check(&format!("a:1#{PIN}/{CODE})."), &format!("samira://a:1#{PIN}/{CODE}"));
+        check(&format!("a:1#/{CODE}"), &format!("samira://a:1#/{CODE}"));
+        check(&format!("https://a:1/#{PIN}/{CODE}."), &format!("samira://a:1#{PIN}/{CODE}"));
+        check(&format!("HTTP://[::1]/trust?x#/{CODE}"), &format!("samira://[::1]:80#/{CODE}"));
+        check("https://a", "a:443");
+    }
+
+    #[test]
+    fn debug_output_hides_the_code() {
+        let link: Link = format!("a#/{CODE}").parse().unwrap();
+        assert!(!format!("{link:?}").contains(CODE));
     }
 
     #[test]
@@ -220,7 +350,8 @@ mod tests {
         check("", LinkError::Empty);
         check("samira://", LinkError::Empty);
         check(",", LinkError::Empty);
-        check("http://a:1", LinkError::Scheme("http".into()));
+        check("ftp://a:1", LinkError::Scheme("ftp".into()));
+        check("https://a,b/", LinkError::Address("a,b".into()));
         check("a:0", LinkError::Port("0".into()));
         check("a:65536", LinkError::Port("65536".into()));
         check("a:+5", LinkError::Port("+5".into()));
@@ -233,6 +364,8 @@ mod tests {
         check("a b", LinkError::Address("a b".into()));
         check("a#short", LinkError::Pin);
         check("a#", LinkError::Pin);
+        check(&format!("a#short/{CODE}"), LinkError::Pin);
+        check(&format!("a#{PIN}/short"), LinkError::Code);
         let many: Vec<_> = (0..=ADDRESSES_MAX).map(|host| format!("h{host}")).collect();
         check(&many.join(","), LinkError::TooMany);
         check(&"x".repeat(HOST_BYTES_MAX + 1), LinkError::Address("x".repeat(HOST_BYTES_MAX)));

@@ -1,10 +1,13 @@
 //! Shorthands for [`Command::Write`]. The engine and the store do not depend on them.
 
+use wire::limits::RESET_VALID_MS_MAX;
+use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::Room;
 use wire::v2::{Request, request};
 
-use crate::command::Command;
+use crate::command::{Command, Password};
 use crate::model::{Record, Role, RoomSettings, Write};
+use crate::secret::{Secret, hex_sha256};
 
 impl Command {
     /// Queues an idempotent write, whose sequence number the engine sets. The model shows `record` while it is pending.
@@ -69,4 +72,83 @@ impl Command {
         let role = Role::Member.number();
         Self::write(Request::SetRole(request::SetRole { conversation, users, role, demote: true, seq: 0 }), None)
     }
+
+    /// Blocks or unblocks a user.
+    #[must_use]
+    pub fn block(user: u64, on: bool) -> Self {
+        let record = Record { table: request::Block::TABLE.to_owned(), key: user, value: on.into() };
+        Self::write(Request::Block(request::Block { user, on, seq: 0 }), Some(record))
+    }
+
+    /// Sends the administrators a copy of a message. `reason` has at most [`wire::limits::REPORT_REASON_BYTES_MAX`] bytes.
+    #[must_use]
+    pub fn report(conversation: u64, number: u64, reason: &str) -> Self {
+        Self::write(Request::Report(request::Report { conversation, number, text: reason, seq: 0 }), None)
+    }
+
+    /// Applies an act from [`AdminAct::Promote`] to [`AdminAct::EraseAccount`] to an account.
+    #[must_use]
+    pub fn administer(act: AdminAct, user: u64) -> Self {
+        Self::write(Request::Administer(request::Administer { act: act.number(), user, report: 0, seq: 0 }), None)
+    }
+
+    /// Removes a report, and with `delete` also the reported message.
+    #[must_use]
+    pub fn resolve_report(report: u64, delete: bool) -> Self {
+        let act = if delete { AdminAct::DeleteReported } else { AdminAct::DismissReport }.number();
+        Self::write(Request::Administer(request::Administer { act, user: 0, report, seq: 0 }), None)
+    }
+
+    /// Creates an invitation whose accounts join `rooms`. [`request::Invite`] has the bounds.
+    #[must_use]
+    pub fn invite(code: &Secret, uses: u64, valid_ms: u64, rooms: Vec<u64>) -> Self {
+        let invite = request::Invite { digest: &code.digest(), uses, valid_ms, conversations: rooms, user: 0, seq: 0 };
+        Self::write(Request::Invite(invite), None)
+    }
+
+    /// Creates a password reset link that is valid for [`RESET_VALID_MS_MAX`], in place of the user's earlier one.
+    #[must_use]
+    pub fn reset_link(code: &Secret, user: u64) -> Self {
+        let (digest, valid_ms) = (&code.digest(), RESET_VALID_MS_MAX);
+        Self::write(Request::Invite(request::Invite { digest, uses: 1, valid_ms, user, ..Default::default() }), None)
+    }
+
+    /// Revokes the invitation or reset link with this [`Secret::digest`].
+    #[must_use]
+    pub fn revoke_invitation(digest: &str) -> Self {
+        Self::write(Request::Invite(request::Invite { digest, ..Default::default() }), None)
+    }
+
+    /// Creates a bot, which logs in with `token` as its password.
+    #[must_use]
+    pub fn add_bot(username: &str, nickname: &str, token: &Secret) -> Self {
+        let bot = request::Bot { user: 0, username, nickname, digest: &token_digest(token), seq: 0 };
+        Self::write(Request::Bot(bot), None)
+    }
+
+    /// Replaces the token of a bot, or revokes it with `None`. Either logs out the bot's devices.
+    #[must_use]
+    pub fn set_bot_token(user: u64, token: Option<&Secret>) -> Self {
+        let digest = &token.map(token_digest).unwrap_or_default();
+        Self::write(Request::Bot(request::Bot { user, digest, ..Default::default() }), None)
+    }
+
+    /// Changes a setting of the cluster to a value that it [accepts](Setting::accepts).
+    #[must_use]
+    pub fn set_policy(setting: Setting, value: u64) -> Self {
+        let key = setting.number();
+        Self::write(Request::SetPolicy(request::SetPolicy { key, value, conversation: 0, seq: 0 }), None)
+    }
+
+    /// Sets the days after which the messages of a room are deleted; 0 leaves that to the cluster's policy.
+    #[must_use]
+    pub fn set_room_days(conversation: u64, days: u64) -> Self {
+        let key = Setting::MessageDays.number();
+        Self::write(Request::SetPolicy(request::SetPolicy { key, value: days, conversation, seq: 0 }), None)
+    }
+}
+
+/// Digest of what a bot sends as its password. The outbox stores it, and it is not enough to log in.
+fn token_digest(token: &Secret) -> String {
+    hex_sha256(Password::of(token.as_str()).wire())
 }

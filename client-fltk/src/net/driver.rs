@@ -19,7 +19,7 @@ use client_core::command::{Command, Event, Ticket};
 use client_core::dial::{Action, Dialler, Id, LinkPin};
 use client_core::engine::{Engine, Options, Output};
 use client_core::link::{Address, Link};
-use client_core::store::{Identity, Storage};
+use client_core::store::{Identity, Storage, block_on};
 use mio::{Events, Poll, Token, Waker};
 use wire::codec::Codec;
 use wire::time::Millis;
@@ -30,7 +30,7 @@ use super::socket::{Socket, SocketError};
 use crate::env::{Clock, random};
 use crate::limits::{COMMANDS_MAX, EVENTS_MAX, READ_BYTES, SHUTDOWN_MS_MAX};
 use crate::profile::{Profile, ProfileError};
-use crate::store::{Store, StoreError, block_on};
+use crate::store::{Store, StoreError};
 
 /// Settings that a driver starts with.
 #[derive(Debug, Clone)]
@@ -82,6 +82,11 @@ pub enum StartError {
         "{0} is a remote server and cannot be verified without a pin: paste the whole client link that the server printed (samira://HOST:PORT#PIN)"
     )]
     NoPin(Address),
+    /// The profile has an account, and the link has a code but not the pin of that account's cluster.
+    #[error(
+        "this link is not from the cluster that this profile belongs to, so it was ignored. If you trust it, use another profile (--profile NAME)"
+    )]
+    ForeignLink,
     /// Neither the settings nor the profile have an address.
     #[error("no server configured: pass the client link that the server printed with --connect (needed only once)")]
     NoLink,
@@ -142,6 +147,7 @@ impl Driver {
             codec: settings.codec,
             device_name: settings.device_name,
             plaintext_any: settings.plaintext_any,
+            in_browser: false,
             addresses,
             incarnation: random(),
         };
@@ -231,6 +237,11 @@ fn take_link(
     };
     // An old link may linger in a script or a menu. Its key may be compromised, so it never replaces the newer pin.
     let is_old = link.pin.is_some_and(|pin| identity.former_pins.contains(&pin));
+    // Anybody can send an invitation or a reset link. A server with a new pin would get the device's token, and it can
+    // claim the cluster's id, which is no secret.
+    if link.code.is_some() && identity.device != 0 && link.pin != identity.pin && !is_old {
+        return Err(StartError::ForeignLink);
+    }
     if let Some(pin) = link.pin
         && identity.pin != Some(pin)
         && !is_old
@@ -414,6 +425,7 @@ impl Worker {
                         Err(error) => self.handle_error(id, &error.into()),
                     }
                 }
+                Action::Fetch(..) => unreachable!("only the dialler of a browser fetches"),
                 Action::Send(id, bytes) => self.sockets.get_mut(&id).into_iter().for_each(|it| it.send(&bytes)),
                 Action::Close(id) => self.sockets.remove(&id).into_iter().for_each(Socket::close),
             }

@@ -5,27 +5,23 @@
 //! batch. Every commit is fsynced (`synchronous=FULL`), because delivery receipts and sequence numbers tell others that
 //! the data is durable.
 //!
-//! `schema` has the tables. `touched` finds the rows that a delta changes, and `rows` writes and reads them.
+//! `schema` has the tables. [`Touched`] finds the rows that a delta changes, and `rows` writes and reads them.
 
 mod rows;
 mod schema;
 #[cfg(test)]
 mod tests;
-mod touched;
 
 use std::path::Path;
-use std::pin::pin;
-use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use client_core::limits::TAIL_MESSAGES;
 use client_core::link::{Address, Link};
 use client_core::model::{Delta, Message, Model};
-use client_core::store::{Batch, Identity, Storage};
+use client_core::store::{Batch, Identity, Storage, Touched};
 use rusqlite::{Connection, OptionalExtension, params};
 
 use crate::limits::BUSY_MS;
-use touched::Touched;
 
 /// Why a profile's database cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -130,7 +126,7 @@ impl Store {
     /// [`StoreError::Sqlite`] if the database cannot be read.
     pub fn link(&self) -> Result<Option<Link>, StoreError> {
         let addresses = self.addresses()?;
-        Ok((!addresses.is_empty()).then_some(Link { addresses, pin: self.identity.pin }))
+        Ok((!addresses.is_empty()).then_some(Link { addresses, pin: self.identity.pin, code: None }))
     }
 
     /// Replaces the known addresses of the cluster.
@@ -212,14 +208,6 @@ impl Storage for Store {
 
     async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, StoreError> {
         self.messages_before(conversation, before, limit)
-    }
-}
-
-/// Runs a future that awaits nothing but a [`Store`], which blocks instead of yielding.
-pub(crate) fn block_on<T>(future: impl Future<Output = T>) -> T {
-    match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
-        Poll::Ready(output) => output,
-        Poll::Pending => unreachable!("SQLite never yields"),
     }
 }
 

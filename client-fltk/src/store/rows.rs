@@ -8,13 +8,12 @@ use client_core::model::{
     Account, Conversation, Message, Model, Notice, Outgoing, Person, Receipts, Record, Refusal, Role, Room,
     RoomSettings, Text, Write, WriteState, is_orphaned,
 };
-use client_core::store::Identity;
+use client_core::store::{Identity, Touched};
 use rusqlite::{Connection, Params, Row, Transaction, params};
 use wire::v2::Code;
 use wire::v2::item::Token;
 
 use super::StoreError;
-use super::touched::Touched;
 
 pub(super) fn integer(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
@@ -37,9 +36,9 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
         orphan_history(to, touched, model)?;
     }
     if touched.account {
-        let account = model.account.clone().unwrap_or_default();
-        let row = params![integer(account.user), account.username, account.nickname, integer(account.view_limit)];
-        execute(to, "UPDATE identity SET user = ?1, username = ?2, nickname = ?3, view_limit = ?4", row)?;
+        let Account { user, username, nickname, view_limit, admin } = model.account.clone().unwrap_or_default();
+        let row = params![integer(user), username, nickname, integer(view_limit), admin];
+        execute(to, "UPDATE identity SET user = ?1, username = ?2, nickname = ?3, view_limit = ?4, admin = ?5", row)?;
     }
     if touched.cursor {
         let row = params![integer(model.cursor), model.rooms_skipped];
@@ -73,8 +72,7 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
             _ => execute(to, "INSERT OR REPLACE INTO records VALUES (?1, ?2, ?3)", params![table, key, value])?,
         }
     }
-    // A history change gives the messages to rooms new recipients.
-    for &key in touched.outbox.iter().chain(model.outbox.keys().filter(|_| touched.orphan_history)) {
+    for key in touched.outbox_keys(model) {
         execute(to, "DELETE FROM outbox WHERE key = ?1", [integer(key)])?;
         if let Some(outgoing) = model.outbox.get(&key) {
             write_outgoing(to, outgoing)?;
@@ -135,8 +133,8 @@ fn orphan_history(to: &Transaction<'_>, touched: &Touched, model: &Model) -> rus
 }
 
 fn write_person(to: &Transaction<'_>, person: &Person) -> rusqlite::Result<()> {
-    let row = params![integer(person.user), person.username, person.nickname, person.gone];
-    execute(to, "INSERT OR REPLACE INTO people VALUES (?1, ?2, ?3, ?4)", row)
+    let row = params![integer(person.user), person.username, person.nickname, person.gone, person.bot];
+    execute(to, "INSERT OR REPLACE INTO people VALUES (?1, ?2, ?3, ?4, ?5)", row)
 }
 
 fn execute(to: &Transaction<'_>, sql: &str, params: impl Params) -> rusqlite::Result<()> {
@@ -144,10 +142,10 @@ fn execute(to: &Transaction<'_>, sql: &str, params: impl Params) -> rusqlite::Re
 }
 
 fn write_room(to: &Transaction<'_>, conversation: i64, room: &Room) -> rusqlite::Result<()> {
-    let RoomSettings { name, topic, public, history, announce, archived, size, changed } = &room.settings;
+    let RoomSettings { name, topic, public, history, announce, archived, size, changed, days } = &room.settings;
     execute(
         to,
-        "INSERT OR REPLACE INTO rooms VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)",
+        "INSERT OR REPLACE INTO rooms VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)",
         params![
             conversation,
             name,
@@ -162,6 +160,7 @@ fn write_room(to: &Transaction<'_>, conversation: i64, room: &Room) -> rusqlite:
             integer(room.revised),
             integer(room.known),
             room.outdated,
+            integer(*days),
         ],
     )
 }
@@ -286,17 +285,18 @@ pub(super) fn parsed<T: FromStr>(from: &Connection, sql: &str) -> rusqlite::Resu
 
 pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
     let mut model = Model::default();
-    from.query_row("SELECT user, username, nickname, view_limit, cursor, rooms_skipped FROM identity", [], |row| {
-        let (user, view_limit) = (number(row, 0)?, number(row, 3)?);
+    let sql = "SELECT user, username, nickname, view_limit, cursor, rooms_skipped, admin FROM identity";
+    from.query_row(sql, [], |row| {
+        let (user, view_limit, admin) = (number(row, 0)?, number(row, 3)?, row.get(6)?);
         model.account =
-            (user != 0).then_some(Account { user, username: row.get(1)?, nickname: row.get(2)?, view_limit });
+            (user != 0).then_some(Account { user, username: row.get(1)?, nickname: row.get(2)?, view_limit, admin });
         model.cursor = number(row, 4)?;
         model.rooms_skipped = row.get(5)?;
         Ok(())
     })?;
-    model.people = all(from, "SELECT user, username, nickname, gone FROM people", |row| {
+    model.people = all(from, "SELECT user, username, nickname, gone, bot FROM people", |row| {
         let user = number(row, 0)?;
-        Ok((user, Person { user, username: row.get(1)?, nickname: row.get(2)?, gone: row.get(3)? }))
+        Ok((user, Person { user, username: row.get(1)?, nickname: row.get(2)?, gone: row.get(3)?, bot: row.get(4)? }))
     })?;
     model.reindex_names();
     model.conversations = all(from, "SELECT * FROM conversations", |row| Ok((number(row, 0)?, conversation(row)?)))?;
@@ -379,6 +379,7 @@ fn room(row: &Row<'_>) -> rusqlite::Result<Room> {
         archived: row.get(6)?,
         size: number(row, 7)?,
         changed: number(row, 8)?,
+        days: number(row, 13)?,
     };
     let role = Role::from_number(number(row, 9)?).unwrap_or(Role::Member);
     Ok(Room { settings, role, revised: number(row, 10)?, known: number(row, 11)?, outdated: row.get(12)? })

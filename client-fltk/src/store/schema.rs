@@ -15,6 +15,7 @@ const MIGRATIONS: &[Migration] = &[
     |to| Ok(to.execute_batch("CREATE TABLE former_pins (pin TEXT PRIMARY KEY) STRICT, WITHOUT ROWID")?),
     add_records_and_encode_outbox,
     |to| Ok(to.execute_batch(ROOMS)?),
+    |to| Ok(to.execute_batch(ADMINISTRATION)?),
 ];
 
 /// Schema version 1.
@@ -78,6 +79,13 @@ const ROOMS: &str = "
     ALTER TABLE messages ADD COLUMN notice_count INTEGER NOT NULL DEFAULT 0;
     ALTER TABLE identity ADD COLUMN rooms_skipped INTEGER NOT NULL DEFAULT 0;
     UPDATE identity SET rooms_skipped = cursor > 0;
+";
+
+/// Adds the flags of administrators and bots, and the retention periods of rooms.
+const ADMINISTRATION: &str = "
+    ALTER TABLE identity ADD COLUMN admin INTEGER NOT NULL DEFAULT 0;
+    ALTER TABLE people ADD COLUMN bot INTEGER NOT NULL DEFAULT 0;
+    ALTER TABLE rooms ADD COLUMN days INTEGER NOT NULL DEFAULT 0;
 ";
 
 /// Adds the records, and replaces the outbox's columns for each kind of write with the encoded request.

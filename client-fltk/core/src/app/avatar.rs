@@ -16,6 +16,8 @@ pub enum Avatar {
         is_gone: bool,
         /// True if the person is known to be connected.
         is_online: bool,
+        /// True for a bot account.
+        is_bot: bool,
     },
     /// Square with a symbol for a public or a private room.
     Room {
@@ -29,6 +31,32 @@ pub enum Avatar {
 }
 
 impl Avatar {
+    /// Number of background colours that a theme has for avatars.
+    pub const COLOURS: usize = 8;
+
+    /// Index below [`Avatar::COLOURS`], always the same for the same name.
+    pub fn colour_of(name: &str) -> usize {
+        // Names are short, so the FNV-1a hash is mixed once more.
+        let hash = name
+            .bytes()
+            .fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3));
+        (hash.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as usize % Self::COLOURS
+    }
+
+    /// Index of the background colour; `None` for the grey of a deleted account or an inactive room.
+    pub fn colour(&self) -> Option<usize> {
+        match self {
+            Self::Person { username: name, is_gone: is_grey, .. } | Self::Room { name, is_inactive: is_grey, .. } => {
+                (!is_grey).then(|| Self::colour_of(name))
+            }
+        }
+    }
+
+    /// Whether this is the avatar of a bot account.
+    pub fn is_bot(&self) -> bool {
+        matches!(self, Self::Person { is_bot: true, .. })
+    }
+
     /// Avatar of a user, also of one whose name has not arrived yet.
     pub fn of_user(model: &Model, user: u64) -> Self {
         let person = model.people.get(&user);
@@ -37,6 +65,7 @@ impl Avatar {
             name: model.name(user),
             is_gone: person.is_some_and(|person| person.gone),
             is_online: model.is_online(user),
+            is_bot: person.is_some_and(|person| person.bot),
         }
     }
 
@@ -53,7 +82,7 @@ impl Avatar {
             (None, Some(person)) => Self::of_user(&app.model, person.user),
             (None, None) => {
                 let name = app.model.title(id);
-                Self::Person { username: name.clone(), name, is_gone: false, is_online: false }
+                Self::Person { username: name.clone(), name, is_gone: false, is_online: false, is_bot: false }
             }
         }
     }

@@ -4,6 +4,7 @@
 //! [`RowId::Gap`] represents the others, and is loaded when it scrolls into view.
 
 use std::collections::BTreeSet;
+use std::iter;
 
 use crate::model::{Conversation, Delivery, Message, Model, Outgoing, Spans, Write, WriteState};
 
@@ -31,6 +32,8 @@ pub struct Chat {
     pub selecting: bool,
     /// Numbers of the selected messages.
     pub selected: BTreeSet<u64>,
+    /// Numbers of the messages of blocked users that the user has chosen to see.
+    pub expanded: BTreeSet<u64>,
     /// Number below which messages are being fetched.
     pub fetching_before: Option<u64>,
     /// True if missing messages are not on disk either, and no server answers.
@@ -60,6 +63,16 @@ pub enum RowId {
     },
     /// Pending message, by its key.
     Outgoing(u64),
+}
+
+impl RowId {
+    /// Number of the message, if the row is one.
+    pub fn number(self) -> Option<u64> {
+        match self {
+            Self::Message(number) => Some(number),
+            Self::Gap { .. } | Self::Backlog { .. } | Self::Outgoing(_) => None,
+        }
+    }
 }
 
 impl Chat {
@@ -177,6 +190,26 @@ impl Chat {
         })
     }
 
+    /// The row `middle` with up to `above` rows before it and `below` rows after it, from top to bottom. Each side ends
+    /// at a gap that can be filled, because the rows beyond it are about to move.
+    pub fn around(&self, model: &Model, middle: RowId, above: usize, below: usize) -> Vec<RowId> {
+        let walk = |step: fn(&Self, &Model, RowId) -> Option<RowId>| {
+            let is_end = |row_id: RowId| matches!(row_id, RowId::Gap { .. }) && !self.history_unavailable;
+            let next = move |&row_id: &RowId| if is_end(row_id) { None } else { step(self, model, row_id) };
+            iter::successors(step(self, model, middle), next)
+        };
+        let mut rows: Vec<_> = walk(Self::above).take(above).collect();
+        rows.reverse();
+        rows.push(middle);
+        rows.extend(walk(Self::below).take(below));
+        rows
+    }
+
+    /// Whether [`Msg::Need`](super::Msg::Need) would fetch messages now.
+    pub fn can_fetch(&self) -> bool {
+        self.fetching_before.is_none() && !self.history_unavailable
+    }
+
     /// Row with the message of that number, or with whatever is in its place.
     pub fn at(&self, model: &Model, number: u64) -> Option<RowId> {
         let found = model.conversations.get(&self.id)?;
@@ -233,7 +266,8 @@ impl Chat {
 pub enum RowContent<'m> {
     /// Message of the conversation. Own messages come with their delivery status.
     Message(&'m Message, Option<Delivery>),
-    /// Notice in a room, with its wording. That is empty if this build does not know the event.
+    /// Notice in a room, with its wording. That is empty if this build does not know the event. A collapsed
+    /// message of a blocked user is shown as a notice too.
     Notice(&'m Message, String),
     /// Pending message, with its delivery status.
     Outgoing(&'m Outgoing, Delivery),
@@ -337,6 +371,14 @@ mod tests {
         assert_eq!(chat.needed_for(&model, 5_000), None);
         assert_eq!(chat.at(&model, 4_000), Some(RowId::Gap { after: 0, before: 4_950 }));
         assert_eq!(chat.at(&model, 7_000), Some(RowId::Gap { after: 5_149, before: 9_801 }));
+    }
+
+    #[test]
+    fn rows_around_a_message_end_at_a_gap_and_at_the_newest() {
+        let (model, chat) = long(10, 3);
+        let [eight, nine, ten] = [8, 9, 10].map(RowId::Message);
+        assert_eq!(chat.around(&model, nine, 5, 5), [RowId::Gap { after: 0, before: 8 }, eight, nine, ten]);
+        assert_eq!(chat.around(&model, nine, 1, 0), [eight, nine]);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use wire::v2::Request;
 use wire::v2::request::Pin;
 
 use super::panel::state::{Change, Input, Screen};
-use super::{App, Msg, Tab, rooms};
+use super::{App, Msg, Tab, blocks, rooms, strings};
 use crate::command::Command;
 use crate::model::{Model, Record, Role, is_orphaned};
 
@@ -19,6 +19,14 @@ pub fn is_pinned(model: &Model, conversation: u64) -> bool {
 pub fn pin(conversation: u64, pinned: bool) -> Command {
     let record = Record { table: Pin::TABLE.into(), key: conversation, value: pinned.into() };
     Command::write(Request::Pin(Pin { conversation, pinned, seq: 0 }), Some(record))
+}
+
+/// Label and input of the action that pins or unpins a conversation. `None` for an orphaned one: the cluster does not
+/// know it, so it cannot store a pin for it.
+pub fn toggle_pin(model: &Model, conversation: u64) -> Option<(&'static str, Msg)> {
+    let pinned = is_pinned(model, conversation);
+    let label = if pinned { strings::UNPIN_CONVERSATION } else { strings::PIN_CONVERSATION };
+    (!is_orphaned(conversation)).then(|| (label, Msg::Command(pin(conversation, !pinned))))
 }
 
 /// Ids of all conversations in the order of the list. Pinned ones come before the others. In each group the one with
@@ -49,27 +57,31 @@ pub fn actions(app: &App) -> Vec<Action> {
     let is_covered = app.tab == Tab::Settings || app.panel.screen().is_some_and(|screen| !screen.is_of_room());
     let Some(chat) = app.chat.as_ref().filter(|_| !is_covered) else { return Vec::new() };
     let mut actions = vec![
-        Action { label: "Jump to newest", shortcut: None, msg: Msg::Newest },
-        Action { label: "Select messages", shortcut: None, msg: Msg::StartSelection(None) },
+        Action { label: strings::JUMP_TO_NEWEST, shortcut: None, msg: Msg::Newest },
+        Action { label: strings::SELECT_MESSAGES, shortcut: None, msg: Msg::StartSelection(None) },
     ];
     if app.model.room(chat.id).is_none_or(|room| room.role.is_member()) {
-        actions.push(Action { label: "Clear conversation…", shortcut: None, msg: Msg::Clear });
+        actions.push(Action { label: strings::CLEAR_CONVERSATION_ITEM, shortcut: None, msg: Msg::Clear });
     }
-    // The cluster does not know an orphaned conversation, so it cannot store a pin for it.
-    if !is_orphaned(chat.id) {
-        let pinned = is_pinned(&app.model, chat.id);
-        let label = if pinned { "Unpin conversation" } else { "Pin conversation" };
-        actions.insert(2, Action { label, shortcut: Some('p'), msg: Msg::Command(pin(chat.id, !pinned)) });
+    if let Some((label, msg)) = toggle_pin(&app.model, chat.id) {
+        actions.insert(2, Action { label, shortcut: Some('p'), msg });
     }
     if app.model.is_removable(chat.id) {
-        actions.push(Action { label: "Remove from list…", shortcut: None, msg: Msg::RemoveRoom });
+        actions.push(Action { label: strings::REMOVE_FROM_LIST_ITEM, shortcut: None, msg: Msg::RemoveRoom });
     }
     if let Some(room) = rooms::open(app) {
         let show = |label, shortcut, screen| Action { label, shortcut, msg: Msg::Panel(Input::Show(screen)) };
-        actions.push(show("Members", Some('u'), Screen::Members));
-        actions.extend(rooms::may_add(room).then(|| show("Add people", Some('d'), Screen::Add)));
-        actions.extend((room.role >= Role::Moderator).then(|| show("Room settings", Some('e'), Screen::Settings)));
-        actions.push(show("Leave room…", None, Screen::Confirm(Change::Leave)));
+        actions.push(show(strings::MEMBERS, Some('u'), Screen::Members));
+        actions.extend(rooms::may_add(room).then(|| show(strings::ADD_PEOPLE, Some('d'), Screen::Add)));
+        actions
+            .extend((room.role >= Role::Moderator).then(|| show(strings::ROOM_SETTINGS, Some('e'), Screen::Settings)));
+        actions.push(show(strings::LEAVE_ROOM_ITEM, None, Screen::Confirm(Change::Leave)));
+    }
+    if let Some(peer) = app.peer(chat.id) {
+        let report = blocks::report_newest(app, peer.user);
+        let report = report.map(|screen| (strings::REPORT_LAST_MESSAGE_ITEM, Msg::Panel(Input::Show(screen.into()))));
+        let offered = [report, blocks::toggle(&app.model, peer.user)].into_iter().flatten();
+        actions.extend(offered.map(|(label, msg)| Action { label, shortcut: None, msg }));
     }
     actions
 }

@@ -12,21 +12,42 @@ use crate::model::Text;
 /// Milliseconds that typed text may be in memory alone. That much is lost if the machine fails.
 pub(super) const SAVE_AFTER_MS: u64 = 300;
 
-/// Drafts of all conversations. Only this client changes them while it runs, so those that the driver reports are
-/// older.
+/// Drafts of all conversations.
 #[derive(Debug, Default)]
 pub struct Drafts {
     texts: BTreeMap<u64, Text>,
     /// Conversations whose draft the driver does not have in its present form.
     unsaved: BTreeSet<u64>,
+    /// Saves that the driver has not answered. It reports a change before its answer.
+    in_flight: usize,
     /// Time at which the driver has to receive them, in Unix milliseconds; `None` if it has all.
     save_at_ms: Option<u64>,
 }
 
 impl Drafts {
-    /// Adopts the drafts that were on disk.
-    pub fn from_disk(texts: BTreeMap<u64, Text>) -> Self {
-        Self { texts, ..Self::default() }
+    /// Adopts the drafts that were on disk, except where the previous driver has failed to save a newer one.
+    pub fn load(&mut self, mut texts: BTreeMap<u64, Text>) {
+        texts.retain(|conversation, _| !self.unsaved.contains(conversation));
+        self.texts.retain(|conversation, _| self.unsaved.contains(conversation));
+        self.texts.append(&mut texts);
+    }
+
+    /// Adopts a draft that another tab of a browser has stored. Returns false if it is the same, or if this client has a
+    /// newer one.
+    pub fn adopt(&mut self, conversation: u64, text: &Text) -> bool {
+        let is_news = self.in_flight == 0 && !self.unsaved.contains(&conversation) && self.of(conversation) != &**text;
+        if is_news {
+            self.texts.insert(conversation, text.clone());
+        }
+        is_news
+    }
+
+    /// Handles the answer to a save. A draft that was not stored is sent again.
+    pub fn answered(&mut self, conversation: u64, is_stored: bool, now_ms: u64) {
+        self.in_flight = self.in_flight.saturating_sub(1);
+        if !is_stored {
+            self.not_saved(conversation, now_ms);
+        }
     }
 
     /// Text in the composer of a conversation.
@@ -54,8 +75,7 @@ impl Drafts {
         self.unsaved.remove(&conversation);
     }
 
-    /// Marks a draft that the driver does not have, so that it is sent again.
-    pub fn not_saved(&mut self, conversation: u64, now_ms: u64) {
+    fn not_saved(&mut self, conversation: u64, now_ms: u64) {
         self.unsaved.insert(conversation);
         self.save_at_ms.get_or_insert(now_ms + SAVE_AFTER_MS);
     }
@@ -63,6 +83,7 @@ impl Drafts {
     /// Returns the commands that store all changed drafts.
     pub fn save(&mut self) -> Vec<Cmd> {
         self.save_at_ms = None;
+        self.in_flight += self.unsaved.len();
         let unsaved = std::mem::take(&mut self.unsaved).into_iter();
         let draft = |conversation| Command::Draft { conversation, text: self.of(conversation).into() };
         unsaved.map(|conversation| Cmd::Ask(draft(conversation), Purpose::Draft(conversation))).collect()

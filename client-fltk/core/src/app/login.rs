@@ -1,11 +1,13 @@
-//! Form for logging in and signing up.
+//! Form for logging in and signing up, also with an invitation or a password reset link.
 
 use wire::limits::NAME_CHARS_MAX;
 use wire::v2::Code;
 
-use super::{App, strings};
-use crate::command::Failure;
-use crate::model::LinkState;
+use super::{App, Cmd, Page, Purpose, strings};
+use crate::admin::Invitation;
+use crate::command::{Answer, Command, Failure};
+use crate::model::{LinkState, Person};
+use crate::secret::Secret;
 
 /// Field of the login form to which an error belongs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,21 +29,108 @@ pub struct LoginForm {
     pub waiting: bool,
     /// Error in the form, with the field that it belongs to.
     pub error: Option<(LoginField, String)>,
+    /// True if the password is shown as it is typed.
+    pub shows_password: bool,
+    link: Lookup,
+}
+
+/// What is known about the code in the link that the user has opened.
+#[derive(Debug, Default)]
+enum Lookup {
+    /// The link had no code, or the code has been dealt with.
+    #[default]
+    None,
+    Pending(Secret),
+    /// No server has answered, for this reason.
+    Failed(Secret, String),
+    Valid(Secret, Box<Invitation>),
+    /// The code cannot be used, for this reason.
+    Invalid(String),
+}
+
+/// Texts and fields of the login page.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LoginView {
+    /// Text under the title.
+    pub head: String,
+    /// True if that text reports a problem.
+    pub is_error: bool,
+    /// True if the form asks for a username.
+    pub has_username: bool,
+    /// True if the form asks for a nickname.
+    pub has_nickname: bool,
+    /// Label of the password field.
+    pub password: &'static str,
+    /// Label of the button that submits the form.
+    pub submit: &'static str,
+    /// False while an answer is pending.
+    pub can_submit: bool,
+    /// Question before the link to the other form, and the label of that link.
+    pub switch: (&'static str, &'static str),
+    /// Label of the link that returns to the messages on this device.
+    pub leave: &'static str,
 }
 
 impl LoginForm {
+    /// Forgets the link and the request in flight.
+    pub(super) fn restart(&mut self, is_signup: bool) {
+        *self = Self { is_signup, ..Self::default() };
+    }
+
+    /// Switches between logging in and signing up. An invitation stays, in case the user switches back.
+    pub(super) fn switch(&mut self) {
+        if self.reset_of().is_some() {
+            return self.restart(false);
+        }
+        if !matches!(self.link, Lookup::Valid(..)) {
+            self.link = Lookup::None;
+        }
+        (self.is_signup, self.error) = (!self.is_signup, None);
+    }
+
+    /// Asks what the code of a link is for.
+    pub(super) fn look_up(&mut self, code: Secret) -> Cmd {
+        self.link = Lookup::Pending(code.clone());
+        Cmd::Ask(Command::Invitation(code), Purpose::Invitation)
+    }
+
+    /// Repeats the lookup, if it has failed.
+    pub(super) fn retry_lookup(&mut self) -> Option<Cmd> {
+        let Lookup::Failed(code, _) = &self.link else { return None };
+        Some(self.look_up(code.clone()))
+    }
+
+    /// Code of a valid link.
+    pub(super) fn code(&self) -> Option<Secret> {
+        if let Lookup::Valid(code, _) = &self.link { Some(code.clone()) } else { None }
+    }
+
+    fn invitation(&self) -> Option<&Invitation> {
+        if let Lookup::Valid(_, invitation) = &self.link { Some(invitation) } else { None }
+    }
+
+    /// User whose password the form resets.
+    pub(super) fn reset_of(&self) -> Option<&Person> {
+        self.invitation()?.person.as_ref()
+    }
+
+    /// Whether the form creates the first administrator.
+    pub(super) fn creates_admin(&self) -> bool {
+        self.is_signup && self.invitation().is_some_and(|invitation| invitation.admin)
+    }
+
     /// Checks the input before it is sent. Returns the first error, with its field.
     pub fn check(&self, username: &str, password: &str) -> Option<(LoginField, String)> {
         let wrong = |field, text: &str| Some((field, text.to_owned()));
         let chars = username.chars().count();
         if username.is_empty() {
-            return wrong(LoginField::Username, "Enter a username.");
+            return wrong(LoginField::Username, strings::ENTER_A_USERNAME);
         }
         if self.is_signup && chars > NAME_CHARS_MAX {
-            return wrong(LoginField::Username, &format!("{chars} characters; the maximum is {NAME_CHARS_MAX}."));
+            return wrong(LoginField::Username, &strings::name_too_long(&chars, &NAME_CHARS_MAX));
         }
         if password.is_empty() {
-            return wrong(LoginField::Password, "Enter a password.");
+            return wrong(LoginField::Password, strings::ENTER_A_PASSWORD);
         }
         None
     }
@@ -55,17 +144,114 @@ impl LoginForm {
         };
         let other = strings::failure(failure);
         let (field, text) = match code {
-            Some(Code::NameTaken) => (LoginField::Username, "Username taken. Choose another, or log in."),
+            Some(Code::NameTaken) => (LoginField::Username, strings::USERNAME_TAKEN),
             Some(Code::NameRefused | Code::NoSuchUser) => (LoginField::Username, &*other),
-            Some(Code::BadCredentials | Code::WrongPassword) => (LoginField::Password, "Wrong username or password."),
-            Some(Code::SignupClosed) => (LoginField::Form, "Sign-up is disabled. Contact the administrator."),
+            Some(Code::BadCredentials | Code::WrongPassword) => {
+                (LoginField::Password, strings::WRONG_USERNAME_OR_PASSWORD)
+            }
+            Some(Code::SignupClosed) if self.invitation().is_some() => (LoginField::Form, strings::SIGNUP_CLOSED),
+            Some(Code::SignupClosed) => (LoginField::Form, strings::SIGNUP_NEEDS_INVITATION),
+            Some(Code::Suspended) => (LoginField::Form, strings::ACCOUNT_SUSPENDED),
+            Some(Code::BadInvitation) => (LoginField::Form, strings::INVALID_LINK),
             _ => (LoginField::Form, &*other),
         };
         self.error = Some((field, text.to_owned()));
     }
 }
 
+/// Handles the answer to the lookup of a code.
+pub(super) fn looked_up(app: &mut App, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
+    let Lookup::Pending(code) = &app.login.link else { return Vec::new() };
+    let (code, own) = (code.clone(), app.model.account.as_ref());
+    let link = match (outcome, own) {
+        (Ok(Answer::Invitation(found)), Some(own)) if found.person.as_ref().is_none_or(|one| one.user != own.user) => {
+            let name = &own.username;
+            Lookup::Invalid(strings::link_for_other_account(&name))
+        }
+        (Ok(Answer::Invitation(found)), _) => Lookup::Valid(code, found),
+        (Err(Failure::Refused(refusal)), _) if refusal.code == Code::BadInvitation => {
+            Lookup::Invalid(strings::INVALID_LINK.to_owned())
+        }
+        (Err(failure), _) => Lookup::Failed(code, strings::link_unchecked(&strings::failure(&failure))),
+        (Ok(_), _) => Lookup::None,
+    };
+    match &link {
+        Lookup::Valid(_, found) => app.login.is_signup = found.person.is_none(),
+        // Somebody who is logged in does not see the form.
+        Lookup::Invalid(why) | Lookup::Failed(_, why) if app.page() == Page::Main => {
+            app.notice = Some(why.clone());
+            app.login.link = Lookup::None;
+            return Vec::new();
+        }
+        // Most likely the user has used the link before, and so has an account.
+        Lookup::Invalid(_) => app.login.is_signup = false,
+        Lookup::None | Lookup::Pending(_) | Lookup::Failed(..) => {}
+    }
+    app.login.link = link;
+    vec![Cmd::FocusFirst]
+}
+
+/// Shows on the present page why a link cannot be used.
+pub(super) fn refuse_link(app: &mut App, why: String) {
+    match app.page() {
+        Page::Server | Page::Broken => app.server = Some(why),
+        Page::Login => app.login.link = Lookup::Invalid(why),
+        Page::Main => app.notice = Some(why),
+    }
+}
+
+/// Says what a valid link is for.
+fn purpose(invitation: &Invitation) -> String {
+    match (&invitation.person, &invitation.by) {
+        (Some(person), _) => strings::choose_password_for(&person.username),
+        _ if invitation.admin => strings::CREATE_THE_ADMINISTRATOR_ACCOUNT.to_owned(),
+        (None, Some(by)) => strings::invited_by(&by.username),
+        (None, None) => strings::YOU_ARE_INVITED.to_owned(),
+    }
+}
+
 impl App {
+    /// Describes the login page.
+    pub fn login_view(&self) -> LoginView {
+        let (form, unavailable) = (&self.login, self.why_login_unavailable());
+        let is_reset = form.reset_of().is_some();
+        let submit = match (&form.link, form.waiting) {
+            (Lookup::Pending(_), _) => strings::CHECKING_THE_LINK,
+            (Lookup::Failed(..), _) => strings::TRY_AGAIN,
+            (_, true) if unavailable.is_some() => strings::WAITING_FOR_A_SERVER,
+            (_, true) if is_reset => strings::SETTING_THE_PASSWORD,
+            (_, false) if is_reset => strings::SET_PASSWORD,
+            (_, true) if form.is_signup => strings::SIGNING_UP,
+            (_, false) if form.is_signup => strings::SIGN_UP,
+            (_, true) => strings::LOGGING_IN,
+            (_, false) => strings::LOG_IN,
+        };
+        let (head, is_error) = match (&self.prompt, &form.link, unavailable) {
+            (Some(prompt), ..) => (prompt.texts().0, true),
+            (_, Lookup::Failed(_, why), _) => (why.clone(), true),
+            (_, _, Some(why)) => (why, true),
+            (_, Lookup::Invalid(why), _) => (why.clone(), true),
+            (_, Lookup::Valid(_, found), _) if is_reset || form.is_signup => (purpose(found), false),
+            _ if form.is_signup => (strings::CREATE_ACCOUNT.to_owned(), false),
+            _ => (self.why_login().unwrap_or_else(|| strings::LOG_IN.to_owned()), false),
+        };
+        LoginView {
+            head,
+            is_error,
+            has_username: !is_reset,
+            has_nickname: form.is_signup && matches!(form.link, Lookup::None | Lookup::Invalid(_)),
+            password: if is_reset { strings::NEW_PASSWORD } else { strings::PASSWORD },
+            submit,
+            can_submit: !form.waiting && !matches!(form.link, Lookup::Pending(_)),
+            switch: match () {
+                () if is_reset => (strings::REMEMBERED_IT, strings::LOG_IN),
+                () if form.is_signup => (strings::HAVE_AN_ACCOUNT, strings::LOG_IN),
+                () => (strings::NO_ACCOUNT_YET, strings::SIGN_UP),
+            },
+            leave: if is_reset { strings::CANCEL } else { strings::READ_OFFLINE },
+        }
+    }
+
     /// Why a user who was logged in has to log in again.
     pub fn why_login(&self) -> Option<String> {
         match (&self.model.account, &self.model.link.state) {
@@ -78,6 +264,6 @@ impl App {
     pub fn why_login_unavailable(&self) -> Option<String> {
         let why = strings::sentence(self.model.link.why()?);
         let given_up = matches!(self.model.link.state, LinkState::Stopped { .. });
-        Some(if given_up { why } else { format!("{why} Retrying…") })
+        Some(if given_up { why } else { strings::retrying(&why) })
     }
 }

@@ -3,35 +3,45 @@
 //!
 //! [`msg`] lists inputs and actions, and [`update()`] is the only function that handles inputs. [`sending`] handles
 //! Enter in the composer, [`conversations`] has the order of the list and the menu, [`chat`] the open conversation,
-//! [`drafts`] the unsent texts, [`rooms`] the user's permissions in a room, [`panel`] the screens about rooms, and
-//! [`strings`] the UI strings.
+//! [`timeline`] the presentation of its rows, [`composer`] the texts below them,
+//! [`drafts`] the unsent texts, [`rooms`] the user's permissions in a room, [`panel`] the screens about rooms and
+//! administration, [`blocks`] the offers to block and report, [`ListEntry`] a row of the list, and [`strings`] the
+//! UI strings.
 
 mod avatar;
+pub mod blocks;
 pub mod chat;
+pub mod composer;
 pub mod conversations;
 mod drafts;
+mod list;
 mod login;
 pub mod msg;
 pub mod panel;
+mod report_count;
 pub mod rooms;
 pub mod sending;
 mod settings;
 pub mod strings;
 #[cfg(test)]
 mod tests;
+pub mod timeline;
 pub mod update;
 
 use wire::names::Pattern;
 
-use crate::model::{LinkState, Model, Person, WriteState, is_orphaned, only};
+use crate::admin::Policy;
+use crate::model::{BLOCKED_MESSAGE, LinkState, Model, Person, WriteState, is_orphaned, only};
 
 pub use avatar::Avatar;
 pub use chat::Chat;
 use chat::{RowContent, RowId};
 pub use drafts::Drafts;
-pub use login::{LoginField, LoginForm};
+pub use list::ListEntry;
+pub use login::{LoginField, LoginForm, LoginView};
 pub use msg::{Cmd, Msg, Purpose, Setting};
 use panel::state::Panel;
+pub use report_count::ReportCount;
 pub use settings::{Settings, Theme};
 pub use update::update;
 
@@ -68,8 +78,12 @@ pub struct App {
     pub search: Search,
     /// Open conversation, if there is one.
     pub chat: Option<Chat>,
-    /// Screens about rooms, beside or in place of the conversation.
+    /// Screens about rooms and administration, beside or in place of the conversation.
     pub panel: Panel,
+    /// Policy of the cluster as it was last fetched. It only decides what is offered.
+    pub policy: Option<Policy>,
+    /// Number of open reports, if the user is an administrator.
+    pub report_count: ReportCount,
     /// Texts that were typed and not sent.
     pub drafts: Drafts,
     /// State of the settings page.
@@ -145,8 +159,9 @@ pub enum Confirmation {
     Clear(u64),
     /// Asks whether the open room is to be removed from this device, with or without text that was never sent.
     RemoveRoom { has_unsent: bool },
-    /// Asks whether to log out, although messages were not sent yet, or conversations are on this device alone.
-    LogOut { waiting: usize, kept: usize },
+    /// Asks whether to log out, although messages were not sent yet, or conversations are on this device alone. While
+    /// it `is_offline`, the device cannot revoke its token.
+    LogOut { waiting: usize, kept: usize, is_offline: bool },
     /// Asks whether the text in the field is to be sent in so many messages.
     Parts(usize),
 }
@@ -160,25 +175,25 @@ impl Confirmation {
     /// Text of the prompt, and of the button that confirms it.
     pub fn texts(&self) -> (String, &'static str) {
         match self {
-            Self::Delete(numbers) => {
-                (format!("Delete {} for everybody?", strings::count(numbers.len() as u64, "message")), "Delete")
-            }
-            Self::Parts(count) => (format!("Too long. Send it in {count} parts?"), "Send in parts"),
-            Self::Clear(_) => ("Clear this conversation? Others keep their messages.".to_owned(), "Clear"),
-            Self::RemoveRoom { has_unsent: false } => ("Remove this room from this device?".to_owned(), "Remove"),
-            Self::RemoveRoom { has_unsent: true } => ("Remove this room and your unsent text?".to_owned(), "Remove"),
-            Self::LogOut { waiting: 0, kept: 0 } => {
-                ("Log out and delete all data on this device?".to_owned(), "Log out")
-            }
-            &Self::LogOut { waiting, kept } => {
-                let unsent = format!("{} not sent yet", strings::count(waiting as u64, "message"));
-                let local = format!("{} only on this device", strings::count(kept as u64, "conversation"));
-                let lost = match (waiting, kept) {
-                    (0, _) => local,
-                    (_, 0) => unsent,
-                    _ => format!("{unsent} and {local}"),
+            Self::Delete(numbers) => (
+                strings::delete_messages_prompt(&strings::count(numbers.len() as u64, strings::MESSAGE_NOUN)),
+                strings::DELETE,
+            ),
+            Self::Parts(count) => (strings::send_in_parts_prompt(&count), strings::SEND_IN_PARTS),
+            Self::Clear(_) => (strings::CLEAR_PROMPT.to_owned(), strings::CLEAR),
+            Self::RemoveRoom { has_unsent: false } => (strings::REMOVE_ROOM_PROMPT.to_owned(), strings::REMOVE),
+            Self::RemoveRoom { has_unsent: true } => (strings::REMOVE_ROOM_AND_TEXT_PROMPT.to_owned(), strings::REMOVE),
+            &Self::LogOut { waiting, kept, is_offline } => {
+                let unsent = strings::not_sent_yet(&strings::count(waiting as u64, strings::MESSAGE_NOUN));
+                let local = strings::only_on_this_device(&strings::count(kept as u64, strings::CONVERSATION_NOUN));
+                let question = match (waiting, kept) {
+                    (0, 0) if is_offline => strings::LOG_OUT_OFFLINE_PROMPT.to_owned(),
+                    (0, 0) => strings::LOG_OUT_PROMPT.to_owned(),
+                    (0, _) => strings::log_out_loss_prompt(&local),
+                    (_, 0) => strings::log_out_loss_prompt(&unsent),
+                    _ => strings::log_out_loss_prompt(&strings::unsent_and_local(&unsent, &local)),
                 };
-                (format!("{lost} would be lost. Log out anyway?"), "Log out")
+                (question, strings::LOG_OUT)
             }
         }
     }
@@ -233,6 +248,33 @@ impl App {
         }
     }
 
+    /// Number of times that [`Msg::Back`] leaves something, before there is only the list.
+    pub fn depth(&self) -> usize {
+        let parts = [
+            self.prompt.is_some(),
+            self.notice.is_some(),
+            self.server.is_some() && self.is_started,
+            self.is_selecting(),
+            !self.search.text.is_empty(),
+            self.tab == Tab::Settings,
+            self.chat.is_some(),
+        ];
+        parts.into_iter().filter(|&is_open| is_open).count() + self.panel.depth()
+    }
+
+    /// Label and input of the button beside [`strings::banner`]; `None` if nothing can be done.
+    pub fn banner_action(&self) -> Option<(&'static str, Msg)> {
+        match () {
+            () if self.is_logged_out() => Some((strings::LOG_IN, Msg::LogIn)),
+            () if self.model.link.outage.is_some() => Some((strings::RETRY, Msg::Reconnect)),
+            // The banner needs no action, so the button only hides it.
+            () if strings::connection_warning(&self.model.link, self.now_ms).is_none() => {
+                Some((strings::DISMISS, Msg::FailedLoginsSeen))
+            }
+            () => None,
+        }
+    }
+
     /// Opens a prompt, and stores the time.
     fn open_prompt(&mut self, prompt: Confirmation) {
         self.prompt = Some(prompt);
@@ -254,6 +296,7 @@ impl App {
         }
         match self.model.account {
             None => Page::Login,
+            Some(_) if self.login.reset_of().is_some() => Page::Login,
             Some(_) if self.is_logged_out() && self.wants_login => Page::Login,
             Some(_) => Page::Main,
         }
@@ -277,6 +320,9 @@ impl App {
                 let message = model.conversations.get(&id)?.messages.get(&number).filter(|message| !message.deleted)?;
                 match message.notice {
                     Some(_) => RowContent::Notice(message, model.notice_text(message).unwrap_or_default()),
+                    None if blocks::expand(self, row_id).is_some() => {
+                        RowContent::Notice(message, strings::collapsed_message(&BLOCKED_MESSAGE))
+                    }
                     None => {
                         RowContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, number)))
                     }
@@ -311,7 +357,7 @@ impl App {
         let people = self.search.people.iter().filter(|person| person.user != me && !known(person));
         let people: Vec<_> = people.map(Listed::Person).collect();
         if self.tab != Tab::People && !people.is_empty() {
-            listed.push(Listed::Heading("People"));
+            listed.push(Listed::Heading(strings::PEOPLE));
         }
         listed.extend(people);
         let held = self.search.people.len() as u64;
@@ -328,13 +374,13 @@ impl App {
             return Some(failure.clone());
         }
         if self.search.waiting {
-            return Some("Searching…".to_owned());
+            return Some(strings::SEARCHING.to_owned());
         }
         Some(match (people, self.search.text.is_empty()) {
-            (_, false) => "No matches. Try fewer letters, or * as a wildcard.".to_owned(),
-            (true, true) => "Nobody else has an account yet.".to_owned(),
-            (false, true) if !self.model.synced && self.model.cursor == 0 => "Loading…".to_owned(),
-            (false, true) => "No conversations yet.".to_owned(),
+            (_, false) => strings::NO_MATCHES.to_owned(),
+            (true, true) => strings::NOBODY_ELSE.to_owned(),
+            (false, true) if !self.model.synced && self.model.cursor == 0 => strings::LOADING.to_owned(),
+            (false, true) => strings::NO_CONVERSATIONS_YET.to_owned(),
         })
     }
 
@@ -347,6 +393,7 @@ impl App {
     /// Text of a message on one line, for the list. In a room it begins with the name of the sender `by`.
     pub fn preview(&self, conversation: u64, by: Option<u64>, text: &str) -> String {
         match by.filter(|&user| user != self.model.me() && self.model.room(conversation).is_some()) {
+            Some(user) if self.model.is_blocked(user) => BLOCKED_MESSAGE.to_owned(),
             Some(user) => format!("{}: {}", self.model.name(user), strings::one_line(text)),
             None => strings::one_line(text),
         }
@@ -355,7 +402,7 @@ impl App {
     /// Why the last message that the user wrote in the open conversation was refused.
     pub fn refusal(&self) -> Option<String> {
         match &self.model.outgoing(self.chat.as_ref()?.id).last()?.state {
-            WriteState::Refused(refusal) => Some(strings::sentence(&format!("not sent: {}", refusal.text))),
+            WriteState::Refused(refusal) => Some(strings::sentence(&strings::not_sent(&refusal.text))),
             _ => None,
         }
     }
@@ -369,13 +416,15 @@ impl App {
         let is_covered = self.panel.screen().is_some_and(|screen| !screen.is_of_room());
         let chat = self.chat.as_ref().filter(|_| !is_covered).map(|chat| self.model.title(chat.id));
         let parts = panel::form::title(self).into_iter().chain(chat).filter(|_| self.page() == Page::Main);
-        format!("{unread}{}Samira", parts.map(|part| part + " – ").collect::<String>())
+        strings::window_title(&unread, &parts.map(|part| part + " – ").collect::<String>())
     }
 
     /// Newest message of others in the open conversation, as screen readers say it.
     pub fn newest_message(&self) -> Option<String> {
         let found = self.model.conversations.get(&self.chat.as_ref()?.id)?;
-        let newest = found.newest().filter(|newest| newest.sender != self.model.me())?;
+        let newest = found
+            .newest()
+            .filter(|newest| newest.sender != self.model.me() && !self.model.is_blocked(newest.sender))?;
         Some(format!("{}: {}", self.model.name(newest.sender), newest.text.0))
     }
 
@@ -389,19 +438,20 @@ impl App {
     /// Text under the name of a conversation, with the presence of the other member, or the size and topic of a room.
     pub fn presence(&self, conversation: u64) -> String {
         match self.peer(conversation) {
-            _ if is_orphaned(conversation) => "no longer on the servers".to_owned(),
+            _ if is_orphaned(conversation) => strings::ORPHANED.to_owned(),
             _ if let Some(room) = self.model.room(conversation) => match room.role.is_member() {
                 true => rooms::summary(&room.settings),
-                false if room.is_deleted() => "deleted".to_owned(),
-                false => "not a member".to_owned(),
+                false if room.is_deleted() => strings::DELETED_LOWER.to_owned(),
+                false => strings::NOT_A_MEMBER_LOWER.to_owned(),
             },
-            Some(person) if person.gone => "deleted their account".to_owned(),
-            _ if self.model.link.state != LinkState::Online => "status unknown".to_owned(),
-            Some(person) if self.model.is_online(person.user) => "online".to_owned(),
-            Some(_) => "offline".to_owned(),
+            Some(person) if person.gone => strings::DELETED_THEIR_ACCOUNT_LOWER.to_owned(),
+            Some(person) if self.model.is_blocked(person.user) => strings::BLOCKED_LOWER.to_owned(),
+            _ if self.model.link.state != LinkState::Online => strings::STATUS_UNKNOWN_LOWER.to_owned(),
+            Some(person) if self.model.is_online(person.user) => strings::ONLINE_LOWER.to_owned(),
+            Some(_) => strings::OFFLINE_LOWER.to_owned(),
             None => match self.model.conversations.get(&conversation).map_or(0, |one| one.members.len()) {
-                0 | 1 => "only you".to_owned(),
-                members => format!("{members} people"),
+                0 | 1 => strings::ONLY_YOU_LOWER.to_owned(),
+                members => strings::people_count(&members),
             },
         }
     }
@@ -411,9 +461,9 @@ impl App {
         let names: Vec<_> = self.model.typing(conversation, self.now_ms).map(|user| self.model.name(user)).collect();
         match names.len() {
             0 => None,
-            1 => Some(format!("{} is typing…", names[0])),
-            2 => Some(format!("{} are typing…", names.join(" and "))),
-            count => Some(format!("{} and {} others are typing…", names[0], count - 1)),
+            1 => Some(strings::one_typing(&names[0])),
+            2 => Some(strings::two_typing(&names.join(strings::AND))),
+            count => Some(strings::many_typing(&names[0], &(count - 1))),
         }
     }
 
@@ -425,6 +475,9 @@ impl App {
             if shown_at > self.now_ms {
                 next = next.min(shown_at - self.now_ms);
             }
+        }
+        if let Some(due_ms) = self.report_count.due_ms {
+            next = next.min(due_ms.saturating_sub(self.now_ms));
         }
         let someone = self.chat.as_ref().is_some_and(|chat| self.model.typing(chat.id, self.now_ms).next().is_some());
         // The exact time does not matter, because the end of typing is an estimate anyway.

@@ -1,9 +1,11 @@
 //! Inputs to the application state, and the actions that it returns.
 
+use super::panel::admin::Action;
 use super::panel::state::{Change, Input};
 use super::{Tab, Theme};
 use crate::command::{Answer, Command, Failure};
 use crate::model::{Delta, Model};
+use crate::secret::Secret;
 
 /// Input of [`super::update()`]: something that the driver has reported, or that the user has done.
 #[derive(Debug)]
@@ -23,15 +25,23 @@ pub enum Msg {
     Tick,
     /// The window gained (true) or lost focus.
     Focus(bool),
+    /// The program has carried out [`Cmd::NewSecret`], or gives the reason why it cannot.
+    Generated(Action, Result<Secret, String>),
 
     /// The user has entered this client link or address.
     Connect(String),
-    /// The user wants to enter another server.
+    /// The link with which the driver has started has the code of an invitation or a password reset.
+    Code(Secret),
+    /// The link cannot be used, for this reason. A driver that runs uses the profile's cluster.
+    LinkRefused(String),
+    /// The user wants to open a link, or to enter another server.
     ChangeServer,
     /// The user has submitted the login form.
     Enter { username: String, nickname: String, password: String },
     /// The user wants the other form, to sign up or to log in.
     SwitchLoginForm,
+    /// The user wants to see the password in the login form, or to hide it again.
+    TogglePassword,
     /// A user who is logged out wants to log in.
     LogIn,
     /// A user who is logged out wants to read what is here.
@@ -79,6 +89,8 @@ pub enum Msg {
     Need { before: u64 },
     /// The user requests the next messages of the backlog.
     Next,
+    /// The user wants to see the collapsed message with this number.
+    Expand(u64),
     /// The user wants to see the newest message, whatever is unread before it.
     Newest,
     /// The user wants to see the first new message.
@@ -99,6 +111,8 @@ pub enum Msg {
     RemoveRoom,
     /// The user edits an unsent message, by its key.
     Rewrite(u64),
+    /// The user sends a refused message again, by its key.
+    Resend(u64),
     /// The user confirms the open prompt.
     Confirm,
 
@@ -137,6 +151,8 @@ pub enum Cmd {
     Ask(Command, Purpose),
     /// Starts a driver for this client link.
     Connect(String),
+    /// Generates a random code or token for this action, and posts [`Msg::Generated`] before any other input.
+    NewSecret(Action),
     /// Puts text on the clipboard.
     Copy(String),
     /// Opens a URL.
@@ -179,6 +195,12 @@ pub enum Purpose {
     Draft(u64),
     /// Signs up or logs in.
     Login,
+    /// Looks up the code of a link.
+    Invitation,
+    /// Fetches the policy.
+    Policy,
+    /// Counts the open reports.
+    ReportCount,
     /// Opens a conversation with a person.
     Opening,
     /// Fetches older messages.
@@ -208,6 +230,15 @@ pub enum Purpose {
         page: u64,
         /// What is changed.
         change: Change,
+    },
+    /// Sends a write of administration.
+    Admin {
+        /// Id of the panel's screen that shows the result.
+        page: u64,
+        /// What is changed.
+        action: Action,
+        /// Code or token that the write creates.
+        secret: Option<Secret>,
     },
     /// Changes a setting of the account.
     Setting(Setting),

@@ -3,7 +3,8 @@
 //! The permissions here only decide which actions are offered. The cluster enforces them.
 
 use super::panel::state::{Change, Input, Screen};
-use super::{App, Msg, strings};
+use super::{App, Msg, blocks, strings};
+use crate::admin::Setting;
 use crate::model::{Message, Model, ReadOnly, Role, Room, RoomSettings, is_orphaned};
 
 /// The room with this id, if the user is a member and the cluster knows it.
@@ -14,6 +15,11 @@ pub fn joined(model: &Model, conversation: u64) -> Option<&Room> {
 /// The open conversation, if it is a room of which the user is a member.
 pub fn open(app: &App) -> Option<&Room> {
     joined(&app.model, app.chat.as_ref()?.id)
+}
+
+/// Whether the policy lets the user create rooms, as far as it is known.
+pub fn may_create(app: &App) -> bool {
+    app.model.is_admin() || app.policy.as_ref().is_none_or(|policy| policy.value(Setting::RoomCreation) == 0)
 }
 
 /// Whether the user may add people to a room.
@@ -39,45 +45,57 @@ pub fn show_readers(app: &App, message: &Message) -> Option<Msg> {
 
 /// Size and topic of a room: `12 members · Sensors and boards`.
 pub fn summary(settings: &RoomSettings) -> String {
-    let size = strings::count(settings.size, "member");
-    strings::dotted([if settings.archived { "archived" } else { "" }, &size, &settings.topic])
+    let size = strings::count(settings.size, strings::MEMBER_NOUN);
+    strings::dotted([if settings.archived { strings::ARCHIVED_LOWER } else { "" }, &size, &settings.topic])
 }
 
 /// Name of a role, for a list of members.
 pub fn role_name(role: Role) -> &'static str {
     match role {
-        Role::Banned => "Banned",
-        Role::Out => "Not a member",
-        Role::Member => "Member",
-        Role::Moderator => "Moderator",
-        Role::Owner => "Owner",
+        Role::Banned => strings::BANNED,
+        Role::Out => strings::NOT_A_MEMBER,
+        Role::Member => strings::MEMBER,
+        Role::Moderator => strings::MODERATOR,
+        Role::Owner => strings::OWNER,
     }
 }
 
-/// Why the user cannot post in the open room. It is shown in place of the composer.
+/// Why the user cannot post in the open room, to a blocked person, or at all. It is shown in place of the composer.
 pub fn why_read_only(app: &App) -> Option<&'static str> {
     let id = app.chat.as_ref()?.id;
-    app.model.room(id)?;
+    if app.model.link.is_suspended() {
+        return Some(strings::READ_ONLY_SUSPENDED);
+    }
+    if app.model.may_post(id) != Err(ReadOnly::Blocked) {
+        app.model.room(id)?;
+    }
     Some(match app.model.may_post(id).err()? {
-        ReadOnly::Orphaned => "This is a read-only copy on this device.",
-        ReadOnly::Deleted => "This room was deleted.",
-        ReadOnly::NotMember => "You are no longer a member of this room.",
-        ReadOnly::Banned => "You were banned from this room.",
-        ReadOnly::Archived => "This room is archived.",
-        ReadOnly::AnnouncementsOnly => "Only moderators and owners can post here.",
+        ReadOnly::Orphaned => strings::READ_ONLY_ORPHANED,
+        ReadOnly::Deleted => strings::READ_ONLY_DELETED,
+        ReadOnly::NotMember => strings::READ_ONLY_NOT_MEMBER,
+        ReadOnly::Banned => strings::READ_ONLY_BANNED,
+        ReadOnly::Archived => strings::READ_ONLY_ARCHIVED,
+        ReadOnly::AnnouncementsOnly => strings::READ_ONLY_ANNOUNCEMENTS,
+        ReadOnly::Blocked => strings::READ_ONLY_BLOCKED,
     })
 }
 
 /// Label and message of the button beside [`why_read_only`]; `None` if nothing can be done.
 pub fn read_only_action(app: &App) -> Option<(&'static str, Msg)> {
     let id = app.chat.as_ref()?.id;
+    if app.model.link.is_suspended() {
+        return None;
+    }
+    if app.model.may_post(id) == Err(ReadOnly::Blocked) {
+        return blocks::toggle(&app.model, app.peer(id)?.user);
+    }
     let (room, draft) = (app.model.room(id)?, app.drafts.of(id));
     let apply = |change| Msg::Panel(Input::Apply(change));
     match app.model.may_post(id).err()? {
         // The composer is hidden, and the text in it must not be lost.
-        _ if !draft.is_empty() => Some(("Copy draft", Msg::Copy(draft.to_owned()))),
-        ReadOnly::NotMember if room.settings.public => Some(("Join", apply(Change::Join(id)))),
-        ReadOnly::Archived if room.role == Role::Owner => Some(("Unarchive", apply(Change::Archive(false)))),
-        _ => app.model.is_removable(id).then_some(("Remove…", Msg::RemoveRoom)),
+        _ if !draft.is_empty() => Some((strings::COPY_DRAFT, Msg::Copy(draft.to_owned()))),
+        ReadOnly::NotMember if room.settings.public => Some((strings::JOIN, apply(Change::Join(id)))),
+        ReadOnly::Archived if room.role == Role::Owner => Some((strings::UNARCHIVE, apply(Change::Archive(false)))),
+        _ => app.model.is_removable(id).then_some((strings::REMOVE_ITEM, Msg::RemoveRoom)),
     }
 }

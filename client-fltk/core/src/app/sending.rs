@@ -7,7 +7,7 @@ use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 use super::{App, Cmd, Confirmation, Purpose, strings};
 use crate::command::Command;
-use crate::model::Target;
+use crate::model::{Outgoing, Target, Write, WriteState};
 
 /// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
 pub const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
@@ -37,6 +37,16 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
 fn ask(conversation: u64, text: &str) -> Cmd {
     let command = Command::Send { to: Target::Conversation(conversation), text: text.into() };
     Cmd::Ask(command, Purpose::Sending { conversation, text: text.to_owned() })
+}
+
+/// Replaces a refused message with a new one of the same text.
+pub(super) fn resend(app: &App, conversation: u64, key: u64) -> Vec<Cmd> {
+    match app.model.outbox.get(&key) {
+        Some(Outgoing { write: Write::Send { text, .. }, state: WriteState::Refused(_), .. }) => {
+            vec![Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure), ask(conversation, text), Cmd::ShowNewest]
+        }
+        _ => Vec::new(),
+    }
 }
 
 /// Returns a message that the driver did not accept to the composer, after any text typed since.
@@ -75,14 +85,14 @@ pub fn long_draft(text: &str) -> Option<String> {
     (text.trim().len() > MESSAGE_TEXT_BYTES_MAX).then(|| {
         let (kib, kib_max) = (text.trim().len().div_ceil(1024), MESSAGE_TEXT_BYTES_MAX / 1024);
         let parts = parts(text).len();
-        format!("This text has {kib} KiB, and a message at most {kib_max}. Enter sends it in {parts} parts.")
+        strings::long_draft_hint(&kib, &kib_max, &parts)
     })
 }
 
 /// Error about a text that does not fit into the field.
 pub(super) fn too_long(bytes: usize) -> String {
     let (kib, kib_max) = (bytes.div_ceil(1024), FIELD_BYTES_MAX / 1024);
-    format!("That would be {kib} KiB. At most {kib_max} fit here, so nothing was added; it is still on the clipboard.")
+    strings::paste_too_long(&kib, &kib_max)
 }
 
 /// Splits a text into messages at line breaks, or else between words, and never within a character.

@@ -1,9 +1,27 @@
-//! UI strings and formatting: times, dates, banners and errors.
+//! The catalogue of UI strings, and the formatting of times, dates, banners and errors.
+//!
+//! A fixed text is a constant, and a text with values is a function. `_ITEM` is a menu item that leads to a question,
+//! `_TITLE` and `_QUESTION` belong to a confirmation, `_ABOUT` explains, `_LOWER` goes inside a line, and `_NOUN` is for
+//! [`count`].
+
+mod admin;
+mod common;
+mod conversations;
+mod login;
+mod rooms;
+mod timeline;
 
 use chrono::{DateTime, Datelike, Days, Local, NaiveDate, TimeZone};
 
-use crate::command::Failure;
+use crate::command::{Failure, ListedDevice};
 use crate::model::{Delivery, Link, LinkState, Model};
+
+pub use admin::*;
+pub use common::*;
+pub use conversations::*;
+pub use login::*;
+pub use rooms::*;
+pub use timeline::*;
 
 /// Converts milliseconds since 1970 to local time. A time that no calendar has becomes the beginning of 1970.
 fn local(ms: u64) -> DateTime<Local> {
@@ -59,6 +77,16 @@ pub fn exact(ms: u64) -> String {
     local(ms).format("%A, %-d %B %Y, %H:%M:%S").to_string()
 }
 
+/// Formats a day for the middle of a sentence: `3 November 2025`.
+pub fn calendar_day(ms: u64) -> String {
+    local(ms).format("%-d %B %Y").to_string()
+}
+
+/// Formats a time within a few months of now: `3 November, 14:02`.
+pub fn day_and_time(ms: u64) -> String {
+    local(ms).format("%-d %B, %H:%M").to_string()
+}
+
 /// Milliseconds until the next day begins, when short times change.
 pub fn until_midnight(now_ms: u64) -> u64 {
     let next = date(now_ms).succ_opt().and_then(|day| day.and_hms_opt(0, 0, 0));
@@ -93,6 +121,9 @@ pub fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
             Some("Most servers are unreachable. You can read; new messages are queued and sent later.".to_owned())
         }
         LinkState::Stopped { why } => Some(format!("Not connected: {why}")),
+        LinkState::LogInNeeded { why } if link.is_suspended() => {
+            Some(format!("{} You can still read the messages on this device.", sentence(why)))
+        }
         LinkState::LogInNeeded { why } => {
             Some(format!("{} You can read and write; messages are queued until you log in.", sentence(why)))
         }
@@ -144,6 +175,44 @@ pub fn server(link: &Link, wanted: &str) -> String {
     }
 }
 
+/// Says how many people the user has blocked.
+pub fn blocked(model: &Model) -> String {
+    match model.blocked().len() {
+        0 => "You have not blocked anybody.".to_owned(),
+        1 => "You have blocked one person.".to_owned(),
+        count => format!("You have blocked {count} people."),
+    }
+}
+
+/// Explanation of the nickname, with the user name, which never changes.
+pub fn known_as(model: &Model) -> String {
+    let username = model.account.as_ref().map_or("", |account| account.username.as_str());
+    format!("Your display name. Your username is @{username}.")
+}
+
+/// Explanation of what is lost with the account. `unread` is `None` until the servers have counted those messages.
+pub fn account_loss(model: &Model, unread: Option<u64>) -> String {
+    match (unread, model.orphaned().count() as u64) {
+        (None, _) => "Recipients keep the messages that you sent.".to_owned(),
+        (Some(0), 0) => "No unread messages would be lost. This cannot be undone.".to_owned(),
+        (Some(unread), 0) => {
+            format!("{} would be lost with it. This cannot be undone.", count(unread, "unread message"))
+        }
+        (Some(unread), kept) => format!(
+            "{} and {} only on this device would be lost with it.",
+            count(unread, "unread message"),
+            count(kept, "conversation")
+        ),
+    }
+}
+
+/// Name of a device in the settings, and the line below it.
+pub fn device(device: &ListedDevice, now_ms: u64) -> (String, String) {
+    let name = if device.name.is_empty() { "Unnamed device" } else { &device.name };
+    let name = if device.own { format!("{name} (this device)") } else { name.to_owned() };
+    (name, format!("last seen {}", short(device.seen_ms, now_ms)))
+}
+
 /// Formats a failure as a sentence.
 pub fn failure(failure: &Failure) -> String {
     sentence(&failure.to_string())
@@ -179,16 +248,22 @@ pub fn pattern(typed: &str) -> String {
     }
 }
 
+/// Splits the name of a bot into the name itself and the tag that a view draws after it. Other names have no tag.
+pub fn name_and_tag(name: &str, is_bot: bool) -> (&str, Option<&'static str>) {
+    name.strip_suffix(" (bot)").filter(|_| is_bot).map_or((name, None), |name| (name, Some("BOT")))
+}
+
 /// Initial for an avatar.
 pub fn initial(name: &str) -> String {
     let letter = name.chars().find(|c| c.is_alphanumeric()).or_else(|| name.chars().next());
     letter.map_or_else(String::new, |letter| letter.to_uppercase().collect())
 }
 
-/// Collapses a text to one line, truncated to more than any list can show.
+/// Collapses a text to one line without bidirectional controls, truncated to more than any list can show.
 pub fn one_line(text: &str) -> String {
     const CHARS: usize = 160;
     let chars = text.split_whitespace().flat_map(|word| [word, " "]).flat_map(str::chars);
+    let chars = chars.filter(|&c| !crate::sanitize::is_direction(c));
     chars.take(CHARS).collect::<String>().trim_end().to_owned()
 }
 
@@ -250,6 +325,12 @@ mod tests {
         assert!(text.starts_with("Logged out elsewhere: log in again. You can read"), "{text}");
         let stale = Link { stale: true, ..link(LinkState::Online, None) };
         assert!(connection_warning(&stale, 0).unwrap().contains("You can read"));
+    }
+
+    #[test]
+    fn only_a_bot_gets_the_tag() {
+        assert_eq!(name_and_tag("x (bot)", true), ("x", Some("BOT")));
+        assert_eq!(name_and_tag("x (bot)", false), ("x (bot)", None));
     }
 
     #[test]

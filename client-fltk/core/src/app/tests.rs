@@ -1,5 +1,7 @@
 //! Tests of the view model: inputs go to `update`, and its commands and the state are checked.
 
+mod links;
+
 use std::collections::BTreeSet;
 
 use proptest::prelude::*;
@@ -67,7 +69,7 @@ fn with_read_messages(count: u64) -> App {
 
 pub(super) fn commands(cmds: &[Cmd]) -> Vec<&Command> {
     let asked = cmds.iter().filter_map(|cmd| match cmd {
-        Cmd::Ask(Command::Watch(_), _) => None,
+        Cmd::Ask(Command::Watch(_), _) | Cmd::Ask(_, Purpose::Policy | Purpose::ReportCount) => None,
         Cmd::Ask(command, _) => Some(command),
         _ => None,
     });
@@ -300,6 +302,37 @@ fn opening_a_conversation_restores_its_draft() {
 }
 
 #[test]
+fn draft_of_another_tab_is_shown_but_an_echo_is_not() {
+    let mut app = opened(1);
+    let stored = |app: &mut App, text: &str| {
+        update(app, Msg::Changed(vec![Delta::Draft { conversation: CHAT, text: text.into() }]), NOW)
+            .contains(&written(text))
+    };
+    for text in ["a", "ab"] {
+        update(&mut app, typed(text), NOW);
+        update(&mut app, Msg::Left, NOW);
+    }
+    for text in ["a", "ab"] {
+        assert!(!stored(&mut app, text));
+        update(&mut app, Msg::Answered(Purpose::Draft(CHAT), Ok(Answer::Done)), NOW);
+    }
+    assert!(stored(&mut app, ""), "the other tab has sent it");
+    assert_eq!(app.drafts.of(CHAT), "");
+}
+
+#[test]
+fn text_for_a_new_contact_cannot_go_to_the_open_conversation() {
+    let mut app = opened(1);
+    update(&mut app, Msg::OpenPerson("stranger".into()), NOW);
+    assert!(app.chat.is_none());
+    // The reverse: the user has stopped waiting.
+    update(&mut app, Msg::Open(CHAT), NOW);
+    receive(&mut app, vec![empty(CHAT + 1)]);
+    update(&mut app, Msg::Answered(Purpose::Opening, Ok(Answer::Opened(CHAT + 1))), NOW);
+    assert_eq!(app.chat.as_ref().unwrap().id, CHAT);
+}
+
+#[test]
 fn draft_saving_is_debounced() {
     let mut app = opened(1);
     let mut written = Vec::new();
@@ -508,9 +541,10 @@ fn failed_history_fetch_is_retried_after_reconnect() {
 #[test]
 fn eviction_keeps_viewport_and_newest_messages() {
     let count = 9_000;
-    let mut app = with_read_messages(count);
+    let mut app = with_messages(count);
     update(&mut app, Msg::Open(CHAT), NOW);
     // The user has looked at all messages.
+    receive(&mut app, vec![read(ME, count)]);
     app.chat.as_mut().unwrap().loaded.add(1, count);
     update(&mut app, Msg::Viewing { first: 3_000, last: 3_020 }, NOW);
     let held: BTreeSet<_> = app.model.conversations[&CHAT].messages.keys().copied().collect();
@@ -601,4 +635,19 @@ fn member_of_many_conversations_counts_once_towards_the_watch_limit() {
     let shared = (0..200).map(group).map(Delta::Conversation);
     receive(&mut app, shared.collect());
     assert_eq!(app.watched.len(), wire::limits::ITEMS_PER_REQUEST_MAX);
+}
+
+#[test]
+fn each_back_reduces_the_depth_by_one() {
+    let mut app = opened(1);
+    for msg in
+        [Msg::Tab(Tab::Settings), Msg::Panel(panel::Input::Show(panel::AdminScreen::Blocked.into())), Msg::LogOut]
+    {
+        update(&mut app, msg, NOW);
+    }
+    for depth in (1..=4).rev() {
+        assert_eq!(app.depth(), depth);
+        update(&mut app, Msg::Back, NOW);
+    }
+    assert_eq!((app.depth(), app.on_top()), (0, None));
 }

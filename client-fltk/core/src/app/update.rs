@@ -6,11 +6,12 @@ use wire::limits::{ITEMS_PER_REQUEST_MAX, VIEW_LIMIT_MAX, WATCHED_MAX};
 use wire::v2::Code;
 
 use super::chat::{PAGE, RowId};
+use super::panel::admin::AdminScreen;
 use super::panel::state::Input;
 use super::panel::update::{self as panel, Outcome};
 use super::{
     App, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Search, Setting, Settings, TYPING_REPEAT_MS,
-    Tab, Top, conversations, rooms, sending, strings,
+    Tab, Top, conversations, login, rooms, sending, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
 use crate::model::{Delta, LinkState, Message, MessageSource, Role, Summary, Write, is_orphaned};
@@ -24,15 +25,21 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     let is_listing = matches!(msg, Msg::Answered(Purpose::Listing { .. }, _));
     let unread = if is_model_change { app.model.unread_total() } else { 0 };
     let mut cmds = Vec::new();
+    let is_first_admin = matches!(msg, Msg::Answered(Purpose::Login, Ok(_))) && app.login.creates_admin();
     match msg {
         Msg::Started(model) => {
-            app.drafts = Drafts::from_disk(model.drafts.clone());
+            app.drafts.load(model.drafts.clone());
             app.model = *model;
             app.is_started = true;
+            // A browser's worker may send the model again, without the history that was fetched.
+            let open = before.filter(|id| app.model.conversations.contains_key(id));
+            app.chat = open.map(|id| Chat::open(&app.model, id));
+            cmds.extend(open.map(|_| Cmd::ShowChat));
             // A new driver knows neither.
             (app.watched, app.viewed) = (Vec::new(), None);
             app.server = None;
-            app.login.is_signup = app.model.account.is_none();
+            app.policy = None;
+            app.login.restart(app.model.account.is_none());
             app.wants_login = app.model.link.state != LinkState::Online;
         }
         Msg::NotStarted(why) => {
@@ -41,6 +48,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             cmds.push(Cmd::FocusFirst);
         }
         Msg::Changed(deltas) => {
+            cmds.extend(adopt_drafts(app, &deltas));
             let was_online = app.model.link.state == LinkState::Online;
             let membership_before = membership(app);
             changed(app, &deltas);
@@ -57,23 +65,37 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Focus(has) => app.has_focus = has,
         Msg::Connect(link) => {
             app.server = Some(String::new());
+            // The new driver has another model, and the settings page would hide a notice about the link.
+            (app.chat, app.tab) = (None, Tab::Chats);
             let host = link.trim().split_once("://").map_or(link.trim(), |(_, rest)| rest);
-            host.split('#').next().unwrap_or_default().clone_into(&mut app.wanted);
+            host.split(['/', '#']).next().unwrap_or_default().clone_into(&mut app.wanted);
             cmds.extend(app.drafts.save());
             cmds.push(Cmd::Connect(link));
         }
+        Msg::Code(code) => cmds.push(app.login.look_up(code)),
+        Msg::LinkRefused(why) => {
+            app.wanted.clear();
+            login::refuse_link(app, strings::sentence(&why));
+        }
+        Msg::Generated(action, secret) => cmds.extend(panel::admin::send(app, action, secret.map(Some))),
         Msg::ChangeServer => app.server = Some(String::new()),
         Msg::Enter { username, nickname, password } => cmds.extend(enter(app, &username, nickname, &password)),
         Msg::SwitchLoginForm => {
-            app.login.is_signup = !app.login.is_signup;
-            app.login.error = None;
+            app.login.switch();
+            cmds.push(Cmd::FocusFirst);
+        }
+        Msg::TogglePassword => {
+            app.login.shows_password = !app.login.shows_password;
             cmds.push(Cmd::FocusFirst);
         }
         Msg::LogIn => {
             app.wants_login = true;
             app.login.is_signup = false;
         }
-        Msg::ReadOffline => app.wants_login = false,
+        Msg::ReadOffline => {
+            app.wants_login = false;
+            app.login.restart(false);
+        }
         Msg::Tab(tab) => {
             app.tab = tab;
             app.panel.close();
@@ -103,16 +125,17 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         }
         Msg::OpenPerson(username) => match app.model.direct(&username).map(|found| found.id) {
             Some(id) => cmds.extend(open(app, id)),
-            None => cmds.push(Cmd::Ask(Command::OpenConversation { username }, Purpose::Opening)),
+            None => {
+                // Whatever the user types next is not meant for the open conversation.
+                cmds.extend(sending::stop_typing(app));
+                uncover(app);
+                cmds.push(Cmd::Ask(Command::OpenConversation { username }, Purpose::Opening));
+            }
         },
         Msg::Back => cmds.extend(back(app)),
         Msg::Escape if app.on_top() == Some(Top::Chat) => {}
         Msg::Escape => cmds.extend(back(app)),
-        Msg::Uncover => {
-            app.prompt = None;
-            app.chat = None;
-            app.panel.close();
-        }
+        Msg::Uncover => uncover(app),
         Msg::Panel(input) => cmds.extend(panel::input(app, input)),
         Msg::Find => {
             if app.tab == Tab::Settings {
@@ -126,18 +149,14 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Copy(text) => cmds.push(Cmd::Copy(text)),
         Msg::OpenUrl(address) => cmds.push(Cmd::OpenUrl(address)),
         Msg::Nickname(nickname) => match nickname.trim() {
-            "" => app.settings.show_result(Setting::Nickname, false, "Enter a nickname."),
+            "" => app.settings.show_result(Setting::Nickname, false, strings::ENTER_A_NICKNAME),
             nickname => cmds.push(setting(app, Setting::Nickname, Command::nickname(nickname))),
         },
         Msg::ViewLimit(text) => match text.trim().parse::<u32>() {
             Ok(limit @ 1..=VIEW_LIMIT_MAX) => {
                 cmds.push(setting(app, Setting::ViewLimit, Command::view_limit(limit.into())))
             }
-            _ => app.settings.show_result(
-                Setting::ViewLimit,
-                false,
-                format!("Enter a number from 1 to {VIEW_LIMIT_MAX}."),
-            ),
+            _ => app.settings.show_result(Setting::ViewLimit, false, strings::view_limit_range(&VIEW_LIMIT_MAX)),
         },
         Msg::Password { old, new, again } => match password_error(&old, &new, &again) {
             Some(error) => app.settings.show_result(Setting::Password, false, error),
@@ -149,10 +168,11 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Revoke(device) => cmds.push(Cmd::Ask(Command::Revoke { device }, Purpose::Devices)),
         Msg::LogOut => {
             let waiting = app.model.outbox.values().filter(|one| one.write.is_send()).count();
-            app.open_prompt(Confirmation::LogOut { waiting, kept: app.model.orphaned().count() });
+            let is_offline = app.model.link.state != LinkState::Online && !app.is_logged_out();
+            app.open_prompt(Confirmation::LogOut { waiting, kept: app.model.orphaned().count(), is_offline });
         }
         Msg::DeleteAccount { password } if password.is_empty() => {
-            app.settings.show_result(Setting::Account, false, "Enter your password.");
+            app.settings.show_result(Setting::Account, false, strings::ENTER_YOUR_PASSWORD);
         }
         Msg::DeleteAccount { .. } if app.settings.loss.is_some() && app.is_too_soon() => {}
         Msg::DeleteAccount { password } => {
@@ -178,13 +198,23 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         app.notice = None;
         app.login.error = None;
         app.login.waiting = false;
+        app.login.shows_password = false;
         app.panel.close();
         cmds.push(Cmd::FocusFirst);
+    }
+    if is_first_admin {
+        cmds.extend(panel::input(app, Input::Show(AdminScreen::Home.into())));
+    }
+    // A banner would not do, because it is visible only in a conversation.
+    if app.model.reset_ms != 0 && app.page() == Page::Main {
+        let screen = AdminScreen::PasswordReset(std::mem::take(&mut app.model.reset_ms));
+        cmds.extend(panel::input(app, Input::Show(screen.into())));
     }
     if app.chat.as_ref().map(|chat| chat.id) != before {
         cmds.extend(app.drafts.save());
     }
     cmds.extend(app.drafts.save_due(now_ms));
+    cmds.extend(app.report_count.poll(&app.model, now_ms));
     let viewed = app.chat.as_ref().map(|chat| chat.id).filter(|&id| rooms::joined(&app.model, id).is_some());
     let is_other_view = std::mem::replace(&mut app.viewed, viewed) != viewed;
     if is_other_view {
@@ -210,9 +240,25 @@ fn membership(app: &App) -> Option<(u64, Role, Option<u64>)> {
     found.room.as_ref().map(|room| (room.settings.size, room.role, notice.map(|notice| notice.number)))
 }
 
+/// Adopts the drafts of other tabs. Returns the command that shows the one of the open conversation.
+fn adopt_drafts(app: &mut App, deltas: &[Delta]) -> Option<Cmd> {
+    let mut shown = None;
+    for delta in deltas {
+        if let &Delta::Draft { conversation, ref text } = delta
+            && app.drafts.adopt(conversation, text)
+            && app.chat.as_ref().is_some_and(|chat| chat.id == conversation)
+        {
+            shown = Some(Cmd::Write { conversation, text: text.to_string() });
+        }
+    }
+    shown
+}
+
 fn changed(app: &mut App, deltas: &[Delta]) {
     let mut room = app.chat.as_ref().and_then(|chat| Some((chat.id, app.model.room(chat.id)?.settings.name.clone())));
     app.model.apply_all(deltas);
+    // Pages of history that another tab of a browser has fetched arrive here too.
+    app.model.trim(app.chat.as_ref().map(|chat| chat.id));
     for delta in deltas {
         match *delta {
             Delta::RoomRemoved { conversation } => {
@@ -235,7 +281,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     if let Some((id, name)) = room.filter(|(id, _)| !is_reset && !app.model.conversations.contains_key(id)) {
         (app.chat, app.prompt) = (None, None);
         app.drafts.forget(id);
-        app.notice = Some(format!("The room “{name}” was deleted."));
+        app.notice = Some(strings::room_deleted_notice(&name));
     }
     if deltas.iter().any(|delta| matches!(delta, Delta::Wipe)) {
         app.chat = None;
@@ -243,6 +289,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
         app.tab = Tab::Chats;
         app.prompt = None;
         app.search = Search::default();
+        app.panel.codes.clear();
         app.settings = Settings { theme: app.settings.theme, ..Settings::default() };
     }
     let was_orphaned = deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory));
@@ -273,19 +320,24 @@ fn changed(app: &mut App, deltas: &[Delta]) {
 }
 
 fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Option<Cmd> {
-    if app.login.waiting {
+    if !app.login_view().can_submit {
         return None;
     }
-    let username = username.trim();
+    if let Some(retry) = app.login.retry_lookup() {
+        return Some(retry);
+    }
+    let reset = app.login.reset_of().map(|person| person.username.clone());
+    let username = reset.as_deref().unwrap_or(username.trim());
     app.login.error = app.login.check(username, password);
     if app.login.error.is_some() {
         return None;
     }
     app.login.waiting = true;
     let (username, password) = (username.to_owned(), Password::of(password));
-    let command = match app.login.is_signup {
-        true => Command::SignUp { username, nickname: nickname.trim().to_owned(), password },
-        false => Command::LogIn { username, password },
+    let command = match (app.login.code(), app.login.is_signup) {
+        (Some(code), _) if reset.is_some() => Command::Reset { code, username, password },
+        (invitation, true) => Command::SignUp { username, nickname: nickname.trim().to_owned(), password, invitation },
+        (_, false) => Command::LogIn { username, password },
     };
     Some(Cmd::Ask(command, Purpose::Login))
 }
@@ -313,6 +365,12 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     cmds
 }
 
+/// Closes the conversation and the panel.
+fn uncover(app: &mut App) {
+    (app.prompt, app.chat) = (None, None);
+    app.panel.close();
+}
+
 /// Leaves the part of the window that is on top.
 fn back(app: &mut App) -> Vec<Cmd> {
     match app.on_top() {
@@ -337,7 +395,7 @@ fn end_search(app: &mut App) -> Option<Cmd> {
 
 /// Repeats requests for what is on the screen, if they failed without a connection.
 fn ask_again(app: &mut App) -> Vec<Cmd> {
-    let mut cmds = Vec::new();
+    let mut cmds = vec![panel::admin::ask_policy()];
     if app.search.failure.is_some() {
         cmds.extend(search(app));
     }
@@ -369,9 +427,9 @@ fn setting(app: &mut App, which: Setting, command: Command) -> Cmd {
 
 fn password_error(old: &str, new: &str, again: &str) -> Option<&'static str> {
     match () {
-        () if old.is_empty() => Some("Enter your current password."),
-        () if new.is_empty() => Some("Enter a new password."),
-        () if new != again => Some("The new passwords do not match."),
+        () if old.is_empty() => Some(strings::ENTER_YOUR_CURRENT_PASSWORD),
+        () if new.is_empty() => Some(strings::ENTER_A_NEW_PASSWORD),
+        () if new != again => Some(strings::PASSWORDS_DIFFER),
         () => None,
     }
 }
@@ -391,7 +449,7 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             }
         }
         Msg::Viewing { first, last } => chat.evict_distant(&mut app.model, first, last),
-        Msg::Need { before } if chat.fetching_before.is_none() && !chat.history_unavailable => {
+        Msg::Need { before } if chat.can_fetch() => {
             return vec![fetch(chat, before)];
         }
         Msg::Next if !chat.is_fetching_next => {
@@ -402,6 +460,7 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             return vec![fetch(chat, 0), Cmd::ShowNewest];
         }
         Msg::Newest => return vec![Cmd::ShowNewest],
+        Msg::Expand(number) => _ = chat.expanded.insert(number),
         Msg::FirstNew => return vec![Cmd::ShowNew],
         Msg::StartSelection(first) => {
             chat.selecting = true;
@@ -429,11 +488,11 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             let allowed: Vec<_> = wanted.into_iter().filter(is_allowed).collect();
             match allowed.len() {
                 0 if app.model.room(conversation).is_some() && rooms::open(app).is_none() => {
-                    app.notice = Some("Only members can delete messages.".to_owned())
+                    app.notice = Some(strings::ONLY_MEMBERS_DELETE.to_owned())
                 }
-                0 => app.notice = Some("You can only delete your own messages.".to_owned()),
+                0 => app.notice = Some(strings::ONLY_OWN_MESSAGES.to_owned()),
                 1..=ITEMS_PER_REQUEST_MAX => app.open_prompt(Confirmation::Delete(allowed)),
-                _ => app.notice = Some(format!("At most {ITEMS_PER_REQUEST_MAX} messages can be deleted at once.")),
+                _ => app.notice = Some(strings::too_many_to_delete(&ITEMS_PER_REQUEST_MAX)),
             }
         }
         Msg::Clear => app.open_prompt(Confirmation::Clear(last)),
@@ -442,6 +501,7 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
                 app.model.outgoing(conversation).next().is_some() || !app.drafts.of(conversation).is_empty();
             app.open_prompt(Confirmation::RemoveRoom { has_unsent });
         }
+        Msg::Resend(key) => return sending::resend(app, conversation, key),
         Msg::Rewrite(key) => {
             if let Some(Write::Send { text, .. }) = app.model.outbox.get(&key).map(|outgoing| &outgoing.write) {
                 // The text goes after the one that was begun meanwhile.
@@ -524,7 +584,7 @@ fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
 
 fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
     match (purpose, outcome) {
-        (Purpose::Draft(conversation), Err(_)) => app.drafts.not_saved(conversation, app.now_ms),
+        (Purpose::Draft(conversation), outcome) => app.drafts.answered(conversation, outcome.is_ok(), app.now_ms),
         // In both cases the driver has not taken the message.
         (Purpose::Sending { conversation, text }, Err(Failure::Busy(why) | Failure::LogInNeeded(why))) => {
             return sending::put_back(app, conversation, &text, &why);
@@ -532,10 +592,18 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         // The room shows the reason for as long as the refused message is there.
         (Purpose::Sending { conversation, .. }, Err(Failure::Refused(_))) if app.model.room(conversation).is_some() => {
         }
-        (Purpose::Sending { .. } | Purpose::Draft(_) | Purpose::ReportFailure | Purpose::Login, Ok(_))
-        | (Purpose::Nothing, _) => {}
+        (Purpose::Sending { .. } | Purpose::ReportFailure, Ok(_)) | (Purpose::Nothing, _) => {}
+        (Purpose::Login, Ok(_)) => app.login.restart(false),
         (Purpose::Login, Err(failure)) => app.login.refused(&failure),
-        (Purpose::Opening, Ok(Answer::Opened(id))) => return open(app, id),
+        (Purpose::Invitation, outcome) => return login::looked_up(app, outcome),
+        (Purpose::Policy, Ok(Answer::Policy(policy))) => app.policy = Some(policy),
+        (Purpose::ReportCount, Ok(Answer::Reports(page))) => app.report_count.set(&page),
+        (Purpose::Policy | Purpose::ReportCount, _) => {}
+        (Purpose::Admin { page, action, secret }, outcome) => {
+            return panel::admin::applied(app, page, &action, secret.as_ref(), outcome);
+        }
+        // A late answer must not replace a conversation in which the user is typing.
+        (Purpose::Opening, Ok(Answer::Opened(id))) if app.chat.is_none() => return open(app, id),
         (Purpose::History { conversation, before }, outcome) => history(app, conversation, before, outcome),
         (Purpose::Next(conversation), outcome) => {
             if let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) {
@@ -568,10 +636,10 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
             }
         },
         (Purpose::Setting(Setting::Password), Ok(_)) => {
-            app.settings.show_result(Setting::Password, true, "Changed. Other devices have to log in again.");
+            app.settings.show_result(Setting::Password, true, strings::PASSWORD_CHANGED);
             return vec![Cmd::ClearSettings, Cmd::Ask(Command::Devices, Purpose::Devices)];
         }
-        (Purpose::Setting(setting), Ok(_)) => app.settings.show_result(setting, true, "Saved."),
+        (Purpose::Setting(setting), Ok(_)) => app.settings.show_result(setting, true, strings::SAVED),
         (Purpose::Setting(setting), Err(failure)) => app.settings.show_result(setting, false, refusal(&failure)),
         (Purpose::Devices, Ok(Answer::Devices(devices))) => app.settings.devices = devices,
         (Purpose::Devices, Ok(_)) => return vec![Cmd::Ask(Command::Devices, Purpose::Devices)],
@@ -598,7 +666,7 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
 /// Text of a failure under its field.
 fn refusal(failure: &Failure) -> String {
     match failure {
-        Failure::Refused(refusal) if refusal.code == Code::WrongPassword => "Incorrect password.".to_owned(),
+        Failure::Refused(refusal) if refusal.code == Code::WrongPassword => strings::INCORRECT_PASSWORD.to_owned(),
         failure => strings::failure(failure),
     }
 }
@@ -606,9 +674,7 @@ fn refusal(failure: &Failure) -> String {
 /// Text of a failure that belongs to no field.
 fn notice(failure: &Failure) -> Option<String> {
     match failure {
-        Failure::Refused(refusal) if refusal.code == Code::PeerGone => {
-            Some("This account was deleted and cannot receive messages.".to_owned())
-        }
+        Failure::Refused(refusal) if refusal.code == Code::PeerGone => Some(strings::PEER_GONE.to_owned()),
         failure => Some(strings::failure(failure)),
     }
 }

@@ -5,11 +5,18 @@ use std::collections::VecDeque;
 use crate::link::{Address, Pin};
 use crate::store::Identity;
 
-/// Names a connection or a lookup. A dialler never reuses one, and ignores those that it has given up.
+/// Timeout for a DNS lookup, and again for each address until the node has answered the hello. A LAN needs 10 ms, a bad
+/// radio link some hundreds. With several addresses, this is the longest wait before the next one is tried.
+pub(super) const CONNECT_MS_MAX: u64 = 5_000;
+
+/// Error for a server that does not accept the connection in time.
+pub(super) const NO_ANSWER: &str = "no answer before the timeout";
+
+/// Names a connection, a lookup or a fetch. A dialler never reuses one, and ignores those that it has given up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Id(u64);
 
-/// Request for the IP addresses of a host. A platform that connects by name answers with `address` itself.
+/// Request for the IP addresses of a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lookup {
     id: Id,
@@ -25,11 +32,14 @@ pub type Found = Result<Vec<Address>, String>;
 pub enum Action {
     /// Resolve these names, and pass each answer to `handle_resolved`, however late. They may run one after the other.
     Resolve(Vec<Lookup>),
+    /// Fetch `/node.json` from this address, and call `handle_fetched`. Only the dialler of a browser does this, and it
+    /// resolves no names.
+    Fetch(Id, Address),
     /// Open a connection, and call `handle_connected` or `handle_error`. [`Action::Close`] ends it in either case.
     Connect {
         /// Name of the new connection.
         id: Id,
-        /// Literal IP address, or an answer to [`Action::Resolve`].
+        /// Literal IP address, an answer to [`Action::Resolve`], or any address in a browser.
         target: Address,
         /// Pin that the server's CA must have; `None` for a connection without TLS.
         pin: Option<Pin>,
@@ -72,6 +82,12 @@ impl Actions {
             self.queue.push_back(Action::Resolve(lookups.clone()));
         }
         lookups
+    }
+
+    pub(super) fn fetch(&mut self, address: Address) -> Id {
+        let id = self.next_id();
+        self.queue.push_back(Action::Fetch(id, address));
+        id
     }
 
     /// Opens a connection that is verified with `link_pin`, or else with the profile's pin.

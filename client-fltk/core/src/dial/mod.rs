@@ -7,6 +7,8 @@
 //!              error, timeout, hang-up by the engine, or a better node
 //! ```
 //!
+//! In a browser, `Probing` takes the place of `Resolving` (see `http_probe`).
+//!
 //! The order of the addresses and the backoff between rounds are those of [`wire::session::Candidates`].
 //!
 //! In each turn, the caller passes on the results of its I/O (`handle_*`), ends the engine's turn and sends its bytes
@@ -15,6 +17,7 @@
 
 mod action;
 mod dns_cache;
+mod http_probe;
 mod probe;
 #[cfg(test)]
 mod tests;
@@ -24,17 +27,15 @@ use std::{mem, vec};
 use wire::session::candidates::Next;
 use wire::time::Millis;
 
-use self::action::Actions;
 pub use self::action::{Action, ErrorKind, Found, Id, Lookup};
+use self::action::{Actions, CONNECT_MS_MAX, NO_ANSWER};
 use self::dns_cache::{DnsCache, is_name};
+pub use self::http_probe::PROBE_MS_MAX;
+use self::http_probe::{Decision, HttpProbe, NodeInfo};
 use self::probe::FailoverProbe;
 use crate::command::Command;
 use crate::engine::{Engine, Now};
 use crate::link::{Address, Pin};
-
-/// Timeout for a DNS lookup, and again for each address until the node has answered the hello. A LAN needs 10 ms, a bad
-/// radio link some hundreds. With several addresses, this is the longest wait before the next one is tried.
-const CONNECT_MS_MAX: u64 = 5_000;
 
 /// Milliseconds to wait for DNS before the cached addresses of a name are tried. A working resolver is faster, and a
 /// late answer is cached for the next attempt.
@@ -45,6 +46,9 @@ pub const DNS_TIMEOUT_ERROR: &str = "DNS lookup timed out";
 
 /// Error for a server that accepts the connection and does not answer the `hello` in time.
 const NO_WELCOME: &str = "no welcome from the node: is this a Samira server?";
+
+/// Reason to leave a node for one that knows a leader.
+const PARTITIONED: &str = "the node is partitioned from the others";
 
 /// Error for a client link that predates a CA rotation.
 const OLD_LINK: &str = "the link and the server's certificate both predate a CA rotation. If the servers were \
@@ -72,6 +76,7 @@ pub struct Dialler {
     link_pin: LinkPin,
     cache: DnsCache,
     probe: FailoverProbe,
+    http_probe: HttpProbe,
     actions: Actions,
 }
 
@@ -83,6 +88,11 @@ enum Phase {
     Backoff(Millis),
     Resolving {
         lookup: Lookup,
+        deadline: Millis,
+    },
+    /// The answers to the probes do not decide yet whether `address` is dialled.
+    Probing {
+        address: Address,
         deadline: Millis,
     },
     /// `target`, one of the IP addresses of `name`, is being tried.
@@ -107,7 +117,8 @@ impl Dialler {
     #[must_use]
     pub fn new(link_pin: LinkPin, dns_cache: &str) -> Self {
         let cache = DnsCache::load(dns_cache);
-        Self { phase: Phase::Idle, link_pin, cache, probe: FailoverProbe::default(), actions: Actions::default() }
+        let (probe, http_probe, actions) = Default::default();
+        Self { phase: Phase::Idle, link_pin, cache, probe, http_probe, actions }
     }
 
     /// Established connection that carries the engine's bytes.
@@ -128,7 +139,7 @@ impl Dialler {
 
     /// Resets the backoff if the user waits for a connection. Call it before the engine gets the command.
     pub fn handle_command(&mut self, engine: &mut Engine, command: &Command) {
-        if matches!(command, Command::ConnectNow | Command::LogIn { .. } | Command::SignUp { .. }) {
+        if matches!(command, Command::ConnectNow | Command::Invitation(_)) || command.is_login() {
             self.reset_backoff(engine);
         }
     }
@@ -141,6 +152,15 @@ impl Dialler {
         self.probe.handle_answer(engine, &mut self.actions, lookup, found.as_deref().unwrap_or_default());
         if matches!(&self.phase, Phase::Resolving { lookup: awaited, .. } if awaited == lookup) {
             self.connect(engine, lookup.address.clone(), found, now);
+        }
+    }
+
+    /// Handles the end of a fetch, with the response's body or a human-readable error.
+    pub fn handle_fetched(&mut self, engine: &mut Engine, id: Id, body: Result<Vec<u8>, String>, now: Now) {
+        let answer = body.and_then(|body| NodeInfo::parse(&body, engine));
+        self.http_probe.handle_answer(engine, id, answer, self.connection().is_some());
+        if let Phase::Probing { address, .. } = &self.phase {
+            self.probe_first(engine, address.clone(), now);
         }
     }
 
@@ -209,7 +229,8 @@ impl Dialler {
             Phase::Resolving { lookup, .. } => {
                 self.connect(engine, lookup.address.clone(), Err(DNS_TIMEOUT_ERROR.to_owned()), now);
             }
-            Phase::Connecting { .. } => self.connect_failed(engine, "no answer before the timeout", false, now),
+            Phase::Probing { address, .. } => self.probe_first(engine, address.clone(), now),
+            Phase::Connecting { .. } => self.connect_failed(engine, NO_ANSWER, false, now),
             Phase::Connected { .. } => self.hang_up(engine, Some(NO_WELCOME), now),
         }
     }
@@ -219,9 +240,13 @@ impl Dialler {
     /// Returns the next I/O to start. `random` returns a new number at each call, for the jitter.
     pub fn poll_action(&mut self, engine: &mut Engine, now: Now, random: impl Fn() -> u64) -> Option<Action> {
         self.hang_up(engine, None, now);
-        self.fail_over_if_partitioned(engine, now);
+        if engine.in_browser() {
+            self.probe_while_connected(engine, now);
+        } else {
+            self.fail_over_if_partitioned(engine, now);
+        }
         while matches!(self.phase, Phase::Idle) && engine.wants_connection() && self.dial(engine, now, random()) {}
-        if self.is_welcomed(engine) {
+        if self.is_welcomed(engine) && !engine.in_browser() {
             // A name that fails here is looked up again when it is dialled.
             self.actions.resolve(self.cache.poll_prefetch(engine.candidates().addresses()));
         }
@@ -231,7 +256,9 @@ impl Dialler {
     /// Time at which [`Dialler::handle_timeout`] is due.
     #[must_use]
     pub fn poll_timeout(&self, engine: &Engine) -> Option<Millis> {
-        self.deadline(engine).into_iter().chain(self.probe.until).min()
+        let next_round = self.http_probe.next_round.filter(|_| engine.is_partitioned());
+        let refresh = self.http_probe.refresh_at.filter(|_| self.is_welcomed(engine));
+        [self.deadline(engine), self.probe.until, next_round, refresh].into_iter().flatten().min()
     }
 
     /// Returns the DNS cache if it has changed, to be stored in the profile. Losing it does no harm.
@@ -245,7 +272,9 @@ impl Dialler {
         match self.phase {
             Phase::Idle | Phase::Stopped => None,
             Phase::Backoff(until) => engine.wants_connection().then_some(until),
-            Phase::Resolving { deadline, .. } | Phase::Connecting { deadline, .. } => Some(deadline),
+            Phase::Resolving { deadline, .. }
+            | Phase::Probing { deadline, .. }
+            | Phase::Connecting { deadline, .. } => Some(deadline),
             Phase::Connected { deadline, .. } => engine.is_greeting().then_some(deadline),
         }
     }
@@ -261,6 +290,7 @@ impl Dialler {
             Next::Try(address) => address.to_owned(),
             Next::WaitUntil(until) => {
                 self.phase = Phase::Backoff(until);
+                self.http_probe.cancel();
                 engine.offline(until, now);
                 return false;
             }
@@ -275,6 +305,7 @@ impl Dialler {
             Ok(address) if !engine.may_use(&address) => {
                 self.address_failed(engine, "a remote server cannot be verified without a pin", false, now);
             }
+            Ok(address) if engine.in_browser() => self.probe_first(engine, address, now),
             Ok(name) if is_name(&name) => {
                 let timeout_ms = if self.cache.get(&name).is_empty() { CONNECT_MS_MAX } else { CACHED_LOOKUP_MS_MAX };
                 let lookup = self.actions.resolve([name]).remove(0);
@@ -283,6 +314,18 @@ impl Dialler {
             Ok(ip) => self.connect(engine, ip.clone(), Ok(vec![ip]), now),
         }
         true
+    }
+
+    /// Dials `address`, skips it, or waits for more answers to the probes.
+    fn probe_first(&mut self, engine: &mut Engine, address: Address, now: Now) {
+        match self.http_probe.decide(engine, &mut self.actions, &address.to_string(), now.monotonic) {
+            Decision::Dial => {
+                self.http_probe.cancel();
+                self.connect(engine, address.clone(), Ok(vec![address]), now);
+            }
+            Decision::Skip(why) => self.address_failed(engine, &why, false, now),
+            Decision::Wait(deadline) => self.phase = Phase::Probing { address, deadline },
+        }
     }
 
     /// Starts to try the IP addresses that DNS has `found` for `name` and then the last working one, or all cached ones
@@ -336,7 +379,19 @@ impl Dialler {
         {
             self.actions.close(id);
             self.phase = Phase::Idle;
+            self.http_probe.cancel();
             engine.lost(why, now);
+        }
+    }
+
+    /// Keeps a browser's addresses current, and leaves a partitioned node for one that knows a leader.
+    fn probe_while_connected(&mut self, engine: &mut Engine, now: Now) {
+        if self.is_welcomed(engine) {
+            self.http_probe.poll_refresh(engine, &mut self.actions, now.monotonic);
+            if let Some(better) = self.http_probe.poll_better(engine, &mut self.actions, now.monotonic) {
+                self.hang_up(engine, Some(PARTITIONED), now);
+                engine.candidates().prefer(&better);
+            }
         }
     }
 
@@ -345,7 +400,7 @@ impl Dialler {
         if !engine.is_partitioned() {
             self.probe.cancel(&mut self.actions);
         } else if let Some(better) = self.probe.better.take() {
-            self.hang_up(engine, Some("the node is partitioned from the others"), now);
+            self.hang_up(engine, Some(PARTITIONED), now);
             self.probe.cancel(&mut self.actions);
             engine.candidates().prefer(&better);
         } else if self.probe.until.is_none() {

@@ -33,10 +33,19 @@ struct Harness {
 
 impl Harness {
     fn new(link: &str, link_pin: LinkPin, dns_cache: &str) -> Self {
-        let Link { addresses, pin } = link.parse().unwrap();
+        Self::with(link, link_pin, dns_cache, false)
+    }
+
+    fn in_browser(link: &str) -> Self {
+        Self::with(link, LinkPin::Same, "", true)
+    }
+
+    fn with(link: &str, link_pin: LinkPin, dns_cache: &str, in_browser: bool) -> Self {
+        let Link { addresses, pin, .. } = link.parse().unwrap();
         let (now, listed) = (Now::default(), addresses[0].to_string());
-        let (device_name, plaintext_any) = (String::new(), !addresses[0].is_loopback());
-        let options = Options { codec: Codec::Samira2, device_name, plaintext_any, addresses, incarnation: 1 };
+        let (device_name, plaintext_any) = (String::new(), !addresses[0].is_loopback() && !in_browser);
+        let options =
+            Options { codec: Codec::Samira2, device_name, plaintext_any, in_browser, addresses, incarnation: 1 };
         let token = Some(Token([1; 24]));
         let identity = Identity { cluster: "c".into(), pin, device: 1, token, ..Identity::default() };
         let engine = Engine::new(options, identity, &[], Model::default(), now);
@@ -73,6 +82,14 @@ impl Harness {
                     let Some(hosts) = (self.dns)(&lookup.address) else { continue };
                     dialler.handle_resolved(engine, lookup, Ok(hosts.parse::<Link>().unwrap().addresses), now);
                 }
+            }
+            Action::Fetch(_, target) if target.host == self.frozen => {}
+            Action::Fetch(id, target) => {
+                let cluster = if target.host == "foreign" { "d" } else { "c" };
+                let (leader, url) = (!target.host.starts_with("partitioned"), format!("https://{}", self.listed));
+                let body = serde_json::json!({"cluster": cluster, "leader": leader, "url": url, "urls": [url]});
+                let body = if target.host == "refusing" { Err("refused".into()) } else { Ok(body.to_string().into()) };
+                dialler.handle_fetched(engine, id, body, now);
             }
             Action::Connect { id, target, .. } => {
                 self.attempts.push(format!("{}@{}", target.host, now.monotonic.as_ms()));
@@ -183,4 +200,38 @@ fn client_without_a_pin_explains_that_failover_needs_the_link() {
 fn link_of_another_cluster_stops_dialling() {
     let mut client = Harness::new("foreign,a", LinkPin::New(Pin([1; 16])), "");
     assert_eq!((client.run(60_000), client.why()), ("foreign@0".to_owned(), OTHER_CLUSTER.to_owned()));
+}
+
+#[test]
+fn browser_dials_only_a_node_that_has_answered_and_prefers_one_with_a_leader() {
+    for (link, expected) in [
+        ("good,other", "good@0"),
+        ("refusing,foreign,good", "good@0"),
+        ("partitioned,good", "good@0"),
+        ("frozen,good", "good@300"),
+        ("partitioned,frozen", "partitioned@300"),
+        ("frozen,partitioned", "partitioned@300"),
+        ("frozen,refusing", ""),
+    ] {
+        assert_eq!(Harness::in_browser(link).run(20_000), expected, "{link}");
+    }
+}
+
+#[test]
+fn browser_leaves_a_partitioned_node_once_another_has_a_leader() {
+    let mut harness = Harness::in_browser("partitioned,good");
+    harness.frozen = "good";
+    assert_eq!(harness.run(1_000), "partitioned@300");
+    harness.frozen = "";
+    assert_eq!(harness.run(20_000), "good@5300");
+}
+
+#[test]
+fn browser_fails_over_to_a_url_that_it_learned_while_connected() {
+    let mut harness = Harness::in_browser("first");
+    while harness.step() {}
+    harness.listed = "joined:1".into();
+    assert_eq!(harness.run(2_000), "first@0");
+    harness.frozen = "first";
+    assert!(harness.run(20_000).starts_with("joined@"));
 }

@@ -25,6 +25,8 @@ pub(super) struct Addresses {
     kept: Vec<String>,
     /// Allows connections without TLS to other machines.
     plaintext_any: bool,
+    /// Whether the addresses are those of URLs, whose servers the browser verifies.
+    pub(super) in_browser: bool,
     /// Whether there are nodes that may not be used, because this profile has no pin.
     pub(super) lacks_link: bool,
     /// Addresses of nodes that were found to run a release without rooms.
@@ -33,11 +35,12 @@ pub(super) struct Addresses {
 
 impl Addresses {
     /// `given` are tried before `known`, which the disk remembers.
-    pub(super) fn new(given: &[Address], known: &[Address], plaintext_any: bool) -> Self {
+    pub(super) fn new(given: &[Address], known: &[Address], plaintext_any: bool, in_browser: bool) -> Self {
         let texts = |addresses: &[Address]| addresses.iter().map(Address::to_string).collect::<Vec<_>>();
         let given = texts(given);
         let candidates = build_candidates(&given, &texts(known));
-        Self { candidates, given, kept: Vec::new(), plaintext_any, lacks_link: false, without_rooms: BTreeSet::new() }
+        let (kept, without_rooms) = Default::default();
+        Self { candidates, given, kept, plaintext_any, in_browser, lacks_link: false, without_rooms }
     }
 
     /// Resets the backoff, so that the next attempt starts immediately.
@@ -47,18 +50,28 @@ impl Addresses {
         }
     }
 
-    /// Whether an address may be used. With a pin every address may. Without one only this machine's may, unless the
-    /// user allowed others.
+    /// Whether an address may be used. With a pin or in a browser every address may. Otherwise only this machine's
+    /// may, unless the user allowed others.
     pub(super) fn may_use(&self, address: &Address, identity: &Identity) -> bool {
-        identity.pin.is_some() || self.plaintext_any || address.is_loopback()
+        identity.pin.is_some() || self.in_browser || self.plaintext_any || address.is_loopback()
     }
 
-    /// Adds the nodes of the cluster to the addresses that are tried.
+    /// Adds the nodes of the cluster to the addresses that are tried. A browser may have to use other addresses, and
+    /// gets those from [`Addresses::learn_origins`].
     pub(super) fn learn(&mut self, nodes: &[Node<'_>], local: &mut Local) {
+        if self.in_browser {
+            return self.keep(local);
+        }
         let may_use = |address| self.may_use(&address, local.identity());
         let usable: Vec<_> = nodes.iter().filter(|node| node.address.parse().is_ok_and(may_use)).copied().collect();
         self.lacks_link = usable.len() < nodes.len();
         self.candidates.learn(&usable);
+        self.keep(local);
+    }
+
+    /// Replaces the learned addresses with those of the members' URLs.
+    pub(super) fn learn_origins(&mut self, addresses: &[String], local: &mut Local) {
+        self.candidates.learn(&as_nodes(addresses));
         self.keep(local);
     }
 
@@ -96,9 +109,12 @@ fn build_candidates(given: &[String], learned: &[String]) -> Candidates<ADDRESSE
         // Addresses over the limit are ignored. No cluster has that many nodes.
         let _ = candidates.add(address);
     }
-    let learned: Vec<_> = learned.iter().map(|address| Node { name: "", address, leader: false }).collect();
-    candidates.learn(&learned);
+    candidates.learn(&as_nodes(learned));
     candidates
+}
+
+fn as_nodes(addresses: &[String]) -> Vec<Node<'_>> {
+    addresses.iter().map(|address| Node { name: "", address, leader: false }).collect()
 }
 
 #[cfg(test)]
@@ -108,7 +124,7 @@ mod tests {
     #[test]
     fn last_working_address_is_stored_first() {
         let [a, b] = ["127.0.0.1:1", "127.0.0.1:2"].map(|text| text.parse().unwrap());
-        let mut addresses = Addresses::new(&[a], &[b], false);
+        let mut addresses = Addresses::new(&[a], &[b], false, false);
         let now = wire::time::Millis::from_ms(0);
         addresses.candidates.next(now, 0);
         addresses.candidates.failed(now);

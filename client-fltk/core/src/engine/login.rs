@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 
 use wire::limits::RETRY_MS_MAX;
 use wire::names::collide;
-use wire::session::client::Credentials;
 use wire::time::Millis;
 use wire::v2::reply::Session;
-use wire::v2::{Code, request};
+use wire::v2::{Code, Request, request};
 
 use crate::command::{Password, Ticket};
-use crate::model::{Account, Model};
+use crate::model::{Account, Model, Refusal};
+use crate::secret::Secret;
 use crate::store::Identity;
 
 /// Login prompt for a profile that has never been logged in.
@@ -25,7 +25,7 @@ pub(super) struct Login {
     /// Incarnation: a random id of this process. It lets the node tell a delayed `resume` of the same process from
     /// token theft.
     incarnation: u64,
-    /// Login or sign-up that the user asked for and no node has answered.
+    /// Login, sign-up or reset that the user asked for and no node has answered.
     wanted: Option<LoginRequest>,
     /// User name and password for the next login, kept in memory where the nodes give out no token.
     kept_password: Option<(String, Password)>,
@@ -37,17 +37,31 @@ pub(super) struct Login {
     pub(super) due_at: Option<Millis>,
 }
 
-/// Login or sign-up that a command asked for.
+/// Login, sign-up or reset that a command asked for.
 #[derive(Debug)]
 struct LoginRequest {
     ticket: Ticket,
     username: String,
     password: Password,
-    /// Nickname of the account to make first; `None` for a plain login.
-    signup: Option<String>,
+    kind: LoginKind,
+    /// True for a reset, also after `kind` became a plain login.
+    is_reset: bool,
+    /// Refusal of a repeated sign-up or reset, after which `kind` became a plain login.
+    refusal: Option<Refusal>,
     attempt: Attempt,
     /// Address of a node that could not confirm the password without a majority.
     unconfirmed_at: Option<String>,
+}
+
+/// What happens before the user is logged in.
+#[derive(Debug, PartialEq)]
+pub(super) enum LoginKind {
+    /// Nothing: the account has the password already.
+    Plain,
+    /// The account is created.
+    SignUp { nickname: String, invitation: Option<Secret> },
+    /// The password is set with the code of a reset link.
+    Reset(Secret),
 }
 
 /// Progress of a login that the user asked for.
@@ -57,7 +71,7 @@ enum Attempt {
     None,
     /// The first attempt was sent.
     First,
-    /// The answer to an attempt was lost, so the account may exist.
+    /// The answer to an attempt was lost, so the sign-up or reset may have been applied.
     Unanswered,
 }
 
@@ -76,14 +90,31 @@ impl Login {
         self.wanted.is_some()
     }
 
-    /// Records a login that the user asks for, or a sign-up with a nickname.
-    pub(super) fn want(&mut self, ticket: Ticket, username: String, password: Password, signup: Option<String>) {
+    /// Whether the pending login has a code, which only a node with `welcome.admin` knows.
+    pub(super) fn has_code(&self) -> bool {
+        let kind = self.wanted.as_ref().map(|wanted| &wanted.kind);
+        matches!(kind, Some(LoginKind::SignUp { invitation: Some(_), .. } | LoginKind::Reset(_)))
+    }
+
+    /// Whether the user has asked for a reset that is still pending.
+    pub(super) fn is_reset(&self) -> bool {
+        self.wanted.as_ref().is_some_and(|wanted| wanted.is_reset)
+    }
+
+    /// Whether the pending login uses a password that the user did not set just now.
+    pub(super) fn is_plain(&self) -> bool {
+        self.wanted.as_ref().is_some_and(|wanted| wanted.kind == LoginKind::Plain && wanted.refusal.is_none())
+    }
+
+    /// Records a login that the user asks for.
+    pub(super) fn want(&mut self, ticket: Ticket, username: String, password: Password, kind: LoginKind) {
+        let (attempt, refusal, is_reset) = (Attempt::None, None, matches!(kind, LoginKind::Reset(_)));
         self.wanted =
-            Some(LoginRequest { ticket, username, password, signup, attempt: Attempt::None, unconfirmed_at: None });
+            Some(LoginRequest { ticket, username, password, kind, is_reset, refusal, attempt, unconfirmed_at: None });
     }
 
     /// Returns the credentials for a login that is sent now. `own` is the account whose messages are held here.
-    pub(super) fn credentials(&mut self, identity: &Identity, own: Option<&Account>) -> Option<Credentials<'_>> {
+    pub(super) fn credentials(&mut self, identity: &Identity, own: Option<&Account>) -> Option<Request<'_>> {
         if let Some(wanted) = &mut self.wanted
             && wanted.attempt == Attempt::None
         {
@@ -91,27 +122,40 @@ impl Login {
         }
         let device_name = &self.device_name;
         let (username, password) = match (&self.wanted, identity.token, &self.kept_password) {
-            (Some(LoginRequest { username, password, signup: Some(nickname), .. }), _, _) => {
-                let password = password.wire();
-                return Some(Credentials::Signup(request::Signup { username, nickname, password, device_name }));
+            (Some(LoginRequest { username, password, kind: LoginKind::SignUp { nickname, invitation }, .. }), _, _) => {
+                let (password, invitation) = (password.wire(), invitation.as_ref().map_or("", Secret::as_str));
+                return Some(Request::Signup(request::Signup {
+                    username,
+                    nickname,
+                    password,
+                    device_name,
+                    invitation,
+                }));
+            }
+            (Some(LoginRequest { password, kind: LoginKind::Reset(code), .. }), _, _) => {
+                let (invitation, new_password) = (code.as_str(), password.wire());
+                return Some(Request::Reset(request::Reset { invitation, new_password, device_name }));
             }
             (Some(wanted), _, _) => (&wanted.username, &wanted.password),
             (None, Some(token), _) => {
                 let resume = request::Resume { device: identity.device, token: Some(token), life: self.incarnation };
-                return Some(Credentials::Resume(resume));
+                return Some(Request::Resume(resume));
             }
             (None, None, Some((username, password))) => (username, password),
             (None, None, None) => return None,
         };
         // Logging in as the same device continues its write sequence numbers.
         let device = if may_be_own(own, username) { identity.device } else { 0 };
-        Some(Credentials::Login(request::Login { username, password: password.wire(), device, device_name }))
+        Some(Request::Login(request::Login { username, password: password.wire(), device, device_name }))
     }
 
     /// Handles a successful login. Returns the ticket of the command that asked for it.
     pub(super) fn logged_in(&mut self, session: &Session<'_>) -> Option<Ticket> {
         self.read_only = session.stale;
-        let wanted = self.wanted.take();
+        // The `resume` that was in flight when the user asked has not changed the password.
+        let is_open =
+            |wanted: &LoginRequest| wanted.attempt == Attempt::None && matches!(wanted.kind, LoginKind::Reset(_));
+        let wanted = self.wanted.take_if(|wanted| !is_open(wanted));
         let ticket = wanted.as_ref().map(|wanted| wanted.ticket);
         if session.token.is_some() {
             self.kept_password = None;
@@ -122,20 +166,26 @@ impl Login {
     }
 
     /// Handles the refusal of a login. Returns true if another attempt may succeed.
-    pub(super) fn refused(&mut self, code: Code) -> bool {
-        match &mut self.wanted {
+    pub(super) fn refused(&mut self, refusal: &Refusal) -> bool {
+        let Some(wanted) = &mut self.wanted else { return false };
+        let may_have_applied = matches!(refusal.code, Code::NameTaken | Code::BadInvitation | Code::SignupClosed);
+        match wanted.attempt {
             // The refusal is for an earlier request, usually the `resume` that was in flight when the user asked.
-            Some(LoginRequest { attempt: Attempt::None, .. }) => true,
-            // The attempt whose answer was lost may have made the account. A login shows whether the password is the
-            // same.
-            Some(LoginRequest { signup: signup @ Some(_), attempt: Attempt::Unanswered, .. })
-                if code == Code::NameTaken =>
-            {
-                *signup = None;
+            Attempt::None => true,
+            // The attempt whose answer was lost may have taken the name or used the link. A login shows whether the
+            // password is the same.
+            Attempt::Unanswered if may_have_applied && wanted.kind != LoginKind::Plain => {
+                (wanted.kind, wanted.refusal) = (LoginKind::Plain, Some(refusal.clone()));
                 true
             }
-            _ => false,
+            Attempt::First | Attempt::Unanswered => false,
         }
+    }
+
+    /// The refusal to report. If the login after a repeated sign-up or reset fails, that was refused for good.
+    pub(super) fn cause_of(&self, refusal: Refusal) -> Refusal {
+        let first = self.wanted.as_ref().and_then(|wanted| wanted.refusal.clone());
+        first.filter(|_| refusal.code == Code::BadCredentials).unwrap_or(refusal)
     }
 
     /// Records that the node at `address` cannot verify the password. Returns true the second time, because further
@@ -144,7 +194,7 @@ impl Login {
         let Some(wanted) = &mut self.wanted else { return false };
         let is_known = wanted.unconfirmed_at.as_deref() == Some(address);
         wanted.unconfirmed_at.get_or_insert_with(|| address.to_owned());
-        is_known && wanted.signup.is_none()
+        is_known && wanted.kind == LoginKind::Plain
     }
 
     /// Backs off from logging in at `address` for `retry_ms`.
@@ -213,11 +263,11 @@ pub(super) fn logged_out(code: Code, text: &str) -> &str {
         Code::TokenReused => {
             "an old token of this device was used elsewhere, or the servers were restored from a backup: log in again, and change the password unless they were"
         }
-        Code::Revoked if !text.is_empty() => text,
+        Code::Revoked | Code::Suspended if !text.is_empty() => text,
         Code::Revoked => "this device was logged out from elsewhere: log in again",
         // The node gives no reason for an invalid token, because its sender is not authenticated.
         Code::BadToken => {
-            "this device was logged out, for example by a password change or a restore of the servers: log in again"
+            "this device was logged out, for example by a password change, a suspension or a restore of the servers: log in again"
         }
         Code::BadCredentials => "the user name or password is no longer valid: log in again",
         _ => "log in again",
@@ -233,7 +283,9 @@ mod tests {
 
     fn wanted(signup: Option<&str>) -> Login {
         let mut login = Login::new("phone".into(), 1);
-        login.want(Ticket(1), "Al".into(), Password::of("secret"), signup.map(str::to_owned));
+        let kind =
+            signup.map_or(LoginKind::Plain, |name| LoginKind::SignUp { nickname: name.into(), invitation: None });
+        login.want(Ticket(1), "Al".into(), Password::of("secret"), kind);
         login
     }
 
@@ -244,10 +296,10 @@ mod tests {
     #[test]
     fn prefers_explicit_login_then_token_then_cached_password() {
         let mut login = wanted(None);
-        assert!(matches!(login.credentials(&known(), None), Some(Credentials::Login(_))));
+        assert!(matches!(login.credentials(&known(), None), Some(Request::Login(_))));
         assert_eq!(login.logged_in(&Session::default()), Some(Ticket(1)));
-        assert!(matches!(login.credentials(&known(), None), Some(Credentials::Resume(_))));
-        assert!(matches!(login.credentials(&Identity::default(), None), Some(Credentials::Login(_))));
+        assert!(matches!(login.credentials(&known(), None), Some(Request::Resume(_))));
+        assert!(matches!(login.credentials(&Identity::default(), None), Some(Request::Login(_))));
         login.forget_password();
         assert!(login.credentials(&Identity::default(), None).is_none());
     }
@@ -271,21 +323,21 @@ mod tests {
         for (username, expected) in [("al", 70), ("bo", 0)] {
             let own = Account { username: username.into(), ..Account::default() };
             let mut login = wanted(None);
-            let Some(Credentials::Login(sent)) = login.credentials(&known(), Some(&own)) else { panic!("no login") };
+            let Some(Request::Login(sent)) = login.credentials(&known(), Some(&own)) else { panic!("no login") };
             assert_eq!(sent.device, expected, "{username}");
         }
     }
 
     #[test]
     fn retried_signup_falls_back_to_login_if_name_is_taken() {
-        let mut login = wanted(Some("Al"));
+        let (mut login, taken) = (wanted(Some("Al")), Refusal { code: Code::NameTaken, text: String::new() });
         login.unanswered();
         login.credentials(&known(), None);
-        assert!(!login.refused(Code::NameTaken), "nothing was sent before");
+        assert!(!login.refused(&taken), "nothing was sent before");
         login.lost();
-        assert!(matches!(login.credentials(&known(), None), Some(Credentials::Signup(_))));
-        assert!(login.refused(Code::NameTaken));
-        assert!(matches!(login.credentials(&known(), None), Some(Credentials::Login(_))));
-        assert!(!login.refused(Code::NameTaken), "a login has no second chance");
+        assert!(matches!(login.credentials(&known(), None), Some(Request::Signup(_))));
+        assert!(login.refused(&taken));
+        assert!(matches!(login.credentials(&known(), None), Some(Request::Login(_))));
+        assert!(!login.refused(&taken), "a login has no second chance");
     }
 }

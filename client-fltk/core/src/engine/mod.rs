@@ -12,10 +12,11 @@
 //!
 //! This file and [`requests`] dispatch each input to the components, which have their own state and do not depend on
 //! the engine: [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`]
-//! (idempotent writes), [`RoomFetcher`] and [`Addresses`]. All of them change the model and answer commands through
-//! [`Local`].
+//! (idempotent writes), [`RoomFetcher`], [`InvitationLookup`] and [`Addresses`]. All of them change the model and
+//! answer commands through [`Local`].
 
 mod addresses;
+mod invitation;
 mod local;
 mod login;
 mod outbox;
@@ -37,20 +38,25 @@ use ::wire::v2::reply::{Error, Session, Welcome};
 use ::wire::v2::{Code, Event as NodeEvent, Reply, Request};
 
 use self::addresses::Addresses;
+use self::invitation::InvitationLookup;
 use self::local::Local;
 pub use self::local::Now;
-use self::login::Login;
+use self::login::{Login, LoginKind};
 use self::outbox::Outbox;
-use self::pending::{PendingRequests, Purpose};
+use self::pending::{NO_ADMIN, PendingRequests, Purpose};
 use self::rooms::RoomFetcher;
 use self::sync::SyncState;
+use self::wire::WITHOUT_LOGIN;
 pub(crate) use self::wire::Wire;
 use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
 use crate::limits::ADDRESSES_MAX;
 use crate::link::{Address, Pin};
 use crate::model::delta::of_event;
-use crate::model::{self, Account, Delta, Link, LinkState, Model, Refusal};
+use crate::model::{self, Account, Delta, Link, LinkState, Model};
 use crate::store::{Batch, Identity, Storage};
+
+/// Reason to close a connection that is logged in, because `reset` needs one that is not.
+const RESETTING: &str = "the password is being reset";
 
 /// State of one client: its profile, its connection and its open requests.
 #[derive(Debug)]
@@ -63,6 +69,7 @@ pub struct Engine {
     sync: SyncState,
     outbox: Outbox,
     rooms: RoomFetcher,
+    lookup: InvitationLookup,
     /// Whether the node closed the connection because it is shutting down.
     is_node_stopping: bool,
     /// Address to redial immediately, because the current connection is being closed although its node is healthy.
@@ -78,6 +85,8 @@ pub struct Options {
     pub device_name: String,
     /// Allows connections without TLS to other machines.
     pub plaintext_any: bool,
+    /// True in a browser, which verifies servers itself, and learns their addresses from `/node.json`.
+    pub in_browser: bool,
     /// Addresses that the user gave. They are tried before the stored ones.
     pub addresses: Vec<Address>,
     /// Random number that tells this engine from earlier ones on the same profile.
@@ -97,7 +106,7 @@ pub struct Output {
 impl Engine {
     /// Creates an engine from the contents of a store: its identity, the cluster's `known` addresses and its model.
     pub fn new(options: Options, identity: Identity, known: &[Address], model: Model, now: Now) -> Self {
-        let addresses = Addresses::new(&options.addresses, known, options.plaintext_any);
+        let addresses = Addresses::new(&options.addresses, known, options.plaintext_any, options.in_browser);
         let mut local = Local::new(identity, model, now);
         let outbox = Outbox::restored(&mut local);
         let mut engine = Self {
@@ -111,6 +120,7 @@ impl Engine {
             sync: SyncState::default(),
             outbox,
             rooms: RoomFetcher::default(),
+            lookup: InvitationLookup::default(),
         };
         if !engine.wants_connection() {
             engine.need_account();
@@ -135,14 +145,24 @@ impl Engine {
         self.local.identity()
     }
 
-    /// Whether there is an account to connect for.
+    /// Whether there is an account or an invitation to connect for.
     pub(crate) fn wants_connection(&self) -> bool {
-        self.login.has_account(self.local.identity())
+        self.login.has_account(self.local.identity()) || self.lookup.is_wanted()
     }
 
     /// Whether an address may be used without or with the profile's pin.
     pub(crate) fn may_use(&self, address: &Address) -> bool {
         self.addresses.may_use(address, self.local.identity())
+    }
+
+    /// See [`Options::in_browser`].
+    pub(crate) fn in_browser(&self) -> bool {
+        self.addresses.in_browser
+    }
+
+    /// Addresses of the members, as a node has listed them last.
+    pub(crate) fn members(&self) -> impl Iterator<Item = &String> {
+        self.local.model.nodes.iter().map(|node| &node.address)
     }
 
     /// Whether the node still has to answer the `hello`.
@@ -171,7 +191,7 @@ impl Engine {
             if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
         let session = self.wire.client.poll_timeout();
-        let retries = [self.login.due_at, self.outbox.retry_at(), self.rooms.poll_timeout()];
+        let retries = [self.login.due_at, self.outbox.retry_at(), self.rooms.poll_timeout(), self.lookup.deadline];
         [session, writes, receipts, probe].into_iter().chain(retries).flatten().min()
     }
 
@@ -195,6 +215,9 @@ impl Engine {
         self.wire.client.handle_timeout(now);
         self.outbox.handle_timeout(now);
         self.rooms.handle_timeout(now);
+        if self.lookup.deadline.is_some_and(|at| now >= at) {
+            self.wire.hang_up("the node stopped responding");
+        }
         if self.login.due_at.take_if(|at| now >= *at).is_some() {
             self.log_in();
         }
@@ -239,6 +262,7 @@ impl Engine {
     fn pump(&mut self) {
         let now = self.local.now();
         self.wire.pump(now);
+        self.lookup.pump(&mut self.wire, &mut self.local);
         if self.wire.has_capacity()
             && let Some(request) = self.sync.poll_watch(&self.local.model)
         {
@@ -254,6 +278,9 @@ impl Engine {
         }
         if self.local.model.link.lacks_rooms {
             self.outbox.refuse_room_writes(&mut self.local);
+        }
+        if self.local.model.link.lacks_admin {
+            self.outbox.refuse_admin_writes(&mut self.local);
         }
         // A password change revokes this device, after which the outcome of its in-flight writes is unknowable.
         if !self.requests.is_changing_password() && !self.login.is_wanted() {
@@ -296,6 +323,11 @@ impl Engine {
         self.local.set_link(LinkState::Connecting { address: address.to_owned() });
     }
 
+    /// Adopts the addresses at which a browser reaches the `members`.
+    pub(crate) fn learn_origins(&mut self, members: &[String]) {
+        self.addresses.learn_origins(members, &mut self.local);
+    }
+
     /// Handles a failed connection attempt. `from_server` is true if the error came from a server.
     pub(crate) fn dial_failed(&mut self, why: String, from_server: bool, now: Now) {
         self.local.time = now;
@@ -312,6 +344,10 @@ impl Engine {
         }
         let failure = self.local.offline(retry_ms);
         self.requests.fail_waiting(&mut self.local, &failure);
+        self.lookup.finish(&mut self.local, Err(failure));
+        if !self.wants_connection() {
+            self.need_account();
+        }
     }
 
     /// Stops trying, because further attempts would fail too until the user does something.
@@ -319,6 +355,7 @@ impl Engine {
         self.local.time = now;
         self.local.set_link(LinkState::Stopped { why: why.to_owned() });
         self.requests.fail_waiting(&mut self.local, &Failure::Offline(why.to_owned()));
+        self.lookup.finish(&mut self.local, Err(Failure::Offline(why.to_owned())));
         self.fail_login(Failure::Offline(why.to_owned()));
     }
 
@@ -337,6 +374,7 @@ impl Engine {
         self.outbox.writes.handle_lost();
         self.sync.lost();
         self.rooms = RoomFetcher::default();
+        self.lookup.deadline = None;
         self.login.lost();
         for (ticket, command) in commands.into_iter().rev() {
             match command {
@@ -379,6 +417,9 @@ impl Engine {
                 Some(Received::Welcome(welcome)) => self.welcome(&welcome),
                 Some(Received::LoggedIn(session)) => self.logged_in(&session),
                 Some(Received::Refused(error)) => self.login_refused(&error),
+                Some(Received::Reply { tag: WITHOUT_LOGIN, reply }) => {
+                    self.lookup.handle_reply(&mut self.local, reply.as_ref());
+                }
                 Some(Received::Reply { tag, reply }) => {
                     if let Some(purpose) = self.requests.replied(tag) {
                         self.replied(purpose, reply.as_ref());
@@ -427,8 +468,14 @@ impl Engine {
     /// Adopts the pin that a node reports after a CA rotation. The node is trusted because the connection was verified
     /// with the current pin. The new pin applies from the next connection.
     fn learn_pin(&mut self, text: &str) {
-        if let Ok(pin) = text.parse() {
+        let reported = text.parse().ok();
+        if let Some(pin) = reported {
             self.renew_pin(pin);
+        }
+        // A profile without TLS has no pin, but those whom it invites need one.
+        let pin = self.local.identity().pin.or(reported).or(self.local.model.link.pin);
+        if pin != self.local.model.link.pin {
+            self.local.change(Delta::Link(Link { pin, ..self.local.model.link.clone() }));
         }
     }
 
@@ -445,13 +492,15 @@ impl Engine {
 
     // ---- login and logout --------------------------------------------------------------------------------------
 
-    /// Handles a command to log in, or to sign up with a nickname.
-    fn want_login(&mut self, ticket: Ticket, username: String, password: Password, signup: Option<String>) {
+    /// Handles a command to log in, to sign up or to reset the password.
+    fn want_login(&mut self, ticket: Ticket, username: String, password: Password, kind: LoginKind) {
         let own = self.local.model.account.as_ref();
-        let refusal = if self.wire.is_ready() {
+        let is_own = !matches!(kind, LoginKind::SignUp { .. }) && login::may_be_own(own, &username);
+        // Somebody who has forgotten the password may well be logged in on this device.
+        let refusal = if self.wire.is_ready() && !(is_own && matches!(kind, LoginKind::Reset(_))) {
             let who = own.map_or("somebody", |account| &account.username);
             Some(format!("{who} is logged in: log out first"))
-        } else if signup.is_none() && login::may_be_own(own, &username) {
+        } else if is_own {
             None
         } else {
             login::profile_in_use_error(&self.local.model)
@@ -460,7 +509,10 @@ impl Engine {
             return self.local.reject(ticket, why);
         }
         self.fail_login(Failure::NotNow("superseded by a later login attempt".to_owned()));
-        self.login.want(ticket, username, password, signup);
+        self.login.want(ticket, username, password, kind);
+        if self.wire.is_ready() {
+            self.reconnect(RESETTING);
+        }
         self.log_in();
     }
 
@@ -478,12 +530,19 @@ impl Engine {
         }
         let (node, address) = (welcome.node.to_owned(), address.unwrap_or_default().to_owned());
         self.learn_pin(welcome.pin);
-        let lacks_rooms = !welcome.rooms;
+        let (lacks_rooms, lacks_admin) = (!welcome.rooms, !welcome.admin);
         if lacks_rooms && rooms::are_needed(&self.local.model) && self.addresses.skip_node_without_rooms() {
             return self.wire.hang_up(rooms::NO_ROOMS);
         }
         self.addresses.candidates.succeeded(self.local.now());
-        self.local.change(Delta::Link(Link { node, address, lacks_rooms, ..self.local.model.link.clone() }));
+        self.local.change(Delta::Link(Link {
+            node,
+            address,
+            lacks_rooms,
+            lacks_admin,
+            origin: welcome.url.parse().ok(),
+            ..self.local.model.link.clone()
+        }));
         self.local.change(Delta::Nodes(welcome.nodes.iter().map(model::Node::from).collect()));
         self.addresses.learn(&welcome.nodes, &mut self.local);
         self.log_in();
@@ -496,6 +555,10 @@ impl Engine {
         }
         if self.login.defer(self.addresses.candidates.current().unwrap_or_default(), self.local.now()) {
             return;
+        }
+        // Such a node would ignore the invitation, and create an account without its rooms.
+        if self.local.model.link.lacks_admin && self.login.has_code() {
+            self.fail_login(Failure::NotNow(NO_ADMIN.to_owned()));
         }
         let (identity, own) = (self.local.identity(), self.local.model.account.as_ref());
         if let Some(credentials) = self.login.credentials(identity, own) {
@@ -522,6 +585,8 @@ impl Engine {
         if !is_kept {
             self.local.set_identity(Identity { device: session.device, token: session.token, ..before });
         }
+        // Whoever has just used the reset link needs no warning, and a `resume` would repeat it at every start.
+        let reset_ms = self.login.is_plain().then_some(session.reset_ms);
         let ticket = self.login.logged_in(session);
         if is_another {
             self.local.change(Delta::Wipe);
@@ -532,12 +597,17 @@ impl Engine {
         if session.failed_logins > 0 {
             self.local.change(Delta::FailedLogins(session.failed_logins));
         }
+        if let Some(reset_ms) = reset_ms {
+            self.local.change(Delta::PasswordReset(reset_ms));
+        }
         self.local.set_link(LinkState::Online);
         self.set_stale(session.stale);
         self.sync.logged_in();
         self.addresses.keep(&mut self.local);
         if let Some(ticket) = ticket {
             self.local.answer(ticket, Ok(Answer::Done));
+        } else if self.login.is_wanted() {
+            return self.reconnect(RESETTING);
         }
         self.sync();
     }
@@ -558,12 +628,16 @@ impl Engine {
             // Another node may accept, or this one later.
             self.wire.hang_up(error.text);
             self.login.unanswered();
-        } else if self.login.refused(error.code) {
+        } else if self.login.refused(&error.into()) {
             self.log_in();
-        } else if let Some(ticket) = self.login.give_up() {
-            let refusal = Refusal { code: error.code, text: error.text.to_owned() };
-            self.local.answer(ticket, Err(Failure::Refused(refusal)));
-            self.need_login(error.text);
+        } else if self.login.is_wanted() {
+            let (refusal, is_reset) = (self.login.cause_of(error.into()), self.login.is_reset());
+            self.fail_login(Failure::Refused(refusal.clone()));
+            // A refused reset has logged nobody out.
+            if is_reset && self.login.has_account(self.local.identity()) {
+                return self.log_in();
+            }
+            self.need_login(&refusal.text);
         } else {
             self.logged_out(error.code, error.text);
         }
@@ -593,9 +667,14 @@ impl Engine {
     fn log_in_after_password_change(&mut self, ticket: Ticket, password: Password) {
         let username = self.local.model.account.as_ref().map(|account| account.username.clone()).unwrap_or_default();
         self.login.forget_password();
-        self.login.want(ticket, username, password, None);
+        self.login.want(ticket, username, password, LoginKind::Plain);
+        self.reconnect("the password was changed");
+    }
+
+    /// Closes the connection, and dials the same node again.
+    fn reconnect(&mut self, why: &str) {
         self.redial = self.addresses.candidates.current().map(str::to_owned);
-        self.wire.hang_up("the password was changed");
+        self.wire.hang_up(why);
     }
 
     /// Deletes everything this profile holds of the account, and ends the connection.

@@ -26,7 +26,7 @@ use wire::v2::{Code, Reply, Request};
 
 use super::local::Local;
 use super::login::login_prompt;
-use super::pending::Purpose;
+use super::pending::{NO_ADMIN, Purpose};
 use super::rooms::NO_ROOMS;
 use crate::command::{Answer, Failure, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, OUTBOX_MAX, WRITES_MAX};
@@ -131,9 +131,18 @@ impl Outbox {
     /// Refuses the writes that change rooms, because the node would not consume their sequence numbers. None of them
     /// can have been applied: rooms exist only once every node supports them.
     pub(super) fn refuse_room_writes(&mut self, local: &mut Local) {
-        let void = history_dependent(&local.model).filter(|outgoing| outgoing.write.changes_room());
+        self.refuse_unsupported(local, Write::changes_room, NO_ROOMS);
+    }
+
+    /// Refuses the writes of administration, for the same reasons.
+    pub(super) fn refuse_admin_writes(&mut self, local: &mut Local) {
+        self.refuse_unsupported(local, Write::needs_admin_support, NO_ADMIN);
+    }
+
+    fn refuse_unsupported(&mut self, local: &mut Local, is_unsupported: fn(&Write) -> bool, text: &str) {
+        let void = history_dependent(&local.model).filter(|outgoing| is_unsupported(&outgoing.write));
         let void = void.map(|outgoing| (outgoing.key, outgoing.seq)).collect();
-        self.refuse_all(local, void, Code::NotYet, NO_ROOMS);
+        self.refuse_all(local, void, Code::NotYet, text);
     }
 
     /// Refuses writes, given by key and sequence number.

@@ -10,10 +10,14 @@ use wire::v2::{Reply, Request, reply, request};
 use super::local::Local;
 use super::rooms::{Fetch, NO_ROOMS};
 use super::wire::Wire;
+use crate::admin::{Page, Query};
 use crate::command::{Answer, Command, Failure, ListedDevice, ListedMember, ListedRoom, Password, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
 use crate::model::delta::{of_history, of_history_after, of_next, role_of};
-use crate::model::{Delta, LinkState, Message, Person, Receipts, Refusal, Role, Summary, Target, Write};
+use crate::model::{Delta, LinkState, Message, Person, Receipts, Role, Summary, Target, Write};
+
+/// Error for requests that a node without `welcome.admin` does not know.
+pub(super) const NO_ADMIN: &str = "this server runs a release without administration: ask its operator to upgrade it";
 
 /// Requests and commands that the node has not answered.
 #[derive(Debug, Default)]
@@ -150,6 +154,10 @@ impl PendingRequests {
                     local.reject(ticket, NO_ROOMS);
                     continue;
                 }
+                Command::Query(_) if model.link.lacks_admin => {
+                    local.reject(ticket, NO_ADMIN);
+                    continue;
+                }
                 &Command::After { conversation, after } => {
                     let newest = model.conversations.get(&conversation).map_or(0, |found| found.last_number);
                     // On the wire, `after: 0` means no bound, so the first message is fetched by itself.
@@ -193,7 +201,10 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
             Request::History(request::History { conversation, after: 0, before, limit, offset: 0 })
         }
         &Command::Users { ref pattern, skip, limit } => Request::Users(request::Users { pattern, skip, limit }),
-        &Command::Rooms { ref pattern, skip, limit } => Request::Rooms(request::Users { pattern, skip, limit }),
+        &Command::Rooms { ref pattern, skip, limit } => {
+            Request::Rooms(request::Rooms { pattern, skip, limit, all: false })
+        }
+        Command::Query(query) => query.request(),
         &Command::Members { conversation, ref filter, after, limit } => {
             let (pattern, role, read) = (&*filter.pattern, filter.role.map_or(0, Role::number), filter.read);
             Request::Members(request::Members { conversation, after, limit, pattern, role, read })
@@ -219,9 +230,7 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
     Ok(match (command, reply) {
         // The device forgets the account, whatever the node says.
         (Command::LogOut, _) => Answer::Done,
-        (_, Some(Reply::Error(error))) => {
-            return Err(Failure::Refused(Refusal { code: error.code, text: error.text.to_owned() }));
-        }
+        (_, Some(Reply::Error(error))) => return Err(Failure::Refused(error.into())),
         (Command::DeleteAccount { .. }, Some(Reply::Lost(lost))) => Answer::Count(lost.count),
         (&Command::History { conversation, before, .. }, Some(Reply::Messages(messages))) => {
             local.add_page(conversation, before, messages);
@@ -255,6 +264,12 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
             Answer::Members { members, total: list.total, more: list.more, stale: list.stale }
         }
         (_, Some(Reply::Devices(devices))) => Answer::Devices(devices.devices.iter().map(ListedDevice::from).collect()),
+        (_, Some(Reply::Policy(policy))) => Answer::Policy(policy.into()),
+        (_, Some(Reply::Accounts(list))) => Answer::Accounts(Page::of(&list.accounts, list.more, list.stale)),
+        (_, Some(Reply::Invitations(list))) => Answer::Invitations(Page::of(&list.invitations, list.more, list.stale)),
+        (_, Some(Reply::Reports(list))) => Answer::Reports(Page::of(&list.reports, list.more, list.stale)),
+        (_, Some(Reply::Audit(list))) => Answer::Audit(Page::of(&list.audit, list.more, list.stale)),
+        (_, Some(Reply::Health(health))) => Answer::Health(health.into()),
         _ => Answer::Done,
     })
 }
@@ -291,10 +306,14 @@ fn page(conversation: u64, messages: &reply::Messages<'_>) -> Answer {
 pub(super) fn has_long_field(command: &Command) -> bool {
     let fields: [&str; 2] = match command {
         Command::SignUp { username, nickname, .. } => [username, nickname],
-        Command::LogIn { username, .. } | Command::OpenConversation { username } => [username, ""],
+        Command::LogIn { username, .. } | Command::Reset { username, .. } | Command::OpenConversation { username } => {
+            [username, ""]
+        }
         Command::Send { to: Target::Username(username), .. }
         | Command::Write(Write::Send { to: Target::Username(username), .. }) => [username, ""],
-        Command::Users { pattern, .. } | Command::Rooms { pattern, .. } => [pattern, ""],
+        Command::Users { pattern, .. }
+        | Command::Rooms { pattern, .. }
+        | Command::Query(Query::Accounts { pattern, .. } | Query::Rooms { pattern, .. }) => [pattern, ""],
         Command::Members { filter, .. } => [&filter.pattern, ""],
         _ => return false,
     };

@@ -3,6 +3,7 @@
 use wire::v2::reply::{Changes, Conversations};
 use wire::v2::{Code, Reply, Request, request};
 
+use super::login::LoginKind;
 use super::outbox::GONE;
 use super::pending::{self, Purpose};
 use super::{Engine, Now, rooms, sync};
@@ -27,10 +28,16 @@ impl Engine {
             Command::RemoveRoom { conversation } => {
                 return self.outbox.remove_room(&mut self.local, ticket, conversation);
             }
-            Command::SignUp { username, nickname, password } => {
-                return self.want_login(ticket, username, password, Some(nickname));
+            Command::SignUp { username, nickname, password, invitation } => {
+                return self.want_login(ticket, username, password, LoginKind::SignUp { nickname, invitation });
             }
-            Command::LogIn { username, password } => return self.want_login(ticket, username, password, None),
+            Command::LogIn { username, password } => {
+                return self.want_login(ticket, username, password, LoginKind::Plain);
+            }
+            Command::Reset { code, username, password } => {
+                return self.want_login(ticket, username, password, LoginKind::Reset(code));
+            }
+            Command::Invitation(code) => return self.lookup.want(&mut self.local, ticket, code),
             Command::LogOut if !self.wire.is_ready() => return self.log_out(ticket),
             Command::History { conversation, before, limit } => {
                 return self.history(ticket, conversation, before, limit);
@@ -56,7 +63,7 @@ impl Engine {
             }
             Command::Watch(users) => self.sync.watch(users),
             Command::View(view) => self.sync.set_view(view),
-            Command::ConnectNow => {}
+            Command::ConnectNow => self.catch_up(),
             command => return self.requests.add(&mut self.local, ticket, command),
         }
         self.local.answer(ticket, Ok(Answer::Done));

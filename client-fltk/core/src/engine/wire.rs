@@ -15,6 +15,10 @@ use wire::v2::{Code, FromClient, FromNode, Request};
 
 use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT_MS};
 
+/// Id and tag of a request that bypasses [`Client`], which allows none before the login. Other ids and tags count up from
+/// 0, and never reach it.
+pub(super) const WITHOUT_LOGIN: u64 = 1 << 48;
+
 /// State of a connection. A failover probe uses it without an engine, to read a `welcome`.
 #[derive(Debug)]
 pub(crate) struct Wire {
@@ -133,7 +137,10 @@ impl Wire {
             self.client.handle_malformed();
             return None;
         };
-        let received = self.client.handle_frame(frame?, now);
+        let received = match frame? {
+            FromNode::Reply { re: WITHOUT_LOGIN, reply } => Received::Reply { tag: WITHOUT_LOGIN, reply },
+            frame => self.client.handle_frame(frame, now),
+        };
         if let Received::Welcome(welcome) = &received
             && (welcome.cluster.is_empty() || self.certified.as_ref().is_some_and(|id| id != welcome.cluster))
         {
@@ -141,6 +148,12 @@ impl Wire {
             return None;
         }
         Some(received)
+    }
+
+    /// The codec. In a browser it is a constant, so that the other codecs are not part of the download.
+    #[inline(always)]
+    fn codec(&self) -> Codec {
+        if cfg!(target_family = "wasm") { Codec::Samira2 } else { self.codec }
     }
 
     fn decode<'a>(&mut self, incoming: &'a mut Incoming) -> Result<Option<FromNode<'a>>, DecodeError> {
@@ -156,7 +169,7 @@ impl Wire {
         let Some(len) = splitter.push(&bytes[*taken..])? else { return Ok(None) };
         let frame = &mut bytes[*taken..][..len];
         *taken += len;
-        self.codec.decode_v2(frame::body(self.codec, frame)).map(Some)
+        self.codec().decode_v2(frame::body(self.codec, frame)).map(Some)
     }
 
     /// Keeps the bytes that are not yet a whole frame.
@@ -171,16 +184,24 @@ impl Wire {
     pub(crate) fn pump(&mut self, now: Millis) {
         while let Some(mut frame) = self.client.poll_transmit(now) {
             if let Some(Request::Hello(hello)) = &mut frame.request {
-                hello.rooms = true;
+                (hello.rooms, hello.admin) = (true, true);
             }
             self.encode(&frame);
         }
     }
 
-    pub(super) fn log_in(&mut self, credentials: Credentials<'_>, now: Millis) {
-        if let Ok(frame) = self.client.log_in(credentials, now) {
-            self.encode(&frame);
+    /// Encodes a request that is answered with `session`.
+    pub(super) fn log_in(&mut self, request: Request<'_>, now: Millis) {
+        // The session only needs to know that a login is open, and its `Credentials` lack `reset`.
+        if let Ok(FromClient { id, .. }) = self.client.log_in(Credentials::Resume(Default::default()), now) {
+            self.encode(&FromClient { id, request: Some(request) });
         }
+    }
+
+    /// Encodes a request whose reply will carry the tag [`WITHOUT_LOGIN`]. The caller sends one at a time, and keeps its
+    /// timeout.
+    pub(super) fn request_without_login(&mut self, request: Request<'_>) {
+        self.encode(&FromClient { id: WITHOUT_LOGIN, request: Some(request) });
     }
 
     /// Encodes a request whose reply will carry `tag`. Returns false if there is no capacity.
@@ -191,7 +212,7 @@ impl Wire {
     }
 
     fn encode(&mut self, frame: &FromClient<'_>) {
-        self.codec.encode_v2(frame, &mut self.out).expect("every request has a form in both codecs");
+        self.codec().encode_v2(frame, &mut self.out).expect("every request has a form in both codecs");
     }
 }
 
@@ -239,7 +260,7 @@ pub(super) mod tests {
     pub(in crate::engine) fn ready() -> Wire {
         let mut wire = greeting(Codec::Json2, None);
         feed(&mut wire, &bytes(Codec::Json2, &[welcome("c")]));
-        wire.log_in(Credentials::Login(Login::default()), NOW);
+        wire.log_in(Request::Login(Login::default()), NOW);
         let session = FromNode::Reply { re: 2, reply: Some(Reply::Session(Session { user: 7, ..Session::default() })) };
         feed(&mut wire, &bytes(Codec::Json2, &[session]));
         assert!(wire.is_ready());

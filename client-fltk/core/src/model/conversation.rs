@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wire::limits::ROOM_UNREAD_MAX;
 
-use super::{Message, MessageSource, Receipts, Room, Spans, Summary, Text};
+use super::{Message, MessageSource, Receipts, Room, Spans, Summary};
 use crate::limits::{MEMORY_MESSAGES_MAX, TAIL_MESSAGES};
 
 /// Delivery status of a sent message. Messages in rooms do not get beyond `Stored`.
@@ -37,7 +37,8 @@ pub struct Conversation {
     pub members: BTreeMap<u64, Receipts>,
     /// Number of the newest message.
     pub last_number: u64,
-    /// Number up to which the user has cleared the conversation from view. In a room, the user's floor.
+    /// Number up to which the user has cleared the conversation from view, or its messages have expired. In a room, the
+    /// user's floor. It may be above the read receipt.
     pub cleared: u64,
     /// The conversation has a backlog: the node holds new messages back until this device requests them.
     pub backlog: bool,
@@ -218,7 +219,7 @@ impl Conversation {
     /// Removes the text of a deleted message from memory.
     pub(super) fn erase(&mut self, number: u64) {
         if let Some(message) = self.messages.get_mut(&number) {
-            *message = Message { text: Text::default(), deleted: true, notice: None, length: 0, ..*message };
+            *message = message.tombstone();
         }
         if self.preview.as_ref().is_some_and(|preview| preview.number == number) {
             self.preview = None;

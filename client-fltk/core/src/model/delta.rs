@@ -38,7 +38,7 @@ pub struct Summary {
     pub last_number: u64,
     /// Number of messages that the user has not read.
     pub unread: u64,
-    /// Number up to which the user has cleared the conversation from view.
+    /// Number up to which the user has cleared the conversation from view, or its messages have expired.
     pub cleared: u64,
     /// The conversation has a backlog: the node holds new messages back until this device requests them.
     pub backlog: bool,
@@ -204,6 +204,8 @@ pub enum Delta {
     Link(Link),
     /// Adds to the number of wrong passwords that were given for this account.
     FailedLogins(u64),
+    /// Replaces [`Model::reset_ms`](super::Model::reset_ms).
+    PasswordReset(u64),
     /// Replaces the list of the cluster's nodes.
     Nodes(Vec<Node>),
     /// Reports that somebody types, or has stopped.

@@ -29,6 +29,7 @@ impl Model {
             hash.text(&account.username);
             hash.text(&account.nickname);
             hash.number(account.view_limit);
+            hash.number(u64::from(account.admin));
         }
         for conversation in self.conversations.values().filter(|one| !is_orphaned(one.id) && !one.is_left()) {
             hash.number(conversation.id);
@@ -36,13 +37,14 @@ impl Model {
             hash.number(conversation.cleared);
             hash.number(conversation.unread(self.me()));
             if let Some(room) = &conversation.room {
-                let RoomSettings { name, topic, public, history, announce, archived, size: _, changed } =
+                let RoomSettings { name, topic, public, history, announce, archived, size: _, changed, days } =
                     &room.settings;
                 hash.number(room.role.number());
                 hash.text(name);
                 hash.text(topic);
                 [public, history, announce, archived].into_iter().for_each(|&flag| hash.number(u64::from(flag)));
                 hash.number(*changed);
+                hash.number(*days);
             }
             hash.number(conversation.members.len() as u64);
             for (&user, receipts) in &conversation.members {
@@ -56,6 +58,7 @@ impl Model {
                     hash.text(&person.username);
                     hash.text(&person.nickname);
                     hash.number(u64::from(person.gone));
+                    hash.number(u64::from(person.bot));
                 }
             }
             let tail = conversation.last_number.saturating_sub(TAIL_MESSAGES as u64) + 1;

@@ -64,6 +64,8 @@ pub struct Account {
     pub nickname: String,
     /// Number of unread messages that one request delivers at most.
     pub view_limit: u64,
+    /// True for an administrator.
+    pub admin: bool,
 }
 
 impl From<&reply::Account<'_>> for Account {
@@ -73,6 +75,7 @@ impl From<&reply::Account<'_>> for Account {
             username: account.username.to_owned(),
             nickname: nickname(account.nickname, account.username),
             view_limit: account.view_limit,
+            admin: account.admin,
         }
     }
 }
@@ -84,6 +87,7 @@ impl From<&reply::Session<'_>> for Account {
             username: session.username.to_owned(),
             nickname: nickname(session.nickname, session.username),
             view_limit: session.view_limit,
+            admin: session.admin,
         }
     }
 }
@@ -99,13 +103,25 @@ pub struct Person {
     pub nickname: String,
     /// True if the account was deleted.
     pub gone: bool,
+    /// True for a bot account.
+    pub bot: bool,
 }
 
 impl Person {
-    /// Name to show. For a deleted account it ends in "(deleted)".
+    /// Name to show. It ends in "(deleted)" for a deleted account, and otherwise in "(bot)" for a bot.
     #[must_use]
     pub fn shown(&self) -> String {
-        if self.gone { format!("{} (deleted)", self.nickname) } else { self.nickname.clone() }
+        format!("{}{}", self.nickname, self.suffix())
+    }
+
+    /// What follows the name wherever it is shown: " (deleted)", " (bot)" or nothing.
+    #[must_use]
+    pub fn suffix(&self) -> &'static str {
+        match self {
+            Self { gone: true, .. } => " (deleted)",
+            Self { bot: true, .. } => " (bot)",
+            Self { .. } => "",
+        }
     }
 }
 
@@ -116,6 +132,7 @@ impl From<&item::Person<'_>> for Person {
             username: person.username.to_owned(),
             nickname: nickname(person.nickname, person.username),
             gone: person.gone,
+            bot: person.bot,
         }
     }
 }
@@ -159,6 +176,11 @@ impl Message {
     pub fn users(&self) -> impl Iterator<Item = u64> + use<> {
         let (by, user) = self.notice.map_or((0, 0), |notice| (notice.by, notice.user));
         [self.sender, by, user].into_iter().filter(|&user| user != 0)
+    }
+
+    /// What is left of the message once it is deleted.
+    pub(crate) fn tombstone(&self) -> Self {
+        Self { text: Text::default(), deleted: true, notice: None, length: 0, ..*self }
     }
 
     /// Whether this is something that a person wrote, and so neither a tombstone nor a notice.

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::link::{Origin, Pin};
+
 /// Phase of the connection.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum LinkState {
@@ -61,9 +63,28 @@ pub struct Link {
     pub busy: bool,
     /// True if the node that answers, or answered last, runs a release without rooms.
     pub lacks_rooms: bool,
+    /// True if that node runs a release without administration.
+    pub lacks_admin: bool,
+    /// Pin of the cluster, for links that are passed on; `None` until a node has answered.
+    pub pin: Option<Pin>,
+    /// Where the cluster serves its page, for the same links. `None` for a node of an older release.
+    pub origin: Option<Origin>,
 }
 
 impl Link {
+    /// Whether the user is logged in at a node that reaches a majority.
+    #[must_use]
+    pub fn has_majority(&self) -> bool {
+        self.state == LinkState::Online && !self.stale
+    }
+
+    /// Whether a node has said that the account is suspended. Its `bye` has the same code as any other logout, so only
+    /// the reason tells.
+    #[must_use]
+    pub fn is_suspended(&self) -> bool {
+        matches!(&self.state, LinkState::LogInNeeded { why } if why.starts_with("this account is suspended"))
+    }
+
     /// Why no node answers, human-readable. `None`: a node does answer, or no attempt has ended yet.
     #[must_use]
     pub fn why(&self) -> Option<&str> {

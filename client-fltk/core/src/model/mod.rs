@@ -11,7 +11,7 @@
 //! * [`room`]: what rooms add to that, and `notice` for the wording of their notices.
 //! * [`orphaned`]: orphaned conversations, which the servers have lost.
 //! * [`outgoing`]: outbox entries, this device's pending writes.
-//! * [`records`]: small synced tables, with the pending writes to them.
+//! * [`records`]: small synced tables, with the pending writes to them. `admin` reads the blocks from them.
 //! * [`link`]: state of the connection.
 //! * [`delta`]: changes, and how they come from the node's frames.
 //! * This file: the model, its queries, and how it applies a change.
@@ -23,6 +23,7 @@
 //! * `read_here` may be above the user's read receipt until the node has confirmed it.
 //! * Receipts and numbers only increase, so applying a change is idempotent.
 
+mod admin;
 pub mod conversation;
 pub mod delta;
 pub mod hash;
@@ -40,6 +41,7 @@ pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use admin::{BLOCKED_MESSAGE, reset_warning};
 pub use conversation::{Conversation, Delivery};
 pub use delta::{Delta, MessageSource, Summary};
 pub use item::{Account, Message, Node, Notice, Person, Receipts, Record, Text};
@@ -83,6 +85,9 @@ pub struct Model {
     pub nodes: Vec<Node>,
     /// Number of wrong passwords for this account that nodes have reported since the program started.
     pub failed_logins: u64,
+    /// Time at which the password of the last login was set with a reset link, in Unix milliseconds; otherwise 0. See
+    /// [`reset_warning`].
+    pub reset_ms: u64,
     online: BTreeSet<u64>,
     #[serde(skip)]
     typing: BTreeMap<(u64, u64), u64>,
@@ -201,6 +206,17 @@ impl Model {
     /// somebody else's.
     #[must_use]
     pub fn name(&self, user: u64) -> String {
+        self.name_with(user, false)
+    }
+
+    /// Name above a message. In a room, another person's nickname always comes with a user name that differs from it,
+    /// because this device may not know whom the nickname imitates.
+    #[must_use]
+    pub fn sender_name(&self, conversation: u64, user: u64) -> String {
+        self.name_with(user, self.room(conversation).is_some() && user != self.me())
+    }
+
+    fn name_with(&self, user: u64, wants_username: bool) -> String {
         let (username, nickname) = match (&self.account, self.people.get(&user)) {
             (Some(account), _) if account.user == user => (&account.username, &account.nickname),
             // An orphaned person usually also exists under the normal id, and would count as a name collision.
@@ -209,11 +225,12 @@ impl Model {
             (_, None) => return format!("user {user}"),
         };
         // Only the program puts brackets into a name, so a nickname that has some is shown with the user name.
-        let name = match nickname.contains(['(', ')']) || self.collisions.is_shared(user) {
+        let is_ambiguous = nickname.contains(['(', ')']) || self.collisions.is_shared(user);
+        let name = match is_ambiguous || (wants_username && !wire::names::collide(nickname, username)) {
             true => format!("{nickname} (@{username})"),
             false => nickname.clone(),
         };
-        if user != self.me() && self.is_gone(user) { format!("{name} (deleted)") } else { name }
+        name + self.people.get(&user).filter(|_| user != self.me()).map_or("", Person::suffix)
     }
 
     /// Title of a conversation, which is the name of a room, or the names of the other members.
@@ -323,6 +340,7 @@ impl Model {
                 self.link = link.clone();
             }
             Delta::FailedLogins(count) => self.failed_logins += count,
+            Delta::PasswordReset(time_ms) => self.reset_ms = *time_ms,
             Delta::Nodes(nodes) => self.nodes.clone_from(nodes),
             Delta::Typing { conversation, user, until_ms: None } => _ = self.typing.remove(&(*conversation, *user)),
             Delta::Typing { conversation, user, until_ms: Some(until_ms) } => {

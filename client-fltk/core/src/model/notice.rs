@@ -27,6 +27,7 @@ impl Model {
             Act::Banned => format!("banned {users}"),
             Act::MadeMember if user == by && count <= 1 => "is now an ordinary member".to_owned(),
             Act::MadeModerator if user == by && count <= 1 => "is now a moderator".to_owned(),
+            Act::MadeOwner if user == by && count <= 1 => "took ownership as an administrator".to_owned(),
             Act::MadeMember => made("an ordinary member", "ordinary members"),
             Act::MadeModerator => made("a moderator", "moderators"),
             Act::MadeOwner => made("an owner", "owners"),
@@ -38,6 +39,11 @@ impl Model {
             Act::MadePublic => "made the room public: anybody can join".to_owned(),
             Act::MadePrivate => "made the room private".to_owned(),
             Act::SharedHistory => "shared the history from here on with future members".to_owned(),
+            Act::SetRetention => match text {
+                "0" => "removed the room's retention period".to_owned(),
+                "1" => "set messages to be deleted after 1 day".to_owned(),
+                days => format!("set messages to be deleted after {days} days"),
+            },
         };
         Some(format!("{} {predicate}", self.name(by)))
     }
@@ -64,6 +70,8 @@ mod tests {
             (Act::MadeMember, ME, 1, "", "al is now an ordinary member"),
             (Act::Created, 0, 0, "Lab", "al created the room \"Lab\""),
             (Act::SetTopic, 0, 0, "", "al removed the topic"),
+            (Act::SetRetention, 0, 0, "30", "al set messages to be deleted after 30 days"),
+            (Act::SetRetention, 0, 0, "0", "al removed the room's retention period"),
         ] {
             assert_eq!(worded(act.number(), user, count, text).as_deref(), Some(expected));
         }

@@ -37,6 +37,20 @@ fn orphan(id: u64, range: u64) -> u64 {
     if is_orphaned(id) { id } else { id | range }
 }
 
+/// Maps a user's id in the same way, except for `me` and for 0, which stands for nobody.
+fn orphan_user(user: u64, me: u64, range: u64) -> u64 {
+    if user == me || user == 0 { user } else { orphan(user, range) }
+}
+
+impl Message {
+    /// The copy of this message for the orphaned range that starts at `range`.
+    pub(crate) fn orphan(self, me: u64, range: u64) -> Self {
+        let user = |user| orphan_user(user, me, range);
+        let notice = self.notice.map(|notice| Notice { by: user(notice.by), user: user(notice.user), ..notice });
+        Self { sender: user(self.sender), notice, ..self }
+    }
+}
+
 impl Model {
     /// Orphans all conversations and people. Those that are already orphaned are unchanged. Records are deleted.
     pub(super) fn orphan_history(&mut self) {
@@ -110,12 +124,9 @@ impl Model {
 impl Conversation {
     /// The orphaned copy of this conversation.
     fn orphan(self, me: u64, range: u64) -> Self {
-        let user = |user| if user == me || user == 0 { user } else { orphan(user, range) };
+        let user = |user| orphan_user(user, me, range);
         let messages = self.messages.into_iter().filter(|(_, message)| !message.deleted);
-        let messages = messages.map(|(number, message)| {
-            let notice = message.notice.map(|notice| Notice { by: user(notice.by), user: user(notice.user), ..notice });
-            (number, Message { sender: user(message.sender), notice, ..message })
-        });
+        let messages = messages.map(|(number, message)| (number, message.orphan(me, range)));
         let last = self.last_number;
         let all_read = Receipts { delivered: last, read: last };
         let members =

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use wire::codec::Codec;
 use wire::samira2::table;
-use wire::v2::{Code, FromClient, Request, request};
+use wire::v2::{Code, FromClient, Request, reply, request};
 
 use super::{Delivery, Model, Record, Text};
 
@@ -165,7 +165,23 @@ impl Write {
     #[must_use]
     pub fn changes_room(&self) -> bool {
         let Self::Request { request, .. } = self else { return false };
-        matches!(request.decode(), Some(Request::Create(_) | Request::Configure(_) | Request::SetRole(_)))
+        matches!(
+            request.decode(),
+            Some(
+                Request::Create(_)
+                    | Request::Configure(_)
+                    | Request::SetRole(_)
+                    | Request::SetPolicy(request::SetPolicy { conversation: 1.., .. })
+            )
+        )
+    }
+
+    /// Whether only a node with `welcome.admin` knows the write.
+    #[must_use]
+    pub fn needs_admin_support(&self) -> bool {
+        use Request::{Administer, Block, Bot, Invite, Report, SetPolicy};
+        let Self::Request { request, .. } = self else { return false };
+        matches!(request.decode(), Some(Block(_) | Report(_) | SetPolicy(_) | Administer(_) | Invite(_) | Bot(_)))
     }
 
     /// Whether the write is a message. Messages stay visible until they are in their conversation, or were cancelled.
@@ -182,6 +198,12 @@ pub struct Refusal {
     pub code: Code,
     /// Explanation, human-readable.
     pub text: String,
+}
+
+impl From<&reply::Error<'_>> for Refusal {
+    fn from(error: &reply::Error<'_>) -> Self {
+        Self { code: error.code, text: error.text.to_owned() }
+    }
 }
 
 /// Progress of a write.

@@ -35,19 +35,22 @@ pub struct RoomSettings {
     pub size: u64,
     /// Change number of these settings.
     pub changed: u64,
+    /// Days after which messages are deleted, unless the cluster's period is shorter; 0 for no period of the room's own.
+    /// Only `set_policy` changes it.
+    pub days: u64,
 }
 
 impl From<&room::Room<'_>> for RoomSettings {
     fn from(room: &room::Room<'_>) -> Self {
-        let room::Room { name, topic, public, history, announce, archived, size, changed, gone: _ } = *room;
-        Self { name: name.to_owned(), topic: topic.into(), public, history, announce, archived, size, changed }
+        let room::Room { name, topic, public, history, announce, archived, size, changed, days, gone: _ } = *room;
+        Self { name: name.to_owned(), topic: topic.into(), public, history, announce, archived, size, changed, days }
     }
 }
 
 impl<'a> From<&'a RoomSettings> for room::Room<'a> {
     fn from(settings: &'a RoomSettings) -> Self {
-        let RoomSettings { ref name, ref topic, public, history, announce, archived, size: _, changed } = *settings;
-        Self { name, topic, public, history, announce, archived, size: 0, changed, gone: false }
+        let RoomSettings { ref name, ref topic, public, history, announce, archived, changed, .. } = *settings;
+        Self { name, topic, public, history, announce, archived, changed, ..Self::default() }
     }
 }
 
@@ -169,6 +172,9 @@ pub enum ReadOnly {
     /// The room is for announcements, and the user is an ordinary member.
     #[error("only moderators and owners can post in this room")]
     AnnouncementsOnly,
+    /// The user has blocked the other member of a direct conversation.
+    #[error("you have blocked this person")]
+    Blocked,
 }
 
 impl Conversation {
@@ -238,7 +244,9 @@ impl Conversation {
         let counted = self.unread_above(receipts.read, me).filter(|message| message.number <= summary.last_number);
         // A capped count would be used up by the first page that is fetched, so an upper bound takes its place.
         let unread = match summary.unread {
-            ROOM_UNREAD_MAX.. => summary.last_number.saturating_sub(receipts.read).max(ROOM_UNREAD_MAX),
+            ROOM_UNREAD_MAX.. => {
+                summary.last_number.saturating_sub(receipts.read.max(self.cleared)).max(ROOM_UNREAD_MAX)
+            }
             exact => exact,
         };
         self.unheld = unread.saturating_sub(counted.count() as u64);
@@ -303,6 +311,8 @@ impl Model {
     /// # Errors
     /// The reason why the conversation is read-only.
     pub fn may_post(&self, conversation: u64) -> Result<(), ReadOnly> {
+        let found = self.conversations.get(&conversation);
+        let is_blocked = found.is_some_and(|found| found.members.keys().any(|&user| self.is_blocked(user)));
         match self.room(conversation) {
             _ if is_orphaned(conversation) => Err(ReadOnly::Orphaned),
             Some(room) if room.is_deleted() => Err(ReadOnly::Deleted),
@@ -310,6 +320,7 @@ impl Model {
             Some(room) if room.role == Role::Out => Err(ReadOnly::NotMember),
             Some(room) if room.settings.archived => Err(ReadOnly::Archived),
             Some(room) if room.settings.announce && room.role < Role::Moderator => Err(ReadOnly::AnnouncementsOnly),
+            None if is_blocked => Err(ReadOnly::Blocked),
             Some(_) | None => Ok(()),
         }
     }

@@ -16,13 +16,13 @@ pub(crate) const CHAT: u64 = 7;
 
 pub(crate) fn model() -> Model {
     let mut model = Model::default();
-    let account = Account { user: ME, username: "al".into(), nickname: "al".into(), view_limit: 6 };
+    let account = Account { user: ME, username: "al".into(), nickname: "al".into(), view_limit: 6, admin: false };
     model.apply(&Delta::Account(account));
     model
 }
 
 pub(crate) fn person(user: u64) -> Person {
-    Person { user, username: format!("u{user}"), nickname: format!("U{user}"), gone: false }
+    Person { user, username: format!("u{user}"), nickname: format!("U{user}"), gone: false, bot: false }
 }
 
 pub(crate) fn summary(users: &[u64], last_number: u64, unread: u64) -> Summary {
@@ -392,7 +392,7 @@ fn colliding_nickname_is_shown_with_the_user_name() {
 fn name_lookup_folds_case_and_lookalikes() {
     let mut model = model();
     let named = |user, username: &str, nickname: &str| {
-        Delta::Person(Person { user, username: username.into(), nickname: nickname.into(), gone: false })
+        Delta::Person(Person { user, username: username.into(), nickname: nickname.into(), gone: false, bot: false })
     };
     model.apply(&Delta::Conversation(summary(&[ME, BO], 0, 0)));
     model.apply(&named(BO, "Łukasz", "Café"));

@@ -257,7 +257,7 @@ impl Client {
         let text = self.unreachable().text().to_owned();
         match self.key(ticket).map(|key| self.ask(Command::Discard { key })) {
             Some(Ok(_)) => CliError::Unreachable(format!("not sent: {text}")),
-            None | Some(Err(_)) => CliError::Unreachable(format!(
+            None | Some(Err(_)) => CliError::OutcomeUnknown(format!(
                 "not known whether it was stored: {text}. It stays in the outbox, and the next command retries it without creating a duplicate"
             )),
         }
@@ -305,7 +305,7 @@ impl Client {
 
     /// Whether a node is connected and has a majority.
     pub(crate) fn is_current(&self) -> bool {
-        self.model.link.state == LinkState::Online && !self.model.link.stale
+        self.model.link.has_majority()
     }
 
     /// Waits until these rooms have their deletions and unread counts. After the timeout, the local data has to do.
@@ -385,6 +385,11 @@ fn error_of_start(error: &StartError) -> CliError {
     }
 }
 
+/// Error for an answer of another kind than the command has.
+pub(crate) fn unexpected_answer() -> CliError {
+    CliError::Refused("the server's reply does not fit the request: check that it runs a current release".to_owned())
+}
+
 /// Warning about wrong passwords that were given since the last login.
 fn failed_logins(count: u64) -> String {
     let plural = if count == 1 { "" } else { "s" };
@@ -400,7 +405,8 @@ fn hint(why: &str) -> String {
 fn error_of(failure: Failure) -> CliError {
     let text = failure.to_string();
     match failure {
-        Failure::Offline(_) | Failure::Unknown => CliError::Unreachable(text),
+        Failure::Offline(_) => CliError::Unreachable(text),
+        Failure::Unknown => CliError::OutcomeUnknown(text),
         Failure::LogInNeeded(why) => CliError::NotLoggedIn(hint(&why)),
         Failure::Refused(refusal) if refusal.text.is_empty() => {
             CliError::Refused(format!("refused by the node ({:?})", refusal.code))

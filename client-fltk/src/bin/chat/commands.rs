@@ -6,7 +6,9 @@ use std::time::Duration;
 use client_core::app::conversations::{in_order, is_pinned, pin};
 use client_core::command::{Answer, Command, ListedDevice};
 use client_core::link::Link;
-use client_core::model::{LinkState, Model, Role, Target, Write, WriteState, is_orphaned};
+use client_core::model::{
+    BLOCKED_MESSAGE, LinkState, Model, Role, Target, Write, WriteState, is_orphaned, reset_warning,
+};
 use client_core::sanitize::{for_line, for_terminal};
 use client_fltk::net::driver::Settings;
 use wire::limits::{MESSAGES_PER_REPLY_MAX, VIEW_LIMIT_MAX};
@@ -17,18 +19,25 @@ use crate::output::{Output, warn};
 use crate::password::Source;
 use crate::show::{self, Screen, listed, local};
 use crate::who::{Who, room_hint};
-use crate::{AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, input, json, room, tail};
+use crate::{
+    AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, admin, blocks, input, invited, json, room,
+    tail,
+};
 
 /// Time to wait for the echo of a stored message. If the connection breaks, the echo arrives on the next one.
 const ECHO_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) fn run(
     command: ChatCommand,
-    settings: Settings,
+    mut settings: Settings,
     secrets: &Source,
     timeout: Duration,
     out: &mut Output,
 ) -> Result<(), CliError> {
+    let has_code = settings.link.as_ref().is_some_and(|link| link.code.is_some());
+    if matches!(command, ChatCommand::Reset) && !has_code && io::stdin().is_terminal() {
+        settings.link = Some(invited::prompt_for_link()?);
+    }
     if settings.plaintext_any && settings.link.as_ref().is_some_and(is_readable_by_others) {
         warn("WARNING: without TLS, anybody on the network path can read the password and every message");
     }
@@ -39,11 +48,24 @@ pub(crate) fn run(
         Ok::<_, CliError>(client)
     };
     let exclusive = || Client::open_exclusive(settings.clone(), timeout);
+    let code = settings.link.as_ref().and_then(|link| link.code.as_ref());
     match command {
         ChatCommand::Signup { name, nickname } => {
+            if let Some(code) = code {
+                invited::check_invitation(&mut exclusive()?, code)?;
+            }
             let password = secrets.new_one("SAMIRA_PASSWORD")?;
-            let nickname = nickname.unwrap_or_default();
-            enter(exclusive()?, Command::SignUp { username: name, nickname, password }, out)?;
+            let (nickname, invitation) = (nickname.unwrap_or_default(), code.cloned());
+            enter(exclusive()?, Command::SignUp { username: name, nickname, password, invitation }, out)?;
+        }
+        ChatCommand::Reset => {
+            let code = code.ok_or_else(|| CliError::Usage(NO_RESET_LINK.to_owned()))?;
+            let username = invited::account_to_reset(&mut exclusive()?, code)?;
+            if !out.json {
+                warn(format_args!("this sets the password of {}, and logs out all its devices", for_line(&username)));
+            }
+            let password = secrets.new_one("SAMIRA_PASSWORD")?;
+            enter(exclusive()?, Command::Reset { code: code.clone(), username, password }, out)?;
         }
         ChatCommand::Login { name } => {
             let password = secrets.known("Password: ", "SAMIRA_PASSWORD")?;
@@ -110,6 +132,17 @@ pub(crate) fn run(
                 out.either(&json::count("deleted", count), &format!("{} deleted", show::count(count, "message")));
             }
         }
+        ChatCommand::Block { name } => blocks::block(connected()?, &name, out)?,
+        ChatCommand::Unblock { name } => blocks::unblock(connected()?, &name, out)?,
+        ChatCommand::Blocked => blocks::list(connected()?, out)?,
+        ChatCommand::Report { who, number, reason } => {
+            let mut client = connected()?;
+            let conversation = client.conversation(&who)?.id;
+            client.write(Command::report(conversation, number, &reason.join(" ")))?;
+            out.done("reported; the administrators have a copy of this message");
+        }
+        ChatCommand::Export => export(connected()?, out)?,
+        ChatCommand::Admin { command } => admin::run(command, connected()?, out)?,
         ChatCommand::Devices { command: None } => {
             if let Answer::Devices(devices) = connected()?.ask(Command::Devices)? {
                 devices.iter().for_each(|device| out.either(&json::device(device), &device_line(device)));
@@ -160,6 +193,9 @@ pub(crate) fn run(
     }
     Ok(())
 }
+
+const NO_RESET_LINK: &str =
+    "this needs a reset link: ask an administrator for one, and paste it at the prompt or set SAMIRA_CONNECT";
 
 /// Reason not to log out, after the number of messages.
 const UNSENT: &str =
@@ -212,6 +248,9 @@ fn is_readable_by_others(link: &Link) -> bool {
 fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliError> {
     let before = client.model.account.as_ref().map(|account| account.user);
     client.ask(ask)?;
+    if client.model.reset_ms != 0 {
+        warn(reset_warning(&show::date_and_time(client.model.reset_ms)));
+    }
     client.connect()?;
     if out.json {
         out.object(&json::status(&client.model));
@@ -220,6 +259,7 @@ fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliEr
     let account = client.model.account.clone().unwrap_or_default();
     let lock = if client.model.link.encrypted { "encrypted" } else { "not encrypted" };
     let address = for_line(&client.model.link.address);
+    let role = if account.admin { ", an administrator," } else { "" };
     let stale = match client.model.link.stale {
         // The device in the profile stays valid without a majority.
         true if before == Some(account.user) => "; no majority answers: reading only",
@@ -227,7 +267,7 @@ fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliEr
         false => "",
     };
     out.line(&format!(
-        "logged in as {} at {address} ({lock}); {} unread{stale}",
+        "logged in as {}{role} at {address} ({lock}); {} unread{stale}",
         for_line(&account.username),
         client.model.unread_total()
     ));
@@ -309,11 +349,22 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
     // Messages that the servers have lost can still be read.
     let kept = || client.model.orphaned_with(who.strip_prefix('@').unwrap_or(who));
     let conversation = client.conversation(who).or_else(|stop| kept().ok_or(stop))?.id;
+    print_history(&mut client, conversation, number, before, out).map(drop)
+}
+
+/// Prints up to `number` messages below `before`, oldest first. Returns whether a majority has confirmed every page.
+fn print_history(
+    client: &mut Client,
+    conversation: u64,
+    number: u64,
+    before: u64,
+    out: &mut Output,
+) -> Result<bool, CliError> {
     client.settle(&[conversation])?;
-    let (mut found, mut next) = (Vec::new(), before);
+    let (mut found, mut next, mut is_confirmed) = (Vec::new(), before, true);
     while (found.len() as u64) < number {
-        let limit = number - found.len() as u64;
-        let Answer::Messages { messages, more, .. } =
+        let limit = (number - found.len() as u64).min(MESSAGES_PER_REPLY_MAX as u64);
+        let Answer::Messages { messages, more, stale, .. } =
             client.ask(Command::History { conversation, before: next, limit })?
         else {
             break;
@@ -321,6 +372,7 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
         let last_number = client.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
         next = messages.last().map_or_else(|| page_start(next, limit, last_number), |last| last.number);
         found.extend(messages);
+        is_confirmed &= !stale;
         if !more || next <= 1 {
             break;
         }
@@ -329,6 +381,24 @@ fn history(mut client: Client, who: &str, number: u64, before: u64, out: &mut Ou
     let mut screen = Screen::new();
     for message in found.iter().rev() {
         screen.print(out, &client.model, conversation, message, false);
+    }
+    Ok(is_confirmed)
+}
+
+/// Prints the account, and then each conversation with its messages.
+fn export(mut client: Client, out: &mut Output) -> Result<(), CliError> {
+    out.json = true;
+    out.object(&json::export(&client.model));
+    for id in Vec::from_iter(client.model.conversations.keys().copied()) {
+        let Some(found) = client.model.conversations.get(&id) else { continue };
+        let is_local = is_orphaned(id) || found.is_left();
+        out.object(&json::conversation(&client.model, found));
+        if !print_history(&mut client, id, u64::MAX, 0, out)? && !is_local {
+            return Err(CliError::Unreachable("the export is incomplete, because no majority answers".to_owned()));
+        }
+        // Only one conversation is in memory at a time.
+        out.flush()?;
+        client.model.trim(None);
     }
     Ok(())
 }
@@ -357,6 +427,7 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
             _ => format!(" ({} unread)", model.unread_label(id)),
         };
         let newest = found.newest().map_or_else(String::new, |newest| match found.room {
+            Some(_) if model.is_collapsed(id, newest) => format!("  [{BLOCKED_MESSAGE}]"),
             Some(_) => {
                 format!("  {}: {}", show::quoted(&for_line(&model.name(newest.sender))), beginning(&newest.text))
             }
@@ -391,9 +462,13 @@ fn set_pinned(mut client: Client, who: &str, pinned: bool, out: &mut Output) -> 
 }
 
 fn device_line(device: &ListedDevice) -> String {
-    let day = |ms| local(ms).map_or_else(String::new, |time| time.format("%Y-%m-%d %H:%M").to_string());
     let own = if device.own { "  this device" } else { "" };
-    format!("{:<12} {:<24} last seen {}{own}", device.device, for_line(&device.name), day(device.seen_ms))
+    format!(
+        "{:<12} {:<24} last seen {}{own}",
+        device.device,
+        for_line(&device.name),
+        show::date_and_time(device.seen_ms)
+    )
 }
 
 fn delete_account(mut client: Client, secrets: &Source, yes: bool, out: &mut Output) -> Result<(), CliError> {
@@ -444,6 +519,9 @@ fn status(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     }
     if let Some(account) = &model.account {
         out.line(&format!("account        {} ({})", for_line(&account.username), for_line(&account.nickname)));
+        if account.admin {
+            out.line("role           administrator");
+        }
         out.line(&format!("conversations  {}, {} unread", model.conversations.len(), model.unread_total()));
         out.line(&format!("outbox         {}", model.outbox.len()));
     }

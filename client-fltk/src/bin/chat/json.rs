@@ -28,6 +28,12 @@ pub(crate) fn message(model: &Model, conversation: u64, message: &Message) -> Va
     if let Some(room) = model.room(conversation) {
         value["room"] = json!(room.settings.name);
     }
+    if model.people.get(&message.sender).is_some_and(|sender| sender.bot) {
+        value["bot"] = json!(true);
+    }
+    if model.is_collapsed(conversation, message) {
+        value["blocked"] = json!(true);
+    }
     if message.is_cut() {
         value["length"] = json!(message.length);
     }
@@ -53,6 +59,7 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         Act::MadePublic => "made_public",
         Act::MadePrivate => "made_private",
         Act::SharedHistory => "shared_history",
+        Act::SetRetention => "set_retention",
     };
     Some(json!({
         "type": "notice",
@@ -75,15 +82,15 @@ pub(crate) fn room(id: u64, settings: &RoomSettings, own_role: Role) -> Value {
     json!({
         "type": "room", "conversation": id, "name": settings.name, "topic": &*settings.topic, "public": settings.public,
         "history": settings.history, "announce": settings.announce, "archived": settings.archived,
-        "size": settings.size, "role": role(own_role),
+        "size": settings.size, "days": settings.days, "role": role(own_role),
     })
 }
 
 pub(crate) fn member(conversation: u64, member: &ListedMember) -> Value {
-    let Person { user, username, nickname, .. } = &member.person;
+    let Person { user, username, nickname, bot, .. } = &member.person;
     json!({
         "type": "member", "conversation": conversation, "user_id": user, "username": username, "nickname": nickname,
-        "role": role(member.role),
+        "bot": bot, "role": role(member.role),
     })
 }
 
@@ -138,7 +145,7 @@ pub(crate) fn count(of: &str, count: u64) -> Value {
 pub(crate) fn person(person: &Person) -> Value {
     json!({
         "type": "user", "user_id": person.user, "username": person.username, "nickname": person.nickname,
-        "gone": person.gone,
+        "gone": person.gone, "bot": person.bot,
     })
 }
 
@@ -171,6 +178,15 @@ pub(crate) fn conversation(model: &Model, conversation: &Conversation) -> Value 
     value
 }
 
+/// First line of `chat export`.
+pub(crate) fn export(model: &Model) -> Value {
+    let account = model.account.clone().unwrap_or_default();
+    json!({
+        "type": "export", "version": 1, "user_id": account.user, "username": account.username,
+        "nickname": account.nickname, "blocked": model.blocked(),
+    })
+}
+
 pub(crate) fn status(model: &Model) -> Value {
     let (state, why) = match &model.link.state {
         LinkState::Idle => ("idle", ""),
@@ -192,10 +208,12 @@ pub(crate) fn status(model: &Model) -> Value {
         "nickname": model.account.as_ref().map(|account| &account.nickname),
         "user_id": model.account.as_ref().map(|account| account.user),
         "view_limit": model.account.as_ref().map(|account| account.view_limit),
+        "admin": model.is_admin(),
         "conversations": model.conversations.len(),
         "unread": model.unread_total(),
         "outbox": model.outbox.len(),
         "failed_logins": model.failed_logins,
+        "reset_ms": model.reset_ms,
         "cursor": model.cursor,
         "hash": HEXLOWER.encode(&model.hash()),
     })

@@ -1,18 +1,24 @@
 //! `chat`: a client for terminals, scripts and bots, on the same library as the desktop client.
 //!
 //! `main` reads the command line and sets the exit code. `client` waits for the driver, `commands` runs the commands,
-//! `room` manages rooms, and `tail` follows conversations. `show` prints for people, `json` for programs. `password`
-//! reads passwords, `input` reads messages, `who` reads names, and `output` owns standard output and standard error.
+//! `room` manages rooms, `admin` has the commands of administrators, and `tail` follows conversations. `show` prints for
+//! people, `json` for programs. `password` reads passwords, `input` reads messages, `who` reads names, `confirm` asks
+//! before a loss, and `output` owns standard output and standard error.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod admin;
+mod blocks;
 mod board;
 mod client;
 mod commands;
+mod confirm;
 mod input;
+mod invited;
 mod json;
 mod output;
 mod password;
+mod retention;
 mod room;
 mod show;
 mod tail;
@@ -23,6 +29,7 @@ use std::time::Duration;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Parser, Subcommand, ValueEnum};
+use client_core::limits::DAY_MS;
 use client_fltk::net::driver::Settings;
 use client_fltk::options::Options;
 use wire::codec::Codec;
@@ -68,7 +75,7 @@ enum CodecName {
 /// Commands of the command line.
 #[derive(Debug, Subcommand)]
 enum ChatCommand {
-    /// Create an account and log in
+    /// Create an account and log in; give an invitation as --connect LINK
     Signup {
         /// The user name
         name: String,
@@ -81,6 +88,8 @@ enum ChatCommand {
         /// The user name
         name: String,
     },
+    /// Set a new password with a reset link, which is prompted for, and log in
+    Reset,
     /// Log this device out and delete its local data
     Logout {
         /// Log out even if unsent messages would be lost
@@ -158,6 +167,29 @@ enum ChatCommand {
         #[arg(required = true)]
         numbers: Vec<u64>,
     },
+    /// Refuse direct messages from somebody, and hide their messages in rooms
+    Block {
+        /// The user name
+        name: String,
+    },
+    /// Undo a block
+    Unblock {
+        /// The user name
+        name: String,
+    },
+    /// List the people that you have blocked
+    Blocked,
+    /// Send a copy of somebody's message to the administrators
+    Report {
+        /// User name, room:NAME, or '#N' for conversation N
+        who: String,
+        /// Message number, as shown by history
+        number: u64,
+        /// Why you report it
+        reason: Vec<String>,
+    },
+    /// Print all conversations and messages that you can see, as JSON Lines
+    Export,
     /// List the devices that are logged in, log one out, or add a board
     Devices {
         #[command(subcommand)]
@@ -187,6 +219,12 @@ enum ChatCommand {
     },
     /// Show the state of the connection and the profile
     Status,
+    /// For administrators: accounts, invitations, bots, policy, reports and the audit log
+    #[command(disable_help_subcommand = true)]
+    Admin {
+        #[command(subcommand)]
+        command: admin::AdminCommand,
+    },
 }
 
 #[derive(Debug, Subcommand)]
@@ -234,6 +272,8 @@ enum CliError {
     Usage(String),
     /// No server can be reached.
     Unreachable(String),
+    /// A write got no answer in time, and may apply later.
+    OutcomeUnknown(String),
     /// Nobody is logged in with this profile.
     NotLoggedIn(String),
     /// The program that owns the profile has ended while this one was attached to it.
@@ -249,7 +289,7 @@ impl CliError {
         match self {
             Self::Refused(_) => 1,
             Self::Usage(_) => 2,
-            Self::Unreachable(_) | Self::Detached => 3,
+            Self::Unreachable(_) | Self::OutcomeUnknown(_) | Self::Detached => 3,
             Self::NotLoggedIn(_) => 4,
             Self::OutputFailed(_) => 5,
             Self::OutputClosed => 0,
@@ -261,6 +301,7 @@ impl CliError {
             Self::Refused(text)
             | Self::Usage(text)
             | Self::Unreachable(text)
+            | Self::OutcomeUnknown(text)
             | Self::NotLoggedIn(text)
             | Self::OutputFailed(text) => text,
             Self::Detached => {
@@ -326,17 +367,21 @@ fn run(cli: Cli, out: &mut output::Output) -> Result<(), CliError> {
     commands::run(cli.command, settings, &secrets, cli.timeout, out)
 }
 
-fn duration(text: &str) -> Result<Duration, String> {
-    let units = [("ms", 1), ("s", 1_000), ("m", 60_000)];
-    let found = units.into_iter().find_map(|(unit, unit_ms)| Some((text.strip_suffix(unit)?, unit_ms)));
-    // A number without a unit is one of seconds.
-    let (number, unit_ms) = found.unwrap_or((text, 1_000));
-    let number: u64 = number.parse().map_err(|_| "expected a number and a unit: 10s, 500ms, 2m".to_owned())?;
-    // A day is longer than anybody waits for a message.
-    match number.checked_mul(unit_ms) {
-        Some(ms @ ..=86_400_000) => Ok(Duration::from_millis(ms)),
-        _ => Err("at most a day".to_owned()),
+fn duration(text: &str) -> Result<Duration, &'static str> {
+    match duration_ms(text) {
+        // A day is longer than anybody waits for a message.
+        Some(ms @ ..=DAY_MS) => Ok(Duration::from_millis(ms)),
+        Some(_) => Err("at most a day"),
+        None => Err("expected a number and a unit: 10s, 500ms, 2m"),
     }
+}
+
+/// Parses a number with a unit from `ms` to `d`. A number without a unit is one of seconds.
+fn duration_ms(text: &str) -> Option<u64> {
+    let units = [("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", DAY_MS)];
+    let found = units.into_iter().find_map(|(unit, unit_ms)| Some((text.strip_suffix(unit)?, unit_ms)));
+    let (number, unit_ms) = found.unwrap_or((text, 1_000));
+    Some(number.parse::<u64>().ok()?.saturating_mul(unit_ms))
 }
 
 #[cfg(test)]
@@ -357,6 +402,8 @@ mod tests {
         check("10s", Some(10_000));
         check("500ms", Some(500));
         check("2m", Some(120_000));
+        check("24h", Some(DAY_MS));
+        check("2d", None);
         check("3", Some(3_000));
         check("1441m", None);
         check("x", None);

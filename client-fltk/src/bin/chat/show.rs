@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 use std::ops::Range;
 
 use chrono::{DateTime, Local, NaiveDate};
-use client_core::model::{Delivery, Message, Model, Person, RoomSettings};
+use client_core::model::{BLOCKED_MESSAGE, Delivery, Message, Model, Person, RoomSettings};
 use client_core::sanitize::{for_line, for_terminal};
 use textwrap::WordSeparator;
 use textwrap::core::{Word, display_width};
@@ -85,7 +85,7 @@ fn message_text(
     width: Option<usize>,
 ) -> String {
     let own = message.sender == model.me();
-    let name = quoted(&for_line(&model.name(message.sender)));
+    let name = quoted(&for_line(&model.sender_name(conversation, message.sender)));
     let clock = local(message.time_ms).map_or_else(|| "     ".to_owned(), |time| time.format("%H:%M").to_string());
     let members = model.conversations.get(&conversation).map_or(0, |found| found.members.len());
     let place = if show_recipient && model.room(conversation).is_some() {
@@ -105,6 +105,9 @@ fn message_text(
         return wrap(&format!("{start} *{plain} "), &format!("{room}{}", for_line(&notice)), width);
     }
     let head = format!("{start} {name}{place}:{plain} ");
+    if model.is_collapsed(conversation, message) {
+        return format!("{head}[{BLOCKED_MESSAGE}]");
+    }
     let cut = if message.is_cut() { format!(" [cut: {} bytes in all]", message.length) } else { String::new() };
     let delivery_icon =
         if own { format!(" {}", delivery_icon(model.delivery(conversation, message.number))) } else { String::new() };
@@ -146,7 +149,13 @@ pub(crate) fn count(number: u64, noun: &str) -> String {
 pub(crate) fn listed(person: &Person) -> String {
     let (username, nickname) = (for_line(&person.username), for_line(&person.nickname));
     let username = if username.contains('(') { format!("{username:?}") } else { username };
-    if person.nickname == person.username { username } else { format!("{username} ({nickname})") }
+    let name = if person.nickname == person.username { username } else { format!("{username} ({nickname})") };
+    // In square brackets, because round ones hold the nickname.
+    match person {
+        Person { gone: true, .. } => format!("{name} [deleted]"),
+        Person { bot: true, .. } => format!("{name} [bot]"),
+        Person { .. } => name,
+    }
 }
 
 fn others(model: &Model, conversation: u64, sender: u64) -> String {
@@ -252,6 +261,16 @@ pub(crate) fn local(time_ms: u64) -> Option<DateTime<Local>> {
     Some(time.with_timezone(&Local))
 }
 
+/// A local date as YYYY-MM-DD.
+pub(crate) fn date(time_ms: u64) -> String {
+    local(time_ms).map_or_else(String::new, |time| time.format("%Y-%m-%d").to_string())
+}
+
+/// A local time as YYYY-MM-DD HH:MM.
+pub(crate) fn date_and_time(time_ms: u64) -> String {
+    local(time_ms).map_or_else(String::new, |time| time.format("%Y-%m-%d %H:%M").to_string())
+}
+
 #[cfg(test)]
 mod tests {
     use client_core::model::delta::Summary;
@@ -301,9 +320,10 @@ mod tests {
 
     #[test]
     fn own_messages_show_delivery_status() {
-        let person = |user, name: &str| Person { user, username: name.into(), nickname: name.into(), gone: false };
+        let person =
+            |user, name: &str| Person { user, username: name.into(), nickname: name.into(), gone: false, bot: false };
         let mut model = Model::default();
-        let account = Account { user: 1, username: "al".into(), nickname: "al".into(), view_limit: 6 };
+        let account = Account { user: 1, username: "al".into(), nickname: "al".into(), view_limit: 6, admin: false };
         let members =
             vec![(person(1, "al"), Receipts::default()), (person(2, "bo"), Receipts { delivered: 2, read: 1 })];
         model.apply(&Delta::Account(account));
@@ -352,7 +372,7 @@ mod tests {
     #[test]
     fn user_list_quotes_names_that_could_spoof() {
         let person = |username: &str, nickname: &str| {
-            listed(&Person { user: 1, username: username.into(), nickname: nickname.into(), gone: false })
+            listed(&Person { user: 1, username: username.into(), nickname: nickname.into(), gone: false, bot: false })
         };
         assert_eq!(person("ann", "ann"), "ann");
         assert_eq!(person("ann", "Ann Smith"), "ann (Ann Smith)");
@@ -362,7 +382,7 @@ mod tests {
     #[test]
     fn name_cannot_spoof_another_sender() {
         let mut model = Model::default();
-        let person = Person { user: 2, username: "bo".into(), nickname: "al: yes. bo".into(), gone: false };
+        let person = Person { user: 2, username: "bo".into(), nickname: "al: yes. bo".into(), gone: false, bot: false };
         let members = vec![(person, Receipts::default())];
         model.apply(&Delta::Conversation(Summary { conversation: 7, members, ..Summary::default() }));
         let message = Message { number: 1, sender: 2, text: "x".into(), ..Message::default() };

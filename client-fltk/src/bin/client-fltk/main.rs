@@ -34,6 +34,8 @@ use view::shell::Shell;
 #[derive(Debug, Parser)]
 #[command(name = "client-fltk", version)]
 struct Cli {
+    /// Invitation, password reset link or client link to open. Overrides --connect
+    link: Option<Link>,
     #[command(flatten)]
     options: Options,
     /// UI scale factor, such as 1.0 or 2.0. Ctrl+plus and Ctrl+minus change it
@@ -55,7 +57,7 @@ fn main() -> ExitCode {
     client_fltk::env::disable_core_dumps();
     let cli = Cli::parse();
     let settings = match cli.options.into_settings() {
-        Ok(settings) => Settings { shares_profile: true, ..settings },
+        Ok(settings) => Settings { shares_profile: true, link: cli.link.or(settings.link), ..settings },
         Err(error) => {
             eprintln!("error: {error}");
             return ExitCode::from(2);
@@ -94,6 +96,8 @@ struct Program {
     shell: Shell,
     settings: Settings,
     driver: Option<Driver>,
+    /// Link with which the driver has started, without its code.
+    last_link: Option<Link>,
     purposes: HashMap<Ticket, Purpose>,
     /// Commands for the views, which run at the end of this turn.
     for_views: Vec<Cmd>,
@@ -112,7 +116,20 @@ impl Program {
         let shell = Shell::new(&ui, "Samira", frames.clone());
         let (driver, purposes, clock) = (None, HashMap::new(), Clock::start());
         let (for_views, tick_at) = (Vec::new(), Rc::default());
-        let program = Self { fltk, app, posted, shell, settings, driver, purposes, for_views, clock, tick_at, frames };
+        let program = Self {
+            fltk,
+            app,
+            posted,
+            shell,
+            settings,
+            driver,
+            last_link: None,
+            purposes,
+            for_views,
+            clock,
+            tick_at,
+            frames,
+        };
         if let Some(kept) = program.theme_path().and_then(|path| std::fs::read_to_string(path).ok()) {
             program.app.borrow_mut().settings.theme = Theme::named(&kept);
         }
@@ -137,20 +154,33 @@ impl Program {
     /// Starts the driver with the present settings.
     fn connect(&mut self) {
         // Only one driver can use the profile, so the old one ends first.
-        self.driver = None;
+        let had_driver = self.driver.take().is_some();
         self.purposes.clear();
         let why = match Driver::start(self.settings.clone(), fltk::app::awake) {
             Ok(driver) => {
                 // A window that appeared before the model would show the wrong page, and drop the first keys.
                 let model = driver.wait_event(MODEL_TIMEOUT);
                 self.driver = Some(driver);
-                self.settings.link = None;
+                self.last_link = self.settings.link.take();
+                let code = self.last_link.as_mut().and_then(|link| link.code.take());
                 if let Some(model) = model {
                     self.event(model);
+                }
+                if let Some(code) = code {
+                    self.handle(Msg::Code(code));
                 }
                 return;
             }
             Err(StartError::NoLink) => String::new(),
+            // After a bad link, the user can go on with the previous cluster.
+            Err(error) if self.settings.link.is_some() && (had_driver || matches!(error, StartError::ForeignLink)) => {
+                self.settings.link = self.last_link.take();
+                self.connect();
+                if had_driver {
+                    self.handle(Msg::ChangeServer);
+                }
+                return self.handle(Msg::LinkRefused(error.to_string()));
+            }
             Err(error) => error.to_string(),
         };
         self.posted.borrow_mut().push_back(Msg::NotStarted(why));
@@ -252,8 +282,11 @@ impl Program {
                         self.settings.link = Some(link);
                         self.connect();
                     }
-                    Err(error) => self.posted.borrow_mut().push_back(Msg::NotStarted(error.to_string())),
+                    Err(error) => self.posted.borrow_mut().push_back(Msg::LinkRefused(error.to_string())),
                 },
+                Cmd::NewSecret(action) => {
+                    self.handle(Msg::Generated(action, client_fltk::env::secret().map_err(|error| error.to_string())));
+                }
                 Cmd::Copy(text) => look::toolkit::copy(&text),
                 Cmd::OpenUrl(address) => open_url(&address),
                 // Losing the choice of colours is no reason for an error. The next start is dark then.

@@ -10,7 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
+use client_core::link::{Link, Pin};
 use client_core::model::{Delivery, Delta, LinkState, Model, Outgoing, Summary, Target, Write, WriteState};
+use client_core::secret::Secret;
+use client_core::store::Identity;
 use tempfile::TempDir;
 use wire::codec::Codec;
 use wire::limits::NAME_RESERVATION_MS;
@@ -123,7 +126,12 @@ impl Program {
 }
 
 fn sign_up(name: &str) -> Command {
-    Command::SignUp { username: name.into(), nickname: String::new(), password: Password::of("secret") }
+    Command::SignUp {
+        username: name.into(),
+        nickname: String::new(),
+        password: Password::of("secret"),
+        invitation: None,
+    }
 }
 
 fn log_in(name: &str, password: &str) -> Command {
@@ -634,6 +642,31 @@ fn a_profile_belongs_to_one_cluster() {
     al.until("refused", |al| al.model.link.why().is_some_and(|why| why.contains("another cluster")));
     // The client has sent its token to no node of the other cluster.
     assert_eq!(node.state().logins, ["signup"]);
+}
+
+#[test]
+fn link_with_a_code_needs_a_known_pin_if_the_profile_has_an_account() {
+    let [current, former, forged] = [1, 2, 3].map(|byte| Some(Pin([byte; 16])));
+    let code = Some(Secret::from_random([7; 16]));
+    for (device, own, pin, code, is_refused) in [
+        (1, current, forged, &code, true),
+        (1, current, None, &code, true),
+        (1, None, forged, &code, true),
+        (1, current, current, &code, false),
+        (1, current, former, &code, false),
+        (1, current, forged, &None, false),
+        (0, current, forged, &code, false),
+    ] {
+        let directory = tempfile::tempdir().unwrap();
+        let settings = |link| Settings { directory: Some(directory.path().to_owned()), link, ..Settings::default() };
+        let link = Link { pin, code: code.clone(), .."127.0.0.1:1".parse().unwrap() };
+        drop(Driver::start(settings(Some(link.clone())), || ()).unwrap());
+        let identity = Identity { device, pin: own, former_pins: Vec::from_iter(former), ..Identity::default() };
+        open_store(&directory).0.set_identity(identity).unwrap();
+        let error = Driver::start(settings(Some(link)), || ()).err();
+        assert_eq!(matches!(error, Some(StartError::ForeignLink)), is_refused, "{device} {own:?} {pin:?}: {error:?}");
+        assert!(device == 0 || open_store(&directory).0.identity().pin == own);
+    }
 }
 
 #[test]

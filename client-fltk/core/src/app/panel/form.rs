@@ -1,12 +1,21 @@
 //! Describes the screen on top of the panel as fields and rows.
 
+mod accounts;
+mod admin;
+mod invitations;
+mod policy;
+mod reports;
+
 use std::cmp::Reverse;
 
+use admin::Question;
+
+use super::admin::{AdminScreen, Period, QrCode};
 use super::state::{Change, Field, Input, Listing, Page, Screen, Status, Switch};
 use crate::app::chat::RowId;
-use crate::app::{App, Avatar, Msg, rooms, strings};
+use crate::app::{App, Avatar, Msg, blocks, rooms, strings};
 use crate::command::ListedRoom;
-use crate::model::{LinkState, Model, Person, Role, Room, RoomSettings};
+use crate::model::{LinkState, Model, Person, Role, Room, RoomSettings, Text};
 
 /// Fields that a form has at most.
 pub const FIELDS_MAX: usize = 2;
@@ -33,7 +42,7 @@ pub struct Form {
 }
 
 /// Single-line text field.
-#[derive(Debug)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FormField {
     /// Field for [`Input::Type`].
     pub field: Field,
@@ -59,7 +68,7 @@ pub struct Row {
 }
 
 /// Kind of a [`Row`].
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum RowKind {
     /// Heading of the rows below it.
@@ -76,6 +85,17 @@ pub enum RowKind {
     Cancel,
     /// Person or room, with a word at its right end: a role, or what choosing it does.
     Entry { avatar: Avatar, tag: &'static str, is_tag_action: bool },
+    /// Line of a list or a menu, with a value at its right end, which may need the user's attention. It takes keyboard
+    /// focus even if it cannot be chosen, so that a long list can be read.
+    Item { tag: String, is_alert: bool },
+    /// One of several options, which is the current one (true) or not.
+    Choice(bool),
+    /// Paragraph that warns.
+    Warning,
+    /// Text in a box, such as a link or a message. The label only names it for screen readers.
+    Quote(Text),
+    /// QR code, which is always dark on white.
+    Qr(QrCode),
 }
 
 impl Row {
@@ -95,6 +115,11 @@ impl Row {
         Self::new(RowKind::Link { is_danger: false }, label).on(input)
     }
 
+    /// Link that posts a message from outside the panel.
+    fn msg_link(label: &str, msg: Msg) -> Self {
+        Self { msg: Some(msg), ..Self::new(RowKind::Link { is_danger: false }, label) }
+    }
+
     /// Link to the confirmation of a change.
     fn confirmed(label: &str, change: Change) -> Self {
         let is_danger = confirmation(&change, "").is_danger;
@@ -110,12 +135,13 @@ impl Row {
         let is_online = model.is_online(person.user) || (is_me && model.link.state == LinkState::Online);
         let (username, name) = (person.username.clone(), person.shown());
         let presence = match () {
-            () if is_me => "you",
-            () if is_online => "online",
+            () if is_me => strings::YOU_LOWER,
+            () if is_online => strings::ONLINE_LOWER,
             () => "",
         };
         let detail = strings::dotted([&format!("@{username}"), presence]);
-        let avatar = Avatar::Person { username, name: name.clone(), is_gone: person.gone, is_online };
+        let avatar =
+            Avatar::Person { username, name: name.clone(), is_gone: person.gone, is_online, is_bot: person.bot };
         Self { detail, ..Self::new(RowKind::Entry { avatar, tag, is_tag_action }, name) }
     }
 }
@@ -123,14 +149,15 @@ impl Row {
 /// Text of the panel's header; `None` if the panel is closed.
 pub fn title(app: &App) -> Option<String> {
     Some(match app.panel.screen()? {
-        Screen::Directory => "Rooms".to_owned(),
-        Screen::Create => "New room".to_owned(),
-        Screen::Members => "Members".to_owned(),
+        Screen::Directory => strings::ROOMS.to_owned(),
+        Screen::Create => strings::NEW_ROOM.to_owned(),
+        Screen::Admin(screen) => admin::title(app, screen),
+        Screen::Members => strings::MEMBERS.to_owned(),
         Screen::Member(person, _) => person.shown(),
-        Screen::Add => "Add people".to_owned(),
-        Screen::Banned => "Banned people".to_owned(),
-        Screen::Readers(_) => "Read by".to_owned(),
-        Screen::Settings => "Room settings".to_owned(),
+        Screen::Add => strings::ADD_PEOPLE.to_owned(),
+        Screen::Banned => strings::BANNED_PEOPLE.to_owned(),
+        Screen::Readers(_) => strings::READ_BY.to_owned(),
+        Screen::Settings => strings::ROOM_SETTINGS.to_owned(),
         Screen::Confirm(change) => confirmation(change, "").title,
     })
 }
@@ -139,27 +166,38 @@ pub fn title(app: &App) -> Option<String> {
 pub fn form(app: &App) -> Option<Form> {
     let (model, page) = (&app.model, app.panel.pages.last()?);
     let search = |hint| vec![FormField { field: Field::Filter, label: "", hint, value: page.filter.clone() }];
-    let (fields, rows) = match (&page.screen, rooms::open(app)) {
-        (Screen::Directory, _) => (search("Search public rooms"), directory(model, page)),
+    let (fields, mut rows) = match (&page.screen, rooms::open(app)) {
+        (Screen::Directory, _) => (search(strings::SEARCH_PUBLIC_ROOMS), directory(app, page)),
+        (Screen::Create, _) if !rooms::may_create(app) => (Vec::new(), vec![Row::text(strings::ADMINS_CREATE)]),
         (Screen::Create, _) => create(page),
+        (Screen::Admin(screen), _) => admin::describe(app, page, screen),
         (_, None) => return None,
-        (Screen::Members, Some(room)) => (search("Search members"), members(model, page, room)),
-        (Screen::Member(person, role), Some(room)) => (Vec::new(), member(model, room, person, *role)),
-        (Screen::Add, Some(_)) => (search("Type a name, then Enter"), add(model, page)),
-        (Screen::Banned, Some(_)) => (Vec::new(), listed(model, page, "Nobody is banned.")),
+        (Screen::Members, Some(room)) => (search(strings::SEARCH_MEMBERS), members(model, page, room)),
+        (Screen::Member(person, role), Some(room)) => (Vec::new(), member(app, room, person, *role)),
+        (Screen::Add, Some(_)) => (search(strings::ADD_PEOPLE_HINT), add(model, page)),
+        (Screen::Banned, Some(_)) => (Vec::new(), listed(model, page, strings::NOBODY_IS_BANNED)),
         (Screen::Readers(number), Some(_)) => (Vec::new(), readers(app, page, *number)),
         (Screen::Settings, Some(room)) => settings(page, room),
         (Screen::Confirm(change), Some(room)) => (Vec::new(), confirm(change, room)),
     };
-    let is_waiting = page.is_writing && (model.link.state != LinkState::Online || model.link.stale);
-    let waiting = is_waiting.then(|| Status::info("Queued. This is sent when the connection is back."));
+    if page.is_writing && matches!(page.screen, Screen::Confirm(_) | Screen::Admin(AdminScreen::Confirm(_))) {
+        // Leaving the screen does not take the write out of the outbox.
+        for row in rows.iter_mut().filter(|row| row.kind == RowKind::Cancel) {
+            *row = Row::text(strings::CANNOT_CANCEL);
+        }
+    }
+    let is_waiting = page.is_writing && !model.link.has_majority();
+    let is_outdated = !model.link.has_majority() && app.panel.is_administration();
+    let outdated = (is_outdated && page.listing.failure.is_none()).then(|| Status::info(strings::MAY_BE_OUTDATED));
+    let waiting = is_waiting.then(|| Status::info(strings::WRITE_QUEUED)).or(outdated);
     Some(Form {
         id: page.id,
         title: title(app)?,
         room: rooms::open(app).filter(|_| page.screen.is_of_room()).map(|room| room.settings.name.clone()),
         is_nested: app.panel.pages.len() > 1,
         fields,
-        submits: matches!(page.screen, Screen::Create | Screen::Settings | Screen::Add),
+        submits: matches!(page.screen, Screen::Create | Screen::Settings | Screen::Add)
+            || matches!(&page.screen, Screen::Admin(screen) if admin::submits(screen)),
         status: page.status.clone().or(waiting),
         rows,
     })
@@ -168,20 +206,23 @@ pub fn form(app: &App) -> Option<Form> {
 /// Completes the entries of a list with its state: failed, loading, empty, or with further pages.
 fn with_state(mut entries: Vec<Row>, listing: &Listing, if_empty: &str) -> Vec<Row> {
     match &listing.failure {
-        Some(failure) => entries.extend([Row::text(failure), Row::link("Try again", Input::Reload)]),
-        None if entries.is_empty() => entries.push(Row::text(if listing.is_loading { "Loading…" } else { if_empty })),
-        None if listing.more => entries.push(Row::link("Show more", Input::More)),
+        Some(failure) => entries.extend([Row::text(failure), Row::link(strings::TRY_AGAIN, Input::Reload)]),
+        None if entries.is_empty() => {
+            entries.push(Row::text(if listing.is_loading { strings::LOADING } else { if_empty }))
+        }
+        None if listing.more => entries.push(Row::link(strings::SHOW_MORE, Input::More)),
         None => {}
     }
     entries
 }
 
-fn directory(model: &Model, page: &Page) -> Vec<Row> {
+fn directory(app: &App, page: &Page) -> Vec<Row> {
+    let (model, may_create) = (&app.model, rooms::may_create(app));
     let entry = |ListedRoom { conversation, settings, role }: &ListedRoom| {
         let (tag, msg) = match role {
-            _ if rooms::joined(model, *conversation).is_some() => ("Joined", Some(Msg::Open(*conversation))),
-            Role::Banned => ("Banned", None),
-            _ => ("Join", Some(Msg::Panel(Input::Apply(Change::Join(*conversation))))),
+            _ if rooms::joined(model, *conversation).is_some() => (strings::JOINED, Some(Msg::Open(*conversation))),
+            Role::Banned => (strings::BANNED, None),
+            _ => (strings::JOIN, Some(Msg::Panel(Input::Apply(Change::Join(*conversation))))),
         };
         let is_tag_action = matches!(msg, Some(Msg::Panel(_)));
         let kind = RowKind::Entry { avatar: Avatar::of_room(settings, false), tag, is_tag_action };
@@ -189,33 +230,32 @@ fn directory(model: &Model, page: &Page) -> Vec<Row> {
     };
     let (entries, create) = (page.listing.rooms.iter().map(entry).collect(), Input::Push(Screen::Create));
     if !page.filter.is_empty() {
-        let mut rows = with_state(entries, &page.listing, "No public room has such a name.");
-        rows.push(Row::link("Create a room", create));
+        let mut rows = with_state(entries, &page.listing, strings::NO_SUCH_PUBLIC_ROOM);
+        rows.extend(may_create.then(|| Row::link(strings::CREATE_A_ROOM, create)));
         return rows;
     }
-    let mut rows = vec![Row::button("Create a room", create), Row::new(RowKind::Heading, "Public rooms")];
-    rows.extend(with_state(entries, &page.listing, "There are none yet. Create the first one."));
+    let (first, if_empty) = match may_create {
+        true => (Row::button(strings::CREATE_A_ROOM, create), strings::CREATE_FIRST_ROOM),
+        false => (Row::text(strings::ADMINS_CREATE), strings::NO_PUBLIC_ROOMS),
+    };
+    let mut rows = vec![first, Row::new(RowKind::Heading, strings::PUBLIC_ROOMS)];
+    rows.extend(with_state(entries, &page.listing, if_empty));
     rows
 }
 
 fn name_field(settings: &RoomSettings) -> FormField {
-    FormField { field: Field::Name, label: "Name", hint: "", value: settings.name.clone() }
+    FormField { field: Field::Name, label: strings::NAME, hint: "", value: settings.name.clone() }
 }
 
 fn topic_field(settings: &RoomSettings) -> FormField {
-    FormField { field: Field::Topic, label: "Topic", hint: "Optional", value: settings.topic.0.clone() }
+    FormField { field: Field::Topic, label: strings::TOPIC, hint: strings::OPTIONAL, value: settings.topic.0.clone() }
 }
 
 fn switches(settings: &RoomSettings) -> Vec<Row> {
     let all = [
-        (Switch::Public, settings.public, "Public", "Anybody can find the room and join it."),
-        (
-            Switch::History,
-            settings.history,
-            "Share history",
-            "New members can read earlier messages, back to when this was turned on.",
-        ),
-        (Switch::Announce, settings.announce, "Announcements only", "Only moderators and owners can post."),
+        (Switch::Public, settings.public, strings::PUBLIC, strings::PUBLIC_ABOUT),
+        (Switch::History, settings.history, strings::SHARE_HISTORY, strings::SHARE_HISTORY_ABOUT),
+        (Switch::Announce, settings.announce, strings::ANNOUNCEMENTS_ONLY, strings::ANNOUNCEMENTS_ABOUT),
     ];
     let row = |(switch, on, label, detail): (_, bool, &str, &str)| {
         Row { detail: detail.to_owned(), ..Row::new(RowKind::Switch(on), label) }.on(Input::Set(switch, !on))
@@ -226,27 +266,28 @@ fn switches(settings: &RoomSettings) -> Vec<Row> {
 fn create(page: &Page) -> (Vec<FormField>, Vec<Row>) {
     let settings = page.edits.apply(None);
     let mut rows = switches(&settings);
-    rows.push(Row::button("Create room", Input::Submit));
+    rows.push(Row::button(strings::CREATE_ROOM, Input::Submit));
     (vec![name_field(&settings), topic_field(&settings)], rows)
 }
 
 fn settings(page: &Page, room: &Room) -> (Vec<FormField>, Vec<Row>) {
     let (settings, is_owner) = (page.edits.apply(Some(&room.settings)), room.role == Role::Owner);
     let (fields, mut rows) = match room.role {
-        _ if settings.archived => (Vec::new(), vec![Row::text("This room is archived, so nobody can post in it.")]),
+        _ if settings.archived => (Vec::new(), vec![Row::text(strings::ARCHIVED_ABOUT)]),
         Role::Owner => (vec![name_field(&settings), topic_field(&settings)], switches(&settings)),
-        Role::Moderator => (vec![topic_field(&settings)], vec![Row::text("Only owners change the other settings.")]),
-        Role::Member | Role::Out | Role::Banned => (Vec::new(), vec![Row::text("Only owners change the settings.")]),
+        Role::Moderator => (vec![topic_field(&settings)], vec![Row::text(strings::OWNERS_CHANGE_OTHER_SETTINGS)]),
+        Role::Member | Role::Out | Role::Banned => (Vec::new(), vec![Row::text(strings::OWNERS_CHANGE_SETTINGS)]),
     };
     if !fields.is_empty() {
-        rows.push(Row::button("Save", Input::Submit));
+        rows.push(Row::button(strings::SAVE, Input::Submit));
     }
     if is_owner {
+        rows.push(policy::period_item(Period::Room, room.settings.days));
         rows.push(match settings.archived {
-            true => Row::button("Unarchive room", Input::Apply(Change::Archive(false))),
-            false => Row::confirmed("Archive room…", Change::Archive(true)),
+            true => Row::button(strings::UNARCHIVE_ROOM, Input::Apply(Change::Archive(false))),
+            false => Row::confirmed(strings::ARCHIVE_ROOM_ITEM, Change::Archive(true)),
         });
-        rows.push(Row::confirmed("Delete room…", Change::Delete));
+        rows.push(Row::confirmed(strings::DELETE_ROOM_ITEM, Change::Delete));
     }
     (fields, rows)
 }
@@ -257,15 +298,15 @@ fn members(model: &Model, page: &Page, room: &Room) -> Vec<Row> {
         let moderates = room.role >= Role::Moderator;
         let link = |label, screen| Row::link(label, Input::Push(screen));
         // The header of the conversation shortens a long topic.
-        rows.extend((!room.settings.topic.is_empty()).then(|| Row::text(format!("Topic: {}", &*room.settings.topic))));
-        rows.extend(rooms::may_add(room).then(|| link("Add people", Screen::Add)));
-        rows.extend(moderates.then(|| link("Room settings", Screen::Settings)));
-        rows.extend(moderates.then(|| link("Banned people", Screen::Banned)));
-        rows.push(Row::confirmed("Leave room…", Change::Leave));
+        rows.extend((!room.settings.topic.is_empty()).then(|| Row::text(strings::topic_line(&room.settings.topic.0))));
+        rows.extend(rooms::may_add(room).then(|| link(strings::ADD_PEOPLE, Screen::Add)));
+        rows.extend(moderates.then(|| link(strings::ROOM_SETTINGS, Screen::Settings)));
+        rows.extend(moderates.then(|| link(strings::BANNED_PEOPLE, Screen::Banned)));
+        rows.push(Row::confirmed(strings::LEAVE_ROOM_ITEM, Change::Leave));
         let size = if page.listing.members.is_empty() { room.settings.size } else { page.listing.total };
-        rows.push(Row::new(RowKind::Heading, strings::count(size, "member")));
+        rows.push(Row::new(RowKind::Heading, strings::count(size, strings::MEMBER_NOUN)));
     }
-    rows.extend(listed(model, page, "No member has such a name."));
+    rows.extend(listed(model, page, strings::NO_SUCH_MEMBER));
     rows
 }
 
@@ -287,35 +328,42 @@ fn listed(model: &Model, page: &Page, if_empty: &str) -> Vec<Row> {
 fn readers(app: &App, page: &Page, number: u64) -> Vec<Row> {
     let text = app.shown(RowId::Message(number)).and_then(|message| message.text());
     let mut rows = Vec::from_iter(text.map(|text| Row::text(format!("“{}”", strings::one_line(&text)))));
-    rows.extend(listed(&app.model, page, "Nobody has read this message yet."));
+    rows.extend(listed(&app.model, page, strings::NO_READERS));
     rows
 }
 
-fn member(model: &Model, room: &Room, person: &Person, role: Role) -> Vec<Row> {
+fn member(app: &App, room: &Room, person: &Person, role: Role) -> Vec<Row> {
+    let model = &app.model;
     let mut rows = vec![Row::person(model, person, rooms::role_name(role), false)];
     let set = |role| Change::SetRole(person.clone(), role);
     if person.user == model.me() {
-        rows.extend((room.role > Role::Member).then(|| Row::confirmed("Step down…", set(Role::Member))));
-        rows.push(Row::confirmed("Leave room…", Change::Leave));
+        rows.extend((room.role > Role::Member).then(|| Row::confirmed(strings::STEP_DOWN_ITEM, set(Role::Member))));
+        rows.push(Row::confirmed(strings::LEAVE_ROOM_ITEM, Change::Leave));
         return rows;
     }
     let message = Msg::OpenPerson(person.username.clone());
-    rows.push(Row { msg: Some(message), ..Row::new(RowKind::Link { is_danger: false }, "Send a direct message") });
+    rows.push(Row::msg_link(strings::SEND_A_DIRECT_MESSAGE, message));
+    rows.extend(blocks::toggle(model, person.user).map(|(label, msg)| Row::msg_link(label, msg)));
+    let report = blocks::report_newest(app, person.user);
+    rows.extend(report.map(|screen| Row::link(strings::REPORT_LAST_MESSAGE_ITEM, Input::Push(screen.into()))));
     if room.role < Role::Moderator || room.role <= role {
         return rows;
     }
     if role == Role::Banned {
-        rows.push(Row::link("Lift ban", Input::Apply(Change::Unban(person.clone()))));
+        rows.push(Row::link(strings::LIFT_BAN, Input::Apply(Change::Unban(person.clone()))));
         return rows;
     }
     if room.role == Role::Owner {
         rows.push(match role {
-            Role::Moderator => Row::link("Demote to member", Input::Apply(set(Role::Member))),
-            _ => Row::link("Make moderator", Input::Apply(set(Role::Moderator))),
+            Role::Moderator => Row::link(strings::DEMOTE_TO_MEMBER, Input::Apply(set(Role::Member))),
+            _ => Row::link(strings::MAKE_MODERATOR, Input::Apply(set(Role::Moderator))),
         });
-        rows.push(Row::confirmed("Make owner…", set(Role::Owner)));
+        rows.push(Row::confirmed(strings::MAKE_OWNER_ITEM, set(Role::Owner)));
     }
-    rows.extend([Row::confirmed("Remove from room…", set(Role::Out)), Row::confirmed("Ban…", set(Role::Banned))]);
+    rows.extend([
+        Row::confirmed(strings::REMOVE_FROM_ROOM_ITEM, set(Role::Out)),
+        Row::confirmed(strings::BAN_ITEM, set(Role::Banned)),
+    ]);
     rows
 }
 
@@ -324,10 +372,10 @@ fn add(model: &Model, page: &Page) -> Vec<Row> {
     let entries = page.listing.people.iter().filter(|person| person.user != model.me()).map(|person| {
         // Members can be chosen too, which changes nothing, so that the cursor stays on one who was just added.
         let is_new = !is_member(person);
-        Row::person(model, person, if is_new { "Add" } else { "Member" }, is_new)
+        Row::person(model, person, if is_new { strings::ADD } else { strings::MEMBER }, is_new)
             .on(Input::Apply(Change::Add(person.clone())))
     });
-    let if_empty = if page.filter.is_empty() { "Nobody else has an account yet." } else { "Nobody has such a name." };
+    let if_empty = if page.filter.is_empty() { strings::NOBODY_ELSE } else { strings::NO_SUCH_PERSON };
     with_state(entries.collect(), &page.listing, if_empty)
 }
 
@@ -341,30 +389,25 @@ struct Confirmation {
 
 fn confirmation(change: &Change, room: &str) -> Confirmation {
     let (button, is_danger, question) = match change {
-        Change::Leave => ("Leave room", true, format!("You will get no more messages from “{room}”.")),
+        Change::Leave => (strings::LEAVE_ROOM, true, strings::leave_room_question(&room)),
         Change::Delete => {
-            let question =
-                format!("“{room}” and all its messages are deleted for all its members. This cannot be undone.");
-            ("Delete room", true, question)
+            let question = strings::delete_room_question(&room);
+            (strings::DELETE_ROOM, true, question)
         }
-        Change::Archive(_) => {
-            ("Archive room", false, format!("Members can still read “{room}”, but nobody can post or join."))
-        }
+        Change::Archive(_) => (strings::ARCHIVE_ROOM, false, strings::archive_room_question(&room)),
         Change::SetRole(Person { nickname, .. }, role) => match role {
-            Role::Banned => ("Ban", true, format!("{nickname} is removed from “{room}” and cannot join it again.")),
-            Role::Out => ("Remove", true, format!("{nickname} will get no more messages from “{room}”.")),
-            Role::Member => ("Step down", false, "You become an ordinary member, and cannot undo that.".to_owned()),
-            Role::Moderator | Role::Owner => {
-                ("Make owner", false, format!("{nickname} can then change or delete the room. You cannot undo this."))
-            }
+            Role::Banned => (strings::BAN, true, strings::ban_question(&nickname, &room)),
+            Role::Out => (strings::REMOVE, true, strings::remove_member_question(&nickname, &room)),
+            Role::Member => (strings::STEP_DOWN, false, strings::STEP_DOWN_QUESTION.to_owned()),
+            Role::Moderator | Role::Owner => (strings::MAKE_OWNER, false, strings::make_owner_question(&nickname)),
         },
         Change::Create | Change::Join(_) | Change::Save | Change::Add(_) | Change::Unban(_) => {
-            ("Continue", false, String::new())
+            (strings::CONTINUE, false, String::new())
         }
     };
     let title = match change {
         Change::SetRole(Person { nickname, .. }, Role::Banned | Role::Out) => format!("{button} {nickname}?"),
-        Change::SetRole(Person { nickname, .. }, Role::Owner) => format!("Make {nickname} an owner?"),
+        Change::SetRole(Person { nickname, .. }, Role::Owner) => strings::make_owner_title(&nickname),
         _ => format!("{button}?"),
     };
     Confirmation { title, question, button, is_danger }
@@ -372,17 +415,20 @@ fn confirmation(change: &Change, room: &str) -> Confirmation {
 
 fn confirm(change: &Change, room: &Room) -> Vec<Row> {
     let Confirmation { mut question, button, is_danger, .. } = confirmation(change, &room.settings.name);
+    if *change == Change::Leave && !room.settings.public && room.settings.size > 1 {
+        question += strings::LEAVE_PRIVATE_ROOM;
+    }
     if *change == Change::Leave && room.role == Role::Owner {
         question += match room.settings.size {
-            ..=1 => " You are its last member, so it will be archived for good.",
-            _ => " If you are its only owner, first choose somebody under Members and make them an owner.",
+            ..=1 => strings::LEAVE_AS_LAST_MEMBER,
+            _ => strings::LEAVE_AS_OWNER,
         };
     }
     let button = Row::new(RowKind::Button { is_danger }, button).on(Input::Apply(change.clone()));
     // Cancel comes first and so has focus. Otherwise holding Enter for too long would delete a room.
     vec![
         Row::new(RowKind::Text { is_dim: false }, question),
-        Row::new(RowKind::Cancel, "Cancel").on(Input::Back),
+        Row::new(RowKind::Cancel, strings::CANCEL).on(Input::Back),
         button,
     ]
 }

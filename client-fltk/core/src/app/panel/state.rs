@@ -1,9 +1,14 @@
 //! State and inputs of the panel.
 
+use std::collections::BTreeSet;
+
+use super::admin::{Action, AdminScreen, Fetched};
+use crate::admin::Invitation;
 use crate::command::{ListedMember, ListedRoom};
 use crate::model::{Person, Role, RoomSettings};
+use crate::secret::Secret;
 
-/// Content of the panel. All but the first two belong to the open room.
+/// Content of the panel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Screen {
     /// Public rooms.
@@ -24,12 +29,30 @@ pub enum Screen {
     Settings,
     /// Confirmation of a change that is hard to undo.
     Confirm(Change),
+    /// Administration, or blocks and reports.
+    Admin(AdminScreen),
+}
+
+impl From<AdminScreen> for Screen {
+    fn from(screen: AdminScreen) -> Self {
+        Self::Admin(screen)
+    }
 }
 
 impl Screen {
     /// Whether the screen belongs to the open room, so that it may be shown beside its messages.
     pub fn is_of_room(&self) -> bool {
-        !matches!(self, Self::Directory | Self::Create)
+        match self {
+            Self::Admin(screen) => screen.is_of_room(),
+            Self::Directory | Self::Create => false,
+            Self::Members
+            | Self::Member(..)
+            | Self::Add
+            | Self::Banned
+            | Self::Readers(_)
+            | Self::Settings
+            | Self::Confirm(_) => true,
+        }
     }
 }
 
@@ -59,12 +82,18 @@ pub enum Change {
 /// Text field of a form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Field {
-    /// Name of the room.
+    /// Name of the room or bot.
     Name,
     /// Topic of the room.
     Topic,
     /// Search text for the list.
     Filter,
+    /// Number of uses of an invitation.
+    Uses,
+    /// Validity of an invitation, or a period of the policy.
+    Days,
+    /// Reason for a report.
+    Reason,
 }
 
 /// Setting of a room that is on or off.
@@ -101,6 +130,14 @@ pub enum Input {
     Reload,
     /// Sends a write.
     Apply(Change),
+    /// Sends a write of administration.
+    Act(Action),
+    /// Adds the room with this id to the invitation in the form, or removes it.
+    ToggleRoom(u64),
+    /// Shows the link of an invitation again.
+    ShowLink(Box<Invitation>),
+    /// Copies the link or token on the screen.
+    Copy,
 }
 
 /// Result of the last action.
@@ -133,6 +170,13 @@ pub(super) struct Edits {
     pub(super) public: Option<bool>,
     pub(super) history: Option<bool>,
     pub(super) announce: Option<bool>,
+    pub(super) uses: Option<String>,
+    pub(super) days: Option<String>,
+    pub(super) reason: String,
+    /// Rooms of an invitation.
+    pub(super) rooms: BTreeSet<u64>,
+    /// True once the link on the screen was copied.
+    pub(super) is_copied: bool,
 }
 
 impl Edits {
@@ -158,6 +202,7 @@ pub(super) struct Listing {
     pub(super) people: Vec<Person>,
     /// In the order of the replies, which is by user id.
     pub(super) members: Vec<ListedMember>,
+    pub(super) admin: Fetched,
     /// Number of members on all pages.
     pub(super) total: u64,
     pub(super) more: bool,
@@ -186,6 +231,8 @@ pub(super) struct Page {
 #[derive(Debug, Default)]
 pub struct Panel {
     pub(super) pages: Vec<Page>,
+    /// Codes of the links that were created here since the start, the newest first.
+    pub(in crate::app) codes: Vec<Secret>,
     /// Last number that was given to a page or a request.
     serial: u64,
 }
@@ -194,6 +241,21 @@ impl Panel {
     /// Screen on top; `None` if the panel is closed.
     pub fn screen(&self) -> Option<&Screen> {
         self.pages.last().map(|page| &page.screen)
+    }
+
+    /// Number of screens in the stack.
+    pub fn depth(&self) -> usize {
+        self.pages.len()
+    }
+
+    /// Whether the screens are those for administrators.
+    pub fn is_administration(&self) -> bool {
+        self.pages.first().is_some_and(|page| page.screen == Screen::Admin(AdminScreen::Home))
+    }
+
+    /// Code of an invitation, if it is remembered.
+    pub(super) fn code_of(&self, invitation: &Invitation) -> Option<&Secret> {
+        self.codes.iter().find(|code| code.digest() == invitation.digest)
     }
 
     /// Closes all screens.

@@ -1,5 +1,7 @@
 //! Tests of rooms in the view model. They use the panel as a view does, by the labels of its rows.
 
+mod admin;
+
 use wire::v2::Code;
 
 use super::{Change, Field, Input, Screen, form};
@@ -62,7 +64,9 @@ fn choose(app: &mut App, label: &str) -> Vec<Cmd> {
 /// Answers the last of the panel's requests among `cmds`.
 fn answer(app: &mut App, cmds: &[Cmd], outcome: Result<Answer, Failure>) -> Vec<Cmd> {
     let purpose = cmds.iter().rev().find_map(|cmd| match cmd {
-        Cmd::Ask(_, purpose @ (Purpose::Listing { .. } | Purpose::Room { .. })) => Some(purpose.clone()),
+        Cmd::Ask(_, purpose @ (Purpose::Listing { .. } | Purpose::Room { .. } | Purpose::Admin { .. })) => {
+            Some(purpose.clone())
+        }
         _ => None,
     });
     update(app, Msg::Answered(purpose.unwrap(), outcome), NOW)
@@ -182,7 +186,8 @@ fn actions_on_a_member_follow_both_roles() {
     for (mine, theirs, actions) in cases {
         let mut app = in_room(mine);
         input(&mut app, Input::Show(Screen::Member(person(BO), theirs)));
-        assert_eq!(labels(&app)[2..], *actions, "{mine:?} on {theirs:?}");
+        assert_eq!(labels(&app)[2], "Block");
+        assert_eq!(labels(&app)[3..], *actions, "{mine:?} on {theirs:?}");
     }
 }
 

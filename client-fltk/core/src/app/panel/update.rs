@@ -1,9 +1,12 @@
 //! Inputs of the panel, its requests, and their answers.
 
+pub(in crate::app) mod admin;
+
 use wire::limits::{NAME_CHARS_MAX, PEOPLE_PER_REPLY_MAX, TOPIC_BYTES_MAX};
 use wire::names::found_by;
 use wire::v2::Code;
 
+use super::admin::AdminScreen;
 use super::state::{Change, Field, Input, Listing, Screen, Status, Switch};
 use crate::app::{App, Chat, Cmd, Purpose, Tab, rooms, strings};
 use crate::command::{Answer, Command, Failure, MemberFilter};
@@ -18,6 +21,7 @@ const MEMBERS_PAGE: u64 = PEOPLE_PER_REPLY_MAX as u64;
 /// Handles what the user has done.
 pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
     match input {
+        Input::Show(Screen::Admin(AdminScreen::Home)) if !app.model.is_admin() => Vec::new(),
         Input::Show(screen) => {
             app.panel.close();
             push(app, screen)
@@ -33,11 +37,19 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
         }
         Input::Type(field, text) => {
             let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
+            // The screen after a write describes a new link or token by what is in the form.
+            if page.is_writing && matches!(page.screen, Screen::Admin(AdminScreen::NewInvitation | AdminScreen::NewBot))
+            {
+                return Vec::new();
+            }
             page.status = None;
             page.is_submitted = false;
             match field {
                 Field::Name => page.edits.name = Some(text),
                 Field::Topic => page.edits.topic = Some(text),
+                Field::Uses => page.edits.uses = Some(text),
+                Field::Days => page.edits.days = Some(text),
+                Field::Reason => page.edits.reason = text,
                 Field::Filter => {
                     page.filter = text;
                     return load(app, false);
@@ -58,11 +70,19 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
             Some(Screen::Create) => apply(app, Change::Create),
             Some(Screen::Settings) => apply(app, Change::Save),
             Some(Screen::Add) => add_typed(app),
+            Some(Screen::Admin(_)) => admin::submit(app),
             _ => Vec::new(),
         },
         Input::More => load(app, true),
         Input::Reload => load(app, false),
         Input::Apply(change) => apply(app, change),
+        Input::Act(action) => admin::act(app, action),
+        Input::ToggleRoom(room) => {
+            admin::toggle_room(app, room);
+            Vec::new()
+        }
+        Input::ShowLink(invitation) => admin::show_link(app, &invitation),
+        Input::Copy => admin::copy(app),
     }
 }
 
@@ -73,7 +93,8 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
     // The panel may cover these, and Escape would then leave something that the user does not see.
     (app.prompt, app.notice) = (None, None);
     app.chat.iter_mut().for_each(Chat::end_selection);
-    if app.tab == Tab::Settings {
+    // The list of blocked people is a part of the settings, and returns there.
+    if app.tab == Tab::Settings && screen != AdminScreen::Blocked.into() && app.panel.screen().is_none() {
         app.tab = Tab::Chats;
     }
     app.prompted_ms = app.now_ms;
@@ -83,6 +104,7 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
 
 fn focus_and_load(app: &mut App) -> Vec<Cmd> {
     let mut cmds = load(app, false);
+    cmds.extend(admin::prefetch(app));
     cmds.push(Cmd::FocusFirst);
     cmds
 }
@@ -109,6 +131,10 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
         Screen::Readers(number) => vec![members(None, number)],
         // The members show who among the people is in the room already.
         Screen::Add => vec![members(None, 0), users],
+        Screen::Admin(ref screen) => match admin::query(screen, listing, pattern, is_next, conversation) {
+            Some(command) => vec![command],
+            None => return Vec::new(),
+        },
         Screen::Create | Screen::Member(..) | Screen::Settings | Screen::Confirm(_) => return Vec::new(),
     };
     (listing.serial, listing.is_loading, listing.failure) = (serial, true, None);
@@ -139,10 +165,20 @@ pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome:
             store(&mut listing.people, people, is_next);
             listing.more = (listing.people.len() as u64) < total;
         }
-        Ok(_) => {}
+        Ok(answer) => {
+            if let Answer::Policy(policy) = answer {
+                app.policy = Some(policy);
+            }
+            if let (Answer::Reports(reports), false) = (&answer, is_next) {
+                app.report_count.set(reports);
+            }
+            // A button appears with a count, and must not take a click that was meant for something else.
+            app.prompted_ms = app.now_ms;
+            admin::store(listing, answer, is_next);
+        }
         Err(failure) => {
             let text = match failure {
-                Failure::Offline(_) | Failure::Unknown => "This list loads when the connection is back.".to_owned(),
+                Failure::Offline(_) | Failure::Unknown => strings::LIST_OFFLINE.to_owned(),
                 failure => strings::failure(&failure),
             };
             *listing = Listing { failure: Some(text), serial, ..Listing::default() };
@@ -166,7 +202,7 @@ fn add_typed(app: &mut App) -> Vec<Cmd> {
     match exact.or(people.first().filter(|_| is_seen && people.len() == 1)).cloned() {
         Some(person) => apply(app, Change::Add(person)),
         None => {
-            page.status = (!people.is_empty()).then(|| Status::info("Press Down to choose from the list."));
+            page.status = (!people.is_empty()).then(|| Status::info(strings::CHOOSE_FROM_LIST));
             Vec::new()
         }
     }
@@ -178,12 +214,10 @@ fn entered(app: &App, room: Option<&RoomSettings>) -> Option<Result<RoomSettings
     let (name, topic) = (settings.name.trim().to_owned(), settings.topic.trim());
     let error = |text: String, field| Err(Status::error(text, Some(field)));
     Some(match () {
-        () if name.is_empty() => error("Enter a name.".to_owned(), Field::Name),
-        () if name.chars().count() > NAME_CHARS_MAX => {
-            error(format!("A name has at most {NAME_CHARS_MAX} characters."), Field::Name)
-        }
+        () if name.is_empty() => error(strings::ENTER_A_NAME.to_owned(), Field::Name),
+        () if name.chars().count() > NAME_CHARS_MAX => error(strings::room_name_too_long(&NAME_CHARS_MAX), Field::Name),
         () if topic.len() > TOPIC_BYTES_MAX => {
-            error(format!("The topic has {} bytes, and at most {TOPIC_BYTES_MAX} fit.", topic.len()), Field::Topic)
+            error(strings::topic_too_long(&topic.len(), &TOPIC_BYTES_MAX), Field::Topic)
         }
         () => Ok(RoomSettings { name, topic: topic.into(), ..settings.clone() }),
     })
@@ -262,15 +296,15 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
         (Change::Create | Change::Leave | Change::Archive(_) | Change::Delete, _) => {
             return Outcome::Cmds(input(app, Input::Close));
         }
-        (Change::Save, _) => "Saved.".to_owned(),
-        (Change::Add(person), _) => format!("{} is in the room now.", person.nickname),
-        (Change::Unban(person), _) => format!("{} is no longer banned.", person.nickname),
+        (Change::Save, _) => strings::SAVED.to_owned(),
+        (Change::Add(person), _) => strings::member_added(&person.nickname),
+        (Change::Unban(person), _) => strings::member_unbanned(&person.nickname),
         (Change::SetRole(person, role), _) => match role {
-            Role::Banned => format!("{} was banned.", person.nickname),
-            Role::Out => format!("{} was removed.", person.nickname),
-            Role::Member => format!("{} is an ordinary member now.", person.nickname),
-            Role::Moderator => format!("{} is a moderator now.", person.nickname),
-            Role::Owner => format!("{} is an owner now.", person.nickname),
+            Role::Banned => strings::member_banned(&person.nickname),
+            Role::Out => strings::member_removed(&person.nickname),
+            Role::Member => strings::member_demoted(&person.nickname),
+            Role::Moderator => strings::member_is_moderator(&person.nickname),
+            Role::Owner => strings::member_is_owner(&person.nickname),
         },
     };
     let depth = app.panel.pages.len();
@@ -285,6 +319,7 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
 pub(in crate::app) fn changed(app: &mut App, is_outdated: bool) -> Vec<Cmd> {
     match app.panel.screen() {
         Some(screen) if screen.is_of_room() && rooms::open(app).is_none() => input(app, Input::Close),
+        Some(_) if app.panel.is_administration() && !app.model.is_admin() => input(app, Input::Close),
         Some(_) if is_outdated => load(app, false),
         _ => Vec::new(),
     }

@@ -1,5 +1,6 @@
 //! Commands that arrive while a request is in flight. The tests play the node, one reply at a time.
 
+mod admin;
 mod rooms;
 
 use ::wire::frame::{self, Splitter};
@@ -31,7 +32,14 @@ fn answer(engine: &mut Engine, re: u64, reply: Reply<'_>) {
 /// Returns an engine whose `resume` is in flight, and the id of that request.
 fn resuming() -> (Engine, u64) {
     let addresses = "localhost".parse::<crate::link::Link>().unwrap().addresses;
-    let options = Options { codec: CODEC, device_name: String::new(), plaintext_any: false, addresses, incarnation: 1 };
+    let options = Options {
+        codec: CODEC,
+        device_name: String::new(),
+        plaintext_any: false,
+        in_browser: false,
+        addresses,
+        incarnation: 1,
+    };
     let identity = Identity { cluster: "c".into(), device: 1, token: Some(Token([1; 24])), ..Identity::default() };
     let mut engine = Engine::new(options, identity, &[], Model::default(), Now::default());
     engine.connected(false, None, Now::default());

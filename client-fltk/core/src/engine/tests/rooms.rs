@@ -8,21 +8,21 @@ use serde_json::{Value, json};
 use super::*;
 use crate::command::{ListedRoom, MemberFilter};
 use crate::model::orphaned::ORPHANED_ID_MIN;
-use crate::model::{Conversation, Delivery, Message, ReadOnly, Role, RoomSettings, Target, WriteState};
+use crate::model::{Conversation, Delivery, Message, ReadOnly, Refusal, Role, RoomSettings, Target, WriteState};
 
-const ME: u64 = 1;
-const BO: u64 = 2;
-const ROOM: u64 = 5;
+pub(super) const ME: u64 = 1;
+pub(super) const BO: u64 = 2;
+pub(super) const ROOM: u64 = 5;
 
 /// An engine, and what it has emitted.
-struct Client {
-    engine: Engine,
-    now: Now,
+pub(super) struct Client {
+    pub(super) engine: Engine,
+    pub(super) now: Now,
     /// The program's copy of the model.
-    model: Model,
+    pub(super) model: Model,
     /// Unanswered requests as (id, name, content).
     requests: Vec<(u64, &'static str, Value)>,
-    answers: Vec<Result<Answer, Failure>>,
+    pub(super) answers: Vec<Result<Answer, Failure>>,
 }
 
 /// A disk that holds the messages of a model.
@@ -42,17 +42,22 @@ impl Storage for Disk<'_> {
 }
 
 impl Client {
-    fn new(model: Model) -> Self {
+    pub(super) fn new(model: Model) -> Self {
+        let identity = Identity { cluster: "c".into(), device: 1, token: Some(Token([1; 24])), ..Identity::default() };
+        Self::with_identity(identity, model)
+    }
+
+    pub(super) fn with_identity(identity: Identity, model: Model) -> Self {
         let addresses = "localhost:1,localhost:2".parse::<crate::link::Link>().unwrap().addresses;
         let device_name = String::new();
-        let options = Options { codec: CODEC, device_name, plaintext_any: false, addresses, incarnation: 1 };
-        let identity = Identity { cluster: "c".into(), device: 1, token: Some(Token([1; 24])), ..Identity::default() };
+        let options =
+            Options { codec: CODEC, device_name, plaintext_any: false, in_browser: false, addresses, incarnation: 1 };
         let engine = Engine::new(options, identity, &[], model.clone(), Now::default());
         Self { engine, now: Now::default(), model, requests: Vec::new(), answers: Vec::new() }
     }
 
     /// A client that has synced the room with these further keys in its summary, and knows Bo.
-    fn in_room(keys: Value) -> Self {
+    pub(super) fn in_room(keys: Value) -> Self {
         let mut client = Self::new(Model::default());
         client.connect(true);
         let people = [json!({"user": BO, "username": "bo"})];
@@ -62,11 +67,15 @@ impl Client {
 
     /// Connects to the next address, and returns the hello.
     fn greet(&mut self, rooms: bool) -> Value {
+        self.greet_with(rooms, false)
+    }
+
+    pub(super) fn greet_with(&mut self, rooms: bool, admin: bool) -> Value {
         self.engine.candidates().next(self.now.monotonic, 0);
         self.engine.connected(false, None, self.now);
         self.turn();
         let (id, hello) = self.take("hello");
-        self.reply(id, "welcome", json!({"samira": 2, "cluster": "c", "rooms": rooms}));
+        self.reply(id, "welcome", json!({"samira": 2, "cluster": "c", "rooms": rooms, "admin": admin}));
         hello
     }
 
@@ -78,13 +87,13 @@ impl Client {
         self.receive(&FromNode::Reply { re, reply: Some(Reply::Session(session)) });
     }
 
-    fn disconnect(&mut self) {
+    pub(super) fn disconnect(&mut self) {
         self.engine.lost("cut".into(), self.now);
         self.turn();
         self.requests.clear();
     }
 
-    fn turn(&mut self) {
+    pub(super) fn turn(&mut self) {
         let read = pin!(self.engine.read_pages(&Disk(&self.model))).poll(&mut Context::from_waker(Waker::noop()));
         assert_eq!(read, Ok(()).into());
         self.engine.poll_batch(self.now);
@@ -114,13 +123,13 @@ impl Client {
         self.turn();
     }
 
-    fn push(&mut self, frame: Value) {
+    pub(super) fn push(&mut self, frame: Value) {
         self.receive(&Codec::Json2.decode(&mut frame.to_string().into_bytes()).unwrap());
     }
 
     /// Removes the oldest request of that name, and returns its id and content.
     #[track_caller]
-    fn take(&mut self, name: &str) -> (u64, Value) {
+    pub(super) fn take(&mut self, name: &str) -> (u64, Value) {
         let Some(at) = self.requests.iter().position(|request| request.1 == name) else {
             panic!("no {name} among {:?}", self.requests);
         };
@@ -134,18 +143,18 @@ impl Client {
 
     /// Answers the oldest request of that name, and returns its content.
     #[track_caller]
-    fn answer(&mut self, request: &str, reply: &str, content: Value) -> Value {
+    pub(super) fn answer(&mut self, request: &str, reply: &str, content: Value) -> Value {
         let (id, asked) = self.take(request);
         self.reply(id, reply, content);
         asked
     }
 
     #[track_caller]
-    fn assert_quiet(&self) {
+    pub(super) fn assert_quiet(&self) {
         assert_eq!(self.requests, []);
     }
 
-    fn command(&mut self, command: Command) {
+    pub(super) fn command(&mut self, command: Command) {
         self.engine.command(Ticket(1), command, self.now);
         self.turn();
     }
@@ -154,13 +163,13 @@ impl Client {
         self.command(Command::Send { to: Target::Conversation(ROOM), text: text.into() });
     }
 
-    fn wait(&mut self, ms: u64) {
+    pub(super) fn wait(&mut self, ms: u64) {
         self.now.monotonic = self.now.monotonic.after(ms);
         self.engine.tick(self.now);
         self.turn();
     }
 
-    fn update(&mut self, cursor: u64, summary: Value) {
+    pub(super) fn update(&mut self, cursor: u64, summary: Value) {
         self.push(json!({"update": {"cursor": cursor, "conversations": [summary]}}));
     }
 
@@ -175,7 +184,7 @@ impl Client {
 }
 
 /// Summary of the room for an ordinary member. `keys` are added, and `read` is the user's read position.
-fn summary(keys: Value) -> Value {
+pub(super) fn summary(keys: Value) -> Value {
     let me = json!({"person": {"user": ME, "username": "al"}, "read": keys["read"].as_u64().unwrap_or(0)});
     let mut summary = json!({"conversation": ROOM, "role": 3, "room": {"name": "Lab", "size": 2}, "members": [me]});
     for (key, value) in keys.as_object().unwrap().iter().filter(|(key, _)| *key != "read") {
@@ -184,7 +193,7 @@ fn summary(keys: Value) -> Value {
     summary
 }
 
-fn message(number: u64, id: u64) -> Value {
+pub(super) fn message(number: u64, id: u64) -> Value {
     json!({"id": id, "conversation": ROOM, "number": number, "sender": BO, "text": "x"})
 }
 

@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand, ValueEnum};
 use client_core::model::{Role, RoomSettings};
-use wire::limits::ITEMS_PER_REQUEST_MAX;
+use wire::limits::{ITEMS_PER_REQUEST_MAX, POLICY_DAYS_MAX};
 use wire::names::nfc;
 
 #[derive(Debug, Subcommand)]
@@ -81,6 +81,12 @@ pub(crate) enum RoomCommand {
         /// Rename the room
         #[arg(long, help_heading = "Settings")]
         name: Option<String>,
+        /// Delete messages once they are this many days old; 0 leaves that to the policy of the cluster
+        #[arg(long, value_name = "N", help_heading = "Settings", value_parser = clap::value_parser!(u64).range(..=POLICY_DAYS_MAX))]
+        days: Option<u64>,
+        /// Do not ask before fewer --days delete messages
+        #[arg(long, requires = "days")]
+        yes: bool,
         #[command(flatten)]
         settings: SettingsArgs,
     },

@@ -79,7 +79,8 @@ pub(super) fn people(client: &mut Client, names: &[String]) -> Result<Vec<Person
     Ok(people)
 }
 
-fn person(client: &mut Client, name: &str) -> Result<Person, CliError> {
+/// Finds a person by user name.
+pub(crate) fn person(client: &mut Client, name: &str) -> Result<Person, CliError> {
     if let Some(person) = client.model.person_named(name) {
         return Ok(person.clone());
     }

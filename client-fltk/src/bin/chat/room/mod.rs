@@ -3,8 +3,6 @@
 mod args;
 mod lookup;
 
-use std::io::{self, IsTerminal, Write as _};
-
 use client_core::app::conversations::in_order;
 use client_core::command::{Answer, Command, MemberFilter};
 use client_core::model::{Person, Role, Room, RoomSettings};
@@ -13,13 +11,13 @@ use wire::v2::Code;
 
 pub(crate) use args::RoomCommand;
 use args::{RoomArg, SettingsArgs, UsersArgs, room_name};
-pub(crate) use lookup::not_a_member;
 use lookup::{joined_room, known_room};
+pub(crate) use lookup::{not_a_member, person};
 
 use crate::client::Client;
 use crate::output::{Output, warn};
 use crate::show::{count, listed, room_label, room_state};
-use crate::{CliError, json, who};
+use crate::{CliError, confirm, json, retention, who};
 
 pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let client = &mut client;
@@ -47,13 +45,22 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
             let filter = MemberFilter { pattern: pattern.unwrap_or_default(), role, read: read.unwrap_or(0) };
             members(client, &room, &filter, out)
         }
-        RoomCommand::Set { name: None, settings, .. } if settings == SettingsArgs::default() => Err(CliError::Usage(
-            "nothing to change: `chat room set --help` lists the settings, and `chat room show` prints them".to_owned(),
-        )),
-        RoomCommand::Set { room: RoomArg { room }, name, settings } => configure(client, &room, out, |old| {
-            let name = name.map_or(old.name, |name| room_name(&name));
-            settings.applied_to(RoomSettings { name, ..old })
-        }),
+        RoomCommand::Set { name: None, days: None, settings, .. } if settings == SettingsArgs::default() => {
+            Err(CliError::Usage(
+                "nothing to change: `chat room set --help` lists the settings, and `chat room show` prints them"
+                    .to_owned(),
+            ))
+        }
+        RoomCommand::Set { room: RoomArg { room }, name, days, yes, settings } => {
+            if let Some(days) = days {
+                let (id, found) = joined_room(client, &room)?;
+                retention::set(client, Some((id, &found.settings)), days, yes)?;
+            }
+            configure(client, &room, out, |old| {
+                let name = name.map_or(old.name, |name| room_name(&name));
+                settings.applied_to(RoomSettings { name, ..old })
+            })
+        }
         RoomCommand::Archive(RoomArg { room }) => {
             configure(client, &room, out, |old| RoomSettings { archived: true, ..old })
         }
@@ -123,7 +130,7 @@ fn list_public(client: &mut Client, pattern: &str, out: &mut Output) -> Result<(
     Ok(())
 }
 
-fn list_row(id: u64, settings: &RoomSettings, role: Role, out: &mut Output) {
+pub(crate) fn list_row(id: u64, settings: &RoomSettings, role: Role, out: &mut Output) {
     let own = if role == Role::Out { String::new() } else { format!("; you: {}", json::role(role)) };
     let (name, topic) = (room_label(&settings.name), for_line(&settings.topic));
     let text = format!("#{id:<4} {name} ({}{own})  {topic}", room_state(settings));
@@ -143,6 +150,7 @@ fn show(id: u64, Room { settings, role, .. }: &Room, out: &mut Output) {
         ("access", either(settings.public, "public", "private")),
         ("history", either(settings.history, "visible to new members", "hidden from new members")),
         ("posting", either(settings.archived, "nobody (archived)", &posting)),
+        ("retention", either(settings.days == 0, "as in the policy of the cluster", &count(settings.days, "day"))),
         ("members", settings.size.to_string()),
         ("your role", if *role == Role::Out { "not a member" } else { json::role(*role) }.to_owned()),
     ] {
@@ -305,15 +313,5 @@ fn delete(client: &mut Client, room: &str, yes: bool, out: &mut Output) -> Resul
 
 /// Shows what would be lost, and fails unless the user types the name of the room.
 fn confirm(loss: &str, action: &str, name: &str) -> Result<(), CliError> {
-    if !io::stdin().is_terminal() {
-        return Err(CliError::Usage(format!("{loss}. Pass --yes to {action}")));
-    }
-    warn(loss);
-    // The question works without its prompt too.
-    let _ = write!(io::stderr(), "Type the name of the room to {action}: ");
-    let mut typed = String::new();
-    if io::stdin().read_line(&mut typed).is_err() || room_name(&typed) != name {
-        return Err(CliError::Refused("that is not the name of the room; nothing was changed".to_owned()));
-    }
-    Ok(())
+    confirm::by_typing(loss, action, "the name of the room", |typed| room_name(typed) == name)
 }

@@ -1,12 +1,13 @@
 //! Draws shapes and text on FLTK's current surface.
 
 use client_core::app::Avatar;
-use client_core::app::strings::initial;
+use client_core::app::strings::{initial, name_and_tag};
 use client_core::model::Delivery;
 use fltk::draw;
 use fltk::enums::{Color, Font};
 use fltk::prelude::WidgetExt;
 
+use super::palette::{QR_DARK, QR_LIGHT};
 use super::text::{fitted, fitted_name, lay_out};
 use super::{Palette, Rgb, sizes, toolkit};
 
@@ -146,9 +147,30 @@ pub(crate) fn line(shown: &str, rect: Rect, face: Face, rgb: Rgb) -> i32 {
     face.width(&shown).ceil() as i32
 }
 
-/// Draws a name on one line, shortened by [`fitted_name`].
-pub(crate) fn name(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
-    line(&fitted_name(shown, f64::from(rect.w.max(0)), |text| face.width(text)), rect, face, rgb);
+/// Draws a name on one line, shortened by [`fitted_name`]. A bot gets a tag after it.
+pub(crate) fn name(shown: &str, is_bot: bool, rect: Rect, face: Face, rgb: Rgb) {
+    const TAG: Face = Face { bold: true, size: 10 };
+    let (shown, tag) = name_and_tag(shown, is_bot);
+    let tag_width = tag.map_or(0, |tag| TAG.width(tag).ceil() as i32 + 10);
+    let available = rect.w - tag.map_or(0, |_| tag_width + 6);
+    let width = line(&fitted_name(shown, f64::from(available.max(0)), |text| face.width(text)), rect, face, rgb);
+    if let Some(tag) = tag {
+        let outline = Rect::new(rect.x + width + 6, rect.y + (rect.h - 16) / 2, tag_width, 16);
+        rounded_line(outline, 4, 1, rgb);
+        centered(tag, outline, TAG, rgb);
+    }
+}
+
+/// Draws a QR code from its upper left corner on, with modules of `scale` pixels. Scanners need black on white, whatever
+/// the theme.
+pub(crate) fn qr_code(rows: &[Vec<bool>], (x, y): (i32, i32), scale: i32) {
+    let side = rows.len() as i32 * scale;
+    rounded(Rect::new(x, y, side, side), sizes::FIELD_RADIUS, QR_LIGHT);
+    for (row, top) in rows.iter().zip((0..).map(|at| y + at * scale)) {
+        for (_, at) in row.iter().zip(0..).filter(|(is_dark, _)| **is_dark) {
+            fill(Rect::new(x + at * scale, top, scale, scale), QR_DARK);
+        }
+    }
 }
 
 /// Draws one line in the middle of `rect`.
@@ -196,7 +218,7 @@ pub(crate) fn avatar(username: &str, shown: &str, gone: bool, (x, y): (i32, i32)
 /// Draws the avatar of a person or a room. Presence is shown if the colour of the `ground` around it is given.
 pub(crate) fn picture(picture: &Avatar, (x, y): (i32, i32), ground: Option<Rgb>, palette: &Palette) {
     match picture {
-        Avatar::Person { username, name, is_gone, is_online } => {
+        Avatar::Person { username, name, is_gone, is_online, .. } => {
             avatar(username, name, *is_gone, (x, y), palette);
             if let Some(ground) = ground.filter(|_| *is_online) {
                 circle(x + 26, y + 26, 12, ground);

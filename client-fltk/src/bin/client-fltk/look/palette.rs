@@ -1,5 +1,7 @@
 //! Colours by role, in a dark, a light and a high-contrast set. No other module names a colour.
 
+use client_core::app::Avatar;
+
 /// Colour as red, green and blue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Rgb(pub(crate) u8, pub(crate) u8, pub(crate) u8);
@@ -52,13 +54,19 @@ pub(crate) struct Palette {
     /// Colour of text on the banner.
     pub(crate) warning_text: Rgb,
     /// Backgrounds of avatars.
-    pub(crate) avatars: [Rgb; 8],
+    pub(crate) avatars: [Rgb; Avatar::COLOURS],
     /// Background of the avatar of a deleted account.
     pub(crate) avatar_gone: Rgb,
 }
 
+/// Dark modules of a QR code.
+pub(crate) const QR_DARK: Rgb = Rgb(0, 0, 0);
+
+/// Light modules of a QR code.
+pub(crate) const QR_LIGHT: Rgb = Rgb(0xff, 0xff, 0xff);
+
 /// Backgrounds on which white letters can be read.
-const AVATARS: [Rgb; 8] = [
+const AVATARS: [Rgb; Avatar::COLOURS] = [
     Rgb(0x6d, 0x4a, 0xff),
     Rgb(0xc2, 0x3f, 0x7c),
     Rgb(0x1f, 0x7d, 0x57),
@@ -165,11 +173,7 @@ pub(crate) static CONTRAST: Palette = Palette {
 impl Palette {
     /// Colour of an avatar, always the same for the same name.
     pub(crate) fn avatar(&self, name: &str) -> Rgb {
-        // Names are short, so the FNV-1a hash is mixed once more.
-        let hash = name
-            .bytes()
-            .fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3));
-        self.avatars[(hash.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as usize % self.avatars.len()]
+        self.avatars[Avatar::colour_of(name)]
     }
 }
 

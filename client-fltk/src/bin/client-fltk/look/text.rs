@@ -8,6 +8,7 @@
 
 use std::ops::Range;
 
+use client_core::app::timeline::links;
 use client_core::sanitize::is_direction;
 use textwrap::WordSeparator;
 use unicode_bidi::{BidiClass, BidiDataSource, HardcodedBidiData, Level, ParagraphBidiInfo};
@@ -230,33 +231,6 @@ fn linked(bytes: Range<usize>, is_rtl: bool, links: &[Range<usize>], runs: &mut 
     if is_rtl {
         runs[first..].reverse();
     }
-}
-
-/// Finds URLs in a text, without the punctuation after them.
-pub(crate) fn links(text: &str) -> Vec<Range<usize>> {
-    let mut links = Vec::new();
-    let mut from = 0;
-    while let Some(found) = text[from..].find("http") {
-        let start = from + found;
-        let rest = &text[start..];
-        let scheme = ["https://", "http://"].into_iter().find(|scheme| rest.starts_with(scheme));
-        let end = rest
-            .find(|c: char| c.is_whitespace() || c.is_control() || is_direction(c) || matches!(c, '<' | '>' | '"'))
-            .unwrap_or(rest.len());
-        let mut link = &rest[..end];
-        link = link.trim_end_matches(['.', ',', ';', ':', '!', '?', '\'', '،', '؛', '؟', '。', '，', '、', '！', '？']);
-        if link.ends_with(')') && !link.contains('(') {
-            link = &link[..link.len() - 1];
-        }
-        match scheme {
-            Some(scheme) if link.len() > scheme.len() => {
-                links.push(start..start + link.len());
-                from = start + link.len();
-            }
-            _ => from = start + "http".len(),
-        }
-    }
-    links
 }
 
 /// Finds the word, or the characters between two words, at a position of a text.

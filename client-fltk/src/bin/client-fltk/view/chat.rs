@@ -1,16 +1,15 @@
 //! The conversation view: header, banner, timeline and composer. A confirmation prompt replaces the composer, and so
 //! does the reason why the user cannot post in a room.
 
-use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::Role;
+use client_core::app::composer::{notice, placeholder, why_disabled};
 use client_core::app::conversations::{self, Action};
 use client_core::app::panel::{Input, Screen};
-use client_core::app::sending::long_draft;
+use client_core::app::timeline::{selection_title, subtitle};
 use client_core::app::{App, Avatar, Msg, rooms, strings};
-use client_core::model::is_orphaned;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::menu::MenuButton;
@@ -112,12 +111,12 @@ impl Chat {
         let banner = canvas(ui, draw_banner);
         AccessibleText::add(ui, &banner, Role::Status, true, |app| strings::banner(&app.model, app.now_ms));
         let reconnect =
-            Button::with_state(ui, Style::Link, "Retry", |app| offer(app).map_or(Msg::Tick, |(_, msg)| msg));
+            Button::with_state(ui, Style::Link, "Retry", |app| app.banner_action().map_or(Msg::Tick, |(_, msg)| msg));
         let timeline = Timeline::new(ui, frames);
         let to_new = Button::new(ui, Style::Plain, "↑ First new", || Msg::FirstNew);
         let to_newest = Button::new(ui, Style::Plain, "↓ Newest", || Msg::Newest);
         let typing = canvas(ui, draw_typing);
-        AccessibleText::add(ui, &typing, Role::Status, true, |app| notice(app).map(Cow::into_owned));
+        AccessibleText::add(ui, &typing, Role::Status, true, notice);
         let foot = canvas(ui, draw_foot);
         AccessibleText::add(ui, &foot, Role::Alert, true, |app| app.prompt.as_ref().map(|prompt| prompt.texts().0));
         AccessibleText::add(ui, &foot, Role::Status, true, |app| rooms::why_read_only(app).map(str::to_owned));
@@ -257,7 +256,7 @@ impl Chat {
         self.head_right.set(right);
         let mut top = y + sizes::HEADER;
         let banner = strings::banner(&app.model, app.now_ms);
-        let offer = offer(app);
+        let offer = app.banner_action();
         if let Some((label, _)) = &offer {
             self.reconnect.set_text(label);
         }
@@ -299,17 +298,9 @@ impl Chat {
         self.to_new.resize(x + (w - pill) / 2, top + 10, pill, 32);
         self.composer.place(x + 20, y + h - foot + 13, field, foot - 26);
         self.send.resize(x + w - 20 - send, y + h - 13 - 46, send, 46);
-        let peer = app.chat.as_ref().and_then(|chat| app.peer(chat.id));
-        let gone = peer.is_some_and(|person| person.gone);
-        let title = app.chat.as_ref().map_or_else(String::new, |chat| app.model.title(chat.id));
-        let kept = app.chat.as_ref().is_some_and(|chat| is_orphaned(chat.id));
-        let gone = gone || kept;
-        self.composer.hint(&match (gone, title.as_str()) {
-            (true, _) if kept => "Read-only copy on this device".to_owned(),
-            (true, _) => "This account was deleted".to_owned(),
-            (false, "Notes") => "Write a note".to_owned(),
-            (false, title) => format!("Message {title}"),
-        });
+        let id = app.chat.as_ref().map_or(0, |chat| chat.id);
+        let gone = why_disabled(app, id).is_some();
+        self.composer.hint(&placeholder(app, id));
         let action = rooms::read_only_action(app).filter(|_| !has_prompt);
         // FLTK would give focus to the first button of the window, which the next typed space would press.
         if is_read_only && self.composer.has_focus() {
@@ -369,27 +360,6 @@ impl Chat {
     }
 }
 
-/// Label and message of the button beside the banner; `None` if nothing can be done.
-fn offer(app: &App) -> Option<(&'static str, Msg)> {
-    match () {
-        () if app.is_logged_out() => Some(("Log in", Msg::LogIn)),
-        () if app.model.link.outage.is_some() => Some(("Retry", Msg::Reconnect)),
-        // The banner needs no action, so the button only hides it.
-        () if strings::connection_warning(&app.model.link, app.now_ms).is_none() => {
-            Some(("Dismiss", Msg::FailedLoginsSeen))
-        }
-        () => None,
-    }
-}
-
-/// Error of the last action, or else a hint about the text in the composer, or why a message was refused.
-fn notice(app: &App) -> Option<Cow<'_, str>> {
-    let draft = || long_draft(app.drafts.of(app.chat.as_ref()?.id)).map(Cow::Owned);
-    // A refused message may stay for days, and must not hide who is typing.
-    let refusal = || app.refusal().filter(|_| app.chat.as_ref().and_then(|chat| app.typing(chat.id)).is_none());
-    app.notice.as_deref().map(Cow::Borrowed).or_else(draft).or_else(|| refusal().map(Cow::Owned))
-}
-
 /// Shows the menu of the conversation.
 fn show_menu(ui: &Ui, menu: &MenuButton) {
     let mut menu = menu.clone();
@@ -411,31 +381,22 @@ fn draw_head(head: &Widget, right: i32, ui: &Ui) {
     let Some(chat) = &app.chat else { return };
     let left = head_left(head);
     if chat.selecting {
-        let words = match chat.selected.len() {
-            0 => "Select messages".to_owned(),
-            selected => format!("{} selected", strings::count(selected as u64, "message")),
-        };
+        let words = selection_title(chat);
         if right - 8 - left >= NAME_MIN {
             paint::line(&words, Rect::new(left, rect.y, right - 8 - left, rect.h), BOLD, palette.text);
         }
         return;
     }
-    let peer = app.peer(chat.id);
     let title = app.model.title(chat.id);
     let has_avatar = right - left >= BESIDE_AVATAR + NAME_MIN;
+    let avatar = Avatar::of_conversation(&app, chat.id);
     if has_avatar {
-        paint::picture(&Avatar::of_conversation(&app, chat.id), (left, rect.y + 12), None, palette);
+        paint::picture(&avatar, (left, rect.y + 12), None, palette);
     }
     let beside = left + if has_avatar { BESIDE_AVATAR } else { 0 };
     let text = Rect::new(beside, rect.y + 10, right - 8 - beside, 20);
-    paint::name(&title, text, BOLD, palette.text);
-    let under = match (peer, app.presence(chat.id)) {
-        (Some(person), presence) if person.nickname != person.username && !person.gone => {
-            format!("@{} · {presence}", person.username)
-        }
-        (_, presence) => presence,
-    };
-    paint::line(&under, Rect { y: text.y + 20, ..text }, SMALL, palette.text_dim);
+    paint::name(&title, avatar.is_bot(), text, BOLD, palette.text);
+    paint::line(&subtitle(&app, chat.id), Rect { y: text.y + 20, ..text }, SMALL, palette.text_dim);
 }
 
 /// Width of the banner's text, leaving space for the button.

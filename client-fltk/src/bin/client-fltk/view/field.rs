@@ -155,6 +155,15 @@ impl Field {
         }
     }
 
+    /// Sets whether a password field shows dots in place of its text.
+    pub(super) fn conceal(&mut self, is_concealed: bool) {
+        let wanted = if is_concealed { InputType::Secret } else { InputType::Normal };
+        if self.input.get_type::<InputType>() != wanted {
+            self.input.set_type(wanted);
+            self.group.redraw();
+        }
+    }
+
     pub(super) fn value(&self) -> String {
         self.input.value()
     }

@@ -1,7 +1,7 @@
 //! Key bindings. [`in_window`] has the global ones; the others depend on which widget has focus. Keys that are not
 //! listed here are left to FLTK.
 
-use client_core::app::panel::Screen;
+use client_core::app::panel::{AdminScreen, Screen};
 use client_core::app::{App, Msg, Tab, conversations};
 use fltk::app;
 use fltk::enums::Key;
@@ -15,6 +15,7 @@ const R: Key = Key::from_char('r');
 const ONE: Key = Key::from_char('1');
 const TWO: Key = Key::from_char('2');
 const THREE: Key = Key::from_char('3');
+const FOUR: Key = Key::from_char('4');
 
 /// Action of a key in the whole window.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,7 +72,7 @@ pub(super) enum InMessages {
     Page(i32),
     First,
     Newest,
-    /// Show the next messages of a backlog, or who has read a message.
+    /// Show the next messages of a backlog, a collapsed message, or who has read a message.
     Open,
     Select,
     Copy,
@@ -93,6 +94,7 @@ pub(super) fn in_window() -> Option<InWindow> {
         ONE if ctrl => InWindow::Open(Tab::Chats),
         TWO if ctrl => InWindow::Open(Tab::People),
         THREE if ctrl => InWindow::Open(Tab::Settings),
+        FOUR if ctrl => InWindow::Show(AdminScreen::Home.into()),
         _ => return None,
     })
 }

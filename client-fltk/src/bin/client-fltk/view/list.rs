@@ -4,10 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::chat::RowContent;
-use client_core::app::conversations::is_pinned;
-use client_core::app::{App, Avatar, Listed, Msg, Tab, strings};
-use client_core::model::Delivery;
+use client_core::app::{App, ListEntry, Listed, Msg, Tab, strings};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -48,16 +45,6 @@ fn height(listed: Listed<'_>) -> i32 {
         Listed::Heading(_) => HEADING,
         Listed::More(_) => 44,
         _ => sizes::ROW,
-    }
-}
-
-/// Message to post when a line is chosen; `None` for a heading.
-fn chosen(listed: Listed<'_>) -> Option<Msg> {
-    match listed {
-        Listed::Conversation(id) => Some(Msg::Open(id)),
-        Listed::Person(person) => Some(Msg::OpenPerson(person.username.clone())),
-        Listed::More(_) => Some(Msg::MorePeople),
-        Listed::Heading(_) => None,
     }
 }
 
@@ -109,7 +96,7 @@ impl List {
 
     /// Message to post when Enter is pressed in the search field, which chooses the first line.
     pub(super) fn first(app: &App) -> Option<Msg> {
-        app.listed().into_iter().find_map(chosen)
+        app.listed().into_iter().find_map(Listed::chosen)
     }
 }
 
@@ -150,28 +137,6 @@ fn number(listed: Listed<'_>) -> Option<u64> {
     }
 }
 
-/// Text of a line for screen readers.
-fn accessible_label(app: &App, listed: Listed<'_>) -> String {
-    match listed {
-        Listed::Heading(words) => words.to_owned(),
-        Listed::More(more) => strings::show_more(more),
-        Listed::Person(person) => format!("{}, @{}", person.shown(), person.username),
-        Listed::Conversation(id) => {
-            let unread = app.model.unread(id);
-            let last = app.model.conversations.get(&id).and_then(|found| found.newest());
-            let parts = [
-                app.model.title(id),
-                if app.model.room(id).is_some() { "room".to_owned() } else { String::new() },
-                if is_pinned(&app.model, id) { "pinned".to_owned() } else { String::new() },
-                if unread > 0 { format!("{} unread", app.model.unread_label(id)) } else { String::new() },
-                if app.drafts.of(id).is_empty() { String::new() } else { "draft".to_owned() },
-                last.map_or_else(String::new, |last| app.preview(id, Some(last.sender), &last.text)),
-            ];
-            parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
-        }
-    }
-}
-
 impl Accessible for AccessibleList {
     fn nodes(&self, app: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let (listed, state, window) = (app.listed(), self.state.borrow(), Rect::of(&self.widget));
@@ -183,7 +148,7 @@ impl Accessible for AccessibleList {
             let h = height(line);
             let in_sight = y + h > window.y && y < window.y + window.h;
             if let Some(number) = number(line).filter(|_| in_sight || state.cursor == Some(at)) {
-                let mut node = node_at(Role::ListBoxOption, &accessible_label(app, line), (window.x, y, window.w, h));
+                let mut node = node_at(Role::ListBoxOption, &line.accessible_label(app), (window.x, y, window.w, h));
                 node.set_selected(matches!(line, Listed::Conversation(id) if id == state.open));
                 node.set_position_in_set(at);
                 node.set_size_of_set(listed.len());
@@ -206,7 +171,7 @@ impl Accessible for AccessibleList {
         let app = ui.app();
         let at = app.listed().iter().position(|&listed| line.is_some() && number(listed) == line);
         match (action, at) {
-            (Action::Click, Some(at)) => chosen(app.listed()[at]).into_iter().for_each(|msg| ui.post(msg)),
+            (Action::Click, Some(at)) => app.listed()[at].chosen().into_iter().for_each(|msg| ui.post(msg)),
             (Action::Focus, at) => {
                 self.state.borrow_mut().cursor = at;
                 drop(app);
@@ -229,12 +194,12 @@ fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui:
             state.offset = (state.offset + turns * WHEEL).clamp(0, (total - widget.h()).max(0));
         }
         Event::Push => {
-            if let Some(msg) = state.at(&listed, y).and_then(|at| chosen(listed[at])) {
+            if let Some(msg) = state.at(&listed, y).and_then(|at| listed[at].chosen()) {
                 ui.post(msg);
             }
         }
         Event::Enter | Event::Move => {
-            let hover = state.at(&listed, y).filter(|&at| chosen(listed[at]).is_some());
+            let hover = state.at(&listed, y).filter(|&at| listed[at].chosen().is_some());
             draw::set_cursor(if hover.is_some() { Cursor::Hand } else { Cursor::Default });
             if hover == state.hover {
                 return true;
@@ -247,13 +212,13 @@ fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui:
         }
         Event::Focus => {
             if state.cursor.is_none() {
-                state.cursor = listed.iter().position(|&line| chosen(line).is_some());
+                state.cursor = listed.iter().position(|&line| line.chosen().is_some());
             }
         }
         Event::Unfocus => state.cursor = None,
         Event::KeyDown => {
             let step = |from: Option<usize>, down: bool| {
-                let can = |at: &usize| chosen(listed[*at]).is_some();
+                let can = |at: &usize| listed[*at].chosen().is_some();
                 match (from, down) {
                     (None, _) => (0..listed.len()).find(can),
                     (Some(from), true) => (from + 1..listed.len()).find(can),
@@ -269,9 +234,9 @@ fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui:
                     found => state.cursor = found,
                 },
                 InList::First => state.cursor = step(None, true),
-                InList::Last => state.cursor = (0..listed.len()).rev().find(|&at| chosen(listed[at]).is_some()),
+                InList::Last => state.cursor = (0..listed.len()).rev().find(|&at| listed[at].chosen().is_some()),
                 InList::Open => {
-                    if let Some(msg) = state.cursor.and_then(|at| chosen(listed[at])) {
+                    if let Some(msg) = state.cursor.and_then(|at| listed[at].chosen()) {
                         ui.post(msg);
                     }
                 }
@@ -308,7 +273,9 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
         if rect.y >= window.y + window.h {
             break;
         }
-        let is_open = app.tab == Tab::Chats && matches!(line, Listed::Conversation(id) if id == state.open);
+        let is_open = app.tab == Tab::Chats
+            && !app.panel.is_administration()
+            && matches!(line, Listed::Conversation(id) if id == state.open);
         if is_open || state.hover == Some(at) {
             paint::fill(rect, palette.selected);
         }
@@ -328,7 +295,7 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
                 let at = (rect.x + sizes::PAD, rect.y + 11);
                 paint::avatar(&person.username, &person.nickname, person.gone, at, palette);
                 let text = Rect::new(rect.x + 64, rect.y + 9, rect.w - 64 - sizes::PAD, 20);
-                paint::line(&person.shown(), text, BOLD, palette.text);
+                paint::name(&person.shown(), person.bot, text, BOLD, palette.text);
                 paint::line(&format!("@{}", person.username), Rect { y: text.y + 20, ..text }, SMALL, palette.text_dim);
             }
         }
@@ -340,59 +307,33 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
 }
 
 fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
-    let Some(found) = app.model.conversations.get(&id) else { return };
-    let (title, room) = (app.model.title(id), app.model.room(id));
-    let gone = app.peer(id).is_some_and(|person| person.gone) || room.is_some_and(|room| !room.role.is_member());
-    let at = (rect.x + sizes::PAD, rect.y + 11);
-    paint::picture(&Avatar::of_conversation(app, id), at, Some(palette.panel), palette);
-    let (left, mut right) = (rect.x + 64, rect.x + rect.w - sizes::PAD);
-    let last = match app.model.outgoing(id).last() {
-        Some(outgoing) => Some(RowContent::Outgoing(outgoing, Delivery::Queued)),
-        None => found.newest().map(|message| {
-            let is_own = message.sender == app.model.me();
-            RowContent::Message(message, is_own.then(|| app.model.delivery(id, message.number)))
-        }),
-    };
-    let body = last.as_ref().and_then(RowContent::body);
+    let Some(entry) = ListEntry::of(app, id) else { return };
+    paint::picture(&entry.avatar, (rect.x + sizes::PAD, rect.y + 11), Some(palette.panel), palette);
+    let (mut left, mut right) = (rect.x + 64, rect.x + rect.w - sizes::PAD);
     let mut name_right = right;
-    if let Some(body) = body.filter(|body| body.time_ms > 0) {
-        let time = strings::short(body.time_ms, app.now_ms);
-        let width = SMALL.width(&time).ceil() as i32;
-        paint::line(&time, Rect::new(right - width, rect.y + 9, width + 2, 20), SMALL, palette.text_dim);
+    if let Some(time) = &entry.time {
+        let width = SMALL.width(time).ceil() as i32;
+        paint::line(time, Rect::new(right - width, rect.y + 9, width + 2, 20), SMALL, palette.text_dim);
         name_right = right - width - 8;
     }
-    let rgb = if gone { palette.text_dim } else { palette.text };
-    paint::name(&title, Rect::new(left, rect.y + 9, name_right - left, 20), BOLD, rgb);
-    if is_pinned(&app.model, id) {
+    let rgb = if entry.is_inactive { palette.text_dim } else { palette.text };
+    paint::name(&entry.title, entry.avatar.is_bot(), Rect::new(left, rect.y + 9, name_right - left, 20), BOLD, rgb);
+    if entry.is_pinned {
         right = pushpin(right, rect.y + 33, palette) - 8;
     }
-    if app.model.unread(id) > 0 {
-        right = paint::badge(&app.model.unread_label(id), right, rect.y + 30, palette) - 8;
+    if let Some(unread) = &entry.unread {
+        right = paint::badge(unread, right, rect.y + 30, palette) - 8;
     }
-    let mut left = left;
-    let is_open = app.chat.as_ref().is_some_and(|chat| chat.id == id);
-    let draft = Some(app.drafts.of(id)).filter(|draft| !draft.is_empty() && !is_open);
-    let typing = app.typing(id);
-    let text = match (body, &typing, draft) {
-        (_, Some(typing), _) if room.is_some() => typing.clone(),
-        (_, Some(_), _) => "typing…".to_owned(),
-        (_, _, Some(draft)) => format!("Draft: {}", strings::one_line(draft)),
-        (None, ..) if room.is_some() => app.presence(id),
-        (None, ..) => String::new(),
-        (Some(body), ..) => {
-            if let Some(delivery) = body.delivery {
-                if last.is_some_and(|last| last.is_refused()) {
-                    paint::cross(left, rect.y + 40, palette.danger_text);
-                } else {
-                    paint::delivery(delivery, left, rect.y + 40, palette.text_dim);
-                }
-                left += paint::DELIVERY_WIDTH + 2;
-            }
-            app.preview(id, body.by, body.text)
+    if let Some(delivery) = entry.delivery {
+        if entry.is_refused {
+            paint::cross(left, rect.y + 40, palette.danger_text);
+        } else {
+            paint::delivery(delivery, left, rect.y + 40, palette.text_dim);
         }
-    };
-    let rgb = if typing.is_some() || draft.is_some() { palette.accent } else { palette.text_dim };
-    paint::line(&text, Rect::new(left, rect.y + 29, right - left, 20), SMALL, rgb);
+        left += paint::DELIVERY_WIDTH + 2;
+    }
+    let rgb = if entry.is_highlighted { palette.accent } else { palette.text_dim };
+    paint::line(&entry.preview, Rect::new(left, rect.y + 29, right - left, 20), SMALL, rgb);
 }
 
 /// Draws the mark of a pinned conversation, 9 by 14 pixels, and returns its left edge.

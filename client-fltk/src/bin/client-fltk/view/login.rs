@@ -42,6 +42,9 @@ pub(super) struct LoginPage {
     read: Button,
     forget: Button,
     server: Button,
+    reveal: Button,
+    /// Whether the form signed up, and whether it had a username, at the last sync.
+    mode: (bool, bool),
 }
 
 /// Positions of the form's parts, which depend on how many lines an error takes.
@@ -58,17 +61,17 @@ struct Form {
 
 impl Form {
     fn of(app: &App, page: Rect) -> Self {
-        let w = sizes::FORM.min(page.w - 2 * sizes::PAD);
+        let (view, w) = (app.login_view(), sizes::FORM.min(page.w - 2 * sizes::PAD));
         let error = |at: LoginField| {
             let error = app.login.error.as_ref().filter(|(field, _)| under(*field) == at);
             error.map_or(0, |(_, error)| paint::height_of_lines(error, w, SMALL) + 10)
         };
         let (wrong_name, wrong_password) = (error(LoginField::Username), error(LoginField::Password));
-        let username = HEAD + paint::height_of_lines(&head(app).0, w, PLAIN);
+        let username = HEAD + paint::height_of_lines(&view.head, w, PLAIN);
         let username = username + if page.h < LOW { UNDER_HEAD_MIN } else { UNDER_HEAD };
         let tops = |under: i32| {
-            let nickname = username + LABEL + FIELD + wrong_name.max(under);
-            let password = if app.login.is_signup { nickname + LABEL + FIELD + under } else { nickname };
+            let nickname = username + if view.has_username { LABEL + FIELD + wrong_name.max(under) } else { 0 };
+            let password = if view.has_nickname { nickname + LABEL + FIELD + under } else { nickname };
             (nickname, password, password + LABEL + FIELD + wrong_password.max(under))
         };
         let available = page.h - 2 * sizes::PAD - FOOT;
@@ -94,23 +97,11 @@ fn is_held(app: &App) -> bool {
     app.model.account.is_some()
 }
 
-/// Text under the title, and whether it is an error.
-fn head(app: &App) -> (String, bool) {
-    if let Some(prompt) = &app.prompt {
-        return (prompt.texts().0, true);
-    }
-    let what = || if app.login.is_signup { "Create account" } else { "Log in" }.to_owned();
-    match app.why_login_unavailable() {
-        Some(why) => (why, true),
-        None => (app.why_login().unwrap_or_else(what), false),
-    }
-}
-
 impl LoginPage {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::NoBox);
         let page = canvas(ui, draw);
-        AccessibleText::add(ui, &page, Role::Heading, false, |app| Some(format!("Samira. {}", head(app).0)));
+        AccessibleText::add(ui, &page, Role::Heading, false, |app| Some(format!("Samira. {}", app.login_view().head)));
         AccessibleText::add(ui, &page, Role::Status, true, |app| {
             app.login.error.as_ref().map(|(_, error)| error.clone())
         });
@@ -129,9 +120,23 @@ impl LoginPage {
         let read = Button::new(ui, Style::Link, "Read offline", || Msg::ReadOffline);
         let forget = |app: &App| if app.prompt.is_some() { Msg::Confirm } else { Msg::LogOut };
         let forget = Button::with_state(ui, Style::Link, "Delete data…", forget);
-        let server = Button::new(ui, Style::Link, "Change server", || Msg::ChangeServer);
+        let server = Button::new(ui, Style::Link, "Open a link…", || Msg::ChangeServer);
+        let reveal = Button::new(ui, Style::Link, "Show password", || Msg::TogglePassword);
         super::end_group(&group);
-        Self { group, page, username, nickname, password, send, switch, read, forget, server }
+        Self {
+            group,
+            page,
+            username,
+            nickname,
+            password,
+            send,
+            switch,
+            read,
+            forget,
+            server,
+            reveal,
+            mode: (false, true),
+        }
     }
 
     pub(super) fn place(&mut self, ui: &Ui, page: Rect) {
@@ -141,6 +146,8 @@ impl LoginPage {
         self.username.place(x, username + LABEL, w, FIELD);
         self.nickname.place(x, nickname + LABEL, w, FIELD);
         self.password.place(x, password + LABEL, w, FIELD);
+        let reveal = self.reveal.text_width() - 24;
+        self.reveal.resize(x + w - reveal, password - 1, reveal, LABEL);
         self.send.resize(x, send + 4, w, FIELD);
         let switch = self.switch.text_width();
         self.switch.resize(x + (w + 110 - switch) / 2, send + 54, switch, 30);
@@ -157,20 +164,25 @@ impl LoginPage {
         self.username.sync(ui, wrong(LoginField::Username));
         self.nickname.sync(ui, false);
         self.password.sync(ui, wrong(LoginField::Password));
-        self.nickname.shown(login.is_signup);
-        self.send.set_text(match (login.is_signup, login.waiting) {
-            (_, true) if app.why_login_unavailable().is_some() => "Waiting for a server…",
-            (true, false) => "Sign up",
-            (true, true) => "Signing up…",
-            (false, false) => "Log in",
-            (false, true) => "Logging in…",
-        });
-        self.send.enable(!login.waiting);
-        self.switch.set_text(if login.is_signup { "Log in" } else { "Sign up" });
+        let view = app.login_view();
+        // What was typed for another purpose would become the unseen beginning of a new password.
+        let mode = (login.is_signup, view.has_username);
+        if std::mem::replace(&mut self.mode, mode) != mode {
+            self.forget();
+        }
+        self.password.conceal(!login.shows_password);
+        self.reveal.set_text(if login.shows_password { "Hide password" } else { "Show password" });
+        self.username.shown(view.has_username);
+        self.nickname.shown(view.has_nickname);
+        self.password.set_name(view.password);
+        self.send.set_text(view.submit);
+        self.send.enable(view.can_submit);
+        self.switch.set_text(view.switch.1);
+        self.read.set_text(view.leave);
         let is_held = is_held(&app);
         show(&mut *self.switch, !is_held);
         show(&mut *self.read, is_held);
-        show(&mut *self.forget, is_held);
+        show(&mut *self.forget, is_held && view.has_username);
         self.forget.set_text(if app.prompt.is_some() { "Delete now" } else { "Delete data…" });
         self.page.redraw();
     }
@@ -183,7 +195,8 @@ impl LoginPage {
         {
             self.username.set_value(&known);
         }
-        if self.username.value().is_empty() { self.username.focus() } else { self.password.focus() }
+        let needs_name = self.username.value().is_empty() && ui.app().login_view().has_username;
+        if needs_name { self.username.focus() } else { self.password.focus() }
     }
 
     /// Empties the password field, so that nobody finds a password there later.
@@ -200,22 +213,30 @@ fn draw(page: &Widget, ui: &Ui) {
     let Form { x, w, title, username, nickname, password, send } = Form::of(&app, rect);
     let bold = Face { bold: true, size: sizes::TITLE };
     paint::line("Samira", Rect::new(x, title, w, 32), bold, palette.text);
-    let (what, is_bad) = head(&app);
-    paint::lines(&what, (x, title + HEAD), w, PLAIN, if is_bad { palette.danger_text } else { palette.text_dim });
+    let view = app.login_view();
+    paint::lines(
+        &view.head,
+        (x, title + HEAD),
+        w,
+        PLAIN,
+        if view.is_error { palette.danger_text } else { palette.text_dim },
+    );
     let label = |top: i32, text: &str| {
         paint::line(text, Rect::new(x, top, w, LABEL - 2), SMALL, palette.text_dim);
     };
-    label(username, "Username");
-    if login.is_signup {
+    if view.has_username {
+        label(username, "Username");
+    }
+    if view.has_nickname {
         label(nickname, "Nickname");
     }
-    label(password, "Password");
+    label(password, view.password);
     if let Some((field, error)) = &login.error {
         let top = if under(*field) == LoginField::Username { username } else { password };
         paint::lines(error, (x, top + LABEL + FIELD + 2), w, SMALL, palette.danger_text);
     }
     if !is_held(&app) {
-        let prompt = if login.is_signup { "Have an account?" } else { "No account yet?" };
+        let prompt = view.switch.0;
         let width = PLAIN.width(prompt).ceil() as i32;
         paint::line(prompt, Rect::new(x + (w - 70 - width) / 2, send + 54, width + 4, 30), PLAIN, palette.text_dim);
     }

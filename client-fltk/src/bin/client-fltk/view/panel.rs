@@ -1,4 +1,4 @@
-//! The panel for rooms. It draws whatever [`form`] describes: a header, a few fields, a status, and [`rows`].
+//! The panel for rooms and administration. It draws whatever [`form`] describes: a header, a few fields, a status, and [`rows`].
 
 mod paint;
 mod rows;
@@ -133,7 +133,10 @@ impl Panel {
                 layout.status = place_status(&mut top);
             }
         }
+        // One line is always kept free, so that a result does not move the rows under the pointer.
+        let reserved = top + sizes::LINE;
         layout.status = layout.status.or_else(|| place_status(&mut top));
+        top = top.max(reserved);
         self.top.resize(x, y, w, top - y);
         self.rows.sync(id, rows, Rect::new(x, top, w.min(WIDTH), (y + h - top).max(0)));
         *self.layout.borrow_mut() = layout;

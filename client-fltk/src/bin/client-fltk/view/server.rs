@@ -18,7 +18,7 @@ use crate::look::sizes;
 const UNDER: i32 = 172;
 
 /// Texts of the page: the question for the address, and the report of a failed disk.
-const ASK: &str = "To connect, paste the client link that the server printed at startup.";
+const ASK: &str = "Paste your invitation, your password reset link, or the link that the server printed at startup.";
 const BROKEN: &str =
     "This device's storage has failed. Close the program. Messages that were already sent are safe on the servers.";
 
@@ -39,7 +39,7 @@ impl Server {
         });
         let wrong = |app: &App| app.broken.clone().or_else(|| app.server.clone());
         AccessibleText::add(ui, &page, Role::Status, true, wrong);
-        let mut link = Field::new(ui, FieldKind::Line, "samira://HOST:PORT#PIN").named("Client link");
+        let mut link = Field::new(ui, FieldKind::Line, "samira://HOST:PORT#PIN").named("Link");
         let send = link.with_button(ui, Style::Primary, "Connect", Msg::Connect);
         let back = Button::new(ui, Style::Link, "Back", || Msg::Back);
         super::end_group(&group);
@@ -74,6 +74,11 @@ impl Server {
         self.page.redraw();
     }
 
+    /// Empties the field, because a link may have a code.
+    pub(super) fn forget(&mut self) {
+        self.link.set_value("");
+    }
+
     pub(super) fn focus(&mut self) {
         self.link.focus();
     }
@@ -94,7 +99,7 @@ fn draw(page: &Widget, ui: &Ui) {
     paint::lines(ASK, (form.x, form.y + 38), form.w, PLAIN, palette.text_dim);
     let label = Rect::new(form.x, form.y + 104, form.w, 18);
     if paint::height_of_lines(ASK, form.w, PLAIN) <= label.y - form.y - 38 {
-        paint::line("Client link, or HOST:PORT on this machine", label, SMALL, palette.text_dim);
+        paint::line("Link, or HOST:PORT on this machine", label, SMALL, palette.text_dim);
     }
     if let Some(error) = app.server.as_ref().filter(|error| !error.is_empty()) {
         paint::lines(error, (form.x, form.y + UNDER), form.w, SMALL, palette.danger_text);

@@ -1,6 +1,7 @@
 //! Page for the settings.
 
 use accesskit::Role;
+use client_core::app::panel::{AdminScreen, Input};
 use client_core::app::{App, Confirmation, Msg, Setting, Theme, strings};
 use fltk::enums::FrameType;
 use fltk::group::{Group, Scroll, ScrollType};
@@ -43,7 +44,9 @@ pub(super) struct Settings {
     new: Field,
     again: Field,
     save_password: Button,
+    open_link: Button,
     revoke: Vec<Button>,
+    blocked: Button,
     themes: [(Theme, Button); 3],
     log_out: Button,
     stay: Button,
@@ -58,7 +61,9 @@ struct Tops {
     nickname_field: i32,
     limit: i32,
     password: i32,
+    reset: i32,
     devices: i32,
+    blocked: i32,
     theme: i32,
     log_out: i32,
     log_out_button: i32,
@@ -74,15 +79,17 @@ impl Tops {
         let lines = |text: &str| paint::height_of_lines(text, width, SMALL);
         let under = |setting| app.settings.under(setting).map_or(0, |(_, text)| lines(text) + 4).max(UNDER);
         let mut top = Self { nickname: 24, ..Self::default() };
-        top.nickname_field = top.nickname + SECTION_HEAD - sizes::LINE + lines(&known_as(app));
+        top.nickname_field = top.nickname + SECTION_HEAD - sizes::LINE + lines(&strings::known_as(&app.model));
         top.limit = top.nickname_field + FIELD + under(Setting::Nickname) + SPACE;
         top.password = top.limit + SECTION_HEAD + FIELD + under(Setting::ViewLimit) + SPACE;
-        top.devices = top.password + SECTION_HEAD + 4 * (FIELD + 8) + under(Setting::Password) + SPACE;
-        top.theme = top.devices + SECTION_HEAD + 48 * app.settings.devices.len().clamp(1, DEVICES_MAX) as i32 + SPACE;
+        top.reset = top.password + SECTION_HEAD + 4 * (FIELD + 8) + under(Setting::Password) + SPACE;
+        top.devices = top.reset + SECTION_HEAD + FIELD + SPACE + 8;
+        top.blocked = top.devices + SECTION_HEAD + 48 * app.settings.devices.len().clamp(1, DEVICES_MAX) as i32 + SPACE;
+        top.theme = top.blocked + SECTION_HEAD + FIELD + SPACE + 8;
         top.log_out = top.theme + 32 + FIELD + SPACE + 8;
         top.log_out_button = top.log_out + SECTION_HEAD - sizes::LINE + lines(&leaving(app));
         top.account = top.log_out_button + FIELD + SPACE;
-        top.delete_password = top.account + SECTION_HEAD + lines(&loss(app));
+        top.delete_password = top.account + SECTION_HEAD + lines(&strings::account_loss(&app.model, app.settings.loss));
         top.delete = top.delete_password + FIELD + under(Setting::Account);
         top.end = top.delete + FIELD + 46;
         top
@@ -100,7 +107,9 @@ impl Settings {
         scroll.set_scrollbar_size(10);
         scroll.scrollbar().set_linesize(WHEEL);
         let page = canvas(ui, draw);
-        AccessibleText::add(ui, &page, Role::Heading, false, |app| Some(format!("Settings. {}", known_as(app))));
+        AccessibleText::add(ui, &page, Role::Heading, false, |app| {
+            Some(format!("Settings. {}", strings::known_as(&app.model)))
+        });
         AccessibleText::add(ui, &page, Role::Status, true, |app| {
             app.settings.result.as_ref().map(|(.., result)| result.clone())
         });
@@ -119,12 +128,15 @@ impl Settings {
             field.on_enter(ui, saved.clone());
         }
         let save_password = Button::new(ui, Style::Plain, "Change password", saved);
+        let open_link = Button::new(ui, Style::Plain, "Open a link…", || Msg::ChangeServer);
         let revoke = |at: usize| {
             let pressed =
                 move |app: &App| app.settings.devices.get(at).map_or(Msg::Tick, |one| Msg::Revoke(one.device));
             Button::with_state(ui, Style::Link, "Log out", pressed)
         };
         let revoke = (0..DEVICES_MAX).map(revoke).collect();
+        let blocked = || Msg::Panel(Input::Show(AdminScreen::Blocked.into()));
+        let blocked = Button::new(ui, Style::Plain, "Blocked people", blocked);
         let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
         let themes = [theme(Theme::Dark, "Dark"), theme(Theme::Light, "Light"), theme(Theme::Contrast, "Contrast")];
         let log_out = Button::with_state(ui, Style::Plain, "Log out", |app| match app.prompt {
@@ -151,7 +163,9 @@ impl Settings {
             new,
             again,
             save_password,
+            open_link,
             revoke,
+            blocked,
             themes,
             log_out,
             stay,
@@ -229,9 +243,11 @@ impl Settings {
             one.place(left, field(tops.password) + at as i32 * (FIELD + 8), width, FIELD);
         }
         self.save_password.resize(left, field(tops.password) + 3 * (FIELD + 8), 170.min(width), FIELD);
+        self.open_link.resize(left, field(tops.reset), 170.min(width), FIELD);
         for (at, one) in self.revoke.iter_mut().enumerate() {
             one.resize(left + width - 80, field(tops.devices) + 48 * at as i32 + 4, 80, 32);
         }
+        self.blocked.resize(left, field(tops.blocked), 170.min(width), FIELD);
         let third = 90.min((width - 20) / 3);
         for (at, (_, theme)) in self.themes.iter_mut().enumerate() {
             theme.resize(left + at as i32 * (third + 10), origin + tops.theme + 32, third, FIELD);
@@ -280,26 +296,28 @@ fn draw(page: &Widget, ui: &Ui) {
             paint::lines(text, (left, rect.y + top + 2), width, SMALL, rgb);
         }
     };
-    section(tops.nickname, "Nickname", &known_as(&app));
+    section(tops.nickname, "Nickname", &strings::known_as(&app.model));
     under(tops.nickname_field + FIELD, Setting::Nickname);
     section(tops.limit, "Unread messages at a time", "How many to load at once when you return.");
     under(tops.limit + SECTION_HEAD + FIELD, Setting::ViewLimit);
     section(tops.password, "Password", "Other devices have to log in again.");
     under(tops.password + SECTION_HEAD + 4 * (FIELD + 8) - 2, Setting::Password);
+    section(tops.reset, "Forgotten password", "Ask an administrator for a reset link.");
     section(tops.devices, "Devices", "Where this account is logged in.");
     devices(&app, Rect::new(left, rect.y + tops.devices + SECTION_HEAD, width, 0), palette);
+    section(tops.blocked, "Blocking", &strings::blocked(&app.model));
     paint::line("Theme", Rect::new(left, rect.y + tops.theme, width, 22), BOLD, palette.text);
     section(tops.log_out, "Log out", &leaving(&app));
     section(tops.account, "Delete account", "Enter your password to confirm.");
     let rgb = if app.settings.loss.is_some() { palette.danger_text } else { palette.text_dim };
-    paint::lines(&loss(&app), (left, rect.y + tops.account + 44), width, SMALL, rgb);
+    paint::lines(
+        &strings::account_loss(&app.model, app.settings.loss),
+        (left, rect.y + tops.account + 44),
+        width,
+        SMALL,
+        rgb,
+    );
     under(tops.delete_password + FIELD, Setting::Account);
-}
-
-/// Explanation of the nickname, with the user name, which never changes.
-fn known_as(app: &App) -> String {
-    let username = app.model.account.as_ref().map_or("", |account| account.username.as_str());
-    format!("Your display name. Your username is @{username}.")
 }
 
 /// Explanation of a logout, or the prompt that confirms it.
@@ -310,33 +328,14 @@ fn leaving(app: &App) -> String {
     }
 }
 
-/// Explanation of what is lost with the account.
-fn loss(app: &App) -> String {
-    let kept = app.model.orphaned().count() as u64;
-    match (app.settings.loss, kept) {
-        (None, _) => "Recipients keep the messages that you sent.".to_owned(),
-        (Some(0), 0) => "No unread messages would be lost. This cannot be undone.".to_owned(),
-        (Some(loss), 0) => {
-            format!("{} would be lost with it. This cannot be undone.", strings::count(loss, "unread message"))
-        }
-        (Some(loss), kept) => format!(
-            "{} and {} only on this device would be lost with it.",
-            strings::count(loss, "unread message"),
-            strings::count(kept, "conversation")
-        ),
-    }
-}
-
 fn devices(app: &App, at: Rect, palette: &Palette) {
     if app.settings.devices.is_empty() {
         paint::line("Not available offline.", Rect { h: 40, ..at }, PLAIN, palette.text_dim);
     }
     for (row, device) in app.settings.devices.iter().take(DEVICES_MAX).enumerate() {
         let y = at.y + 48 * row as i32;
-        let name = if device.name.is_empty() { "Unnamed device" } else { &device.name };
-        let name = if device.own { format!("{name} (this device)") } else { name.to_owned() };
+        let (name, seen) = strings::device(device, app.now_ms);
         paint::line(&name, Rect::new(at.x, y, at.w - 90, 20), PLAIN, palette.text);
-        let seen = format!("last seen {}", strings::short(device.seen_ms, app.now_ms));
         paint::line(&seen, Rect::new(at.x, y + 20, at.w - 90, 18), SMALL, palette.text_dim);
     }
 }

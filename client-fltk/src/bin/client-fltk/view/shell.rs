@@ -33,6 +33,9 @@ const BEGIN: (i32, i32) = (1100, 720);
 /// Pixels that a window manager adds to the width and height of a window.
 const FRAME: (i32, i32) = (8, 40);
 
+/// Pixels around the text that is shown while no conversation is open.
+const BLANK_MARGIN: i32 = 20;
+
 /// Window with all its parts.
 pub(crate) struct Shell {
     ui: Ui,
@@ -73,10 +76,11 @@ impl Shell {
             let (rect, palette) = (paint::Rect::of(blank), ui.palette());
             paint::fill(rect, palette.surface);
             let app = ui.app();
-            let words = app.notice.as_deref().unwrap_or("Select a conversation, or find somebody under People.");
-            paint::paragraph(words, rect.inset(40), paint::PLAIN, palette.text_dim);
+            let problem = app.notice.clone().or_else(|| app.why_login());
+            let words = problem.as_deref().unwrap_or("Select a conversation, or find somebody under People.");
+            paint::paragraph(words, rect.inset(BLANK_MARGIN), paint::PLAIN, palette.text_dim);
         });
-        AccessibleText::add(ui, &blank, Role::Status, true, |app| app.notice.clone());
+        AccessibleText::add(ui, &blank, Role::Status, true, |app| app.notice.clone().or_else(|| app.why_login()));
         window.end();
         window.make_resizable(true);
         window.resizable(&Widget::default());
@@ -150,8 +154,11 @@ impl Shell {
         if self.window.label() != title {
             toolkit::label(&mut self.window, &title);
         }
-        if page == Page::Main && self.page != Some(Page::Main) {
+        if page != Page::Login && self.page == Some(Page::Login) {
             self.login.forget();
+        }
+        if page != Page::Server && self.page == Some(Page::Server) {
+            self.server.forget();
         }
         self.page = Some(page);
         if !self.window.shown() {
@@ -170,7 +177,8 @@ impl Shell {
             Cmd::Attention(wanted) => self.attention.want(self.window.os_id(), *wanted),
             Cmd::ShowChat | Cmd::ShowNew => self.chat.timeline.show_first_new(&self.ui.app()),
             Cmd::ShowNewest => self.chat.timeline.show_newest(),
-            Cmd::Ask(..) | Cmd::Connect(_) | Cmd::Copy(_) | Cmd::OpenUrl(_) | Cmd::SaveTheme(_) => {}
+            Cmd::Ask(..) | Cmd::Connect(_) | Cmd::NewSecret(_) | Cmd::Copy(_) | Cmd::OpenUrl(_) | Cmd::SaveTheme(_) => {
+            }
         }
     }
 
@@ -225,14 +233,21 @@ impl Shell {
         let (is_open, tab) = (self.ui.app().chat.is_some(), self.ui.app().tab);
         let is_narrow = is_narrow(w);
         let is_main = page == Page::Main;
-        let settings = is_main && tab == Tab::Settings;
         let is_of_room = self.ui.app().panel.screen().map(Screen::is_of_room);
         let has_panel = is_main && is_of_room.is_some();
+        let settings = is_main && tab == Tab::Settings && !has_panel;
         let is_beside = is_of_room == Some(true) && w >= sizes::WIDE_WITH_PANEL;
         let is_covered = settings || (has_panel && !is_beside);
         let sidebar = is_main && (!is_narrow || !(is_open || is_covered));
         let chat = is_main && is_open && !is_covered;
-        let blank = is_main && !is_narrow && !is_open && !is_covered;
+        // A narrow window has no blank area, so a notice appears above the sidebar.
+        let notice_height = match &self.ui.app().notice {
+            Some(notice) if is_narrow => {
+                paint::height_of_lines(notice, w - 2 * BLANK_MARGIN, paint::PLAIN) + 2 * BLANK_MARGIN
+            }
+            Some(_) | None => 0,
+        };
+        let blank = is_main && (!is_narrow || notice_height > 0) && !is_open && !is_covered;
         if has_panel && self.panel.is_none() {
             self.window.begin();
             self.panel = Some((Panel::new(&self.ui), divider(&self.ui)));
@@ -254,7 +269,7 @@ impl Shell {
             Page::Login => self.login.place(&self.ui, paint::Rect::new(0, 0, w, h)),
             Page::Main => {
                 let left = if is_narrow { w } else { sizes::SIDEBAR };
-                self.sidebar.place(0, 0, left, h, self.ui.app().is_new_user());
+                self.sidebar.place(0, notice_height, left, h - notice_height, &self.ui.app());
                 self.divider.resize(left, 0, 1, h);
                 let x = if is_narrow { 0 } else { left + 1 };
                 let right = if is_beside { w - sizes::PANEL - 1 } else { w };
@@ -265,7 +280,7 @@ impl Shell {
                     panel.group.widget_resize(from, 0, w - from, h);
                 }
                 self.settings.place(x, 0, w - x, h, is_narrow);
-                self.blank.resize(x, 0, w - x, h);
+                self.blank.resize(x, 0, w - x, if is_narrow { notice_height } else { h });
                 self.blank.redraw();
             }
         }

@@ -1,8 +1,8 @@
-//! Sidebar with the user's name, the search field, the list, and three tabs.
+//! Sidebar with the user's name, the search field, the list, and the tabs.
 
 use accesskit::Role;
-use client_core::app::panel::{Input, Screen};
-use client_core::app::{Msg, Tab, strings};
+use client_core::app::panel::{AdminScreen, Input, Screen};
+use client_core::app::{App, Msg, Tab, rooms, strings};
 use client_core::model::LinkState;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
@@ -37,6 +37,8 @@ pub(super) struct Sidebar {
     first_steps: [Button; 3],
     foot: Widget,
     tabs: [(Tab, Button); 3],
+    /// Further tab that only administrators have.
+    admin: Button,
 }
 
 impl Sidebar {
@@ -79,11 +81,13 @@ impl Sidebar {
         });
         let tab = |tab, label| (tab, Button::new(ui, Style::Tab, label, move || Msg::Tab(tab)));
         let tabs = [tab(Tab::Chats, "Chats"), tab(Tab::People, "People"), tab(Tab::Settings, "Settings")];
+        let admin = Button::new(ui, Style::Tab, "Admin", panel(AdminScreen::Home.into()));
         super::end_group(&group);
-        Self { group, head, log_in, rooms, search, list, first_steps, foot, tabs }
+        Self { group, head, log_in, rooms, search, list, first_steps, foot, tabs, admin }
     }
 
-    pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, is_new_user: bool) {
+    pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, app: &App) {
+        let is_new_user = app.is_new_user();
         self.group.widget_resize(x, y, w, h);
         self.head.resize(x, y, w, 64);
         self.log_in.resize(x + w - sizes::PAD - LOG_IN, y + 14, LOG_IN, 36);
@@ -91,16 +95,19 @@ impl Sidebar {
         self.rooms.resize(x + w - 12 - ROOMS, y + 64, ROOMS, 38);
         let list = y + 112;
         self.list.place(x, list, w, if is_new_user { EMPTY } else { h - 112 - sizes::TABS });
-        for (at, button) in (0..).zip(&mut self.first_steps) {
+        let offered = [true, true, rooms::may_create(app)];
+        for ((at, button), is_offered) in (0..).zip(&mut self.first_steps).zip(offered) {
             button.resize(x + 60, list + EMPTY + at * 44, w - 120, 36);
-            show(&mut **button, is_new_user);
+            show(&mut **button, is_new_user && is_offered);
         }
         let foot = y + h - sizes::TABS;
         self.foot.resize(x, foot, w, sizes::TABS);
-        let third = w / 3;
+        let each = w / if app.model.is_admin() { 4 } else { 3 };
         for (at, (_, tab)) in self.tabs.iter_mut().enumerate() {
-            tab.resize(x + at as i32 * third, foot, third, sizes::TABS);
+            tab.resize(x + at as i32 * each, foot, each, sizes::TABS);
         }
+        self.admin.resize(x + w - each, foot, each, sizes::TABS);
+        show(&mut *self.admin, app.model.is_admin());
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
@@ -111,8 +118,10 @@ impl Sidebar {
             let app = ui.app();
             self.search.set_value(&app.search.text);
             self.search.hint(if app.tab == Tab::People { "Search people" } else { "Search  ·  Ctrl+K" });
-            for (tab, button) in &mut self.tabs {
-                let chosen = app.tab == *tab;
+            self.admin.set_text(&app.report_count.tab_label());
+            let is_admin = app.panel.is_administration();
+            let tabs = self.tabs.iter_mut().map(|(tab, button)| (app.tab == *tab && !is_admin, button));
+            for (chosen, button) in tabs.chain([(is_admin, &mut self.admin)]) {
                 if button.value() != chosen {
                     button.set_value(chosen);
                     button.redraw();

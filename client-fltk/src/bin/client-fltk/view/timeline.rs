@@ -311,9 +311,7 @@ impl TimelineState {
         let Some(chat) = &app.chat else { return Vec::new() };
         let mut wants = Vec::new();
         if let Anchor::Number(number) = self.anchor {
-            let before = chat
-                .needed_for(&app.model, number)
-                .filter(|_| chat.fetching_before.is_none() && !chat.history_unavailable);
+            let before = chat.needed_for(&app.model, number).filter(|_| chat.can_fetch());
             return before.map(|before| Msg::Need { before }).into_iter().collect();
         }
         let gap = self.rows.iter().find_map(|row| match row.id {
@@ -321,8 +319,7 @@ impl TimelineState {
             _ => None,
         });
         if let Some((after, before)) = gap
-            && chat.fetching_before.is_none()
-            && !chat.history_unavailable
+            && chat.can_fetch()
         {
             // The fetched messages are next to those that the user looks at.
             let is_below = matches!(self.anchor, Anchor::At(RowId::Message(number), _) if number <= after);

@@ -2,7 +2,7 @@
 
 use client_core::app::panel::{Row, RowKind};
 
-use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL, SMALL_BOLD};
+use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, sizes};
 
 /// Distance between the edge of a row and its content.
@@ -11,6 +11,42 @@ const MARGIN: i32 = 20;
 /// Width and height of a switch.
 const SWITCH: (i32, i32) = (36, 20);
 
+/// Distance between the edge of a box and its text.
+const BOX_PAD: i32 = 12;
+
+/// Largest side of a QR code, which is large enough to be scanned from a projector.
+const QR_SIDE_MAX: i32 = 344;
+
+/// Diameter of a radio button, and the width that it takes together with its distance to the text.
+const RADIO: (i32, i32) = (18, 30);
+
+/// Width of the arrow at the end of an item that leads somewhere.
+const ARROW: i32 = 18;
+
+/// Pixels of one module of a QR code with so many on a side, in a row of this width.
+fn qr_scale(modules: usize, width: i32) -> i32 {
+    ((width - 2 * MARGIN).min(QR_SIDE_MAX) / (modules as i32).max(1)).max(1)
+}
+
+/// Font of an item's label, and the widths of its texts and of its tag, in a row of this width.
+fn item_layout(row: &Row, tag: &str, width: i32) -> (Face, i32, i32) {
+    let inner = width - 2 * MARGIN - if row.msg.is_some() { ARROW } else { 0 };
+    let tag = if tag.is_empty() { 0 } else { (SMALL_BOLD.width(tag).ceil() as i32 + 2).min(inner / 3) };
+    (if row.detail.is_empty() { PLAIN } else { BOLD }, inner - tag - 12, tag)
+}
+
+/// Height of a label above its detail, which both wrap at this width.
+fn height_of_texts(row: &Row, face: Face, width: i32) -> i32 {
+    paint::height_of_lines(&row.label, width, face) + paint::height_of_lines(&row.detail, width, SMALL)
+}
+
+/// Draws a label above its detail.
+fn texts(row: &Row, face: Face, (x, y): (i32, i32), width: i32, palette: &Palette) {
+    paint::lines(&row.label, (x, y), width, face, palette.text);
+    let below = y + paint::height_of_lines(&row.label, width, face);
+    paint::lines(&row.detail, (x, below), width, SMALL, palette.text_dim);
+}
+
 /// Width of the texts beside a switch, in a row of this width.
 fn beside_switch(width: i32) -> i32 {
     width - 2 * MARGIN - SWITCH.0 - 12
@@ -18,12 +54,21 @@ fn beside_switch(width: i32) -> i32 {
 
 /// Height of a row of this width.
 pub(super) fn height(row: &Row, width: i32) -> i32 {
-    match row.kind {
+    let boxed = |text: &str| paint::height_of_lines(text, width - 2 * (MARGIN + BOX_PAD), PLAIN) + 2 * BOX_PAD + 8;
+    match &row.kind {
         RowKind::Heading | RowKind::Link { .. } => 36,
         RowKind::Text { .. } => paint::height_of_lines(&row.label, width - 2 * MARGIN, PLAIN) + 16,
         RowKind::Switch(_) => sizes::LINE + paint::height_of_lines(&row.detail, beside_switch(width), SMALL) + 16,
         RowKind::Button { .. } | RowKind::Cancel => sizes::FIELD + 16,
         RowKind::Entry { .. } => 52,
+        RowKind::Item { tag, .. } => {
+            let (face, width, _) = item_layout(row, tag, width);
+            height_of_texts(row, face, width) + 16
+        }
+        RowKind::Choice(_) => height_of_texts(row, BOLD, width - 2 * MARGIN - RADIO.1) + 16,
+        RowKind::Warning => boxed(&row.label),
+        RowKind::Quote(text) => boxed(text),
+        RowKind::Qr(code) => code.0.len() as i32 * qr_scale(code.0.len(), width) + 16,
     }
 }
 
@@ -31,6 +76,11 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
 pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, palette: &Palette) {
     let inner = Rect::new(rect.x + MARGIN, rect.y + 8, rect.w - 2 * MARGIN, rect.h - 16);
     let outline = Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h);
+    let boxed = |text: &str, fill, rgb| {
+        let frame = Rect { y: rect.y + 4, h: rect.h - 8, ..inner };
+        paint::rounded(frame, sizes::FIELD_RADIUS, fill);
+        paint::lines(text, (frame.x + BOX_PAD, frame.y + BOX_PAD), frame.w - 2 * BOX_PAD, PLAIN, rgb);
+    };
     let is_button = matches!(row.kind, RowKind::Button { .. } | RowKind::Cancel);
     let ground = if is_hovered && !is_button { palette.selected } else { palette.surface };
     paint::rounded(outline, sizes::FIELD_RADIUS, ground);
@@ -76,8 +126,36 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, pal
             paint::line(tag, Rect { x: inner.x + inner.w - tag_width, w: tag_width, ..inner }, face, rgb);
             let beside = sizes::AVATAR + 12;
             let text = Rect::new(inner.x + beside, rect.y + 6, inner.w - beside - tag_width - 8, sizes::LINE);
-            paint::name(&row.label, text, BOLD, palette.text);
+            paint::name(&row.label, avatar.is_bot(), text, BOLD, palette.text);
             paint::line(&row.detail, Rect { y: text.y + sizes::LINE, ..text }, SMALL, palette.text_dim);
+        }
+        RowKind::Item { tag, is_alert } => {
+            let (face, width, tag_width) = item_layout(row, tag, rect.w);
+            texts(row, face, (inner.x, inner.y), width, palette);
+            let place = if row.detail.is_empty() { Rect { h: sizes::LINE, ..inner } } else { inner };
+            let (face, rgb) = if *is_alert { (SMALL_BOLD, palette.danger_text) } else { (SMALL, palette.text_dim) };
+            let right = inner.x + width + 12 + tag_width;
+            let tag_width = tag_width.min(face.width(tag).ceil() as i32 + 1);
+            paint::line(tag, Rect { x: right - tag_width, w: tag_width, ..place }, face, rgb);
+            if row.msg.is_some() {
+                let arrow = Rect { x: inner.x + inner.w - 8, y: place.y - 2, w: 12, ..place };
+                paint::line("›", arrow, Face { bold: false, size: 20 }, palette.text_dim);
+            }
+        }
+        &RowKind::Choice(is_chosen) => {
+            let (x, y, side) = (inner.x, inner.y + 1, RADIO.0);
+            paint::circle(x, y, side, if is_chosen { palette.accent } else { palette.text_dim });
+            paint::circle(x + 2, y + 2, side - 4, ground);
+            if is_chosen {
+                paint::circle(x + 5, y + 5, side - 10, palette.accent);
+            }
+            texts(row, BOLD, (inner.x + RADIO.1, inner.y), inner.w - RADIO.1, palette);
+        }
+        RowKind::Warning => boxed(&row.label, palette.warning, palette.warning_text),
+        RowKind::Quote(text) => boxed(text, palette.raised, palette.text),
+        RowKind::Qr(code) => {
+            let scale = qr_scale(code.0.len(), rect.w);
+            paint::qr_code(&code.0, (inner.x + (inner.w - code.0.len() as i32 * scale) / 2, inner.y), scale);
         }
     }
 }

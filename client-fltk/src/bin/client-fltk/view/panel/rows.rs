@@ -91,8 +91,10 @@ impl Rows {
             state.tops.push(top);
         }
         state.rows = rows;
-        let cursor = same.or(state.cursor).filter(|&at| self.widget.has_focus() && state.can_choose(at));
-        state.cursor = cursor.or_else(|| state.step(None, true));
+        let in_place =
+            state.cursor.filter(|&at| state.rows.get(at).is_some_and(|row| row.kind != RowKind::Choice(false)));
+        let cursor = same.or(in_place).filter(|&at| self.widget.has_focus() && state.can_choose(at));
+        state.cursor = cursor.or_else(|| state.first_cursor());
         state.scroll(0, rect.h);
     }
 
@@ -110,8 +112,9 @@ impl State {
         self.offset = (self.offset + by).clamp(0, (self.total() - h).max(0));
     }
 
+    /// Whether a row takes the cursor.
     fn can_choose(&self, at: usize) -> bool {
-        self.rows.get(at).is_some_and(|row| row.msg.is_some())
+        self.rows.get(at).is_some_and(|row| row.msg.is_some() || matches!(row.kind, RowKind::Item { .. }))
     }
 
     /// Next row that can be chosen, below or above `from`, or from the end for `None`.
@@ -120,6 +123,11 @@ impl State {
             true => (from.map_or(0, |at| at + 1)..self.rows.len()).find(|&at| self.can_choose(at)),
             false => (0..from.unwrap_or(self.rows.len())).rfind(|&at| self.can_choose(at)),
         }
+    }
+
+    /// Row on which the cursor begins. Among options that is the current one, so that holding Enter changes no setting.
+    fn first_cursor(&self) -> Option<usize> {
+        self.rows.iter().position(|row| row.kind == RowKind::Choice(true)).or_else(|| self.step(None, true))
     }
 
     /// Moves the cursor to a row, and scrolls it into view. The first row brings the texts above it along.
@@ -175,14 +183,14 @@ impl State {
                 }
             }
             Event::Enter | Event::Move | Event::Leave => {
-                let hover = self.at(y).filter(|_| event != Event::Leave);
+                let hover = self.at(y).filter(|&at| event != Event::Leave && self.rows[at].msg.is_some());
                 draw::set_cursor(if hover.is_some() { Cursor::Hand } else { Cursor::Default });
                 if std::mem::replace(&mut self.hover, hover) == hover {
                     return true;
                 }
             }
             Event::Focus => {}
-            Event::Unfocus => self.cursor = self.step(None, true),
+            Event::Unfocus => self.cursor = self.first_cursor(),
             Event::KeyDown => {
                 let to = match keys::in_form() {
                     None => None,
@@ -229,9 +237,15 @@ impl Accessible for Rows {
         let (state, own) = (self.state.borrow(), nodes.len());
         nodes.push((ids.whole(), node_of(&self.widget, Role::Group, "")));
         for (at, row, rect) in state.shown(Rect::of(&self.widget)) {
+            let item = if row.msg.is_some() { Role::Button } else { Role::ListItem };
             let (role, label) = match &row.kind {
                 RowKind::Heading => (Role::Heading, row.label.clone()),
-                RowKind::Text { .. } => (Role::Paragraph, row.label.clone()),
+                RowKind::Text { .. } | RowKind::Warning => (Role::Paragraph, row.label.clone()),
+                RowKind::Quote(text) => (Role::Paragraph, format!("{}: {}", row.label, &**text)),
+                RowKind::Qr(_) => (Role::Image, row.label.clone()),
+                RowKind::Choice(_) => (Role::RadioButton, row.label.clone()),
+                RowKind::Item { tag, .. } if tag.is_empty() => (item, row.label.clone()),
+                RowKind::Item { tag, .. } => (item, format!("{}, {tag}", row.label)),
                 RowKind::Switch(_) => (Role::Switch, row.label.clone()),
                 RowKind::Link { .. } | RowKind::Button { .. } | RowKind::Cancel => (Role::Button, row.label.clone()),
                 RowKind::Entry { tag, .. } => {
@@ -240,16 +254,20 @@ impl Accessible for Rows {
                 }
             };
             let mut node = node_at(role, &label, (rect.x, rect.y, rect.w, rect.h));
-            if let RowKind::Switch(on) = row.kind {
+            if let RowKind::Switch(on) | RowKind::Choice(on) = row.kind {
                 node.set_toggled(on.into());
-                node.set_description(row.detail.as_str());
+            }
+            if matches!(row.kind, RowKind::Switch(_) | RowKind::Choice(_) | RowKind::Item { .. }) {
+                node.set_description(client_core::sanitize::plain(&row.detail).as_ref());
             }
             // Focus is on a button, so a question above it would otherwise go unheard.
-            if row.kind == (RowKind::Text { is_dim: false }) {
+            if matches!(row.kind, RowKind::Text { is_dim: false } | RowKind::Warning) {
                 node.set_live(Live::Polite);
             }
             if row.msg.is_some() {
                 node.add_action(Action::Click);
+            }
+            if state.can_choose(at) {
                 node.add_action(Action::Focus);
             }
             let id = ids.line(state.number(at));

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::chat::{RowContent, RowId};
-use client_core::app::{App, Msg, strings};
+use client_core::app::{App, Msg, blocks, strings};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -40,7 +40,8 @@ fn accessible_label(app: &App, row_id: RowId) -> Option<String> {
             _ => "Older messages are not loaded yet".to_owned(),
         });
     };
-    let who = body.by.map_or_else(|| "You".to_owned(), |user| app.model.name(user));
+    let open = app.chat.as_ref().map_or(0, |chat| chat.id);
+    let who = body.by.map_or_else(|| "You".to_owned(), |user| app.model.sender_name(open, user));
     let how_far = match body.delivery {
         _ if found.is_refused() => ", not sent",
         Some(delivery) => &format!(", {}", strings::delivery(delivery)),
@@ -86,6 +87,7 @@ impl Accessible for AccessibleTimeline {
             }
             (Action::Click, Some(RowId::Backlog { .. })) => ui.post(Msg::Next),
             (Action::Click, Some(RowId::Message(number))) if ui.app().is_selecting() => ui.post(Msg::Toggle(number)),
+            (Action::Click, Some(row_id)) if let Some(msg) = blocks::expand(&ui.app(), row_id) => ui.post(msg),
             _ => {}
         }
     }

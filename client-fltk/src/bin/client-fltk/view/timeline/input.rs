@@ -4,9 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use client_core::app::chat::{RowContent, RowId};
-use client_core::app::{App, Msg, rooms, strings};
-use client_core::command::Command;
-use client_core::model::WriteState;
+use client_core::app::{App, Msg, blocks, rooms, strings, timeline};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -88,11 +86,12 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
     let mut state = state.borrow_mut();
     let app = ui.app();
     let over = state.at(x, y).filter(|(_, on)| *on).map(|(row, _)| row.id);
+    let is_collapsed = over.is_some_and(|row_id| blocks::expand(&app, row_id).is_some());
     let is_link = state
         .at(x, y)
         .is_some_and(|(row, _)| row.backlog(x, y).is_some() || state.cache.link(&app, row, x, y).is_some());
     draw::set_cursor(match over {
-        _ if is_link => Cursor::Hand,
+        _ if is_link || is_collapsed => Cursor::Hand,
         Some(_) if !app.is_selecting() => Cursor::Insert,
         _ => Cursor::Default,
     });
@@ -138,6 +137,7 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
     }
     match row_id {
         RowId::Message(number) if is_selecting => ui.post(Msg::Toggle(number)),
+        _ if let Some(msg) = blocks::expand(&ui.app(), row_id) => ui.post(msg),
         RowId::Outgoing(_) if ui.app().shown(row_id).is_some_and(|found| found.is_refused()) => {
             show_menu(ui, menu, row_id, None)
         }
@@ -200,44 +200,19 @@ fn show_menu(ui: &Ui, menu: &MenuButton, row_id: RowId, text_selection: Option<S
     if let Some(text_selection) = text_selection {
         add("Copy selection", Msg::Copy(text_selection));
     }
-    {
-        let app = ui.app();
-        let (Some(found), Some(chat)) = (app.shown(row_id), &app.chat) else { return };
-        if let Some(text) = found.text() {
-            add("Copy", Msg::Copy(text));
-        }
-        match found {
-            RowContent::Message(message, _) | RowContent::Notice(message, _) => {
-                add("Select", Msg::StartSelection(Some(message.number)));
-                if let Some(msg) = rooms::show_readers(&app, message) {
-                    add("Read by", msg);
-                }
-                if rooms::may_delete(&app.model, chat.id, message) {
-                    add("Delete for everybody…", Msg::DeleteOne(message.number));
-                }
-            }
-            RowContent::Outgoing(outgoing, _) => {
-                if let WriteState::Refused(_) | WriteState::Queued = outgoing.state {
-                    // The text would disappear into a composer that is hidden.
-                    if rooms::why_read_only(&app).is_none() {
-                        add("Edit", Msg::Rewrite(outgoing.key));
-                    }
-                    add("Discard", Msg::Command(Command::Discard { key: outgoing.key }));
-                }
-            }
-            RowContent::Gap | RowContent::Backlog(_) => return,
-        }
+    // The state is not borrowed while the menu is open.
+    let actions = timeline::actions(&ui.app(), row_id);
+    if actions.is_empty() {
+        return;
     }
+    actions.into_iter().for_each(|(label, msg)| add(&label, msg));
     menu.popup();
 }
 
 fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &mut Widget) -> bool {
     let h = widget.h();
     let cursor = state.borrow().cursor;
-    let number = match cursor {
-        Some(RowId::Message(number)) => Some(number),
-        _ => None,
-    };
+    let number = cursor.and_then(RowId::number);
     let is_selecting = ui.app().is_selecting();
     let Some(key) = keys::in_messages() else { return false };
     match key {
@@ -266,6 +241,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
             let app = ui.app();
             match cursor.and_then(|row_id| app.shown(row_id)) {
                 Some(RowContent::Backlog(_)) => ui.post(Msg::Next),
+                _ if let Some(msg) = cursor.and_then(|row_id| blocks::expand(&app, row_id)) => ui.post(msg),
                 Some(RowContent::Message(message, _)) if let Some(msg) = rooms::show_readers(&app, message) => {
                     ui.post(msg)
                 }

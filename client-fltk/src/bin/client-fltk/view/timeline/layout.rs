@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use client_core::app::chat::{MessageBody, RowContent, RowId};
+use client_core::app::timeline::{Heading, delivery_label};
 use client_core::app::{App, strings};
-use client_core::model::{Delivery, WriteState};
 
 use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL, height_of_lines};
 use crate::look::sizes;
@@ -35,9 +35,6 @@ const AVATARS: i32 = sizes::AVATAR + 8;
 /// Width below which the narrow layout is used.
 const NARROW: i32 = 560;
 
-/// Milliseconds within which messages of one person are drawn close together.
-const TOGETHER_MS: u64 = 5 * 60 * 1000;
-
 /// One row of the timeline. All positions but `top` are relative to `top`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Row {
@@ -61,10 +58,7 @@ pub(super) struct Row {
 
 impl Row {
     pub(super) fn number(&self) -> Option<u64> {
-        match self.id {
-            RowId::Message(number) => Some(number),
-            _ => None,
-        }
+        self.id.number()
     }
 
     /// Whether messages are missing here.
@@ -139,26 +133,21 @@ impl Cache {
             w: self.width,
         };
         let Some(found) = app.shown(row_id) else { return row };
-        let Some(time_ms) = found.time_ms() else { return row };
-        let above = above.and_then(|above| app.shown(above));
-        let before_ms = above.as_ref().and_then(RowContent::time_ms);
-        row.day = before_ms.is_none_or(|before_ms| strings::is_other_day(before_ms, time_ms));
-        row.new = app.chat.as_ref().is_some_and(|chat| chat.new_from == row.number() && chat.new_from.is_some());
+        if found.time_ms().is_none() {
+            return row;
+        }
+        let heading = Heading::of(app, row_id, &found, above.and_then(|above| app.shown(above)).as_ref());
+        (row.day, row.new, row.name) = (heading.has_day, heading.has_unread_line, heading.has_name);
         let dividers = if row.day { DAY } else { 0 } + if row.new { NEW } else { 0 };
         if let RowContent::Notice(_, text) = &found {
-            let follows = dividers > 0 || text.is_empty() || matches!(above, Some(RowContent::Notice(..)));
+            let follows = dividers > 0 || text.is_empty() || heading.is_continued;
             let (y, w) = (dividers + if follows { 0 } else { 12 }, self.width - 2 * MARGIN);
             row.bubble = Rect::new(MARGIN, y, w, height_of_lines(text, w, SMALL));
             row.h = y + row.bubble.h;
             return row;
         }
         let Some(body) = found.body() else { return row };
-        let (before, is_room) = (above.as_ref().and_then(RowContent::body), app.model.room(id).is_some());
-        let own = body.by.is_none();
-        let is_soon = |before: u64| body.time_ms.saturating_sub(before) < TOGETHER_MS;
-        let together = before.is_some_and(|before| before.by == body.by && is_soon(before.time_ms));
-        let members = app.model.conversations.get(&id).map_or(0, |found| found.members.len());
-        row.name = !own && (is_room || members > 2) && (!together || row.day || row.new);
+        let (own, is_room) = (body.by.is_none(), app.model.room(id).is_some());
         // In a narrow window, long lines are worth more than a wide margin.
         let percent = if self.width < NARROW { 80 } else { 62 };
         let max = ((self.width - if is_room { AVATARS } else { 0 }) * percent / 100).min(sizes::BUBBLE);
@@ -181,7 +170,7 @@ impl Cache {
         let lines = block.lines.len() as i32 + i32::from(!beside);
         let mut y = match () {
             () if row.day || row.new => 0,
-            () if together => sizes::GAP,
+            () if heading.is_continued => sizes::GAP,
             () => 12,
         };
         y += dividers + if row.name { NAME } else { 0 };
@@ -222,36 +211,12 @@ impl Cache {
     }
 }
 
-/// Label after the delivery icon of a sent message.
-pub(super) fn state_word(found: &RowContent<'_>, is_room: bool) -> &'static str {
-    // In a room this is the final status, which need not be spelled out on every message.
-    let word = |delivery| if is_room && delivery == Delivery::Stored { "" } else { word(delivery) };
-    match found {
-        RowContent::Outgoing(outgoing, delivery) => match (&outgoing.state, delivery) {
-            (WriteState::Refused(_), _) => "not sent",
-            (WriteState::Queued | WriteState::Sent, _) => "queued",
-            (_, delivery) => word(*delivery),
-        },
-        RowContent::Message(_, Some(delivery)) => word(*delivery),
-        _ => "",
-    }
-}
-
-fn word(delivery: Delivery) -> &'static str {
-    match delivery {
-        Delivery::Queued => "queued",
-        Delivery::Stored => "stored",
-        Delivery::Delivered => "",
-        Delivery::Read => "read",
-    }
-}
-
 /// Width of a message's time, delivery icon and label.
 fn meta_width(found: &RowContent<'_>, body: MessageBody<'_>, is_room: bool) -> i32 {
     let mut width = SMALL.width(&strings::clock(body.time_ms)).ceil() as i32;
     if body.delivery.is_some() {
         width += 4 + DELIVERY_WIDTH;
-        let word = state_word(found, is_room);
+        let word = delivery_label(found, is_room);
         if !word.is_empty() {
             width += 2 + SMALL.width(word).ceil() as i32;
         }

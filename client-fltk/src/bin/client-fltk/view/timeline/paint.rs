@@ -1,13 +1,12 @@
 //! Drawing of the rows in view.
 
 use client_core::app::chat::{RowContent, RowId};
-use client_core::app::{App, Avatar, rooms, strings};
+use client_core::app::{App, Avatar, strings, timeline};
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;
-use wire::limits::ROOM_UNREAD_MAX;
 
-use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, MARGIN, NAME, Row, state_word};
+use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, MARGIN, NAME, Row};
 use super::{BAR, BAR_REACH, TimelineState, Ui};
 use crate::look::paint::{self, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::text::TextLine;
@@ -38,18 +37,7 @@ impl TimelineState {
 
     fn empty(&self, app: &App, window: Rect, palette: &Palette) {
         let Some(chat) = &app.chat else { return };
-        let text = match app.model.conversations.get(&chat.id) {
-            None => "Loading…".to_owned(),
-            Some(found) if found.room.is_some() => "No messages yet.".to_owned(),
-            Some(found) if found.cleared > 0 && found.last_number <= found.cleared => {
-                "Conversation cleared. New messages appear here.".to_owned()
-            }
-            Some(_) => match app.peer(chat.id) {
-                Some(person) => format!("No messages yet. Say hello to {}.", app.model.name(person.user)),
-                None => "No messages yet. Only you can see these notes.".to_owned(),
-            },
-        };
-        paint::paragraph(&text, window.inset(40), PLAIN, palette.text_dim);
+        paint::paragraph(&timeline::why_empty(app, chat.id), window.inset(40), PLAIN, palette.text_dim);
     }
 
     fn row(&self, row: &Row, app: &App, window: Rect, palette: &Palette, has_focus: bool) {
@@ -59,15 +47,12 @@ impl TimelineState {
         let is_room = app.model.room(chat.id).is_some();
         match &found {
             RowContent::Gap => {
-                let text = match chat.history_unavailable {
-                    true if is_room && rooms::open(app).is_none() => "Some messages are not on this device.",
-                    true => "Older messages are not on this device. They load when the connection is back.",
-                    false => "Loading…",
-                };
                 let rect = Rect::new(window.x + 20, y, window.w - 40, row.h);
-                return paint::paragraph(text, rect, SMALL, palette.text_dim);
+                return paint::paragraph(timeline::gap_text(app, chat), rect, SMALL, palette.text_dim);
             }
-            RowContent::Backlog(count) => return backlog(row, *count, app, window, palette),
+            RowContent::Backlog(count) => {
+                return backlog(row, &timeline::backlog_texts(app, chat, *count), window, palette);
+            }
             RowContent::Message(..) | RowContent::Notice(..) | RowContent::Outgoing(..) => {}
         }
         let Some(time_ms) = found.time_ms() else { return };
@@ -77,11 +62,7 @@ impl TimelineState {
             y += DAY;
         }
         if row.new {
-            let count = match chat.new_count {
-                ROOM_UNREAD_MAX.. if is_room => format!("{}+", ROOM_UNREAD_MAX - 1),
-                count => count.max(1).to_string(),
-            };
-            divider(&format!("{count} new"), window, y + 10, palette);
+            divider(&timeline::unread_line(app, chat), window, y + 10, palette);
         }
         let bubble = Rect::new(window.x + row.bubble.x, window.y + row.top + row.bubble.y, row.bubble.w, row.bubble.h);
         let is_chosen = matches!(row.id, RowId::Message(number) if chat.selected.contains(&number));
@@ -103,9 +84,10 @@ impl TimelineState {
         if let Some(sender) = body.by.filter(|_| row.name) {
             let left = bubble.x + BUBBLE_X;
             let name = Rect::new(left, bubble.y - NAME, window.x + window.w - MARGIN - left, NAME - 2);
-            paint::name(&app.model.name(sender), name, SMALL_BOLD, palette.text_dim);
+            let avatar = Avatar::of_user(&app.model, sender);
+            paint::name(&app.model.sender_name(chat.id, sender), avatar.is_bot(), name, SMALL_BOLD, palette.text_dim);
             if is_room {
-                paint::picture(&Avatar::of_user(&app.model, sender), (window.x + MARGIN, bubble.y), None, palette);
+                paint::picture(&avatar, (window.x + MARGIN, bubble.y), None, palette);
             }
         }
         paint::rounded(bubble, sizes::BUBBLE_RADIUS, ground);
@@ -133,7 +115,7 @@ impl TimelineState {
                 }
             }
         }
-        meta(row, &found, state_word(&found, is_room), bubble, dim, palette);
+        meta(row, &found, timeline::delivery_label(&found, is_room), bubble, dim, palette);
     }
 }
 
@@ -179,22 +161,9 @@ fn divider(words: &str, window: Rect, y: i32, palette: &Palette) {
     paint::centered(words, Rect::new(middle - width, y, 2 * width, 16), SMALL, palette.accent);
 }
 
-fn backlog(row: &Row, count: u64, app: &App, window: Rect, palette: &Palette) {
-    let text = match count {
-        0 => "More unread messages".to_owned(),
-        count => format!("{} more unread", count),
-    };
-    let y = window.y + row.top;
-    paint::centered(&text, Rect::new(window.x, y, window.w, 22), SMALL, palette.text_dim);
-    let limit = app.model.account.as_ref().map_or(0, |account| account.view_limit);
-    let asked = app.chat.as_ref().is_some_and(|chat| chat.is_fetching_next);
-    let next = match (asked, limit) {
-        (true, _) => "Loading…".to_owned(),
-        (_, 1) => "Show next".to_owned(),
-        (_, limit) => format!("Show next {}", if count > 0 { limit.min(count) } else { limit }),
-    };
-    let [first, second] = row.buttons();
-    for (rect, label) in [(first, next.as_str()), (second, "Skip to newest")] {
+fn backlog(row: &Row, [caption, next, newest]: &[String; 3], window: Rect, palette: &Palette) {
+    paint::centered(caption, Rect::new(window.x, window.y + row.top, window.w, 22), SMALL, palette.text_dim);
+    for (rect, label) in row.buttons().into_iter().zip([next, newest]) {
         let rect = Rect::new(rect.x + window.x, rect.y + window.y, rect.w, rect.h);
         paint::rounded(rect, sizes::FIELD_RADIUS, palette.raised);
         paint::centered(label, rect, SMALL, palette.accent);

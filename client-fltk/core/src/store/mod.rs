@@ -1,12 +1,26 @@
 //! The storage interface that the engine needs from a profile.
+//!
+//! [`Touched`] finds the rows that a batch changes. [`kv`] lays them out in a key-value store, for IndexedDB and for
+//! [`MemoryStore`]. Every store, SQLite included, passes the tests in [`suite`].
 
+pub mod kv;
+mod memory;
+pub mod suite;
+mod touched;
+
+use std::pin::pin;
+use std::task::{Context, Poll, Waker};
+
+use serde::{Deserialize, Serialize};
 use wire::v2::item::Token;
 
-use crate::link::Pin;
+pub use self::memory::MemoryStore;
+pub use self::touched::Touched;
+use crate::link::{Address, Pin};
 use crate::model::{Delta, Message, Model};
 
 /// Identity of this device, with the token that proves it.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Identity {
     /// Id of the cluster; empty before the first contact.
     pub cluster: String,
@@ -18,6 +32,17 @@ pub struct Identity {
     pub device: u64,
     /// Token for the next `resume`; `None` if a password is needed.
     pub token: Option<Token>,
+}
+
+/// What a store holds when it is opened.
+#[derive(Debug, Default, PartialEq)]
+pub struct Contents {
+    /// Identity of this device.
+    pub identity: Identity,
+    /// Known addresses of the cluster, the one that worked last first.
+    pub addresses: Vec<Address>,
+    /// The model, with only the newest messages of each conversation.
+    pub model: Model,
 }
 
 /// Changes that must be durable before the engine releases events and bytes. It may be empty.
@@ -45,10 +70,21 @@ pub trait Storage {
     /// If any part may not be durable.
     async fn persist(&mut self, batch: Batch<'_>) -> Result<(), Self::Error>;
 
-    /// Reads up to `limit` messages of a conversation below the number `before`, newest first. Deleted messages are
-    /// included.
+    /// Reads up to `limit` messages of a conversation below the number `before`, newest first. 0 reads from the newest
+    /// on, and `limit` is at least 1. Deleted messages are included.
     ///
     /// # Errors
     /// If the storage cannot be read.
     async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, Self::Error>;
+}
+
+/// Runs a future that awaits nothing but a blocking store.
+///
+/// # Panics
+/// If the future yields.
+pub fn block_on<T>(future: impl Future<Output = T>) -> T {
+    match pin!(future).poll(&mut Context::from_waker(Waker::noop())) {
+        Poll::Ready(output) => output,
+        Poll::Pending => unreachable!("a blocking store never yields"),
+    }
 }

@@ -2,43 +2,56 @@
 
 use std::collections::BTreeSet;
 
-use client_core::model::Delta;
+use crate::model::{Delta, Model};
 
 /// Rows to write again from the model. The default writes nothing.
 #[derive(Debug, Default, PartialEq)]
-pub(super) struct Touched {
+pub struct Touched {
     /// Deletes everything of the account before the rest is written.
-    pub(super) wipe: bool,
+    pub wipe: bool,
     /// Orphans all replicated data before the rest is written.
-    pub(super) orphan_history: bool,
+    pub orphan_history: bool,
     /// Messages that came or were deleted in the same batch before `orphan_history`.
-    pub(super) messages_before: BTreeSet<(u64, u64)>,
+    pub messages_before: BTreeSet<(u64, u64)>,
     /// Conversations that were cleared in the same batch before `orphan_history`, with the last number that was
     /// cleared.
-    pub(super) cleared_before: Vec<(u64, u64)>,
+    pub cleared_before: Vec<(u64, u64)>,
     cleared: Vec<(u64, u64)>,
-    pub(super) account: bool,
-    pub(super) cursor: bool,
-    pub(super) people: BTreeSet<u64>,
-    pub(super) conversations: BTreeSet<u64>,
+    /// Whether the account has changed.
+    pub account: bool,
+    /// Whether the cursor or `rooms_skipped` has changed.
+    pub cursor: bool,
+    /// User ids of people.
+    pub people: BTreeSet<u64>,
+    /// Ids of conversations, whose rows include members, spans and the room.
+    pub conversations: BTreeSet<u64>,
     /// Rooms that were deleted or removed. Their rows are removed before the conversations are written.
-    pub(super) gone: BTreeSet<u64>,
-    pub(super) messages: BTreeSet<(u64, u64)>,
+    pub gone: BTreeSet<u64>,
+    /// Conversation and number of each message. One that the model lacks was deleted.
+    pub messages: BTreeSet<(u64, u64)>,
     /// Table and key of each record.
-    pub(super) records: BTreeSet<(String, u64)>,
-    pub(super) outbox: BTreeSet<u64>,
+    pub records: BTreeSet<(String, u64)>,
+    outbox: BTreeSet<u64>,
     /// Messages have come, or are known to be gone, so outgoing ones may have left the model's outbox.
-    pub(super) prune_outbox: bool,
-    pub(super) drafts: BTreeSet<u64>,
+    pub prune_outbox: bool,
+    /// Conversations whose drafts have changed.
+    pub drafts: BTreeSet<u64>,
 }
 
 impl Touched {
-    pub(super) fn by(deltas: &[Delta]) -> Self {
+    /// Finds the rows that `deltas` change.
+    #[must_use]
+    pub fn by(deltas: &[Delta]) -> Self {
         let mut touched = Self::default();
         for delta in deltas {
             touched.add(delta);
         }
         touched
+    }
+
+    /// Keys of the outbox entries to replace or delete. A history change gives all messages to rooms new recipients.
+    pub fn outbox_keys<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = u64> {
+        self.outbox.iter().chain(model.outbox.keys().filter(|_| self.orphan_history)).copied()
     }
 
     fn add(&mut self, delta: &Delta) {
@@ -102,6 +115,7 @@ impl Touched {
             // Every connection reports these again, so they are not stored.
             Delta::Link(_)
             | Delta::FailedLogins(_)
+            | Delta::PasswordReset(_)
             | Delta::Nodes(_)
             | Delta::Typing { .. }
             | Delta::Presence { .. } => {}

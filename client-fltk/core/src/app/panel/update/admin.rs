@@ -1,0 +1,480 @@
+//! Requests and answers of the screens of administration.
+
+use wire::limits::{
+    INVITATION_ROOMS_MAX, INVITATION_USES_MAX, INVITATION_VALID_MS_MAX, PEOPLE_PER_REPLY_MAX, POLICY_DAYS_MAX,
+    REPORT_REASON_BYTES_MAX, RESET_VALID_MS_MAX,
+};
+use wire::v2::Code;
+
+use super::{PAGE, focus_and_load, load, push};
+use crate::admin::{self, AdminAct, Invitation, Query, Setting};
+use crate::app::chat::RowId;
+use crate::app::panel::admin::{
+    AccountAction, Action, AdminScreen, DAYS_DEFAULT, Period, QrCode, RoomAction, SecretKind, SecretView, USES_DEFAULT,
+};
+use crate::app::panel::state::{Edits, Field, Listing, Screen, Status};
+use crate::app::{App, Cmd, Purpose, rooms, strings};
+use crate::command::{Answer, Command, Failure};
+use crate::limits::DAY_MS;
+use crate::model::{Model, Role, RoomSettings};
+use crate::qr;
+use crate::secret::Secret;
+
+/// Codes that are remembered so that their links can be shown again. The cluster stores only their digests.
+const CODES_MAX: usize = 64;
+
+/// Shortest period that nodes accept for [`Setting::DeviceDays`].
+const DEVICE_DAYS_MIN: u64 = 7;
+
+/// Asks for the policy, of which [`App::policy`] is a copy.
+pub(in crate::app) fn ask_policy() -> Cmd {
+    Cmd::Ask(Command::Query(Query::Policy { days: 0, conversation: 0 }), Purpose::Policy)
+}
+
+/// Requests for what the screen on top needs besides its list.
+pub(super) fn prefetch(app: &App) -> Vec<Cmd> {
+    let Some(screen) = app.panel.screen() else { return Vec::new() };
+    match screen {
+        Screen::Directory | Screen::Create => vec![ask_policy()],
+        Screen::Admin(AdminScreen::Blocked) => {
+            let mut unknown = Vec::from_iter(app.model.blocked());
+            unknown.retain(|user| !app.model.people.contains_key(user));
+            let ask = |users: &[u64]| Cmd::Ask(Command::People(users.to_vec()), Purpose::Nothing);
+            unknown.chunks(PEOPLE_PER_REPLY_MAX).map(ask).collect()
+        }
+        Screen::Admin(screen) => Vec::from_iter(screen.needs_policy().then(ask_policy)),
+        Screen::Members
+        | Screen::Member(..)
+        | Screen::Add
+        | Screen::Banned
+        | Screen::Readers(_)
+        | Screen::Settings
+        | Screen::Confirm(_) => Vec::new(),
+    }
+}
+
+/// Request for the first or next page of a screen's list; `None` if it has none. `open` is the open conversation.
+pub(super) fn query(
+    screen: &AdminScreen,
+    listing: &Listing,
+    pattern: String,
+    is_next: bool,
+    open: u64,
+) -> Option<Command> {
+    let (held, limit) = (&listing.admin, PAGE);
+    let skip = |held: usize| if is_next { held as u64 } else { 0 };
+    let before = |last: Option<u64>| last.filter(|_| is_next).unwrap_or(0);
+    Some(Command::Query(match *screen {
+        AdminScreen::People => Query::Accounts { pattern, skip: skip(held.accounts.len()), limit },
+        AdminScreen::Invitations => Query::Invitations { skip: skip(held.invitations.len()) },
+        AdminScreen::Rooms => Query::Rooms { pattern, skip: skip(listing.rooms.len()), limit },
+        AdminScreen::DefaultRoom => return Some(Command::Rooms { pattern, skip: skip(listing.rooms.len()), limit }),
+        AdminScreen::Home | AdminScreen::Reports => {
+            Query::Reports { before: before(held.reports.last().map(|report| report.id)), limit }
+        }
+        AdminScreen::Audit => Query::Audit { before: before(held.audit.last().map(|entry| entry.id)), limit },
+        AdminScreen::Health => Query::Health,
+        AdminScreen::Policy => Query::Policy { days: 0, conversation: 0 },
+        AdminScreen::Confirm(Action::SetPeriod(period, days)) => {
+            Query::Policy { days, conversation: if period == Period::Room { open } else { 0 } }
+        }
+        AdminScreen::Account(_)
+        | AdminScreen::NewBot
+        | AdminScreen::NewInvitation
+        | AdminScreen::Invitation(_)
+        | AdminScreen::Secret(_)
+        | AdminScreen::Room(_)
+        | AdminScreen::Period(_)
+        | AdminScreen::Report(_)
+        | AdminScreen::Confirm(_)
+        | AdminScreen::Blocked
+        | AdminScreen::NewReport(_)
+        | AdminScreen::Reported(_)
+        | AdminScreen::PasswordReset(_) => return None,
+    }))
+}
+
+/// Stores the answer to a [`query`].
+pub(super) fn store(listing: &mut Listing, answer: Answer, is_next: bool) {
+    fn add<T>(held: &mut Vec<T>, page: admin::Page<T>, is_next: bool) -> bool {
+        if !is_next {
+            held.clear();
+        }
+        held.extend(page.items);
+        page.more
+    }
+    let held = &mut listing.admin;
+    match answer {
+        Answer::Accounts(page) => listing.more = add(&mut held.accounts, page, is_next),
+        Answer::Invitations(page) => listing.more = add(&mut held.invitations, page, is_next),
+        Answer::Reports(page) => listing.more = add(&mut held.reports, page, is_next),
+        Answer::Audit(page) => listing.more = add(&mut held.audit, page, is_next),
+        Answer::Health(health) => held.health = Some(health),
+        Answer::Policy(policy) => held.policy = Some(policy),
+        Answer::Done
+        | Answer::Stored { .. }
+        | Answer::Count(_)
+        | Answer::Opened(_)
+        | Answer::Messages { .. }
+        | Answer::After { .. }
+        | Answer::Rooms { .. }
+        | Answer::Members { .. }
+        | Answer::People { .. }
+        | Answer::Devices(_)
+        | Answer::Invitation(_) => {}
+    }
+}
+
+/// Submits the form on top.
+pub(super) fn submit(app: &mut App) -> Vec<Cmd> {
+    let Some(Screen::Admin(screen)) = app.panel.screen() else { return Vec::new() };
+    match *screen {
+        AdminScreen::NewBot => act(app, Action::AddBot),
+        AdminScreen::NewInvitation => act(app, Action::Invite),
+        AdminScreen::NewReport(number) => act(app, Action::Report(number)),
+        AdminScreen::Period(period) => submit_period(app, period),
+        AdminScreen::Home
+        | AdminScreen::People
+        | AdminScreen::Account(_)
+        | AdminScreen::Invitations
+        | AdminScreen::Invitation(_)
+        | AdminScreen::Secret(_)
+        | AdminScreen::Rooms
+        | AdminScreen::Room(_)
+        | AdminScreen::Policy
+        | AdminScreen::DefaultRoom
+        | AdminScreen::Reports
+        | AdminScreen::Report(_)
+        | AdminScreen::Audit
+        | AdminScreen::Health
+        | AdminScreen::Confirm(_)
+        | AdminScreen::Blocked
+        | AdminScreen::Reported(_)
+        | AdminScreen::PasswordReset(_) => Vec::new(),
+    }
+}
+
+/// Saves the period in the form, or asks first if messages would be deleted sooner.
+fn submit_period(app: &mut App, period: Period) -> Vec<Cmd> {
+    // A period that is not known for certain counts as unlimited, so that the user is asked.
+    let policy = app.policy.filter(|policy| !policy.stale);
+    let (retention, least) = match period {
+        Period::Messages => (Some(policy.map_or(0, |policy| policy.value(Setting::MessageDays))), 1),
+        Period::Room => (Some(rooms::open(app).map_or(0, |room| room.settings.days)), 1),
+        Period::Devices => (None, DEVICE_DAYS_MIN),
+    };
+    let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
+    let days = match page.edits.days.as_deref().map(str::trim) {
+        None => return super::input(app, super::Input::Back),
+        Some("" | "0") => Ok(0),
+        text => number(text, 0, (least, POLICY_DAYS_MAX), Field::Days),
+    };
+    match days {
+        Ok(days) if retention.is_some_and(|old| admin::shortens_retention(old, days)) => {
+            push(app, AdminScreen::Confirm(Action::SetPeriod(period, days)).into())
+        }
+        Ok(days) => act(app, Action::SetPeriod(period, days)),
+        Err(error) => {
+            page.status = Some(error);
+            Vec::new()
+        }
+    }
+}
+
+/// Parses the number in a field. `None` is a field that still has its default.
+fn number(text: Option<&str>, default: u64, (least, most): (u64, u64), field: Field) -> Result<u64, Status> {
+    let parsed = text.map_or(Some(default), |text| text.trim().parse().ok());
+    let error = || Status::error(strings::number_range(&least, &most), Some(field));
+    parsed.filter(|number| (least..=most).contains(number)).ok_or_else(error)
+}
+
+/// Uses and milliseconds of validity in the form for an invitation.
+fn invitation_limits(edits: &Edits) -> Result<(u64, u64), Status> {
+    let uses = number(edits.uses.as_deref(), USES_DEFAULT, (1, INVITATION_USES_MAX), Field::Uses)?;
+    let days = number(edits.days.as_deref(), DAYS_DEFAULT, (1, INVITATION_VALID_MS_MAX / DAY_MS), Field::Days)?;
+    Ok((uses, days * DAY_MS))
+}
+
+/// Adds a room to the invitation in the form, or removes it.
+pub(super) fn toggle_room(app: &mut App, room: u64) {
+    let Some(page) = app.panel.pages.last_mut() else { return };
+    page.status = None;
+    if page.edits.rooms.remove(&room) {
+        return;
+    }
+    if page.edits.rooms.len() < INVITATION_ROOMS_MAX {
+        page.edits.rooms.insert(room);
+    } else {
+        page.status = Some(Status::error(strings::too_many_invitation_rooms(&INVITATION_ROOMS_MAX), None));
+    }
+}
+
+/// Copies the link or token on top.
+pub(super) fn copy(app: &mut App) -> Vec<Cmd> {
+    let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
+    let Screen::Admin(AdminScreen::Secret(view)) = &page.screen else { return Vec::new() };
+    page.edits.is_copied = true;
+    vec![Cmd::Copy(view.text.0.clone())]
+}
+
+/// Starts a write. One that needs a code or token goes on in [`send`], once the program has generated that.
+pub(super) fn act(app: &mut App, action: Action) -> Vec<Cmd> {
+    let is_confirmation = matches!(app.panel.screen(), Some(Screen::Admin(AdminScreen::Confirm(_))));
+    match () {
+        () if is_confirmation && app.is_too_soon() => Vec::new(),
+        () if !action.may_queue() && !app.model.link.has_majority() => {
+            // A write that is under way may still apply.
+            if let Some(page) = app.panel.pages.last_mut().filter(|page| !page.is_writing) {
+                page.status = Some(Status::error(strings::NO_MAJORITY, None));
+            }
+            Vec::new()
+        }
+        () if action.needs_secret() => vec![Cmd::NewSecret(action)],
+        () => send(app, action, Ok(None)),
+    }
+}
+
+/// Sends a write. `secret` is the new code or token if the action needs one, or the reason why there is none.
+pub(in crate::app) fn send(app: &mut App, action: Action, secret: Result<Option<Secret>, String>) -> Vec<Cmd> {
+    let open = app.chat.as_ref().map_or(0, |chat| chat.id);
+    let Some(page) = app.panel.pages.last_mut().filter(|page| !page.is_writing) else { return Vec::new() };
+    let secret = secret.map_err(|why| Status::error(strings::random_code_failed(&why), None));
+    match secret.and_then(|secret| Ok((command(&action, &page.edits, open, secret.as_ref())?, secret))) {
+        Ok((command, secret)) => {
+            (page.status, page.is_writing) = (None, true);
+            vec![Cmd::Ask(command, Purpose::Admin { page: page.id, action, secret })]
+        }
+        Err(error) => {
+            page.status = Some(error);
+            Vec::new()
+        }
+    }
+}
+
+/// Command for an action, or the error in its form.
+fn command(action: &Action, edits: &Edits, open: u64, secret: Option<&Secret>) -> Result<Command, Status> {
+    let secret = || secret.ok_or_else(|| Status::error(strings::NO_CODE_GENERATED, None));
+    Ok(match action {
+        Action::Account(action, person) => {
+            let administer = |act| Command::administer(act, person.user);
+            match action {
+                AccountAction::Promote => administer(AdminAct::Promote),
+                AccountAction::StepDown => administer(AdminAct::Demote),
+                AccountAction::Suspend => administer(AdminAct::Suspend),
+                AccountAction::Unsuspend => administer(AdminAct::Unsuspend),
+                AccountAction::Delete => administer(AdminAct::DeleteAccount),
+                AccountAction::Erase => administer(AdminAct::EraseAccount),
+                AccountAction::ResetLink => Command::reset_link(secret()?, person.user),
+                AccountAction::ReplaceToken => Command::set_bot_token(person.user, Some(secret()?)),
+                AccountAction::RevokeToken => Command::set_bot_token(person.user, None),
+            }
+        }
+        Action::AddBot => match bot_name(edits) {
+            "" => return Err(Status::error(strings::ENTER_A_USERNAME, Some(Field::Name))),
+            username => Command::add_bot(username, "", secret()?),
+        },
+        Action::Invite => {
+            let (uses, valid_ms) = invitation_limits(edits)?;
+            Command::invite(secret()?, uses, valid_ms, edits.rooms.iter().copied().collect())
+        }
+        Action::Revoke(digest) => Command::revoke_invitation(digest),
+        Action::Room(action, room) => match *action {
+            RoomAction::TakeOwnership => Command::set_role(room.conversation, Vec::new(), Role::Owner),
+            RoomAction::Archive(archived) => {
+                Command::configure_room(room.conversation, &RoomSettings { archived, ..room.settings.clone() })
+            }
+            RoomAction::Delete => Command::delete_room(room.conversation, &room.settings),
+        },
+        &Action::Set(setting, value) => Command::set_policy(setting, value),
+        &Action::SetPeriod(Period::Messages, days) => Command::set_policy(Setting::MessageDays, days),
+        &Action::SetPeriod(Period::Devices, days) => Command::set_policy(Setting::DeviceDays, days),
+        &Action::SetPeriod(Period::Room, days) => Command::set_room_days(open, days),
+        &Action::Dismiss(report) => Command::resolve_report(report, false),
+        &Action::DeleteReported(report) => Command::resolve_report(report, true),
+        &Action::Report(number) => match edits.reason.trim() {
+            reason if reason.len() > REPORT_REASON_BYTES_MAX => {
+                let text = strings::reason_too_long(&reason.len(), &REPORT_REASON_BYTES_MAX);
+                return Err(Status::error(text, Some(Field::Reason)));
+            }
+            reason => Command::report(open, number, reason),
+        },
+        &Action::Unblock(user) => Command::block(user, false),
+    })
+}
+
+fn bot_name(edits: &Edits) -> &str {
+    edits.name.as_deref().unwrap_or_default().trim()
+}
+
+fn secret_view(model: &Model, kind: SecretKind, secret: &Secret) -> AdminScreen {
+    let view = match kind {
+        SecretKind::Token { .. } => SecretView { kind, text: secret.as_str().into(), qr: None, warning: None },
+        SecretKind::Invitation { .. } | SecretKind::Reset { .. } => {
+            let link = model.share_link(secret);
+            let text = link.to_string();
+            SecretView { kind, qr: qr::matrix(&text).map(QrCode), text: text.into(), warning: link.loopback_warning() }
+        }
+    };
+    AdminScreen::Secret(Box::new(view))
+}
+
+/// Shows the link of an invitation again, if its code is remembered.
+pub(super) fn show_link(app: &mut App, invitation: &Invitation) -> Vec<Cmd> {
+    let Some(code) = app.panel.code_of(invitation) else { return Vec::new() };
+    let &Invitation { uses, expires_ms, .. } = invitation;
+    let kind = match invitation.person.clone() {
+        Some(person) => SecretKind::Reset { person, expires_ms },
+        None => SecretKind::Invitation { uses, expires_ms },
+    };
+    let screen = secret_view(&app.model, kind, code);
+    push(app, screen.into())
+}
+
+/// Handles the answer to a write from the page with this id.
+pub(in crate::app) fn applied(
+    app: &mut App,
+    id: u64,
+    action: &Action,
+    secret: Option<&Secret>,
+    outcome: Result<Answer, Failure>,
+) -> Vec<Cmd> {
+    let is_token = matches!(action, Action::AddBot | Action::Account(AccountAction::ReplaceToken, _));
+    if let Some(code) = secret.filter(|_| outcome.is_ok() && !is_token) {
+        app.panel.codes.truncate(CODES_MAX - 1);
+        app.panel.codes.insert(0, code.clone());
+    }
+    app.panel.pages.iter_mut().filter(|page| page.id == id).for_each(|page| page.is_writing = false);
+    let Some(page) = app.panel.pages.last_mut().filter(|page| page.id == id) else {
+        // The user has moved on, and is not taken back.
+        match outcome {
+            Err(failure) => app.notice = Some(strings::failure(&failure)),
+            Ok(_) if is_token => app.notice = Some(strings::TOKEN_NOT_SHOWN.to_owned()),
+            Ok(_) => {}
+        }
+        return Vec::new();
+    };
+    if let Err(failure) = outcome {
+        let is_name =
+            matches!(&failure, Failure::Refused(why) if matches!(why.code, Code::NameRefused | Code::NameTaken));
+        page.status = Some(Status::error(strings::failure(&failure), is_name.then_some(Field::Name)));
+        return Vec::new();
+    }
+    let kind = match action {
+        Action::Invite => invitation_limits(&page.edits)
+            .ok()
+            .map(|(uses, valid_ms)| SecretKind::Invitation { uses, expires_ms: app.now_ms + valid_ms }),
+        Action::AddBot => Some(SecretKind::Token { username: bot_name(&page.edits).to_owned() }),
+        Action::Account(AccountAction::ReplaceToken, bot) => Some(SecretKind::Token { username: bot.username.clone() }),
+        Action::Account(AccountAction::ResetLink, person) => {
+            Some(SecretKind::Reset { person: person.clone(), expires_ms: app.now_ms + RESET_VALID_MS_MAX })
+        }
+        Action::Account(
+            AccountAction::Promote
+            | AccountAction::StepDown
+            | AccountAction::Suspend
+            | AccountAction::Unsuspend
+            | AccountAction::RevokeToken
+            | AccountAction::Delete
+            | AccountAction::Erase,
+            _,
+        )
+        | Action::Revoke(_)
+        | Action::Room(..)
+        | Action::Set(..)
+        | Action::SetPeriod(..)
+        | Action::Dismiss(_)
+        | Action::DeleteReported(_)
+        | Action::Report(_)
+        | Action::Unblock(_) => None,
+    };
+    let next = match (kind.zip(secret), action) {
+        (Some((kind, secret)), _) => Some(secret_view(&app.model, kind, secret)),
+        (None, &Action::Report(number)) => {
+            let sender = app.shown(RowId::Message(number)).and_then(|message| message.body()?.by);
+            Some(AdminScreen::Reported(sender.unwrap_or(0)))
+        }
+        (None, _) => None,
+    };
+    let depth = app.panel.pages.len();
+    while app.panel.pages.pop_if(|page| is_finished(&page.screen, action)).is_some() {}
+    if let Some(screen) = next {
+        return push(app, screen.into());
+    }
+    let status = Status::info(result(&app.model, action));
+    if let Some(page) = app.panel.pages.last_mut() {
+        page.status = Some(status);
+    }
+    let mut cmds = if app.panel.pages.len() < depth { focus_and_load(app) } else { load(app, false) };
+    cmds.extend(matches!(action, Action::Set(..)).then(ask_policy));
+    cmds
+}
+
+/// Whether a screen has served its purpose, or shows something outdated, once an action has succeeded.
+fn is_finished(screen: &Screen, action: &Action) -> bool {
+    let Screen::Admin(screen) = screen else { return false };
+    match screen {
+        // The report stays open when its sender is suspended.
+        AdminScreen::Report(_) => !matches!(action, Action::Account(..)),
+        // Sign-up can be switched to invitations from the form.
+        AdminScreen::NewInvitation => *action == Action::Invite,
+        AdminScreen::Account(_)
+        | AdminScreen::NewBot
+        | AdminScreen::Invitation(_)
+        | AdminScreen::Room(_)
+        | AdminScreen::DefaultRoom
+        | AdminScreen::Period(_)
+        | AdminScreen::Confirm(_)
+        | AdminScreen::NewReport(_) => true,
+        AdminScreen::Home
+        | AdminScreen::People
+        | AdminScreen::Invitations
+        | AdminScreen::Secret(_)
+        | AdminScreen::Rooms
+        | AdminScreen::Policy
+        | AdminScreen::Reports
+        | AdminScreen::Audit
+        | AdminScreen::Health
+        | AdminScreen::Blocked
+        | AdminScreen::Reported(_)
+        | AdminScreen::PasswordReset(_) => false,
+    }
+}
+
+/// Sentence that reports a successful action.
+fn result(model: &Model, action: &Action) -> String {
+    match action {
+        Action::Account(action, person) => {
+            let predicate = match action {
+                AccountAction::Promote => strings::DONE_PROMOTED,
+                AccountAction::StepDown => strings::DONE_STEPPED_DOWN,
+                AccountAction::Suspend => strings::DONE_SUSPENDED,
+                AccountAction::Unsuspend => strings::DONE_UNSUSPENDED,
+                AccountAction::ResetLink => strings::DONE_RESET_LINK,
+                AccountAction::ReplaceToken => strings::DONE_NEW_TOKEN,
+                AccountAction::RevokeToken => strings::DONE_NO_TOKEN,
+                AccountAction::Delete => strings::DONE_DELETED,
+                AccountAction::Erase => strings::DONE_ERASED,
+            };
+            format!("{} {predicate}.", person.nickname)
+        }
+        Action::Room(action, room) => {
+            let name = &room.settings.name;
+            match action {
+                RoomAction::TakeOwnership => strings::ownership_taken(&name),
+                RoomAction::Archive(true) => strings::room_archived(&name),
+                RoomAction::Archive(false) => strings::room_unarchived(&name),
+                RoomAction::Delete => strings::room_deleted(&name),
+            }
+        }
+        Action::Revoke(_) => strings::LINK_REVOKED.to_owned(),
+        Action::Dismiss(_) => strings::THE_REPORT_WAS_DISMISSED.to_owned(),
+        Action::DeleteReported(_) => strings::THE_MESSAGE_WAS_DELETED.to_owned(),
+        &Action::Unblock(user) => strings::unblocked(&model.name(user)),
+        &Action::Set(Setting::Signup, mode) if mode == admin::SignupMode::Invitation.number() => {
+            strings::SIGNUP_RESTRICTED.to_owned()
+        }
+        Action::Set(..) | Action::SetPeriod(..) | Action::AddBot | Action::Invite | Action::Report(_) => {
+            strings::SAVED.to_owned()
+        }
+    }
+}

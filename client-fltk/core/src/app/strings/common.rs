@@ -1,0 +1,38 @@
+//! Strings that several screens use.
+#![expect(missing_docs, reason = "each text describes itself")]
+
+use std::fmt::Display;
+
+pub const MESSAGE_NOUN: &str = "message";
+pub const REMOVE: &str = "Remove";
+pub const LOG_IN: &str = "Log in";
+pub const PEOPLE: &str = "People";
+pub const NOBODY_ELSE: &str = "Nobody else has an account yet.";
+pub const LOADING: &str = "Loading…";
+pub const ONLINE_LOWER: &str = "online";
+pub const ENTER_A_USERNAME: &str = "Enter a username.";
+pub const TRY_AGAIN: &str = "Try again";
+pub const CANCEL: &str = "Cancel";
+pub const SAVED: &str = "Saved.";
+pub const MEMBERS: &str = "Members";
+pub const ADD_PEOPLE: &str = "Add people";
+pub const ROOM_SETTINGS: &str = "Room settings";
+pub const LEAVE_ROOM_ITEM: &str = "Leave room…";
+pub const REPORT_LAST_MESSAGE_ITEM: &str = "Report last message…";
+pub const MEMBER_NOUN: &str = "member";
+pub const UNBLOCK: &str = "Unblock";
+pub const ROOMS: &str = "Rooms";
+pub const SEARCH_PUBLIC_ROOMS: &str = "Search public rooms";
+pub const OPTIONAL: &str = "Optional";
+pub const SAVE: &str = "Save";
+pub const UNARCHIVE_ROOM: &str = "Unarchive room";
+pub const ARCHIVE_ROOM_ITEM: &str = "Archive room…";
+pub const DELETE_ROOM_ITEM: &str = "Delete room…";
+pub const NO_SUCH_PERSON: &str = "Nobody has such a name.";
+pub const DELETE_ROOM: &str = "Delete room";
+pub const ARCHIVE_ROOM: &str = "Archive room";
+pub const STEP_DOWN: &str = "Step down";
+
+pub fn archive_room_question(room: &dyn Display) -> String {
+    format!("Members can still read “{room}”, but nobody can post or join.")
+}

@@ -1,0 +1,240 @@
+//! Invitations, resets, blocks and retention, as the engine handles them.
+
+use ::wire::limits::REPLY_TIMEOUT_MS;
+use serde_json::{Value, json};
+
+use super::rooms::{BO, Client, ME, ROOM, message, summary};
+use super::*;
+use crate::admin::{Query, Setting};
+use crate::model::{ReadOnly, Refusal};
+use crate::secret::{Secret, hex_sha256};
+
+const DIRECT: u64 = 6;
+
+fn code() -> Secret {
+    Secret::from_random([7; 16])
+}
+
+fn sign_up() -> Command {
+    let (nickname, invitation) = (String::new(), Some(code()));
+    Command::SignUp { username: "al".into(), nickname, password: Password::of("new"), invitation }
+}
+
+fn reset() -> Command {
+    Command::Reset { code: code(), username: "al".into(), password: Password::of("new") }
+}
+
+fn session(reset_ms: u64) -> Value {
+    json!({"user": ME, "username": "al", "device": 1, "admin": true, "reset_ms": reset_ms})
+}
+
+fn error(code: Code) -> Value {
+    json!({"code": code.number(), "text": "no"})
+}
+
+fn refused(code: Code) -> Result<Answer, Failure> {
+    Err(Failure::Refused(Refusal { code, text: "no".into() }))
+}
+
+/// A new profile that has received `command`, and then a welcome.
+fn new_profile(command: Command, has_admin: bool) -> Client {
+    let mut client = Client::with_identity(Identity::default(), Model::default());
+    client.command(command);
+    assert!(client.engine.wants_connection());
+    assert_eq!(client.greet_with(true, has_admin)["admin"], true);
+    client
+}
+
+/// Summary of the direct conversation with Bo, who has sent three messages.
+fn direct(unread: u64, cleared: u64) -> Value {
+    let members = [ME, BO].map(|user| json!({"person": {"user": user, "username": format!("u{user}")}}));
+    json!({"conversation": DIRECT, "members": members, "last_number": 3, "unread": unread, "cleared": cleared})
+}
+
+/// A client that has synced an empty room and the direct conversation.
+fn logged_in() -> Client {
+    let mut client = Client::new(Model::default());
+    client.greet_with(true, true);
+    client.answer("resume", "session", session(9));
+    let messages =
+        [1, 2, 3].map(|at| json!({"id": at, "conversation": DIRECT, "number": at, "sender": BO, "text": "x"}));
+    let conversations = [summary(json!({})), direct(3, 0)];
+    client.answer("sync", "changes", json!({"cursor": 100, "messages": messages, "conversations": conversations}));
+    client
+}
+
+#[test]
+fn invitation_is_looked_up_without_a_login_and_again_after_a_timeout() {
+    let mut client = new_profile(Command::Invitation(code()), true);
+    client.take("invitation");
+    client.now.monotonic = client.now.monotonic.after(REPLY_TIMEOUT_MS);
+    // The node is alive, so only the timeout of the lookup can end the connection.
+    client.push(json!({"re": 99, "done": {}}));
+    client.wait(0);
+    assert_eq!(client.engine.wants_hangup().as_deref(), Some("the node stopped responding"));
+    client.disconnect();
+    client.greet_with(true, true);
+    let found = json!({"invitations": [{"person": {"user": BO, "username": "bo"}}]});
+    assert_eq!(client.answer("invitation", "invitations", found), json!({"invitation": code().as_str()}));
+    let [Ok(Answer::Invitation(invitation))] = &client.answers[..] else { panic!("{:?}", client.answers) };
+    assert_eq!(invitation.person.as_ref().map(|person| person.user), Some(BO));
+    assert!(!client.engine.wants_connection());
+}
+
+#[test]
+fn lookup_fails_when_no_node_answers() {
+    let mut client = Client::with_identity(Identity::default(), Model::default());
+    client.command(Command::Invitation(code()));
+    client.engine.offline(Millis::from_ms(1), client.now);
+    client.turn();
+    assert!(matches!(client.answers[..], [Err(Failure::Offline(_))]));
+    assert!(matches!(client.model.link.state, LinkState::LogInNeeded { .. }));
+}
+
+#[test]
+fn nothing_new_is_sent_to_a_node_without_administration() {
+    for command in [Command::Invitation(code()), sign_up(), reset()] {
+        let client = new_profile(command, false);
+        client.assert_quiet();
+        assert_eq!(client.answers, [Err(Failure::NotNow(NO_ADMIN.into()))]);
+    }
+    let mut client = Client::in_room(json!({}));
+    client.command(Command::Query(Query::Health));
+    client.command(Command::block(BO, true));
+    client.assert_quiet();
+    let refusal = Refusal { code: Code::NotYet, text: NO_ADMIN.into() };
+    assert_eq!(client.answers, [Err(Failure::NotNow(NO_ADMIN.into())), Err(Failure::Refused(refusal))]);
+    assert!(!client.model.is_blocked(BO));
+}
+
+#[test]
+fn used_up_link_after_a_lost_reply_falls_back_to_a_login() {
+    for (command, name) in [(sign_up(), "signup"), (reset(), "reset")] {
+        for (reply, content, expected) in [
+            ("session", session(9), Ok(Answer::Done)),
+            ("error", error(Code::BadCredentials), refused(Code::BadInvitation)),
+        ] {
+            let mut client = new_profile(command.clone(), true);
+            assert_eq!(client.take(name).1["invitation"], code().as_str());
+            client.disconnect();
+            client.greet_with(true, true);
+            client.answer(name, "error", error(Code::BadInvitation));
+            assert_eq!(client.answer("login", reply, content)["password"], Password::of("new").wire());
+            assert_eq!((&client.answers[..], client.model.reset_ms), (&[expected][..], 0), "{name}");
+        }
+        let mut client = new_profile(command, true);
+        client.answer(name, "error", error(Code::BadInvitation));
+        assert_eq!(client.answers, [refused(Code::BadInvitation)], "no reply was lost");
+    }
+}
+
+#[test]
+fn reset_of_a_logged_in_device_is_sent_on_a_new_connection() {
+    for is_resumed_first in [true, false] {
+        let mut client = Client::new(Model::default());
+        client.greet_with(true, true);
+        if !is_resumed_first {
+            client.command(reset());
+        }
+        client.answer("resume", "session", session(0));
+        if is_resumed_first {
+            client.command(reset());
+        }
+        assert!(client.answers.is_empty() && client.engine.wants_hangup().is_some());
+        client.disconnect();
+        client.greet_with(true, true);
+        client.answer("reset", "session", session(9));
+        assert_eq!(client.answers, [Ok(Answer::Done)]);
+    }
+}
+
+#[test]
+fn refused_reset_leaves_the_device_logged_in() {
+    let mut client = Client::new(Model::default());
+    let account = Account { user: ME, username: "al".into(), ..Account::default() };
+    client.engine.local.change(Delta::Account(account));
+    client.command(reset());
+    client.greet_with(true, true);
+    client.answer("reset", "error", error(Code::BadInvitation));
+    assert_eq!(client.answers, [refused(Code::BadInvitation)]);
+    client.answer("resume", "session", session(0));
+    assert_eq!(client.model.link.state, LinkState::Online);
+}
+
+#[test]
+fn only_a_password_login_warns_of_a_reset() {
+    assert_eq!(logged_in().model.reset_ms, 0);
+    let mut client = new_profile(Command::LogIn { username: "al".into(), password: Password::of("new") }, true);
+    client.answer("login", "session", session(9));
+    assert_eq!((client.model.reset_ms, client.model.is_admin()), (9, true));
+    // The window clears its copy once it has shown the warning.
+    client.model.reset_ms = 0;
+    client.disconnect();
+    client.command(Command::LogIn { username: "al".into(), password: Password::of("new") });
+    client.greet_with(true, true);
+    client.answer("login", "session", session(9));
+    assert_eq!(client.model.reset_ms, 9, "the next login warns again");
+}
+
+#[test]
+fn suspension_is_the_reason_of_the_logout() {
+    let mut client = logged_in();
+    client.push(json!({"bye": {"code": Code::Revoked.number(), "text": "suspended"}}));
+    assert_eq!(client.model.link.state, LinkState::LogInNeeded { why: "suspended".into() });
+    assert_eq!(client.model.unread(DIRECT), 3, "local data stays");
+}
+
+#[test]
+fn block_collapses_room_messages_and_closes_the_direct_conversation() {
+    let mut client = logged_in();
+    client.push(json!({"message": message(1, 101)}));
+    client.command(Command::block(BO, true));
+    let model = &client.model;
+    let is_collapsed = |id| model.is_collapsed(id, &model.conversations[&id].messages[&1]);
+    assert_eq!((is_collapsed(ROOM), is_collapsed(DIRECT)), (true, false));
+    assert_eq!((model.may_post(ROOM), model.may_post(DIRECT)), (Ok(()), Err(ReadOnly::Blocked)));
+    assert_eq!(Vec::from_iter(model.blocked()), [BO]);
+    client.answer("block", "error", error(Code::LimitReached));
+    assert!(client.model.blocked().is_empty());
+}
+
+#[test]
+fn writes_carry_only_digests_of_secrets() {
+    let mut client = logged_in();
+    client.command(Command::invite(&code(), 2, 1_000, vec![ROOM]));
+    client.command(Command::add_bot("ci", "", &code()));
+    let digest = hex_sha256(code().as_str());
+    let invite = json!({"digest": digest, "uses": 2, "valid_ms": 1_000, "conversations": [ROOM], "seq": 1});
+    assert_eq!(client.take("invite").1, invite);
+    assert_eq!(client.take("bot").1, json!({"username": "ci", "digest": hex_sha256(&digest), "seq": 2}));
+}
+
+#[test]
+fn retention_of_a_room_is_answered_once_the_model_shows_it() {
+    let mut client = logged_in();
+    client.command(Command::Query(Query::Policy { days: 7, conversation: ROOM }));
+    client.answer("policy", "policy", json!({"days": 30, "count": 4}));
+    let Some(Ok(Answer::Policy(policy))) = client.answers.pop() else { panic!("no policy") };
+    assert_eq!((policy.value(Setting::MessageDays), policy.expiring), (30, 4));
+    client.command(Command::set_room_days(ROOM, 7));
+    client.answer("set_policy", "done", json!({}));
+    assert!(client.answers.is_empty());
+    let changed = summary(json!({"room": {"name": "Lab", "days": 7}}));
+    client.answer("sync", "changes", json!({"cursor": 101, "conversations": [changed]}));
+    assert_eq!((client.answers.len(), client.model.room(ROOM).unwrap().settings.days), (1, 7));
+}
+
+#[test]
+fn expiry_drops_unread_messages() {
+    let mut client = logged_in();
+    (1..=3).for_each(|number| client.push(json!({"message": message(number, 100 + number)})));
+    client.update(104, direct(1, 2));
+    client.update(105, summary(json!({"last_number": 3, "unread": 1, "cleared": 2})));
+    for id in [DIRECT, ROOM] {
+        let found = &client.model.conversations[&id];
+        assert_eq!((Vec::from_iter(found.messages.keys()), found.unread(ME)), (vec![&3], 1), "{id}");
+    }
+    client.update(106, direct(0, 3));
+    let found = &client.model.conversations[&DIRECT];
+    assert_eq!((found.newest(), found.unread(ME), found.has_backlog()), (None, 0, false));
+}

@@ -1,0 +1,88 @@
+//! What administration adds to the model: the user's role, blocks, and links for others (docs/adr/0049).
+
+use std::collections::BTreeSet;
+
+use wire::limits::LINK_ADDRESSES_MAX;
+use wire::v2::request::Block;
+
+use super::{Message, Model};
+use crate::link::{Address, Origin, WebLink};
+use crate::secret::Secret;
+
+/// Text to show in place of a message that [`Model::is_collapsed`].
+pub const BLOCKED_MESSAGE: &str = "Message from a blocked user";
+
+/// Warning for [`Model::reset_ms`], which the program has formatted as `date`.
+#[must_use]
+pub fn reset_warning(date: &str) -> String {
+    format!("Your password was reset with a link on {date}. If that was not you, tell an administrator.")
+}
+
+impl Model {
+    /// Whether the user is an administrator, as far as this device knows. The cluster has the last word.
+    #[must_use]
+    pub fn is_admin(&self) -> bool {
+        self.account.as_ref().is_some_and(|account| account.admin)
+    }
+
+    /// Whether the user has blocked `user`. A pending write counts.
+    #[must_use]
+    pub fn is_blocked(&self, user: u64) -> bool {
+        self.record(Block::TABLE, user) != 0
+    }
+
+    /// Ids of all users for whom [`Model::is_blocked`] holds. [`Model::people`] may lack their names.
+    #[must_use]
+    pub fn blocked(&self) -> BTreeSet<u64> {
+        let pending = self.outbox.values().filter_map(|outgoing| outgoing.write.record());
+        let keys = self.records.iter().map(|(_, key, _)| key).chain(pending.map(|record| record.key));
+        keys.filter(|&user| self.is_blocked(user)).collect()
+    }
+
+    /// Whether programs hide the text of a message, because a blocked user wrote it in a room. A direct conversation
+    /// stays readable, since it gets no new messages.
+    #[must_use]
+    pub fn is_collapsed(&self, conversation: u64, message: &Message) -> bool {
+        self.room(conversation).is_some() && self.is_blocked(message.sender)
+    }
+
+    /// Makes the link with which somebody else uses a code. It has no address until a node has answered.
+    #[must_use]
+    pub fn share_link(&self, code: &Secret) -> WebLink {
+        let mut nodes: Vec<Address> = self.nodes.iter().filter_map(|node| node.address.parse().ok()).collect();
+        let origin = self.link.origin.clone().or_else(|| {
+            // An administrator who sits at a server may be connected to an address that means nothing elsewhere.
+            let known = self.link.address.parse().into_iter().chain(nodes.iter().cloned());
+            known.min_by_key(Address::is_loopback).map(|address| Origin { is_https: !address.is_loopback(), address })
+        });
+        let is_node = self.link.origin.as_ref().is_none_or(|origin| nodes.contains(&origin.address));
+        nodes.truncate(if is_node { 0 } else { LINK_ADDRESSES_MAX });
+        WebLink { origin, nodes, pin: self.link.pin, code: code.clone() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::link::Pin;
+    use crate::model::Node;
+
+    #[test]
+    fn shared_link_has_the_pin_and_an_address_that_others_can_reach() {
+        let check = |origin: &str, connected: &str, nodes: &[&str], expected: &str| {
+            let mut model = Model::default();
+            (model.link.address, model.link.pin) = (connected.to_owned(), Some(Pin([0; 16])));
+            model.link.origin = origin.parse().ok();
+            model.nodes = nodes.iter().map(|&address| Node { address: address.into(), ..Node::default() }).collect();
+            let (link, zeros) = (model.share_link(&Secret::from_random([0; 16])), "a".repeat(26));
+            assert_eq!(link.to_string(), format!("{expected}#{zeros}/{zeros}"));
+            link.to_string().parse::<crate::link::Link>().unwrap().addresses[0].to_string()
+        };
+        check("", "b:1", &["a:1", "b:1"], "https://b:1/");
+        check("", "localhost:1", &["a:1"], "https://a:1/");
+        check("", "127.0.0.1:1", &["127.0.0.1:2"], "http://127.0.0.1:1/");
+        assert_eq!(check("https://b:1", "a:1", &["a:1", "b:1"], "https://b:1/"), "b:1");
+        let shared = "https://chat.example/?nodes=[fd00::1]:1,b:1,c:1";
+        assert_eq!(check("https://chat.example", "b:1", &["[fd00::1]:1", "b:1", "c:1", "d:1"], shared), "[fd00::1]:1");
+    }
+}

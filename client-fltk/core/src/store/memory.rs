@@ -1,0 +1,84 @@
+//! A store that keeps nothing beyond its own lifetime, for a login on a shared computer.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use super::kv::{self, Damaged, Transaction};
+use super::{Batch, Storage, Touched};
+use crate::model::Message;
+
+/// The rows of [`kv`] in memory. No write can fail, so it is its own transaction.
+#[derive(Debug, Default)]
+pub struct MemoryStore(RefCell<BTreeMap<String, String>>);
+
+impl Transaction for MemoryStore {
+    type Error = Damaged;
+
+    async fn scan(&self, keys: Range<String>, limit: u32) -> Result<Vec<String>, Damaged> {
+        Ok(self.0.borrow().range(keys).take(limit as usize).map(|(_, value)| value.clone()).collect())
+    }
+
+    fn put(&self, key: String, value: String) -> Result<(), Damaged> {
+        self.0.borrow_mut().insert(key, value);
+        Ok(())
+    }
+
+    fn delete(&self, keys: Range<String>) -> Result<(), Damaged> {
+        self.0.borrow_mut().extract_if(keys, |_, _| true).for_each(drop);
+        Ok(())
+    }
+}
+
+impl Storage for MemoryStore {
+    type Error = Damaged;
+
+    async fn persist(&mut self, batch: Batch<'_>) -> Result<(), Damaged> {
+        kv::write_identity(self, batch.identity, batch.addresses)?;
+        kv::write(self, &Touched::by(batch.deltas), batch.model).await
+    }
+
+    async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, Damaged> {
+        kv::read_page(self, conversation, before, limit).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::suite::{self, Subject};
+    use crate::store::{Contents, block_on};
+
+    impl Subject for MemoryStore {
+        async fn create() -> Self {
+            Self::default()
+        }
+
+        async fn reopen(self) -> (Self, Contents) {
+            let contents = kv::load(&self).await.unwrap();
+            (self, contents)
+        }
+    }
+
+    #[test]
+    fn passes_the_store_suite() {
+        block_on(suite::run::<MemoryStore>(200));
+    }
+
+    /// Browsers hold these rows. If this fails after a change of the model, give the new field a serde default.
+    #[test]
+    fn reads_the_rows_of_format_1() {
+        let store = MemoryStore::default();
+        for line in include_str!("format_1.txt").lines() {
+            let (key, value) = line.split_once(' ').unwrap();
+            store.put(key.to_owned(), value.to_owned()).unwrap();
+        }
+        let Contents { identity, addresses, model } = block_on(kv::load(&store)).unwrap();
+        assert_eq!((identity.device, identity.token.is_some(), addresses.len()), (7, true, 1));
+        assert_eq!((&*model.title(3), model.conversations[&3].messages.len(), &*model.name(2)), ("Lab", 1, "Bo"));
+        assert_eq!((model.record("t", 4), model.outbox.len(), &*model.drafts[&3]), (5, 3, "begun"));
+
+        store.put("data/head".to_owned(), "{".to_owned()).unwrap();
+        assert_eq!(block_on(kv::load(&store)).err(), Some(Damaged));
+    }
+}

@@ -1,0 +1,116 @@
+//! `chat admin`: the commands of administrators. The cluster checks the role, and writes the audit log.
+
+mod accounts;
+mod args;
+mod links;
+mod lookup;
+mod policy;
+
+use client_core::admin::{AuditEntry, NodeHealth, Query, Report};
+use client_core::command::{Answer, Command};
+use client_core::model::Role;
+use client_core::sanitize::{for_line, for_terminal};
+use serde_json::json;
+
+pub(crate) use args::AdminCommand;
+use args::ReportCommand;
+
+use crate::client::{Client, unexpected_answer};
+use crate::output::{Output, warn};
+use crate::show::{date_and_time, room_label};
+use crate::{CliError, confirm, room};
+
+pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -> Result<(), CliError> {
+    let client = &mut client;
+    match command {
+        AdminCommand::Account(command) => accounts::run(command, client, out)?,
+        AdminCommand::Invite(command) => links::run(command, client, out)?,
+        AdminCommand::Bot(command) => accounts::run_bot(command, client, out)?,
+        AdminCommand::Policy(command) => policy::run(command, client, out)?,
+        AdminCommand::Reports { command: None } => list_reports(client, out)?,
+        AdminCommand::Reports { command: Some(ReportCommand::Dismiss { id }) } => {
+            client.write(Command::resolve_report(id, false))?;
+            out.done("dismissed");
+        }
+        AdminCommand::Reports { command: Some(ReportCommand::Delete { id, yes }) } => {
+            delete_reported(client, id, yes)?;
+            out.done("deleted the message, and removed the report");
+        }
+        AdminCommand::Audit { number, before } => {
+            lookup::audit(client, number, before)?.iter().rev().for_each(|entry| audit_row(entry, out));
+        }
+        AdminCommand::Health => health(client, out)?,
+        AdminCommand::Rooms { pattern } => {
+            for room in lookup::rooms(client, &pattern)? {
+                room::list_row(room.conversation, &room.settings, room.role, out);
+            }
+        }
+        AdminCommand::Owner { room, user } => {
+            let (room, person) = (lookup::room(client, &room)?, lookup::account(client, &user)?.person);
+            client.write(Command::set_role(room.conversation, vec![person.user], Role::Owner))?;
+            out.done(&format!("{} is an owner of {}", for_line(&person.username), room_label(&room.settings.name)));
+        }
+    }
+    Ok(())
+}
+
+fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
+    let reports = lookup::reports(client)?;
+    for report in reports.iter().rev() {
+        let Report { id, time_ms, by, sender, conversation, room, number, text, reason } = report;
+        let value = json!({
+            "type": "report", "id": id, "time_ms": time_ms, "by": by.username, "by_id": by.user,
+            "sender": sender.username, "sender_id": sender.user, "conversation": conversation,
+            "room": (!room.is_empty()).then_some(room), "number": number, "text": &**text, "reason": &**reason,
+        });
+        let reason = if reason.is_empty() { String::new() } else { format!("\n      reason: {}", for_line(reason)) };
+        let (time, by) = (date_and_time(*time_ms), for_line(&by.username));
+        out.either(&value, &format!("{id:<5} {time}  {by} reported {}{reason}", quote(report)));
+    }
+    if reports.is_empty() && !out.json {
+        warn("there are no reports");
+    }
+    Ok(())
+}
+
+/// Describes a reported message, and quotes it on further lines.
+fn quote(Report { sender, room, text, .. }: &Report) -> String {
+    let place = if room.is_empty() { String::new() } else { format!(" in {}", room_label(room)) };
+    // Every line is marked, so that the text cannot pass for a reason or for another report.
+    let lines: Vec<_> = for_terminal(text).split('\n').map(|line| format!("      > {line}")).collect();
+    format!("a message of {}{place}:\n{}", for_line(&sender.username), lines.join("\n"))
+}
+
+fn delete_reported(client: &mut Client, id: u64, yes: bool) -> Result<(), CliError> {
+    if !yes {
+        let unknown = || CliError::Refused(format!("there is no report {id}: `chat admin reports` lists them"));
+        let report = lookup::reports(client)?.into_iter().find(|report| report.id == id).ok_or_else(unknown)?;
+        confirm::by_yes(&format!("{}\nThis deletes it for everybody", quote(&report)), "delete it")?;
+    }
+    client.write(Command::resolve_report(id, true)).map(drop)
+}
+
+fn audit_row(AuditEntry { id, time_ms, act, by, person, conversation, text }: &AuditEntry, out: &mut Output) {
+    let [by, user] = [by, person].map(|person| person.as_ref().map(|person| &person.username));
+    let value = json!({
+        "type": "audit", "id": id, "time_ms": time_ms, "act": act, "by": by, "user": user,
+        "conversation": (*conversation != 0).then_some(conversation), "text": text,
+    });
+    out.either(&value, &format!("{id:<5} {}  {}", date_and_time(*time_ms), for_line(text)));
+}
+
+fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
+    let Answer::Health(health) = client.ask(Command::Query(Query::Health))? else { return Err(unexpected_answer()) };
+    let (mut nodes, mut lines) = (Vec::new(), Vec::new());
+    for node @ NodeHealth { name, address, leader, voter, online } in &health.nodes {
+        nodes.push(json!({"name": name, "address": address, "leader": leader, "voter": voter, "online": online}));
+        let role = node.role();
+        let state = if *online { "online" } else { "unreachable" };
+        lines.push(format!("{:<16} {:<24} {role:<8} {state}", for_line(name), for_line(address)));
+    }
+    lines.extend(health.stale.then(|| "problem: no majority answers, so nothing can be written".to_owned()));
+    lines.extend(health.problems.iter().map(|problem| format!("problem: {}", for_line(problem))));
+    let value = json!({"type": "health", "nodes": nodes, "problems": health.problems, "stale": health.stale});
+    out.either(&value, &lines.join("\n"));
+    Ok(())
+}

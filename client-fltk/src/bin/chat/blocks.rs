@@ -1,0 +1,53 @@
+//! `chat block`, `chat unblock` and `chat blocked`.
+
+use client_core::command::Command;
+use client_core::model::Person;
+use client_core::sanitize::for_line;
+use wire::limits::PEOPLE_PER_REPLY_MAX;
+
+use crate::client::Client;
+use crate::output::{Output, warn};
+use crate::show::listed;
+use crate::{CliError, json, room};
+
+pub(crate) fn block(mut client: Client, name: &str, out: &mut Output) -> Result<(), CliError> {
+    let person = room::person(&mut client, name.strip_prefix('@').unwrap_or(name))?;
+    if person.user == client.model.me() {
+        return Err(CliError::Refused("you cannot block yourself".to_owned()));
+    }
+    client.write(Command::block(person.user, true))?;
+    out.done(&format!("blocked {}", for_line(&person.username)));
+    Ok(())
+}
+
+pub(crate) fn unblock(mut client: Client, name: &str, out: &mut Output) -> Result<(), CliError> {
+    let name = name.strip_prefix('@').unwrap_or(name);
+    // No search finds a deleted account, which stays in the list until it is unblocked.
+    let person = match blocked(&mut client)?.into_iter().find(|person| person.username == name) {
+        Some(person) => person,
+        None => room::person(&mut client, name)?,
+    };
+    client.write(Command::block(person.user, false))?;
+    out.done(&format!("unblocked {}", for_line(&person.username)));
+    Ok(())
+}
+
+pub(crate) fn list(mut client: Client, out: &mut Output) -> Result<(), CliError> {
+    let people = blocked(&mut client)?;
+    people.iter().for_each(|person| out.either(&json::person(person), &listed(person)));
+    if people.is_empty() && !out.json {
+        warn("you have blocked nobody");
+    }
+    Ok(())
+}
+
+/// The blocked users, by user name.
+fn blocked(client: &mut Client) -> Result<Vec<Person>, CliError> {
+    let users = Vec::from_iter(client.model.blocked());
+    for users in users.chunks(PEOPLE_PER_REPLY_MAX) {
+        client.ask(Command::People(users.to_vec()))?;
+    }
+    let mut people: Vec<_> = users.iter().filter_map(|user| client.model.people.get(user)).cloned().collect();
+    people.sort_by(|one, other| one.username.cmp(&other.username));
+    Ok(people)
+}
