@@ -3,13 +3,20 @@
 use anyhow::Result;
 
 use crate::cargo::{ForwardedArgs, build_binary, run_tool};
-use crate::system::{DESKTOP, SCREEN};
+use crate::system::{BROWSERS, DESKTOP, SCREEN};
+use crate::web;
 
 pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
-    if args.args.first().is_some_and(|what| what == "client" || what == "all") {
+    let includes = |name: &str| args.args.first().is_some_and(|what| what == name || what == "all");
+    if includes("client") {
         DESKTOP.require()?;
         SCREEN.require()?;
         build_binary("client-fltk", true)?;
+    }
+    if includes("web") {
+        BROWSERS.require()?;
+        web::build(&[])?;
+        web::install_packages()?;
     }
     run_tool("bench", true, &args.args)
 }

@@ -3,7 +3,7 @@
 use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
@@ -33,6 +33,29 @@ pub(crate) fn in_workspace(mut command: Command) -> Command {
         }
     }
     command
+}
+
+/// A cargo command that runs at the lowest priority until it is dropped, to use the CPU time that other steps leave idle.
+/// Its errors are ignored: the same command in the foreground waits for cargo's lock, and then reports them.
+pub(crate) struct Background(Option<Child>);
+
+impl Background {
+    /// Starts the program of `cargo` with its arguments, in the root of the workspace.
+    pub(crate) fn start(cargo: &Command) -> Background {
+        let mut nice = in_workspace(Command::new("nice"));
+        nice.args(["-n", "19"]).arg(cargo.get_program()).args(cargo.get_args());
+        rig::child::die_with_parent(&mut nice);
+        Background(nice.stderr(Stdio::null()).spawn().ok())
+    }
+}
+
+impl Drop for Background {
+    fn drop(&mut self) {
+        if let Some(cargo) = &mut self.0 {
+            // An error means that it has ended already.
+            let _ = cargo.kill().and_then(|()| cargo.wait());
+        }
+    }
 }
 
 /// Name of the desktop client's package, and of its program.

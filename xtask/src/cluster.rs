@@ -1,9 +1,11 @@
 //! `cargo xtask cluster`: a cluster of real nodes on loopback, shown in a live table.
 //!
 //! The first node bootstraps the cluster. Each further node joins with a code from the first. Nodes that already have
-//! data are just started. All nodes are child processes, which end with this process even when it is killed.
+//! data are just started. The browser client is built afterwards, so that nobody waits for it who does not need it.
+//! All nodes are child processes, which end with this process even when it is killed.
 
 mod node;
+mod page;
 mod table;
 
 use std::collections::VecDeque;
@@ -22,6 +24,7 @@ use rig::wait::now;
 use rustix::process::Signal;
 
 use self::node::Node;
+use self::page::PageBuild;
 use crate::cargo;
 
 /// Interval between status requests.
@@ -59,7 +62,7 @@ pub(crate) struct Args {
     /// Build with optimisation
     #[arg(long)]
     release: bool,
-    /// Run this server program instead of building one
+    /// Run this server program instead of building one, and do not build the browser client
     #[arg(long, value_name = "PATH", conflicts_with = "release")]
     program: Option<PathBuf>,
 }
@@ -102,7 +105,9 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let result = cluster.start().and_then(|()| {
         thread::spawn(move || read_lines(&input_tx));
         cluster.print_usage();
-        cluster.watch()
+        cluster.print_welcome();
+        let page = args.program.is_none().then(|| PageBuild::start(&data_dir)).transpose()?;
+        cluster.watch(page)
     });
     let interrupted = cluster.stopping;
     cluster.stop();
@@ -242,7 +247,8 @@ impl Cluster {
         let second = &self.nodes[self.nodes.len().min(2) - 1].address;
         let spaced = |address: &str| address.replace(':', " ");
         println!();
-        println!("Every node serves every client. In JSON:");
+        println!("Every node serves every client. In a browser: {}", self.nodes[0].url());
+        println!("In JSON:");
         println!(
             "  printf '{{\"client_id\": \"me\", \"message\": \"connection_request\"}}' | nc -q1 {}",
             spaced(first)
@@ -261,9 +267,29 @@ impl Cluster {
         println!();
     }
 
-    fn watch(&mut self) -> Result<()> {
+    /// Prints a link that creates the first administrator, if there is none. A node prints none itself, because its
+    /// output goes to a log.
+    fn print_welcome(&self) {
+        let first = &self.nodes[0];
+        if admin::status(&first.data_dir, JOIN_CODE_TIMEOUT).is_ok_and(|status| status.needs_administrator) {
+            println!("Welcome to Samira.");
+            first.run(&["invite", "create", "--admin"]);
+            println!();
+        }
+    }
+
+    fn watch(&mut self, mut page: Option<PageBuild>) -> Result<()> {
         let mut screen = Screen::default();
+        if page.is_some() {
+            screen.print("Building the browser client. The first time, that takes a few minutes.");
+        }
         loop {
+            if let Some(build) = &mut page
+                && let Some(outcome) = build.outcome(&self.nodes[0].url())?
+            {
+                screen.print(&outcome);
+                page = None;
+            }
             let died: Vec<_> = (0..self.nodes.len()).filter(|&i| self.nodes[i].reap()).collect();
             for node in &mut self.nodes {
                 node.refresh(STATUS_TIMEOUT);
@@ -278,7 +304,7 @@ impl Cluster {
                     node.command_line()
                 ));
             }
-            screen.show(&self.nodes)?;
+            screen.show(&self.nodes, page.as_ref())?;
             let line = match self.pending.pop_front() {
                 Some(line) => line,
                 None => match self.input.recv_timeout(REFRESH) {
@@ -357,11 +383,12 @@ impl Screen {
         }
     }
 
-    fn show(&mut self, nodes: &[Node]) -> Result<()> {
+    /// Shows the table, and on a terminal the progress of the page below it.
+    fn show(&mut self, nodes: &[Node], page: Option<&PageBuild>) -> Result<()> {
         let mut out = io::stdout().lock();
         if out.is_terminal() {
             let width = rustix::termios::tcgetwinsize(&out).map_or(80, |size| usize::from(size.ws_col).max(20));
-            let rows = table::rows(nodes, width);
+            let rows = table::rows(nodes, page.map(PageBuild::progress), width);
             if self.drawn == rows.len() {
                 // The cursor is saved and restored, so that a half-typed line survives.
                 write!(out, "\x1b7\x1b[{}A", rows.len())?;

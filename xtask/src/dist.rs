@@ -1,4 +1,5 @@
-//! `cargo xtask dist`: Debian packages of the server and the desktop client, an archive of the server, and its SBOM.
+//! `cargo xtask dist`: Debian packages of the server and the desktop client, an archive of the server, and the SBOMs of the
+//! server and the browser client that it embeds.
 //!
 //! cargo-deb makes the packages from `[package.metadata.deb]` in the manifests of `node` and `client-fltk`.
 
@@ -13,6 +14,7 @@ use crate::processor::Processor;
 use crate::set_up::tool;
 use crate::steps::{heading, output, run, step};
 use crate::system::{DESKTOP, PACKAGING};
+use crate::web;
 
 const CARGO_DEB: &str = "3.8.0";
 const CARGO_CYCLONEDX: &str = "0.5.10";
@@ -65,7 +67,8 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     }
 
     let name = format!("samira-{}-linux-{}", env!("CARGO_PKG_VERSION"), processor.name());
-    write_sbom(processor, &out.join(format!("{name}.cdx.json")))?;
+    write_sbom("node", &format!("{}-unknown-linux-musl", processor.name()), &out.join(format!("{name}.cdx.json")))?;
+    write_sbom("node/web", web::WASM, &out.join(format!("{name}-web.cdx.json")))?;
     run("dpkg-deb", Command::new("dpkg-deb").arg("--extract").arg(&server).arg(stage.join(&name)))?;
     let mut tar = Command::new("tar");
     tar.current_dir(&stage).args(["--owner=0", "--group=0", "-czf"]).arg(out.join(format!("{name}.tar.gz")));
@@ -124,14 +127,15 @@ fn check_installation(package: &Path, expected: &[&str], processor: Processor) -
     Ok(())
 }
 
-/// Writes the server's SBOM in CycloneDX format. It also lists a few crates that only the workspace's other features
-/// enable.
-fn write_sbom(processor: Processor, to: &Path) -> Result<()> {
+/// Writes the SBOM of the crate in `directory` in CycloneDX format. It also lists a few crates that only the workspace's
+/// other features enable.
+fn write_sbom(directory: &str, target: &str, to: &Path) -> Result<()> {
     let program = tool("cargo-cyclonedx", CARGO_CYCLONEDX, &["cyclonedx", "--version"])?;
     let mut sbom = in_workspace(Command::new(program));
     sbom.args(["cyclonedx", "--format=json", "--spec-version=1.5", "--no-build-deps", "--override-filename=dist-sbom"]);
-    step("SBOM", sbom.arg(format!("--target={}-unknown-linux-musl", processor.name())))?;
-    fs::copy(root().join("node/dist-sbom.json"), to).context("cargo-cyclonedx has written no SBOM for node")?;
+    let directory = root().join(directory);
+    step("SBOM", sbom.args(["--target", target, "--manifest-path"]).arg(directory.join("Cargo.toml")))?;
+    fs::copy(directory.join("dist-sbom.json"), to).context("cargo-cyclonedx has written no SBOM")?;
     // The tool writes a file beside the manifest of every crate in the workspace.
     let remove = [".", "-name", "target", "-prune", "-o", "-name", "dist-sbom.json", "-exec", "rm", "{}", "+"];
     run("find", Command::new("find").current_dir(root()).args(remove))

@@ -1,4 +1,4 @@
-//! `cargo xtask fuzz`: runs libFuzzer on all code that parses untrusted input.
+//! `cargo xtask fuzz`: runs libFuzzer on all code that parses untrusted input, and mutates HTTP input for a real node.
 
 use std::fs;
 use std::path::Path;
@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::cargo::{cargo, empty_directory, root};
+use crate::cargo::{cargo, empty_directory, root, run_tool};
 use crate::set_up::tool;
 use crate::steps::{output, step};
 
@@ -18,6 +18,9 @@ const ALLOCATION_MAX_MB: u32 = 64;
 
 /// Most bytes of one input. The bounds in the targets are smaller, or are reached by a single announced length.
 const INPUT_BYTES_MAX: u32 = 4096;
+
+/// Name of the target that runs against a node, without libFuzzer.
+const HTTP: &str = "http";
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -35,9 +38,15 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     let seeds = root().join("target/fuzz-seeds");
     empty_directory(&seeds)?;
     let list = output(cargo().args(["run", "--package", "fuzz-targets", "--example", "write_seeds"]).arg(&seeds))?;
-    print!("{list}");
+    println!("{list}{HTTP:<12} mutated HTTP requests and WebSocket frames, against a running node");
     if args.list {
         return Ok(());
+    }
+    if args.target.as_deref().is_none_or(|name| name == HTTP) {
+        run_tool("http-fuzz", false, [args.seconds.to_string()])?;
+        if args.target.is_some() {
+            return Ok(());
+        }
     }
     let targets = list.lines().filter_map(|line| line.split_whitespace().next());
     let chosen: Vec<_> = targets.filter(|target| args.target.as_deref().is_none_or(|name| name == *target)).collect();

@@ -8,12 +8,10 @@ use crate::cargo::{cargo, in_workspace};
 use crate::set_up::{BARE_METAL, boards, rustup_add, tool};
 use crate::steps::{heading, step};
 use crate::system::DESKTOP;
-use crate::{firmware, size, tidy};
+use crate::{firmware, size, tidy, web};
 
 const CARGO_DENY: &str = "0.22.2";
 const CARGO_INSTA: &str = "1.49.0";
-/// The target of the browser client.
-const WASM: &str = "wasm32-unknown-unknown";
 
 pub(crate) fn run() -> Result<()> {
     heading("set-up");
@@ -21,7 +19,7 @@ pub(crate) fn run() -> Result<()> {
     for component in ["rustfmt", "clippy"] {
         rustup_add("component", component, |installed| installed.starts_with(component))?;
     }
-    rustup_add("target", WASM, |installed| installed == WASM)?;
+    let _early_check = web::lint_early()?;
     DESKTOP.require()?;
 
     step("format", cargo().args(["fmt", "--all", "--check"]))?;
@@ -30,13 +28,10 @@ pub(crate) fn run() -> Result<()> {
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;
     let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
     step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
-    step(
-        "client core for browsers",
-        cargo().args(["check", "--package", "client-core", "--locked", "--target", WASM]),
-    )?;
     microcontrollers()?;
     let mut insta = in_workspace(Command::new(tool("cargo-insta", CARGO_INSTA, &["--version"])?));
     step("unreferenced goldens", insta.args(["test", "--package", "snapshots", "--check"]))?;
+    web::lint()?;
     dependencies()
 }
 
@@ -49,16 +44,24 @@ fn microcontrollers() -> Result<()> {
     firmware::lint()
 }
 
-/// Checks the dependencies against `deny.toml`.
+/// Checks the dependencies of both workspaces against `deny.toml`.
 fn dependencies() -> Result<()> {
     let program = tool("cargo-deny", CARGO_DENY, &["--version"])?;
-    let deny = |title, what: &[&str]| {
-        step(title, in_workspace(Command::new(&program)).args(["--workspace", "--all-features"]).args(what))
+    let deny = || {
+        let mut deny = in_workspace(Command::new(&program));
+        deny.args(["--workspace", "--all-features"]);
+        deny
     };
-    deny("licences, bans and sources", &["check", "--hide-inclusion-graph", "bans", "licenses", "sources"])?;
+    let check = |title: &str, what: &[&str]| {
+        step(title, deny().arg("check").args(what))?;
+        let mut browser = deny();
+        browser.args(["--manifest-path", web::MANIFEST, "--target", web::WASM, "check"]);
+        step(&format!("{title} of the browser client"), browser.args(what))
+    };
+    check("licences, bans and sources", &["--hide-inclusion-graph", "bans", "licenses", "sources"])?;
     // The advisory database is on GitHub, and the machine may be offline.
-    match deny("advisory database", &["fetch", "db"]) {
-        Ok(()) => deny("advisories", &["check", "advisories"]),
+    match step("advisory database", deny().args(["fetch", "db"])) {
+        Ok(()) => check("advisories", &["advisories"]),
         Err(error) => {
             println!("   advisories not checked: {error:#}");
             Ok(())

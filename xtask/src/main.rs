@@ -22,6 +22,7 @@ mod steps;
 mod system;
 mod test;
 mod tidy;
+mod web;
 
 use std::process::ExitCode;
 
@@ -41,7 +42,9 @@ enum Task {
     Cluster(cluster::Args),
     /// Start the desktop client, by default against that cluster
     Client(client::Args),
-    /// Benchmark the codecs, a local cluster, the links between its nodes, or the desktop client
+    /// Build the browser client into target/web, and optionally test it
+    Web(web::Args),
+    /// Benchmark the codecs, a local cluster, the links between its nodes, or the clients
     Bench(cargo::ForwardedArgs),
     /// Fuzz every parser of untrusted input
     Fuzz(fuzz::Args),
@@ -64,7 +67,7 @@ enum Task {
     Miri,
     /// Make packages with static programs, a systemd unit, man pages and completions
     Dist(dist::Args),
-    /// Set up what a fresh machine needs, then run the tests and the simulator
+    /// Set up what a fresh machine needs, then run the tests, the browser tests and the simulator
     Test(test::Args),
     /// Run rustfmt, tidy, clippy, rustdoc, cargo-deny and the checks for microcontrollers
     Lint,
@@ -92,6 +95,7 @@ fn command() -> Result<()> {
         }
         Some(Task::Cluster(args)) => cluster::run(&args),
         Some(Task::Client(args)) => client::run(&args),
+        Some(Task::Web(args)) => web::run(&args),
         Some(Task::Bench(args)) => bench::run(&args),
         Some(Task::Fuzz(args)) => fuzz::run(&args),
         Some(Task::Sim(args)) => sim::run(&args),

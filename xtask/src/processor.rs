@@ -9,6 +9,7 @@ use crate::cargo::{cargo, root};
 use crate::set_up::rustup_add;
 use crate::steps::{run, step};
 use crate::system::{EMULATORS, FOR_AARCH64, FOR_X86_64};
+use crate::web;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Processor {
@@ -71,12 +72,15 @@ impl Processor {
     }
 
     /// Builds the programs of a server, and returns their directory. They are static, and then run on every Linux. On
-    /// this machine's own processor they may also use its C library, if something is missing.
+    /// this machine's own processor they may also use its C library, if something is missing. The server embeds the
+    /// browser client.
     ///
     /// # Errors
     /// When a tool is missing, or the build fails.
     pub(crate) fn build_server(self) -> Result<PathBuf> {
+        web::build(&[])?;
         let mut command = cargo();
+        command.env("SAMIRA_WEB_FILES", web::files());
         command.args(["build", "--release", "--locked", "--package", "node", "--package", "client-fltk"]);
         command.args(["--no-default-features", "--bin", "node", "--bin", "chat"]);
         let target = match self.provide_tools() {

@@ -1,12 +1,12 @@
 //! `cargo xtask sim`: builds the simulator with optimisation, and runs it.
 
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::Command;
 use std::thread;
 
 use anyhow::Result;
 
-use crate::cargo::{ForwardedArgs, built, cargo, files_in, in_workspace, root};
+use crate::cargo::{Background, ForwardedArgs, built, cargo, files_in, root};
 use crate::steps::{self, heading};
 
 /// Seeds that `cargo xtask test` tries for the first time on each commit.
@@ -30,26 +30,9 @@ pub(crate) fn build(mut cargo: Command) -> Result<PathBuf> {
     built(cargo.args(BUILD), "sim")
 }
 
-/// Builds the simulator at the lowest priority until it is dropped, to use the CPU time that waiting tests leave idle.
-/// Its errors are ignored: [`build`] waits for it, and then reports them.
-pub(crate) struct BackgroundBuild(Option<Child>);
-
-impl BackgroundBuild {
-    pub(crate) fn start() -> BackgroundBuild {
-        let mut nice = in_workspace(Command::new("nice"));
-        nice.args(["-n", "19"]).arg(cargo().get_program()).args(BUILD);
-        rig::child::die_with_parent(&mut nice);
-        BackgroundBuild(nice.stderr(Stdio::null()).spawn().ok())
-    }
-}
-
-impl Drop for BackgroundBuild {
-    fn drop(&mut self) {
-        if let Some(cargo) = &mut self.0 {
-            // An error means that it has ended already.
-            let _ = cargo.kill().and_then(|()| cargo.wait());
-        }
-    }
+/// Starts to build the simulator in the background.
+pub(crate) fn build_early() -> Background {
+    Background::start(cargo().args(BUILD))
 }
 
 /// Runs the regression plans, checks that the simulator is deterministic, and tries new seeds.

@@ -12,6 +12,10 @@ use anyhow::{Context, Result, bail, ensure};
 enum Probe {
     /// A program of this name is on the search path.
     Program(&'static str),
+    /// A program of this name is on the search path, or the environment variable of the second name is set.
+    ProgramOrVariable(&'static str, &'static str),
+    /// `node` is Node.js 18.19 or later.
+    NodeJs,
     /// `pkg-config` knows a library of this name.
     Library(&'static str),
     /// Some font has the letter with this hexadecimal code.
@@ -70,6 +74,20 @@ pub(crate) const ACCESSIBILITY: Needs = Needs {
     parts: &[
         (Probe::Program("dbus-daemon"), "dbus-daemon"),
         (Probe::File("/usr/share/dbus-1/services/org.a11y.Bus.service"), "at-spi2-core"),
+    ],
+};
+
+/// Two browsers, and Node.js, which drives them. The other tools install, read and forge certificates.
+pub(crate) const BROWSERS: Needs = Needs {
+    who: "the browser tests need",
+    parts: &[
+        (Probe::ProgramOrVariable("chromium", "SAMIRA_TEST_CHROMIUM"), "chromium"),
+        (Probe::ProgramOrVariable("firefox-esr", "SAMIRA_TEST_FIREFOX"), "firefox-esr"),
+        (Probe::Program("certutil"), "libnss3-tools"),
+        (Probe::Program("openssl"), "openssl"),
+        (Probe::Program("sqlite3"), "sqlite3"),
+        (Probe::NodeJs, "nodejs"),
+        (Probe::Program("npm"), "npm"),
     ],
 };
 
@@ -132,6 +150,11 @@ impl Probe {
                 let path = std::env::var_os("PATH").unwrap_or_default();
                 std::env::split_paths(&path).any(|directory| directory.join(name).is_file())
             }
+            Probe::ProgramOrVariable(name, variable) => {
+                std::env::var_os(variable).is_some() || Probe::Program(name).succeeds()
+            }
+            // Older versions reject this flag, and so does our own `node`.
+            Probe::NodeJs => output_of("node", &["--test-concurrency=1", "--eval", "0"]).is_some(),
             Probe::Library(name) => output_of("pkg-config", &["--exists", name]).is_some(),
             Probe::Letter(code) => {
                 output_of("fc-list", &[&format!(":charset={code}"), "file"]).is_some_and(|files| !files.is_empty())
@@ -144,6 +167,8 @@ impl Probe {
     fn name(self) -> &'static str {
         match self {
             Probe::Program(name) | Probe::Library(name) | Probe::File(name) | Probe::Module(name) => name,
+            Probe::ProgramOrVariable(name, _) => name,
+            Probe::NodeJs => "Node.js 18.19",
             Probe::Letter(_) => "fonts",
         }
     }

@@ -6,8 +6,9 @@ use anyhow::Result;
 
 use crate::cargo::{cargo, in_workspace};
 use crate::set_up::{set_up, tool};
-use crate::sim;
 use crate::steps::step;
+use crate::system::BROWSERS;
+use crate::{sim, web};
 
 const CARGO_NEXTEST: &str = "0.9.143";
 
@@ -16,7 +17,7 @@ const TARGETS: [&str; 5] = ["--workspace", "--lib", "--bins", "--tests", "--lock
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Run only the tests whose names contain one of these texts, and no doctests or simulator
+    /// Run only the tests whose names contain one of these texts, and no doctests, browser tests or simulator
     pub(crate) filter: Vec<String>,
 }
 
@@ -25,10 +26,15 @@ pub(crate) fn run(args: &Args) -> Result<()> {
         set_up()?;
         return nextest(args, &[]);
     }
-    let _early_build = sim::BackgroundBuild::start();
+    let _early_builds = (sim::build_early(), web::build_early()?);
     set_up()?;
+    let missing_for_browsers = BROWSERS.provide()?;
     nextest(args, &[])?;
     step("doctests", cargo().args(["test", "--workspace", "--doc", "--locked"]))?;
+    match missing_for_browsers {
+        None => web::test(&[])?,
+        Some(missing) => println!("\nNOT RUN: {missing}"),
+    }
     sim::test()
 }
 

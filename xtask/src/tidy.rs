@@ -34,7 +34,10 @@ const OWNED: &[Owned] = &[
             "tests/tests/clients/desktop.rs",
             "tests/tests/clients/grpc.rs",
             "tests/tests/clients/grpc_rooms.rs",
+            "tests/tests/clients/grpc_admin.rs",
+            "tests/tests/clients/grpc_user.rs",
             "tests/tests/clients/grpc_writes.rs",
+            "tests/tests/security/administration_dialects.rs",
             "tests/tests/security/login_throttling.rs",
             "tests/tests/security/sessions.rs",
             "tests/tests/clients/texts.rs",
@@ -63,16 +66,24 @@ const OWNED: &[Owned] = &[
             "node/src/raft",
             "node/src/cluster",
             "node/src/grpc",
+            "node/src/http",
+            "node/src/web",
+            "node/src/config/web.rs",
             "node/src/backup",
             "client-fltk/src/net",
+            "tests/src/http.rs",
             "tests/src/impostor.rs",
             "tests/src/dos/attacks/handshakes.rs",
             "tests/src/dos/attacks/joins.rs",
             "tests/tests/security/ca_rotation.rs",
             "tests/tests/security/join_codes.rs",
             "tests/tests/security/tls.rs",
+            "tests/tests/security/web_certificates.rs",
         ],
     },
+    Owned { name: "leptos", owners: &["node/web/src"] },
+    Owned { name: "axum", owners: &["node/src/http"] },
+    Owned { name: "tokio_tungstenite", owners: &["node/src/http/websocket.rs"] },
     Owned { name: "openraft", owners: &["node/src/raft"] },
     Owned {
         name: "fltk",
@@ -93,6 +104,7 @@ const OWNED: &[Owned] = &[
             "tests/src/oracle.rs",
             "tests/src/people.rs",
             "tests/tests/operations/bad_start.rs",
+            "tests/tests/operations/import.rs",
             "tests/tests/clients/grpc.rs",
             "tests/tests/storage/rejoin.rs",
             "tests/tests/security/join_codes.rs",
@@ -126,6 +138,10 @@ const FORBIDDEN: &[Forbidden] = &[
     Forbidden { under: "client-fltk/core/src/model", names: &["crate::engine", "crate::store", "HashMap", "HashSet"] },
 ];
 
+/// Manifests that declare dependencies. The other crates inherit theirs from the first.
+const MANIFESTS: [&str; 4] =
+    ["Cargo.toml", "node/web/Cargo.toml", "node/web/worker/Cargo.toml", "node/web/bundle/Cargo.toml"];
+
 /// Most lines that a source file may have.
 const FILE_LINES_MAX: usize = 800;
 
@@ -136,7 +152,7 @@ const FILE_LINES_MAX: usize = 800;
 pub(crate) fn run() -> Result<()> {
     let mut files = Vec::new();
     for member in ["wire", "proto", "node", "client-fltk", "xtask", "tests"] {
-        rust_files(&root().join(member), &mut files)?;
+        source_files(&root().join(member), &mut files)?;
     }
     // This file contains the names that it looks for.
     files.retain(|file| !file.to_string_lossy().contains("xtask/src/tidy"));
@@ -149,18 +165,22 @@ pub(crate) fn run() -> Result<()> {
         sources.push((path, text));
     }
     findings.extend(cycles::find(&sources));
-    reasons(&mut findings)?;
+    let read = |path| fs::read_to_string(root().join(path)).with_context(|| format!("cannot read {path}"));
+    let reasons = read("docs/dependencies.md")?;
+    for path in MANIFESTS {
+        check_reasons(path, &read(path)?, &reasons, &mut findings);
+    }
     ensure!(findings.is_empty(), "tidy found {} violations:\n{}", findings.len(), findings.join("\n"));
     println!("   {} files are tidy", files.len());
     Ok(())
 }
 
-fn rust_files(folder: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
+fn source_files(folder: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
     for entry in fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))? {
         let path = entry?.path();
-        if path.is_dir() && path.file_name().is_some_and(|name| name != "target") {
-            rust_files(&path, found)?;
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
+        if path.is_dir() && path.file_name().is_some_and(|name| name != "target" && name != "node_modules") {
+            source_files(&path, found)?;
+        } else if path.extension().is_some_and(|extension| ["rs", "js", "css"].iter().any(|it| extension == *it)) {
             found.push(path);
         }
     }
@@ -230,24 +250,20 @@ fn occurrences<'a>(code: &'a str, name: &'a str) -> impl Iterator<Item = (&'a st
         .filter(move |(before, after)| !before.ends_with(in_word) && !after.starts_with(in_word))
 }
 
-/// Checks that each dependency of the workspace has its reason in docs/dependencies.md.
-fn reasons(findings: &mut Vec<String>) -> Result<()> {
-    let manifest = fs::read_to_string(root().join("Cargo.toml")).context("cannot read Cargo.toml")?;
-    let reasons =
-        fs::read_to_string(root().join("docs/dependencies.md")).context("cannot read docs/dependencies.md")?;
+/// Checks that each dependency that a manifest declares has its reason in `reasons`.
+fn check_reasons(path: &str, manifest: &str, reasons: &str, findings: &mut Vec<String>) {
     let mut inside = false;
     for (line, text) in (1..).zip(manifest.lines()) {
         if text.starts_with('[') {
-            inside = text == "[workspace.dependencies]";
+            inside = text.ends_with("dependencies]");
         } else if inside
             && let Some((name, value)) = text.split_once(" = ")
-            && !value.contains("path = ")
+            && !(name.starts_with('#') || text.contains("workspace = true") || value.contains("path = "))
             && !reasons.contains(&format!("`{name}`"))
         {
-            findings.push(format!("Cargo.toml:{line}: {name} has no line in docs/dependencies.md"));
+            findings.push(format!("{path}:{line}: {name} has no line in docs/dependencies.md"));
         }
     }
-    Ok(())
 }
 
 #[cfg(test)]
@@ -286,6 +302,14 @@ mod tests {
         check("client-fltk/core/src/app/x.rs", "use std::thread;", 1);
         check("client-fltk/core/src/app/x.rs", "use fltk::app;", 1);
         check("client-fltk/src/bin/client-fltk/view/x.rs", "use fltk::app;", 0);
+    }
+
+    #[test]
+    fn a_declared_dependency_needs_a_reason() {
+        let manifest = "[package]\nname = 'x'\n[dependencies]\nknown = '1'\nnew = '1'\nown = { path = 'own' }\nold.workspace = true";
+        let mut findings = Vec::new();
+        check_reasons("x/Cargo.toml", manifest, "| `known` | why |", &mut findings);
+        assert_eq!(findings, ["x/Cargo.toml:5: new has no line in docs/dependencies.md"]);
     }
 
     #[test]

@@ -13,6 +13,8 @@ use rig::node::{Join, Process, Ready, log_path};
 use rig::wait::now;
 use rustix::process::Signal;
 
+use crate::web;
+
 /// Time limit from a node's start until it serves clients. A node that joins has to fetch the whole state.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -49,6 +51,11 @@ impl Node {
         }
     }
 
+    /// Address of the browser client. On loopback it needs no certificate.
+    pub(super) fn url(&self) -> String {
+        format!("http://{}", self.address)
+    }
+
     /// Whether the node has been part of a cluster before.
     pub(super) fn has_data(&self) -> bool {
         self.data_dir.join("log.db").exists()
@@ -69,11 +76,12 @@ impl Node {
             }
         };
         format!(
-            "{} --listen {} --data-dir {} --name {}",
+            "{} --listen {} --data-dir {} --name {} --web-files {}",
             quote(&self.binary),
             self.address,
             quote(&self.data_dir),
-            self.name
+            self.name,
+            quote(&web::files())
         )
     }
 
@@ -84,6 +92,7 @@ impl Node {
     pub(super) fn start(&mut self, join: Option<&Join>) -> Result<Ready> {
         let mut command = Command::new(&self.binary);
         command.args(["--listen", &self.address, "--name", &self.name]).arg("--data-dir").arg(&self.data_dir);
+        command.arg("--web-files").arg(web::files());
         // Variables from the shell must not change the cluster that this command defines.
         command.env_remove("SAMIRA_JOIN_CODE").env_remove("SAMIRA_PEERS");
         if let Some(join) = join {
@@ -132,6 +141,14 @@ impl Node {
         format!("{}\n  the whole log: {}", tail.join("\n"), path.display())
     }
 
+    /// Runs an operator's command on this node. The command prints its answer or its error itself.
+    pub(super) fn run(&self, words: &[&str]) {
+        let mut command = Command::new(&self.binary);
+        if let Err(error) = command.args(words).arg("--data-dir").arg(&self.data_dir).stdin(Stdio::null()).status() {
+            println!("cannot run {}: {error}", self.binary.display());
+        }
+    }
+
     /// Requests the status of the node.
     pub(super) fn refresh(&mut self, timeout: Duration) {
         self.status = self.pid().and_then(|_| admin::status(&self.data_dir, timeout).ok());
@@ -175,7 +192,7 @@ mod tests {
     #[test]
     fn the_command_line_can_be_pasted_into_a_shell() {
         let node = Node::new(Path::new("/t/node"), Path::new("/d/it's here"), 2, 5556);
-        let expected = r"/t/node --listen 127.0.0.1:5556 --data-dir '/d/it'\''s here/node2' --name node2";
-        assert_eq!(node.command_line(), expected);
+        let expected = r"/t/node --listen 127.0.0.1:5556 --data-dir '/d/it'\''s here/node2' --name node2 --web-files ";
+        assert_eq!(node.command_line().split_inclusive("--web-files ").next(), Some(expected));
     }
 }

@@ -1,0 +1,61 @@
+// Loads the WebAssembly module, or says why it cannot run. Old browsers must be able to parse this file.
+"use strict";
+
+(function () {
+  var WORKER = "{{base}}/worker.js";
+
+  try {
+    // Before the first paint, so that a light theme does not start dark.
+    document.documentElement.dataset.theme = localStorage.getItem("theme") || "dark";
+  } catch (denied) {
+    // The module reports storage that is denied.
+  }
+
+  function whenLoaded(action) {
+    if (document.readyState === "complete") action();
+    else window.addEventListener("load", action);
+  }
+
+  function explain(id) {
+    whenLoaded(function () {
+      document.getElementById(id).hidden = false;
+    });
+  }
+
+  // `:has()` is the newest feature in use: Chrome 105, Safari 15.4, Firefox 121.
+  if (!window.WebAssembly || !window.Worker || !window.CSS || !CSS.supports("selector(:has(a))")) {
+    return explain("unsupported");
+  }
+  if (window.trustedTypes) {
+    // Only our two workers can be started. There is no policy for HTML, so no string can become markup.
+    trustedTypes.createPolicy("default", {
+      createScriptURL: function (url) {
+        return url === WORKER || url === "/sw.js" ? url : null;
+      },
+    });
+  }
+
+  // The worker reads the profile while the page loads. If it fails, the module tries again, and has a fallback.
+  var worker;
+  try {
+    worker = new SharedWorker(WORKER, { type: "module" });
+    worker.onerror = function () {
+      worker = undefined;
+    };
+  } catch (unavailable) {
+    // As above.
+  }
+
+  Promise.all([import("{{base}}/web.js"), fetch("{{base}}/web_bg.wasm")])
+    .then(function (loaded) {
+      return loaded[0].default({ module_or_path: loaded[1] }).then(function () {
+        return new Promise(whenLoaded).then(function () {
+          loaded[0].start_page(WORKER, worker);
+        });
+      });
+    })
+    .catch(function (error) {
+      console.error(error);
+      explain(error instanceof WebAssembly.CompileError ? "unsupported" : "failed");
+    });
+})();

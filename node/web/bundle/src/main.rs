@@ -1,0 +1,144 @@
+//! `bundle WASM ASSETS OUT`: writes the files that a node serves, as a tree that mirrors their URLs.
+//!
+//! The files in [`ENTRY_POINTS`] have fixed URLs. All others go below `/v/HASH`, where the hash covers the whole build, so
+//! browsers may cache them for good. Text and WebAssembly get a `.gz` sibling. In text these placeholders are replaced:
+//!
+//! | placeholder | value |
+//! |---|---|
+//! | `{{base}}` | `/v/HASH` |
+//! | `{{built}}` | a number that orders builds: the time of the commit, in seconds since 1970 |
+//! | `{{files}}` | a JSON array of the URLs that the service worker caches: all but its own, with `/` for the page |
+
+use std::collections::BTreeMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{env, fs};
+
+use anyhow::{Context, Result, bail};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use wasm_bindgen_cli_support::Bindgen;
+
+/// Written last and in this order, because a node may be serving the directory, and they refer to the other files.
+const ENTRY_POINTS: [&str; 3] = ["manifest.webmanifest", "index.html", "sw.js"];
+
+const TEXT_EXTENSIONS: [&str; 5] = [".css", ".html", ".js", ".svg", ".webmanifest"];
+
+/// Contents by relative path.
+type Files = BTreeMap<String, Vec<u8>>;
+
+fn main() -> Result<()> {
+    let args: Vec<PathBuf> = env::args_os().skip(1).map(PathBuf::from).collect();
+    let [wasm, assets, out] = &args[..] else { bail!("usage: bundle WASM ASSETS OUT") };
+    let mut files = Files::new();
+    read_tree(&generate_bindings(wasm)?, "", &mut files)?;
+    read_tree(assets, "", &mut files)?;
+
+    let built = build_time(assets)?;
+    let mut hasher = DefaultHasher::new();
+    (&files, built).hash(&mut hasher);
+    let version = format!("v/{:016x}", hasher.finish());
+    let mut gzip_bytes = 0;
+    for (path, content) in lay_out(files, &version, built)? {
+        gzip_bytes += write_with_gzip(out, &path, &content).with_context(|| format!("cannot write {path}"))?;
+    }
+    for entry in fs::read_dir(out.join("v"))? {
+        let path = entry?.path();
+        if !path.ends_with(&version) {
+            fs::remove_dir_all(path)?;
+        }
+    }
+    println!("   {} KB with gzip in {}", gzip_bytes / 1000, out.display());
+    Ok(())
+}
+
+/// Runs wasm-bindgen, unless the module is unchanged since the last run. Returns the directory of its output.
+fn generate_bindings(wasm: &Path) -> Result<PathBuf> {
+    let (out, stamp) = (wasm.with_extension("bindings"), wasm.with_extension("stamp"));
+    let modified = |path: &Path| fs::metadata(path)?.modified();
+    let newest_input = modified(wasm).context("the module is not built")?.max(modified(&env::current_exe()?)?);
+    if !modified(&stamp).is_ok_and(|generated| generated > newest_input) {
+        if out.exists() {
+            fs::remove_dir_all(&out)?;
+        }
+        let mut bindgen = Bindgen::new();
+        bindgen.input_path(wasm).web(true)?.typescript(false).omit_default_module_path(false);
+        bindgen.demangle(false).remove_name_section(true).remove_producers_section(true).generate(&out)?;
+        fs::write(stamp, "generated")?;
+    }
+    Ok(out)
+}
+
+/// Adds the files below `directory`, whose relative path is `prefix`.
+fn read_tree(directory: &Path, prefix: &str, files: &mut Files) -> Result<()> {
+    for entry in fs::read_dir(directory).with_context(|| format!("cannot read {}", directory.display()))? {
+        let entry = entry?;
+        let (path, name) = (entry.path(), format!("{prefix}{}", entry.file_name().display()));
+        if path.is_dir() {
+            read_tree(&path, &format!("{name}/"), files)?;
+        } else {
+            files.insert(name, fs::read(path)?);
+        }
+    }
+    Ok(())
+}
+
+/// `SOURCE_DATE_EPOCH` if it is set, else the time of the commit. The clock would make the build irreproducible, and let
+/// a new build of an old release replace a newer one in browsers, so it is used only outside a repository.
+fn build_time(sources: &Path) -> Result<u64> {
+    if let Ok(given) = env::var("SOURCE_DATE_EPOCH") {
+        return given.parse().context("SOURCE_DATE_EPOCH is not a number");
+    }
+    let log = Command::new("git").args(["log", "-1", "--format=%ct"]).current_dir(sources).output();
+    let committed = log.ok().and_then(|log| String::from_utf8_lossy(&log.stdout).trim().parse().ok());
+    committed.map_or_else(|| Ok(std::time::UNIX_EPOCH.elapsed()?.as_secs()), Ok)
+}
+
+/// Moves the files to their final paths and fills in the placeholders. The result is in the order of writing.
+fn lay_out(mut files: Files, version: &str, built: u64) -> Result<Vec<(String, Vec<u8>)>> {
+    let entry_points = ENTRY_POINTS.map(|name| files.remove_entry(name).with_context(|| format!("{name} is missing")));
+    let versioned = files.into_iter().map(|(name, content)| Ok((format!("{version}/{name}"), content)));
+    let mut placed = versioned.chain(entry_points).collect::<Result<Vec<_>>>()?;
+
+    let cached = placed.iter().map(|(path, _)| path).filter(|path| *path != "sw.js");
+    let urls: Vec<_> = cached.map(|path| format!("/{}", if path == "index.html" { "" } else { path })).collect();
+    let values =
+        [("{{base}}", format!("/{version}")), ("{{built}}", built.to_string()), ("{{files}}", format!("{urls:?}"))];
+    for (path, content) in placed.iter_mut().filter(|(path, _)| is_text(path)) {
+        let text = str::from_utf8(content).with_context(|| format!("{path} is not UTF-8"))?;
+        *content =
+            values.iter().fold(text.to_owned(), |text, (placeholder, value)| text.replace(placeholder, value)).into();
+    }
+    Ok(placed)
+}
+
+fn is_text(path: &str) -> bool {
+    TEXT_EXTENSIONS.iter().any(|extension| path.ends_with(extension))
+}
+
+/// Writes a file, and its `.gz` sibling if it is compressible. Returns the bytes that a browser downloads.
+fn write_with_gzip(out: &Path, path: &str, content: &[u8]) -> Result<usize> {
+    let mut bytes = content.len();
+    if is_text(path) || path.ends_with(".wasm") {
+        let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
+        encoder.write_all(content)?;
+        let compressed = encoder.finish()?;
+        write_if_changed(&out.join(format!("{path}.gz")), &compressed)?;
+        bytes = compressed.len();
+    }
+    write_if_changed(&out.join(path), content)?;
+    Ok(bytes)
+}
+
+/// Replaces a file atomically. An unchanged one is left alone, or a server that embeds it would be rebuilt.
+fn write_if_changed(path: &Path, content: &[u8]) -> Result<()> {
+    if fs::read(path).is_ok_and(|old| old == content) {
+        return Ok(());
+    }
+    fs::create_dir_all(path.parent().context("a file has a directory")?)?;
+    let temporary = path.with_added_extension("new");
+    fs::write(&temporary, content)?;
+    Ok(fs::rename(temporary, path)?)
+}

@@ -1,0 +1,27 @@
+//! What the page needs from the browser around it. Nothing here draws.
+
+pub(crate) mod alerts;
+pub(crate) mod history;
+pub(crate) mod install;
+pub(crate) mod preferences;
+pub(crate) mod window;
+
+use js_sys::Reflect;
+use wasm_bindgen::prelude::*;
+use web_sys::{Event, EventTarget};
+
+/// Adds an event listener for the lifetime of the page.
+pub(crate) fn listen(target: &EventTarget, event: &str, listener: impl Fn(Event) + 'static) {
+    let listener = Closure::<dyn Fn(Event)>::new(listener).into_js_value();
+    _ = target.add_event_listener_with_callback(event, listener.unchecked_ref());
+}
+
+/// URL of the `link` element with this `rel`. Only `index.html` knows the directory of the build.
+pub(crate) fn asset_url(rel: &str) -> Option<String> {
+    leptos::prelude::document().query_selector(&format!("link[rel={rel}]")).ok()??.get_attribute("href")
+}
+
+/// Whether an object has a property. Browsers leave out several APIs where the connection is not secure.
+fn has(object: &JsValue, property: &str) -> bool {
+    Reflect::has(object, &property.into()).unwrap_or(false)
+}

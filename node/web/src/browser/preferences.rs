@@ -1,0 +1,31 @@
+//! Choices that belong to this browser and not to the account, in `localStorage`. Losing one is no reason for an error.
+
+use leptos::prelude::window;
+
+/// Read by `main.js` too, before the WebAssembly module has loaded.
+pub(crate) const THEME: &str = "theme";
+pub(crate) const NOTIFICATIONS: &str = "notifications";
+pub(crate) const SOUND: &str = "sound";
+pub(crate) const CERTIFICATE_NOTICE: &str = "certificate-notice";
+
+/// Value of a preference that is turned off.
+const OFF: &str = "off";
+
+pub(crate) fn get(key: &str) -> Option<String> {
+    window().local_storage().ok()??.get_item(key).ok()?
+}
+
+pub(crate) fn set(key: &str, value: &str) {
+    if let Ok(Some(storage)) = window().local_storage() {
+        _ = storage.set_item(key, value);
+    }
+}
+
+/// Reads a switch, which is on by default.
+pub(crate) fn is_on(key: &str) -> bool {
+    get(key).is_none_or(|value| value != OFF)
+}
+
+pub(crate) fn set_on(key: &str, is_on: bool) {
+    set(key, if is_on { "on" } else { OFF });
+}

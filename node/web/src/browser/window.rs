@@ -1,0 +1,127 @@
+//! The window around the page: title, theme, focus, timer, keys, clipboard and the on-screen keyboard.
+
+use std::time::Duration;
+
+use client_core::app::{App, Msg, Page, Theme};
+use js_sys::{Function, Reflect};
+use leptos::prelude::*;
+use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::{JsFuture, spawn_local};
+use web_sys::{HtmlElement, HtmlTextAreaElement, KeyboardEvent};
+
+use super::{has, listen};
+use crate::ui::Ui;
+use crate::widgets;
+
+/// Connects the window with the view model, for the lifetime of the page.
+pub(crate) fn attach(ui: Ui) {
+    let title = ui.memo(App::window_title);
+    Effect::new(move || document().set_title(&title.read()));
+    let theme = ui.memo(|app| app.settings.theme);
+    Effect::new(move || _ = apply_theme(theme.get()));
+    report_focus(ui);
+    tick(ui);
+    listen(&window(), "keydown", move |event| {
+        // Autofill fires this event without a key.
+        if let Some(event) = event.dyn_ref::<KeyboardEvent>() {
+            key(ui, event);
+        }
+    });
+    fit_visual_viewport();
+}
+
+fn root() -> Option<HtmlElement> {
+    document().document_element().map(JsCast::unchecked_into)
+}
+
+fn apply_theme(theme: Theme) -> Option<()> {
+    let root = root()?;
+    root.set_attribute("data-theme", theme.name()).ok()?;
+    // The browser's own bars take this colour.
+    let colour = window().get_computed_style(&root).ok()??.get_property_value("--surface").ok()?;
+    document().query_selector("meta[name=theme-color]").ok()??.set_attribute("content", &colour).ok()
+}
+
+/// Only a tab that is visible and focused marks messages as read.
+fn report_focus(ui: Ui) {
+    let report = move || ui.post(Msg::Focus(!document().hidden() && document().has_focus().unwrap_or(false)));
+    report();
+    listen(&window(), "focus", move |_| report());
+    listen(&window(), "blur", move |_| report());
+    listen(&document(), "visibilitychange", move |_| {
+        report();
+        // A hidden page may be discarded without another event, so its drafts are saved now.
+        if document().hidden() {
+            ui.post(Msg::Left);
+        }
+    });
+}
+
+/// After each turn, sets a timer for the next change that happens by itself.
+fn tick(ui: Ui) {
+    Effect::new(move |last: Option<Option<TimeoutHandle>>| {
+        ui.track();
+        last.flatten().inspect(|timer| timer.clear());
+        set_timeout_with_handle(move || ui.post(Msg::Tick), Duration::from_millis(ui.with(App::changes_in_ms))).ok()
+    });
+}
+
+/// Keys that work in the whole window. The desktop client's other shortcuts belong to the browser here.
+fn key(ui: Ui, event: &KeyboardEvent) {
+    let has_dialog = || document().query_selector("dialog[open]").is_ok_and(|found| found.is_some());
+    if event.default_prevented() || event.is_composing() || ui.with(App::page) != Page::Main {
+        return;
+    }
+    let msgs = match event.key().as_str() {
+        "Escape" => vec![Msg::Escape],
+        "ArrowUp" if event.alt_key() => vec![Msg::Step(-1)],
+        "ArrowDown" if event.alt_key() => vec![Msg::Step(1)],
+        "k" if event.ctrl_key() || event.meta_key() => {
+            (!widgets::is_wide()).then_some(Msg::Uncover).into_iter().chain([Msg::Find]).collect()
+        }
+        _ => return,
+    };
+    if !has_dialog() {
+        event.prevent_default();
+        msgs.into_iter().for_each(|msg| ui.post(msg));
+    }
+}
+
+/// Keeps the page above the on-screen keyboard in Safari, which ignores `interactive-widget=resizes-content`.
+fn fit_visual_viewport() {
+    let (Some(viewport), Some(root)) = (window().visual_viewport(), root()) else { return };
+    listen(&viewport.clone(), "resize", move |_| {
+        // A pinch zoom shrinks the visual viewport too.
+        let height = viewport.height() * viewport.scale();
+        if f64::from(root.client_height()) - height > 1.0 {
+            _ = HtmlElement::style(&root).set_property("--height", &format!("{height}px"));
+            window().scroll_to_with_x_and_y(0.0, 0.0);
+        } else {
+            _ = HtmlElement::style(&root).remove_property("--height");
+        }
+    });
+}
+
+/// Puts text on the clipboard. It must follow a user's gesture.
+pub(crate) fn copy(text: &str) {
+    let navigator = window().navigator();
+    if has(&navigator, "clipboard") {
+        let written = JsFuture::from(navigator.clipboard().write_text(text));
+        spawn_local(async { _ = written.await });
+    } else {
+        _ = copy_selection(text);
+    }
+}
+
+/// Copies with the old API, which is the only one over plain HTTP.
+fn copy_selection(text: &str) -> Result<(), JsValue> {
+    let area: HtmlTextAreaElement = document().create_element("textarea")?.unchecked_into();
+    area.set_class_name("sr-only");
+    area.set_value(text);
+    root().ok_or(JsValue::NULL)?.append_child(&area)?;
+    area.select();
+    let execute: Function = Reflect::get(&document(), &"execCommand".into())?.unchecked_into();
+    let copied = execute.call1(&document(), &"copy".into());
+    area.remove();
+    copied.map(drop)
+}

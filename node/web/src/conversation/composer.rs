@@ -1,0 +1,154 @@
+//! The field for writing messages, and its button.
+
+use client_core::app::sending::FIELD_BYTES_MAX;
+use client_core::app::{Cmd, Msg, Tab, composer};
+use leptos::prelude::*;
+use leptos::{ev, html};
+use web_sys::KeyboardEvent;
+use wire::limits::MESSAGE_TEXT_BYTES_MAX;
+
+use super::log::Log;
+use crate::strings;
+use crate::ui::Ui;
+use crate::widgets::{Icon, icon, is_touch};
+
+/// `keyCode` of a key that an input method has consumed.
+const KEY_CODE_IME: u32 = 229;
+
+/// Bytes of the text that decide the height of the field. They fill more lines than it ever shows.
+const MIRRORED_BYTES_MAX: usize = 4096;
+
+/// Handle to the field.
+#[derive(Clone, Copy)]
+pub(super) struct Composer {
+    ui: Ui,
+    log: Log,
+    field: NodeRef<html::Textarea>,
+    /// Conversation that the text in the field is for.
+    recipient: StoredValue<u64>,
+    /// Beginning of the text. An invisible copy of it stretches the field, because only recent browsers have
+    /// `field-sizing`.
+    mirror: RwSignal<String>,
+}
+
+impl Composer {
+    pub(super) fn new(ui: Ui, log: Log) -> Self {
+        Self { ui, log, field: NodeRef::new(), recipient: StoredValue::new(0), mirror: RwSignal::default() }
+    }
+
+    pub(super) fn view(self, is_hidden: Memo<bool>) -> AnyView {
+        let ui = self.ui;
+        ui.on_command(move |cmd| match cmd {
+            Cmd::Write { conversation, text } => {
+                self.recipient.set_value(*conversation);
+                self.set_text(text);
+                self.focus();
+            }
+            Cmd::FocusFirst if ui.with(|app| app.panel.screen().is_none() && app.tab != Tab::Settings) => self.focus(),
+            _ => {}
+        });
+        // A draft must not stay in the page after a logout.
+        let is_closed = ui.memo(|app| app.chat.is_none());
+        Effect::new(move || {
+            if is_closed.get() {
+                self.set_text("");
+            }
+        });
+        let placeholder = ui.memo(|app| app.chat.as_ref().map(|chat| composer::placeholder(app, chat.id)));
+        let is_disabled =
+            ui.memo(|app| app.chat.as_ref().is_some_and(|chat| composer::why_disabled(app, chat.id).is_some()));
+        let field = html::textarea()
+            .node_ref(self.field)
+            .attr("rows", "1")
+            .attr("dir", "auto")
+            .attr("aria-label", strings::COMPOSER)
+            .attr("placeholder", move || placeholder.get())
+            .attr("disabled", move || is_disabled.get())
+            .on(ev::input, move |_| self.handle_input())
+            .on(ev::keydown, move |event| self.handle_key(&event))
+            .on(ev::blur, move |_| ui.post(Msg::Left));
+        let send = html::button()
+            .attr("type", "button")
+            .class("send")
+            .attr("aria-label", strings::SEND_MESSAGE)
+            .attr("disabled", move || is_disabled.get())
+            // Focus stays in the field, so that a phone's keyboard stays open.
+            .on(ev::mousedown, |event| event.prevent_default())
+            .on(ev::click, move |_| self.send())
+            .child(icon(Icon::Send));
+        let field = html::div().class("composer-field").attr("data-text", move || self.mirror.get()).child(field);
+        html::div().class("composer").attr("hidden", move || is_hidden.get()).child(field).child(send).into_any()
+    }
+
+    /// Takes focus if no visible element has it.
+    pub(super) fn recover_focus(self) {
+        let focused = document().active_element();
+        if focused.is_none_or(|focused| focused.tag_name() == "BODY" || focused.client_height() == 0) {
+            self.focus();
+        }
+    }
+
+    /// Focuses the field, or the messages if the user cannot write. A phone's keyboard is not opened unasked.
+    fn focus(self) {
+        let Some(field) = self.field.try_get_untracked().flatten() else { return };
+        if !is_touch() {
+            _ = field.focus();
+        }
+        if !field.is_same_node(document().active_element().as_deref()) {
+            self.log.focus();
+        }
+    }
+
+    fn text(self) -> String {
+        self.field.get_untracked().map(|field| field.value()).unwrap_or_default()
+    }
+
+    fn set_text(self, text: &str) {
+        if let Some(field) = self.field.get_untracked() {
+            field.set_value(text);
+        }
+        self.resize_for(text);
+    }
+
+    fn resize_for(self, text: &str) {
+        self.mirror.set(text[..text.floor_char_boundary(MIRRORED_BYTES_MAX)].to_owned());
+    }
+
+    fn handle_input(self) {
+        let (conversation, text) = (self.recipient.get_value(), self.text());
+        if text.len() > FIELD_BYTES_MAX {
+            self.ui.with(|app| self.set_text(app.drafts.of(conversation)));
+            return self.ui.post(Msg::TooLong { bytes: text.len() });
+        }
+        self.resize_for(&text);
+        self.ui.post(Msg::Typed { conversation, text });
+    }
+
+    fn handle_key(self, event: &KeyboardEvent) {
+        // Safari ends the composition before it reports the Enter that confirms it, so only the key code tells.
+        if event.is_composing() || event.key_code() == KEY_CODE_IME || event.alt_key() || event.shift_key() {
+            return;
+        }
+        match event.key().as_str() {
+            // A phone's keyboard has no other way to begin a line.
+            "Enter" if !is_touch() || event.ctrl_key() || event.meta_key() => self.send(),
+            "ArrowUp" if self.text().is_empty() => self.log.focus_visible_message(),
+            "PageUp" => self.log.scroll_pages(-1.0),
+            "PageDown" => self.log.scroll_pages(1.0),
+            _ => return,
+        }
+        event.prevent_default();
+    }
+
+    fn send(self) {
+        let (conversation, text) = (self.recipient.get_value(), self.text());
+        match text.trim().len() {
+            0 => {}
+            1..=MESSAGE_TEXT_BYTES_MAX => {
+                self.set_text("");
+                self.ui.post(Msg::Send { conversation, text });
+            }
+            _ => self.ui.post(Msg::SendLong(conversation)),
+        }
+    }
+}

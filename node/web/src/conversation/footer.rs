@@ -1,0 +1,50 @@
+//! The bar below the messages. It holds the composer, which a confirmation replaces, and so does the reason why the user
+//! cannot post.
+
+use client_core::app::{Confirmation, Msg, composer, rooms};
+use leptos::html;
+use leptos::prelude::*;
+
+use super::composer::Composer;
+use crate::strings;
+use crate::ui::Ui;
+use crate::widgets::{self, Style, button};
+
+pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
+    let notice = ui.memo(composer::notice);
+    let prompt = ui.memo(|app| app.prompt.clone().filter(Confirmation::is_of_chat));
+    let read_only =
+        ui.memo(|app| Some((rooms::why_read_only(app)?, rooms::read_only_action(app).map(|(label, _)| label))));
+    let is_replaced = Memo::new(move |_| prompt.read().is_some() || read_only.read().is_some());
+    let replacement = move || match prompt.get() {
+        Some(prompt) => Some(confirmation(ui, &prompt)),
+        None => read_only.get().map(|(why, action)| reason(ui, why, action)),
+    };
+    // Focus is lost when its element is hidden or removed, as happens at each of these changes.
+    let is_selecting = ui.memo(|app| app.is_selecting());
+    Effect::watch(
+        move || (is_replaced.get(), is_selecting.get()),
+        move |_, _, _| request_animation_frame(move || field.recover_focus()),
+        false,
+    );
+    let notice = html::p().class("footer-notice").attr("role", "alert").child(move || notice.get());
+    html::div().class("footer").child([notice.into_any(), replacement.into_any(), field.view(is_replaced)]).into_any()
+}
+
+fn confirmation(ui: Ui, prompt: &Confirmation) -> AnyView {
+    let (question, verb) = prompt.texts();
+    let style = if matches!(prompt, Confirmation::Parts(_)) { Style::Primary } else { Style::Danger };
+    let confirm = NodeRef::<html::Button>::new();
+    confirm.on_load(|confirm| _ = confirm.focus());
+    let confirm = html::button().attr("type", "button").class(style.class()).node_ref(confirm);
+    let confirm = confirm.on(leptos::ev::click, move |_| ui.post(Msg::Confirm)).child(verb).into_any();
+    let cancel = button(Style::Plain, strings::CANCEL, move || ui.post(Msg::Back));
+    let bar = html::div().class("footer-bar").attr("role", "alertdialog").attr("aria-label", question.clone());
+    bar.child([widgets::text("question", question), cancel, confirm]).into_any()
+}
+
+fn reason(ui: Ui, why: &'static str, action: Option<&'static str>) -> AnyView {
+    let pressed = move || ui.with(rooms::read_only_action).into_iter().for_each(|(_, msg)| ui.post(msg));
+    let action = action.map(|label| button(Style::Plain, label, pressed));
+    html::div().class("footer-bar").child(widgets::text("reason", why)).child(action).into_any()
+}

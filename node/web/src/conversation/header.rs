@@ -1,0 +1,55 @@
+//! The bar above the messages: the conversation's name and menu, or the actions on the selected messages.
+
+use client_core::app::panel::{Input, Screen};
+use client_core::app::{App, Avatar, Msg, conversations, rooms, timeline};
+use leptos::html;
+use leptos::prelude::*;
+
+use crate::strings;
+use crate::ui::Ui;
+use crate::widgets::{self, Icon, icon_button, menu};
+
+pub(super) fn view(ui: Ui) -> AnyView {
+    let is_selecting = ui.memo(App::is_selecting);
+    html::div().class("header").child(move || if is_selecting.get() { selection(ui) } else { normal(ui) }).into_any()
+}
+
+fn normal(ui: Ui) -> AnyView {
+    let identity = ui.memo(|app| {
+        let id = app.chat.as_ref()?.id;
+        Some((Avatar::of_conversation(app, id), app.model.title(id), timeline::subtitle(app, id)))
+    });
+    let identity = move || {
+        identity.get().map(|(avatar, title, subtitle)| {
+            let title = html::h2().child(widgets::name(&title, avatar.is_bot()));
+            let titles = html::div().class("titles").child(title).child(widgets::text("subtitle", subtitle));
+            [widgets::avatar(&avatar), titles.into_any()]
+        })
+    };
+    let is_member = ui.memo(|app| rooms::open(app).is_some());
+    let toggle_members = move |_| {
+        let is_shown = ui.with(|app| matches!(app.panel.screen(), Some(Screen::Members)));
+        ui.post(Msg::Panel(if is_shown { Input::Close } else { Input::Show(Screen::Members) }));
+    };
+    let members = move || is_member.get().then(|| icon_button(Icon::People, strings::MEMBERS, toggle_members));
+    let more = icon_button(Icon::More, strings::CONVERSATION_MENU, move |event| {
+        let actions = ui.with(conversations::actions).into_iter();
+        menu::open(ui, menu::below(&event), actions.map(|action| (action.label.to_owned(), action.msg)).collect());
+    });
+    let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Msg::Uncover));
+    [back, identity.into_any(), members.into_any(), more].into_any()
+}
+
+fn selection(ui: Ui) -> AnyView {
+    let title = ui.memo(|app| app.chat.as_ref().map(timeline::selection_title));
+    let has_some = ui.memo(|app| app.chat.as_ref().is_some_and(|chat| !chat.selected.is_empty()));
+    let actions = move || {
+        has_some.get().then(|| {
+            let copy = icon_button(Icon::Copy, strings::COPY_TEXT, move |_| ui.post(Msg::CopySelected));
+            [copy, icon_button(Icon::Trash, strings::DELETE_SELECTED_ITEM, move |_| ui.post(Msg::DeleteSelected))]
+        })
+    };
+    let end = icon_button(Icon::Close, strings::END_SELECTION, move |_| ui.post(Msg::Back));
+    let titles = html::div().class("titles").child(html::h2().child(move || title.get()));
+    [end, titles.into_any(), actions.into_any()].into_any()
+}

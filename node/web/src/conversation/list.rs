@@ -1,0 +1,88 @@
+//! The rows that are in the DOM.
+
+use std::collections::BTreeMap;
+use std::mem;
+use std::ops::Range;
+
+use client_core::app::chat::RowId;
+use leptos::prelude::*;
+use wasm_bindgen::JsCast;
+use web_sys::{DomRect, Element, FocusOptions, HtmlElement, Node};
+
+use super::row::Row;
+
+/// Row with its element.
+pub(super) struct Entry {
+    row: Row,
+    pub(super) element: HtmlElement,
+}
+
+impl Entry {
+    fn build(row: Row) -> Option<Self> {
+        // A row is static, so Leptos's state for updating it is not needed.
+        let element = row.view().build().elements().pop()?.unchecked_into();
+        Some(Self { row, element })
+    }
+
+    pub(super) fn id(&self) -> RowId {
+        self.row.id
+    }
+
+    pub(super) fn rect(&self) -> DomRect {
+        self.element.get_bounding_client_rect()
+    }
+}
+
+/// Consecutive rows, from top to bottom.
+#[derive(Default)]
+pub(super) struct List {
+    pub(super) entries: Vec<Entry>,
+}
+
+impl List {
+    /// Makes `rows` the children of `parent`. Unchanged rows keep their elements, and with them any selected text. Focus
+    /// moves to the new element of a changed row, or to `fallback` if the row is gone.
+    pub(super) fn update(&mut self, parent: &Element, rows: Vec<Row>, fallback: &HtmlElement) {
+        let focused = document().active_element();
+        let focused_row = focused.as_ref().and_then(|focused| self.containing(focused)).map(Entry::id);
+        let mut old: BTreeMap<_, _> = mem::take(&mut self.entries).into_iter().map(|one| (one.id(), one)).collect();
+        for row in rows.into_iter().rev() {
+            if old.get(&row.id).is_some_and(|entry| entry.row == row) {
+                self.entries.extend(old.remove(&row.id));
+            } else if let Some(entry) = Entry::build(row) {
+                _ = parent.insert_before(&entry.element, self.entries.last().map(|next| next.element.as_ref()));
+                self.entries.push(entry);
+            }
+        }
+        self.entries.reverse();
+        old.values().for_each(|entry| entry.element.remove());
+        if let Some(id) = focused_row.filter(|id| old.contains_key(id)) {
+            focus_in_place(self.find(id).map_or(fallback, |entry| &entry.element));
+        }
+    }
+
+    pub(super) fn ids(&self) -> impl DoubleEndedIterator<Item = RowId> {
+        self.entries.iter().map(Entry::id)
+    }
+
+    pub(super) fn find(&self, id: RowId) -> Option<&Entry> {
+        self.entries.iter().find(|entry| entry.id() == id)
+    }
+
+    pub(super) fn containing(&self, node: &Node) -> Option<&Entry> {
+        self.entries.iter().find(|entry| entry.element.contains(Some(node)))
+    }
+
+    /// Indices of the entries that are at least partly inside `viewport`.
+    pub(super) fn visible(&self, viewport: &DomRect) -> Range<usize> {
+        let start = self.entries.partition_point(|entry| entry.rect().bottom() <= viewport.top());
+        start..start + self.entries[start..].partition_point(|entry| entry.rect().top() < viewport.bottom())
+    }
+}
+
+/// Focuses an element without scrolling to it.
+pub(super) fn focus_in_place(element: &HtmlElement) {
+    let options = FocusOptions::new();
+    options.set_prevent_scroll(true);
+    _ = element.focus_with_options(&options);
+}

@@ -1,0 +1,289 @@
+//! The scrolling log of messages, the buttons that float over it, and its input by mouse, touch and keyboard.
+
+use std::mem;
+
+use client_core::app::chat::RowId;
+use client_core::app::{App, Cmd, Msg, blocks, timeline};
+use leptos::prelude::*;
+use leptos::{ev, html};
+use wasm_bindgen::JsCast;
+use wasm_bindgen::closure::Closure;
+use web_sys::{Element, Event, HtmlElement, KeyboardEvent, MouseEvent, ResizeObserver};
+use web_sys::{ScrollIntoViewOptions, ScrollLogicalPosition};
+
+use super::list::{Entry, focus_in_place};
+use super::row::{OPEN_MENU, SHOW_NEWEST, SHOW_NEXT};
+use super::scroller::{Anchor, Scroller};
+use crate::strings;
+use crate::ui::Ui;
+use crate::widgets::{self, Icon, icon_button, is_touch, menu};
+
+/// Share of the viewport that Page Up and Page Down scroll.
+const PAGE_SHARE: f64 = 0.875;
+
+/// Handle to the log.
+#[derive(Clone, Copy)]
+pub(super) struct Log {
+    ui: Ui,
+    /// `None` until the elements exist.
+    scroller: StoredValue<Option<Scroller>, LocalStorage>,
+    is_frame_requested: StoredValue<bool>,
+    offers: RwSignal<Offers>,
+}
+
+/// Which of the floating buttons are shown.
+#[derive(Clone, Copy, PartialEq, Default)]
+struct Offers {
+    newest: bool,
+    first_new: bool,
+}
+
+/// Calls a function whenever the size of an element changes, until it is dropped.
+struct SizeWatch {
+    observer: ResizeObserver,
+    _callback: Closure<dyn Fn()>,
+}
+
+impl SizeWatch {
+    fn new(element: &Element, resized: impl Fn() + 'static) -> Option<Self> {
+        let callback = Closure::<dyn Fn()>::new(resized);
+        let observer = ResizeObserver::new(callback.as_ref().unchecked_ref()).ok()?;
+        observer.observe(element);
+        Some(Self { observer, _callback: callback })
+    }
+}
+
+impl Drop for SizeWatch {
+    fn drop(&mut self) {
+        self.observer.disconnect();
+    }
+}
+
+impl Log {
+    pub(super) fn new(ui: Ui) -> Self {
+        let (scroller, is_frame_requested) = (StoredValue::new_local(None), StoredValue::new(false));
+        Self { ui, scroller, is_frame_requested, offers: RwSignal::default() }
+    }
+
+    pub(super) fn view(self) -> AnyView {
+        let ui = self.ui;
+        let (viewport, content) = (NodeRef::<html::Div>::new(), NodeRef::<html::Div>::new());
+        // The effect's value keeps the observer for as long as the view lives.
+        Effect::new(move |_| {
+            let (viewport, content): (HtmlElement, HtmlElement) = (viewport.get()?.into(), content.get()?.into());
+            self.scroller.set_value(Some(Scroller::new(viewport.clone(), content)));
+            SizeWatch::new(&viewport, move || self.sync(true))
+        });
+        Effect::new(move |_| {
+            ui.track();
+            self.sync(true);
+        });
+        ui.on_command(move |cmd| match cmd {
+            Cmd::ShowNewest => self.jump(Anchor::Newest),
+            Cmd::ShowChat | Cmd::ShowNew => self.jump(ui.with(Anchor::first_new)),
+            _ => {}
+        });
+        let is_selecting = ui.memo(App::is_selecting);
+        let log = html::div()
+            .node_ref(viewport)
+            .class(move || if is_selecting.get() { "log selecting" } else { "log" })
+            .attr("role", "log")
+            .attr("aria-live", "off")
+            .attr("aria-label", strings::MESSAGE_LOG)
+            .attr("tabindex", "0")
+            .on(ev::scroll, move |_| self.request_frame())
+            .on(ev::click, move |event| self.handle_click(&event))
+            .on(ev::contextmenu, move |event| self.handle_context_menu(&event))
+            .on(ev::keydown, move |event| self.handle_key(&event))
+            .child(html::div().node_ref(content).class("entries"));
+        html::div().class("timeline").child(log).child(self.overlays()).into_any()
+    }
+
+    /// What floats over the messages, so that they do not move when it appears.
+    fn overlays(self) -> AnyView {
+        let ui = self.ui;
+        let why_empty = ui.memo(|app| {
+            let chat = app.chat.as_ref().filter(|chat| chat.last(&app.model).is_none())?;
+            Some(timeline::why_empty(app, chat.id))
+        });
+        let typing = ui.memo(|app| app.typing(app.chat.as_ref()?.id));
+        let unread = ui.memo(|app| {
+            let id = app.chat.as_ref()?.id;
+            (app.model.unread(id) > 0).then(|| app.model.unread_label(id))
+        });
+        let offers = Memo::new(move |_| self.offers.get());
+        let jump = move |class: &'static str, label, msg: fn() -> Msg| {
+            html::div().class(class).child(icon_button(Icon::Down, label, move |_| ui.post(msg())))
+        };
+        let newest = move || {
+            let badge = move || unread.get().map(|count| widgets::text("badge", count));
+            offers.get().newest.then(|| jump("jump", strings::JUMP_TO_NEWEST, || Msg::Newest).child(badge))
+        };
+        let first_new =
+            move || offers.get().first_new.then(|| jump("jump up", strings::JUMP_TO_FIRST_NEW, || Msg::FirstNew));
+        let why_empty = move || why_empty.get().map(|why| widgets::text("no-messages", why));
+        let typing = move || typing.get().map(|who| widgets::text("typing", who));
+        [why_empty.into_any(), typing.into_any(), first_new.into_any(), newest.into_any()].into_any()
+    }
+
+    /// Runs `act` on the scroller. `None`: the view is not mounted.
+    fn with<T>(self, act: impl FnOnce(&mut Scroller, &App) -> T) -> Option<T> {
+        let act =
+            |scroller: &mut Option<Scroller>| scroller.as_mut().map(|scroller| self.ui.with(|app| act(scroller, app)));
+        self.scroller.try_update_value(act).flatten()
+    }
+
+    fn sync(self, has_changed: bool) {
+        self.with(|scroller, app| {
+            let has_moved = scroller.sync(app, has_changed);
+            scroller.poll_inputs(app).into_iter().for_each(|msg| self.ui.post(msg));
+            self.offers.set(Offers { newest: scroller.is_in_history(), first_new: scroller.is_new_above(app) });
+            if has_changed || has_moved {
+                self.request_frame();
+            }
+        });
+    }
+
+    /// Syncs before the next paint, once however often it is called.
+    fn request_frame(self) {
+        if self.is_frame_requested.try_update_value(|is_requested| mem::replace(is_requested, true)) == Some(false) {
+            request_animation_frame(move || {
+                self.is_frame_requested.try_set_value(false);
+                self.sync(false);
+            });
+        }
+    }
+
+    fn jump(self, anchor: Anchor) {
+        self.with(|scroller, _| scroller.jump(anchor));
+        self.sync(false);
+    }
+
+    pub(super) fn focus(self) {
+        self.with(|scroller, _| focus_in_place(&scroller.viewport));
+    }
+
+    /// Focuses the last message in view.
+    pub(super) fn focus_visible_message(self) {
+        self.with(|scroller, _| scroller.list.entries[scroller.visible()].last().map(reveal));
+    }
+
+    pub(super) fn scroll_pages(self, pages: f64) {
+        self.with(|Scroller { viewport, .. }, _| {
+            viewport.scroll_by_with_x_and_y(0.0, (pages * PAGE_SHARE * f64::from(viewport.client_height())).round());
+        });
+    }
+
+    /// Target of an event, and the row that contains it.
+    fn target(self, event: &Event) -> Option<(Element, RowId)> {
+        let target: Element = event.target()?.dyn_into().ok()?;
+        let id = self.with(|scroller, _| scroller.list.containing(&target).map(Entry::id))??;
+        Some((target, id))
+    }
+
+    fn open_menu(self, id: RowId, at: (f64, f64)) {
+        menu::open(self.ui, at, self.ui.with(|app| timeline::actions(app, id)));
+    }
+
+    fn handle_click(self, event: &MouseEvent) {
+        let Some((target, id)) = self.target(event) else { return };
+        let ui = self.ui;
+        let button = closest(&target, "[data-action]");
+        let is_on_bubble = closest(&target, ".bubble").is_some() && closest(&target, "a").is_none();
+        let is_refused = ui.with(|app| app.shown(id).is_some_and(|content| content.is_refused()));
+        match (button.as_ref().and_then(|button| button.get_attribute("data-action")).as_deref(), id) {
+            (Some(SHOW_NEXT), _) => {
+                self.with(Scroller::hold);
+                ui.post(Msg::Next);
+            }
+            (Some(SHOW_NEWEST), _) => ui.post(Msg::Newest),
+            (Some(OPEN_MENU), _) => self.open_menu(id, bottom_left(&button.unwrap_or(target))),
+            (_, RowId::Message(number)) if ui.with(App::is_selecting) => {
+                event.prevent_default();
+                ui.post(Msg::Toggle(number));
+            }
+            _ if let Some(expand) = ui.with(|app| blocks::expand(app, id)) => ui.post(expand),
+            // A tap is the one gesture that all phones report: iOS has no event for a long press.
+            _ if is_on_bubble && (is_touch() || is_refused) => self.open_menu(id, pointer(event)),
+            _ => {}
+        }
+    }
+
+    fn handle_context_menu(self, event: &MouseEvent) {
+        let Some((target, id)) = self.target(event) else { return };
+        let has_selected_text = window().get_selection().ok().flatten().is_some_and(|text| !text.is_collapsed());
+        // The browser's own menu is better for links and for parts of a text.
+        if closest(&target, "a").is_none() && !has_selected_text {
+            event.prevent_default();
+            self.open_menu(id, pointer(event));
+        }
+    }
+
+    fn handle_key(self, event: &KeyboardEvent) {
+        if event.alt_key() {
+            return;
+        }
+        let (ui, target) = (self.ui, self.target(event));
+        let id = target.as_ref().map(|&(_, id)| id);
+        // Links and buttons handle Enter and Space themselves.
+        let row = target.filter(|(target, _)| closest(target, "a, button").is_none());
+        let is_command = event.ctrl_key() || event.meta_key();
+        match (event.key().as_str(), row) {
+            ("ArrowUp" | "ArrowDown", _) if event.shift_key() => {
+                self.scroll_pages(if event.key() == "ArrowUp" { -0.1 } else { 0.1 });
+            }
+            ("ArrowUp", _) => self.step(id, -1),
+            ("ArrowDown", _) => self.step(id, 1),
+            ("Home", _) => self.jump(Anchor::Number(1)),
+            ("End", _) => ui.post(Msg::Newest),
+            ("Delete" | "Backspace", _) if ui.with(App::is_selecting) => ui.post(Msg::DeleteSelected),
+            ("Delete" | "Backspace", Some((_, RowId::Message(number)))) => ui.post(Msg::DeleteOne(number)),
+            (" ", Some((_, RowId::Message(number)))) => ui.post(Msg::Toggle(number)),
+            ("Enter" | "ContextMenu", Some((row, id))) => {
+                self.open_menu(id, bottom_left(&row.query_selector(".bubble").ok().flatten().unwrap_or(row)));
+            }
+            ("c", _) if is_command && let Some(copy) = self.copy(id) => ui.post(copy),
+            _ => return,
+        }
+        event.prevent_default();
+    }
+
+    /// Input that copies the selected messages or the focused one; `None` if the browser has selected text to copy.
+    fn copy(self, focused: Option<RowId>) -> Option<Msg> {
+        self.ui.with(|app| match window().get_selection().ok().flatten() {
+            _ if app.is_selecting() => Some(Msg::CopySelected),
+            Some(text) if !text.is_collapsed() => None,
+            _ => app.shown(focused?)?.text().map(Msg::Copy),
+        })
+    }
+
+    /// Moves focus by `rows` from the row `from`.
+    fn step(self, from: Option<RowId>, rows: isize) {
+        let Some(from) = from else { return self.focus_visible_message() };
+        self.with(|Scroller { list, .. }, _| {
+            let at = list.ids().position(|id| id == from)?;
+            list.entries.get(at.checked_add_signed(rows)?).map(reveal)
+        });
+    }
+}
+
+/// Focuses a row, and scrolls no more than it takes to show it.
+fn reveal(entry: &Entry) {
+    focus_in_place(&entry.element);
+    let options = ScrollIntoViewOptions::new();
+    options.set_block(ScrollLogicalPosition::Nearest);
+    entry.element.scroll_into_view_with_scroll_into_view_options(&options);
+}
+
+fn closest(element: &Element, selector: &str) -> Option<Element> {
+    element.closest(selector).ok().flatten()
+}
+
+fn bottom_left(element: &Element) -> (f64, f64) {
+    let rect = element.get_bounding_client_rect();
+    (rect.left(), rect.bottom())
+}
+
+fn pointer(event: &MouseEvent) -> (f64, f64) {
+    (event.client_x().into(), event.client_y().into())
+}

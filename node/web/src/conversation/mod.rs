@@ -1,0 +1,44 @@
+//! The open conversation: header, messages and composer. Its styles are in `conversation.css`.
+//!
+//! [`header`] and [`footer`] are ordinary reactive views. The messages are not, because the scroll position has to be
+//! measured right before the DOM changes and restored right after: [`row`] describes and builds one row, [`list`] keeps
+//! rows in the DOM, [`scroller`] decides which ones and where, and [`log`] connects that to the mouse, touch and keys.
+
+mod composer;
+mod footer;
+mod header;
+mod list;
+mod log;
+mod row;
+mod scroller;
+
+use leptos::html;
+use leptos::prelude::*;
+
+use crate::strings;
+use crate::ui::Ui;
+use composer::Composer;
+use log::Log;
+
+/// View of whichever conversation is open. It stays mounted, and may be hidden with `display: none`.
+pub(crate) fn view(ui: Ui) -> AnyView {
+    let log = Log::new(ui);
+    let parts = [header::view(ui), log.view(), footer::view(ui, Composer::new(ui, log)), announcer(ui)];
+    html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION).child(parts).into_any()
+}
+
+/// Live region that reads out each message that arrives. The log itself is silent, or it would read out history too.
+fn announcer(ui: Ui) -> AnyView {
+    let newest = ui.memo(|app| {
+        let id = app.chat.as_ref()?.id;
+        Some((id, app.model.conversations.get(&id)?.newest().map_or(0, |message| message.number)))
+    });
+    let (announcement, announce) = signal(None);
+    Effect::new(move |before: Option<Option<(u64, u64)>>| {
+        let now = newest.get();
+        let has_arrived = before.flatten().zip(now).is_some_and(|(before, now)| before.0 == now.0 && before.1 < now.1);
+        announce.set(ui.with(|app| app.newest_message().filter(|_| has_arrived)));
+        now
+    });
+    html::div().class("sr-only").attr("aria-live", "polite").child(move || announcement.get()).into_any()
+}

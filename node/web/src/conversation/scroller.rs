@@ -1,0 +1,284 @@
+//! Which rows are in the DOM, and where the viewport is among them.
+//!
+//! The scroll position is kept as an [`Anchor`], which is measured before each change of the DOM and restored after it.
+//! Safari before version 27 has no `overflow-anchor`, which would do the same.
+//!
+//! The viewport is a `column-reverse` flex box, so the browser measures its scroll offset from the bottom. Inserting
+//! history above therefore needs no correction at all, which matters because setting the offset ends a fling on iOS.
+//! For the same reason rows are removed rarely, many at a time.
+
+use std::ops::Range;
+
+use client_core::app::chat::{PAGE, RowId};
+use client_core::app::{App, Chat, Msg};
+use client_core::model::LinkState;
+use web_sys::HtmlElement;
+
+use super::list::{Entry, List};
+use super::row;
+
+/// Rows in the DOM at which those far from the viewport are removed.
+const ROWS_MAX: usize = 200;
+
+/// Rows that are wanted beyond each edge of the viewport. A gap among them is fetched before it comes into view.
+const MARGIN_ROWS: usize = 40;
+
+/// Rows that are added to one side in a frame. At 60 frames a second that is faster than any fling.
+const STEP_ROWS: usize = 8;
+
+/// Distance from the end within which the view follows new messages, in CSS pixels.
+const END_PX: f64 = 8.0;
+
+/// Space above a message that the view has jumped to, in CSS pixels. It shows what came before.
+const CONTEXT_PX: f64 = 72.0;
+
+/// Position of the viewport.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum Anchor {
+    /// The last row is visible, whatever comes.
+    Newest,
+    /// The bottom of this row is so many CSS pixels above the bottom of the viewport.
+    Row(RowId, f64),
+    /// The message of that number is near the top, or whatever is in its place. It may have to be fetched first.
+    Number(u64),
+}
+
+impl Anchor {
+    /// Position at the first new message, or at the newest if there is none or it cannot be fetched.
+    pub(super) fn first_new(app: &App) -> Self {
+        let is_online = app.model.link.state == LinkState::Online;
+        let reachable =
+            |chat: &Chat| chat.new_from.filter(|&new| is_online || chat.needed_for(&app.model, new).is_none());
+        app.chat.as_ref().and_then(reachable).map_or(Self::Newest, Self::Number)
+    }
+}
+
+/// State of the scrolling element.
+pub(super) struct Scroller {
+    pub(super) viewport: HtmlElement,
+    /// Only child of the viewport, and parent of the rows.
+    content: HtmlElement,
+    pub(super) list: List,
+    conversation: Option<u64>,
+    anchor: Anchor,
+    /// Size of the viewport when the anchor was last applied; `None` if it has yet to be. While the size is the same,
+    /// only the user can have moved the rows.
+    applied_at: Option<(i32, i32)>,
+    /// True if the last row in the DOM is the conversation's last, and no placeholder for more messages.
+    has_end: bool,
+    /// Number in the last [`Msg::Seen`].
+    seen: u64,
+    /// Range in the last [`Msg::Viewing`], and the number of messages in memory then.
+    viewing: (u64, u64, usize),
+}
+
+impl Scroller {
+    pub(super) fn new(viewport: HtmlElement, content: HtmlElement) -> Self {
+        Self {
+            viewport,
+            content,
+            list: List::default(),
+            conversation: None,
+            anchor: Anchor::Newest,
+            applied_at: None,
+            has_end: false,
+            seen: 0,
+            viewing: (0, 0, 0),
+        }
+    }
+
+    /// Sets the position for the next [`Scroller::sync`].
+    pub(super) fn jump(&mut self, anchor: Anchor) {
+        (self.anchor, self.applied_at) = (anchor, None);
+    }
+
+    /// Stops following new messages, so that those of a backlog appear below what is visible now.
+    pub(super) fn hold(&mut self, app: &App) {
+        self.jump(self.visible_anchor(app));
+    }
+
+    /// Updates the rows and keeps the position. `has_changed`: the view model may have changed since the last call.
+    /// Returns whether rows were added or removed, after which more may be due.
+    pub(super) fn sync(&mut self, app: &App, has_changed: bool) -> bool {
+        let conversation = app.chat.as_ref().map(|chat| chat.id);
+        if self.conversation != conversation {
+            self.list.update(&self.content, Vec::new(), &self.viewport);
+            *self = Self { conversation, ..Self::new(self.viewport.clone(), self.content.clone()) };
+            self.jump(Anchor::first_new(app));
+        }
+        let Some(chat) = &app.chat else { return false };
+        let size = (self.viewport.client_width(), self.viewport.client_height());
+        if size.1 == 0 {
+            // A hidden element cannot be measured, and may lose its scroll offset.
+            self.applied_at = None;
+            return false;
+        }
+        if self.applied_at == Some(size) {
+            let follows = self.distance_to_end() < END_PX && (self.has_end || self.anchor == Anchor::Newest);
+            self.anchor = if follows { Anchor::Newest } else { self.visible_anchor(app) };
+        }
+        // A frame can see many changes, so these add only the rows without which the anchor might not be reachable.
+        let ids = self.wanted_rows(app, chat, if has_changed { STEP_ROWS } else { MARGIN_ROWS });
+        let has_moved = !self.list.ids().eq(ids.iter().copied());
+        if has_changed || has_moved {
+            self.list.update(&self.content, row::describe(app, chat, &ids), &self.viewport);
+            let last = chat.last(&app.model);
+            self.has_end = ids.last() == last.as_ref() && !last.is_some_and(is_placeholder);
+        }
+        if self.missing_target(app, chat).is_none() {
+            self.apply_anchor(app, chat);
+            self.applied_at = Some(size);
+        }
+        has_moved
+    }
+
+    /// Indices of the rows in view.
+    pub(super) fn visible(&self) -> Range<usize> {
+        self.list.visible(&self.viewport.get_bounding_client_rect())
+    }
+
+    /// Whether there is more below the viewport than a last line or two.
+    pub(super) fn is_in_history(&self) -> bool {
+        self.anchor != Anchor::Newest && (!self.has_end || self.distance_to_end() > CONTEXT_PX)
+    }
+
+    /// Whether the first new message is above everything visible.
+    pub(super) fn is_new_above(&self, app: &App) -> bool {
+        let first = self.list.entries[self.visible()].iter().find_map(|entry| entry.id().number());
+        app.chat.as_ref().and_then(|chat| chat.new_from).zip(first).is_some_and(|(new, first)| new < first)
+    }
+
+    fn distance_to_end(&self) -> f64 {
+        self.content.get_bounding_client_rect().bottom() - self.viewport.get_bounding_client_rect().bottom()
+    }
+
+    /// Anchors the first visible row that still exists, or else the nearest one.
+    fn visible_anchor(&self, app: &App) -> Anchor {
+        let (above, rest) = self.list.entries.split_at(self.visible().start);
+        let stays = |entry: &&Entry| !is_placeholder(entry.id()) && app.shown(entry.id()).is_some();
+        match rest.iter().chain(above.iter().rev()).find(stays) {
+            Some(entry) => {
+                Anchor::Row(entry.id(), self.viewport.get_bounding_client_rect().bottom() - entry.rect().bottom())
+            }
+            None => match rest.first().map(Entry::id) {
+                Some(RowId::Message(number)) => Anchor::Number(number),
+                Some(RowId::Gap { after, .. } | RowId::Backlog { after, .. }) => Anchor::Number(after + 1),
+                Some(RowId::Outgoing(_)) | None => Anchor::Newest,
+            },
+        }
+    }
+
+    /// Bound for the fetch of the message that the view jumps to; `None` if there is nothing to wait for.
+    fn missing_target(&self, app: &App, chat: &Chat) -> Option<u64> {
+        match self.anchor {
+            Anchor::Number(number) if !chat.history_unavailable => chat.needed_for(&app.model, number),
+            _ => None,
+        }
+    }
+
+    /// Row that the anchor refers to; `None` in an empty conversation.
+    fn anchor_row(&self, app: &App, chat: &Chat) -> Option<RowId> {
+        let row = match self.anchor {
+            Anchor::Newest => None,
+            Anchor::Row(id, _) if app.shown(id).is_some() => Some(id),
+            // It was deleted or stored while the conversation was hidden.
+            Anchor::Row(id, _) => id.number().and_then(|number| chat.at(&app.model, number)),
+            Anchor::Number(number) => chat.at(&app.model, number),
+        };
+        row.or_else(|| chat.last(&app.model))
+    }
+
+    /// Rows that belong into the DOM: those that are there, more where the viewport is within `margin` rows of an end,
+    /// and fewer if they have become too many.
+    fn wanted_rows(&self, app: &App, chat: &Chat, margin: usize) -> Vec<RowId> {
+        let Some(middle) = self.anchor_row(app, chat) else { return Vec::new() };
+        let (visible, count) = (self.visible(), self.list.entries.len());
+        let step_if_near = |distance: usize| if distance < margin { STEP_ROWS } else { 0 };
+        let (above, below) = match (self.anchor, self.list.ids().position(|id| id == middle)) {
+            _ if self.missing_target(app, chat).is_some() => (0, 0),
+            (Anchor::Newest, _) => (visible.len() + MARGIN_ROWS, 0),
+            (Anchor::Row(..), Some(at)) => {
+                let (above, below) =
+                    (at + step_if_near(visible.start), count - 1 - at + step_if_near(count - visible.end));
+                let kept = MARGIN_ROWS + STEP_ROWS;
+                if above + below < ROWS_MAX {
+                    (above, below)
+                } else {
+                    (above.min(kept), below.min(visible.len() + kept))
+                }
+            }
+            (Anchor::Row(..) | Anchor::Number(_), _) => (STEP_ROWS, MARGIN_ROWS),
+        };
+        chat.around(&app.model, middle, above, below)
+    }
+
+    fn apply_anchor(&mut self, app: &App, chat: &Chat) {
+        let viewport = self.viewport.get_bounding_client_rect();
+        let rect = self.anchor_row(app, chat).and_then(|id| self.list.find(id)).map(Entry::rect);
+        let drift = match (self.anchor, rect) {
+            (Anchor::Row(_, height), Some(rect)) => rect.bottom() + height - viewport.bottom(),
+            (Anchor::Number(_), Some(rect)) => rect.top() - CONTEXT_PX - viewport.top(),
+            // The first pixels of a scroll away from the end are not undone.
+            (Anchor::Newest, _) if self.applied_at.is_some() => 0.0,
+            (Anchor::Newest, _) | (_, None) => self.distance_to_end(),
+        };
+        if drift != 0.0 {
+            self.viewport.scroll_by_with_x_and_y(0.0, drift);
+        }
+        if self.has_end && self.distance_to_end() < END_PX {
+            self.anchor = Anchor::Newest;
+        } else if let Anchor::Number(_) = self.anchor {
+            self.anchor = self.visible_anchor(app);
+        }
+    }
+
+    /// Returns reports of what is in view, and a request for missing messages near it. None is repeated, because each
+    /// leads to another turn.
+    pub(super) fn poll_inputs(&mut self, app: &App) -> Vec<Msg> {
+        let Some(chat) = app.chat.as_ref().filter(|_| self.viewport.client_height() > 0) else { return Vec::new() };
+        let Some(found) = app.model.conversations.get(&chat.id) else { return Vec::new() };
+        let mut inputs = Vec::new();
+        let numbers = || self.list.ids().filter_map(RowId::number);
+        // A page that is evicted between its messages and its answer would count as loaded.
+        if let (Some(first), Some(last), None) = (numbers().next(), numbers().next_back(), chat.fetching_before)
+            && self.viewing != (first, last, found.messages.len())
+        {
+            self.viewing = (first, last, found.messages.len());
+            inputs.push(Msg::Viewing { first, last });
+        }
+        let seen = self.newest_seen().unwrap_or(0).min(found.readable());
+        if app.has_focus && seen > self.seen.max(found.read(app.model.me())) {
+            self.seen = seen;
+            inputs.push(Msg::Seen(seen));
+        }
+        if chat.can_fetch() {
+            inputs
+                .extend(self.missing_target(app, chat).or_else(|| self.gap_bound()).map(|before| Msg::Need { before }));
+        }
+        inputs
+    }
+
+    /// Number of the last message whose end is visible, or that fills the viewport from the top on.
+    fn newest_seen(&self) -> Option<u64> {
+        let viewport = self.viewport.get_bounding_client_rect();
+        let is_seen =
+            |entry: &&Entry| entry.rect().bottom() <= viewport.bottom() || entry.rect().top() <= viewport.top();
+        self.list.entries[self.visible()].iter().rev().filter(is_seen).find_map(|entry| entry.id().number())
+    }
+
+    /// Bound for the fetch that fills the side of a gap that faces the viewport; `None` if no gap is in the DOM.
+    fn gap_bound(&self) -> Option<u64> {
+        self.list.ids().rev().find_map(|id| match (id, self.anchor) {
+            (RowId::Gap { after, before }, Anchor::Row(RowId::Message(number), _)) if number <= after => {
+                Some(before.min(after + 1 + PAGE))
+            }
+            (RowId::Gap { before, .. }, _) => Some(before),
+            _ => None,
+        })
+    }
+}
+
+/// Whether a row stands for messages that are missing.
+fn is_placeholder(id: RowId) -> bool {
+    matches!(id, RowId::Gap { .. } | RowId::Backlog { .. })
+}

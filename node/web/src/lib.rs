@@ -1,0 +1,44 @@
+//! The browser client's page, on the view model that it shares with the desktop client ([`client_core::app`]).
+//!
+//! The same WebAssembly module runs the engine in a worker ([`web_worker`]). `assets/main.js` loads it and calls
+//! [`start_page`]. Views use Leptos's builder API, because the `view!` macro needs `innerHTML`, which the CSP forbids.
+//! So user text reaches the DOM only as text nodes and attribute values.
+//!
+//! Reading order:
+//!
+//! * [`ui`]: the handle through which views read the view model and post inputs.
+//! * [`session`]: connects that to the worker.
+//! * [`shell`]: the frame, with [`login`], [`sidebar`], [`conversation`], [`panel`] and [`settings`] inside.
+//! * [`widgets`], [`strings`]: what the views are made of.
+//! * [`browser`]: history, notifications, the service worker and the window.
+
+mod browser;
+mod conversation;
+mod login;
+mod panel;
+mod session;
+mod settings;
+mod shell;
+mod sidebar;
+mod strings;
+mod ui;
+mod widgets;
+
+use leptos::prelude::*;
+use wasm_bindgen::prelude::*;
+
+/// Replaces the splash screen with the client. `worker_url` is the script of the engine's worker, and `worker` is
+/// that worker if it could be started early.
+#[wasm_bindgen]
+pub fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker>) {
+    // Without this a panic is reported as "unreachable".
+    std::panic::set_hook(Box::new(|panic| web_sys::console::error_1(&panic.to_string().into())));
+    document().get_element_by_id("splash").inspect(|splash| splash.remove());
+    mount_to_body(move || {
+        let (ui, session) = session::start(&worker_url, worker);
+        browser::window::attach(ui);
+        browser::history::follow(ui);
+        browser::history::restore_conversation(ui);
+        shell::view(ui, session, browser::install::register(ui), browser::alerts::Alerts::start(ui))
+    });
+}

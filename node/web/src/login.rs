@@ -1,0 +1,124 @@
+//! Page for logging in and signing up, also with an invitation or a password reset link.
+
+use client_core::app::{Cmd, LoginField, Msg};
+use leptos::prelude::*;
+use leptos::{ev, html};
+
+use crate::browser::asset_url;
+use crate::session::Session;
+use crate::strings;
+use crate::ui::Ui;
+use crate::widgets::field::{self, Feedback, Field, Kind};
+use crate::widgets::{self, Style, block, button, show, text};
+
+const USERNAME: Field = Field::new("username", strings::USERNAME, Kind::Username);
+const NICKNAME: Field = Field { hint: strings::NICKNAME_HINT, ..Field::new("nickname", strings::NICKNAME, Kind::Text) };
+const PASSWORD: Field = Field::new("password", strings::PASSWORD, Kind::Password);
+
+/// Page with the product's name above `content`.
+pub(crate) fn card(content: Vec<AnyView>) -> AnyView {
+    let logo = html::img().class("logo").attr("src", asset_url("icon")).attr("alt", "");
+    let card = html::div().class("card").child(logo);
+    html::main().class("centred").child(card.child(html::h1().child(strings::PRODUCT)).child(content)).into_any()
+}
+
+pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
+    let head = ui.memo(|app| {
+        let view = app.login_view();
+        Some((!view.is_error, view.head))
+    });
+    let server = ui.memo(|app| strings::server(&app.model.link, &app.wanted));
+    let submit = ui.memo(|app| {
+        let view = app.login_view();
+        (view.submit, view.can_submit)
+    });
+    let enter = move || {
+        ui.post(Msg::Enter { username: USERNAME.value(), nickname: NICKNAME.value(), password: PASSWORD.value() });
+    };
+    ui.on_command(move |cmd| {
+        if *cmd == Cmd::FocusFirst {
+            focus(ui);
+        }
+    });
+    let form = vec![
+        fields(ui),
+        shared_computer(ui, session),
+        field::result("login-error".to_owned(), error(ui, LoginField::Form)),
+        field::submit(Style::Primary, submit),
+    ];
+    card(vec![
+        field::result("purpose".to_owned(), head),
+        field::form("stack", enter, form),
+        alternatives(ui),
+        show(move || text("server", server.get())),
+    ])
+}
+
+fn error(ui: Ui, field: LoginField) -> Memo<Feedback> {
+    ui.memo(move |app| app.login.error.clone().filter(|(at, _)| *at == field).map(|(_, text)| (false, text)))
+}
+
+fn fields(ui: Ui) -> AnyView {
+    let optional = |is_shown: Memo<bool>, field: Field, feedback| {
+        show(move || if is_shown.get() { field.view(feedback) } else { ().into_any() })
+    };
+    // A new field for each purpose: what was typed for another would become the unseen beginning of a new password.
+    let purpose = ui.memo(|app| {
+        let view = app.login_view();
+        (view.password, if app.login.is_signup || !view.has_username { Kind::NewPassword } else { Kind::Password })
+    });
+    let wrong_password = error(ui, LoginField::Password);
+    let password = show(move || {
+        let (label, kind) = purpose.get();
+        PASSWORD.set("");
+        Field { label, kind, ..PASSWORD }.view(wrong_password)
+    });
+    let username = optional(ui.memo(|app| app.login_view().has_username), USERNAME, error(ui, LoginField::Username));
+    let nickname = optional(ui.memo(|app| app.login_view().has_nickname), NICKNAME, Memo::new(|_| None));
+    vec![username, nickname, password].into_any()
+}
+
+/// Checkbox that keeps the login in memory. It is not offered while this browser stores an account.
+fn shared_computer(ui: Ui, session: Session) -> AnyView {
+    let is_offered = ui.memo(|app| app.model.account.is_none());
+    let checkbox = html::input()
+        .attr("type", "checkbox")
+        .prop("checked", move || session.is_shared.get())
+        .on(ev::change, move |event| session.set_shared(event_target_checked(&event)));
+    let label =
+        block("lines", vec![text("", strings::SHARED_COMPUTER), text("detail", strings::SHARED_COMPUTER_ABOUT)]);
+    html::label().class("check").attr("hidden", move || !is_offered.get()).child(checkbox).child(label).into_any()
+}
+
+/// Links below the form. Nobody can sign up while this browser holds the messages of an account.
+fn alternatives(ui: Ui) -> AnyView {
+    let state = ui.memo(|app| {
+        let view = app.login_view();
+        (app.model.account.is_some(), view.switch, view.leave, view.has_username)
+    });
+    show(move || {
+        let (is_held, (question, switch), leave, may_delete) = state.get();
+        let link = |label, msg: fn() -> Msg| button(Style::Link, label, move || ui.post(msg()));
+        let links = match is_held {
+            false => vec![text("", question), link(switch, || Msg::SwitchLoginForm)],
+            true if may_delete => {
+                vec![link(leave, || Msg::ReadOffline), link(strings::DELETE_DATA_ITEM, || Msg::LogOut)]
+            }
+            true => vec![link(leave, || Msg::ReadOffline)],
+        };
+        block("alternatives", links)
+    })
+}
+
+/// Fills in the known user name, and focuses the first empty field.
+fn focus(ui: Ui) {
+    let known = ui.with(|app| Some(app.model.account.as_ref()?.username.clone()));
+    if let Some(known) = known.filter(|_| USERNAME.value().is_empty()) {
+        USERNAME.set(&known);
+    }
+    // On a phone the keyboard would cover the text that says what the link is for.
+    if !widgets::is_touch() {
+        let needs_name = USERNAME.value().is_empty() && ui.with(|app| app.login_view().has_username);
+        if needs_name { USERNAME.focus() } else { PASSWORD.focus() }
+    }
+}

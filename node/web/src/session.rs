@@ -1,0 +1,143 @@
+//! Connects the view model of this tab with the engine in the worker: events become inputs, and commands are sent.
+
+use std::collections::HashMap;
+
+use client_core::app::{App, Cmd, Msg, Page, Purpose, Theme};
+use client_core::command::{Event, Ticket};
+use client_core::link::Link;
+use client_core::secret::Secret;
+use leptos::prelude::*;
+use web_sys::SharedWorker;
+use web_worker::{Connection, Stop, Update};
+
+use crate::browser::{self, listen, preferences};
+use crate::strings;
+use crate::ui::Ui;
+
+/// State of the engine that the view model does not have, because only a browser knows it.
+#[derive(Clone, Copy)]
+pub(crate) struct Session {
+    /// Why the engine has stopped, if it has.
+    pub(crate) stop: RwSignal<Option<Stop>>,
+    /// True if the browser has promised not to evict the profile.
+    pub(crate) is_persistent: RwSignal<bool>,
+    /// True if the login is for a shared computer, and stores nothing.
+    pub(crate) is_shared: RwSignal<bool>,
+    connection: StoredValue<Option<Connection>, LocalStorage>,
+    purposes: StoredValue<HashMap<Ticket, Purpose>>,
+}
+
+/// Creates the view model, and connects to the worker.
+pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>) -> (Ui, Session) {
+    let session = Session {
+        stop: RwSignal::new(None),
+        is_persistent: RwSignal::new(false),
+        is_shared: RwSignal::new(false),
+        connection: StoredValue::new_local(None),
+        purposes: StoredValue::default(),
+    };
+    let mut app = App::default();
+    app.settings.theme = Theme::named(&preferences::get(preferences::THEME).unwrap_or_default());
+    app.wanted = window().location().host().unwrap_or_default();
+    let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
+    let connection = Connection::start(worker_url, worker, move |update| session.handle(ui, update));
+    session.connection.set_value(Some(connection));
+    open_links(ui);
+    (ui, session)
+}
+
+impl Session {
+    fn connection(self) -> Connection {
+        self.connection.get_value().expect("`start` has set it")
+    }
+
+    /// Chooses whether the next login or restart is for a shared computer.
+    pub(crate) fn set_shared(self, is_shared: bool) {
+        self.is_shared.set(is_shared);
+        self.connection().set_shared_computer(is_shared);
+    }
+
+    /// Starts the engine again after a stop.
+    pub(crate) fn restart(self) {
+        self.connection().restart();
+    }
+
+    fn handle(self, ui: Ui, update: Update) {
+        match update {
+            Update::Event(Event::Model(model)) => {
+                self.stop.set(None);
+                ui.post(Msg::Started(model));
+            }
+            Update::Event(Event::Changed(deltas)) => ui.post(Msg::Changed(deltas)),
+            Update::Event(Event::Answer { ticket, outcome }) => {
+                if let Some(purpose) = self.purposes.write_value().remove(&ticket) {
+                    ui.post(Msg::Answered(purpose, outcome));
+                }
+            }
+            // The worker reports a failed store as a stop.
+            Update::Event(Event::Queued { .. } | Event::Broken(_)) => {}
+            Update::Stopped(stop) => self.stop.set(Some(stop)),
+            Update::Persisted(is_persistent) => self.is_persistent.set(is_persistent),
+        }
+    }
+
+    /// Carries out a command, or returns it if it is meant for the views.
+    fn perform(self, ui: Ui, cmd: Cmd) -> Option<Cmd> {
+        match cmd {
+            Cmd::Ask(command, purpose) => {
+                _ = self.purposes.write_value().insert(self.connection().send(command), purpose)
+            }
+            Cmd::NewSecret(action) => ui.post_first(Msg::Generated(action, secret())),
+            Cmd::Copy(text) => browser::window::copy(&text),
+            Cmd::OpenUrl(url) => {
+                _ = window().open_with_url_and_target_and_features(&url, "_blank", "noopener,noreferrer")
+            }
+            Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
+            // The page's address decides the cluster, and notifications take the place of the urgency hint.
+            Cmd::Connect(_) | Cmd::Attention(_) => {}
+            Cmd::Write { .. }
+            | Cmd::FocusFirst
+            | Cmd::FocusSearch
+            | Cmd::ClearSettings
+            | Cmd::ShowChat
+            | Cmd::ShowNewest
+            | Cmd::ShowNew => return Some(cmd),
+        }
+        None
+    }
+}
+
+fn secret() -> Result<Secret, String> {
+    let mut bytes = [0; 16];
+    let filled = window().crypto().and_then(|crypto| crypto.get_random_values_with_u8_array(&mut bytes));
+    filled.map(|_| Secret::from_random(bytes)).map_err(|_| strings::NO_RANDOMNESS.to_owned())
+}
+
+/// Posts the code of an invitation or reset link in the address, once the engine runs.
+///
+/// The address keeps it until the login, so that it survives a reload and "Open in browser".
+fn open_links(ui: Ui) {
+    let pending = RwSignal::new(link());
+    // A link that is opened in a tab that shows the page already does not load it again.
+    listen(&window(), "hashchange", move |_| pending.set(link()));
+    let page = ui.memo(App::page);
+    Effect::new(move || {
+        pending.track();
+        if page.get() != Page::Server {
+            pending.write_untracked().take().into_iter().for_each(|msg| ui.post(msg));
+        }
+        if page.get() == Page::Main && link().is_some() {
+            _ = window().history().and_then(|history| history.replace_state_with_url(&0.into(), "", Some("/")));
+        }
+    });
+}
+
+/// The input for the link in the address bar, if that has a code.
+fn link() -> Option<Msg> {
+    let location = window().location();
+    location.hash().ok().filter(|hash| !hash.is_empty())?;
+    match location.href().ok()?.parse::<Link>() {
+        Ok(link) => link.code.map(Msg::Code),
+        Err(_) => Some(Msg::LinkRefused(strings::DAMAGED_LINK.to_owned())),
+    }
+}

@@ -1,0 +1,199 @@
+//! Page for the settings of the account and of this browser.
+
+use client_core::app::panel::{AdminScreen, Input};
+use client_core::app::{App, Cmd, Msg, Setting, Theme};
+use leptos::prelude::*;
+use leptos::{ev, html};
+
+use crate::browser::alerts::{Alerts, Permission};
+use crate::strings;
+use crate::ui::Ui;
+use crate::widgets::field::{self, Feedback, Field, Kind};
+use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, text};
+
+const NICKNAME: Field = Field::new("own-nickname", strings::NICKNAME, Kind::Text);
+const VIEW_LIMIT: Field = Field::new("view-limit", strings::VIEW_LIMIT, Kind::Number);
+const OLD_PASSWORD: Field = Field::new("old-password", strings::CURRENT_PASSWORD, Kind::Password);
+const NEW_PASSWORD: Field = Field::new("new-password", strings::NEW_PASSWORD, Kind::NewPassword);
+const REPEATED_PASSWORD: Field = Field::new("repeated-password", strings::REPEAT_PASSWORD, Kind::NewPassword);
+const LAST_PASSWORD: Field = Field::new("last-password", strings::YOUR_PASSWORD, Kind::Password);
+
+pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
+    Effect::new(move || {
+        reset(ui);
+        widgets::focus(".settings h2");
+    });
+    ui.on_command(move |cmd| {
+        if *cmd == Cmd::ClearSettings {
+            reset(ui);
+        }
+    });
+    let sections = vec![
+        section(strings::PROFILE, vec![nickname(ui)]),
+        section(strings::THEME, vec![themes(ui)]),
+        section(strings::NOTIFICATIONS, vec![notifications(alerts)]),
+        section(strings::MESSAGES, vec![view_limit(ui), blocked(ui)]),
+        section(strings::PASSWORD, vec![password(ui)]),
+        section(strings::DEVICES, vec![devices(ui)]),
+        section(strings::LOG_OUT, vec![log_out(ui)]),
+        section(strings::DELETE_ACCOUNT, vec![delete_account(ui)]),
+    ];
+    let title = html::h2().attr("tabindex", "-1").child(strings::SETTINGS).into_any();
+    let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Msg::Back));
+    html::section()
+        .class("settings")
+        .attr("aria-label", strings::SETTINGS)
+        .child(block("header", vec![back, block("titles", vec![title])]))
+        .child(block("scroll", vec![block("page", sections)]))
+        .into_any()
+}
+
+/// Fills the fields with the present settings, and empties those for passwords.
+fn reset(ui: Ui) {
+    let Some(account) = ui.with(|app| app.model.account.clone()) else { return };
+    NICKNAME.set(&account.nickname);
+    VIEW_LIMIT.set(&account.view_limit.to_string());
+    for field in [OLD_PASSWORD, NEW_PASSWORD, REPEATED_PASSWORD, LAST_PASSWORD] {
+        field.set("");
+    }
+}
+
+fn section(title: &'static str, content: Vec<AnyView>) -> AnyView {
+    let group = html::div().class("rows").attr("role", "group").attr("aria-label", title);
+    group.child(html::h3().class("heading").child(title)).child(content).into_any()
+}
+
+fn feedback(ui: Ui, setting: Setting) -> Memo<Feedback> {
+    ui.memo(move |app| app.settings.under(setting).map(|(is_done, text)| (is_done, text.to_owned())))
+}
+
+fn save(ui: Ui, setting: Setting, label: &'static str) -> AnyView {
+    field::submit(Style::Plain, ui.memo(move |app| (label, app.settings.waiting != Some(setting))))
+}
+
+/// Explanation that follows the view model.
+fn about(ui: Ui, read: fn(&App) -> String) -> AnyView {
+    let text = ui.memo(read);
+    html::p().class("about").attr("aria-live", "polite").child(move || text.get()).into_any()
+}
+
+/// Form of one field with a button beside it.
+fn single(ui: Ui, field: Field, setting: Setting, msg: fn(String) -> Msg, about: AnyView) -> AnyView {
+    let line = block("inline", vec![field.view(feedback(ui, setting)), save(ui, setting, strings::SAVE)]);
+    field::form("row stack", move || ui.post(msg(field.value())), vec![line, about])
+}
+
+fn nickname(ui: Ui) -> AnyView {
+    single(ui, NICKNAME, Setting::Nickname, Msg::Nickname, about(ui, |app| strings::known_as(&app.model)))
+}
+
+fn view_limit(ui: Ui) -> AnyView {
+    single(ui, VIEW_LIMIT, Setting::ViewLimit, Msg::ViewLimit, paragraph("about", strings::VIEW_LIMIT_ABOUT))
+}
+
+fn themes(ui: Ui) -> AnyView {
+    let current = ui.memo(|app| app.settings.theme);
+    let choice = |(theme, label): (Theme, &'static str)| {
+        let radio = html::input()
+            .attr("type", "radio")
+            .attr("name", "theme")
+            .prop("checked", move || current.get() == theme)
+            .on(ev::change, move |_| ui.post(Msg::Theme(theme)));
+        let bubbles = vec![text("in", ""), text("out", "")];
+        let sample = html::span().class("sample").attr("data-theme", theme.name()).child(bubbles);
+        html::label().child(radio).child(sample).child(label).into_any()
+    };
+    let all = [(Theme::Dark, strings::DARK), (Theme::Light, strings::LIGHT), (Theme::Contrast, strings::HIGH_CONTRAST)];
+    block("row themes", all.into_iter().map(choice).collect())
+}
+
+fn switch(label: &'static str, detail: &'static str, is_on: bool, set: impl Fn(bool) + 'static) -> AnyView {
+    html::button()
+        .class("row")
+        .attr("role", "switch")
+        .attr("aria-checked", widgets::aria(is_on))
+        .on(ev::click, move |_| set(!is_on))
+        .child(block("lines", vec![text("", label), text("detail", detail)]))
+        .child(text("switch", ""))
+        .into_any()
+}
+
+fn notifications(alerts: Alerts) -> AnyView {
+    let notify = show(move || {
+        let detail = match alerts.permission() {
+            Permission::Unavailable => strings::NOTIFICATIONS_UNAVAILABLE,
+            Permission::Denied => strings::NOTIFICATIONS_DENIED,
+            Permission::Undecided | Permission::Granted => strings::NOTIFICATIONS_ABOUT,
+        };
+        switch(strings::SHOW_NOTIFICATIONS, detail, alerts.notifies(), move |is_on| alerts.set_notifies(is_on))
+    });
+    let sound = show(move || {
+        switch(strings::PLAY_SOUND, strings::SOUND_ABOUT, alerts.sounds(), move |is_on| alerts.set_sounds(is_on))
+    });
+    vec![notify, sound].into_any()
+}
+
+fn blocked(ui: Ui) -> AnyView {
+    let detail = ui.memo(|app| strings::blocked(&app.model));
+    html::button()
+        .class("row")
+        .on(ev::click, move |_| ui.post(Msg::Panel(Input::Show(AdminScreen::Blocked.into()))))
+        .child(block("lines", vec![text("", strings::BLOCKED_PEOPLE), show(move || text("detail", detail.get()))]))
+        .child(icon(Icon::Forward))
+        .into_any()
+}
+
+fn password(ui: Ui) -> AnyView {
+    let change = move || {
+        ui.post(Msg::Password {
+            old: OLD_PASSWORD.value(),
+            new: NEW_PASSWORD.value(),
+            again: REPEATED_PASSWORD.value(),
+        });
+    };
+    let none = Memo::new(|_| None);
+    let mut content = Vec::from([OLD_PASSWORD, NEW_PASSWORD, REPEATED_PASSWORD].map(|field| field.view(none)));
+    content.push(field::result("password-result".to_owned(), feedback(ui, Setting::Password)));
+    content.push(save(ui, Setting::Password, strings::CHANGE_PASSWORD));
+    content.push(paragraph("about", strings::PASSWORD_ABOUT));
+    field::form("row stack", change, content)
+}
+
+fn devices(ui: Ui) -> AnyView {
+    let devices = ui.memo(|app| {
+        let all = app.settings.devices.iter();
+        Vec::from_iter(all.map(|one| (strings::device(one, app.now_ms), (!one.own).then_some(one.device))))
+    });
+    show(move || {
+        let row = |((name, seen), other): ((String, String), Option<u64>)| {
+            let revoke = other.map(|id| button(Style::Link, strings::LOG_OUT, move || ui.post(Msg::Revoke(id))));
+            block(
+                "row",
+                [block("lines", vec![text("", name), text("detail", seen)])].into_iter().chain(revoke).collect(),
+            )
+        };
+        let mut rows = Vec::from_iter(devices.get().into_iter().map(row));
+        if rows.is_empty() {
+            rows.push(block("row", vec![text("detail", strings::DEVICES_UNKNOWN)]));
+        }
+        block("rows", rows)
+    })
+}
+
+fn log_out(ui: Ui) -> AnyView {
+    let log_out = button(Style::Plain, strings::LOG_OUT, move || ui.post(Msg::LogOut));
+    block("row stack", vec![paragraph("about", strings::LOG_OUT_ABOUT), log_out])
+}
+
+fn delete_account(ui: Ui) -> AnyView {
+    let state = ui.memo(|app| {
+        let label = if app.settings.loss.is_some() { strings::DELETE_FOREVER } else { strings::DELETE_ACCOUNT_ITEM };
+        (label, app.settings.waiting != Some(Setting::Account))
+    });
+    let content = vec![
+        LAST_PASSWORD.view(feedback(ui, Setting::Account)),
+        about(ui, |app| strings::account_loss(&app.model, app.settings.loss)),
+        field::submit(Style::Danger, state),
+    ];
+    field::form("row stack", move || ui.post(Msg::DeleteAccount { password: LAST_PASSWORD.value() }), content)
+}

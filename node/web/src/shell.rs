@@ -1,0 +1,221 @@
+//! The frame of the page: banners on top, and below them the login page or the columns.
+
+use client_core::app::panel::Screen;
+use client_core::app::{App, Cmd, Confirmation, Msg, Page, Tab};
+use leptos::prelude::*;
+use leptos::{ev, html};
+use web_worker::Stop;
+
+use crate::browser::alerts::Alerts;
+use crate::browser::install::Installation;
+use crate::browser::preferences;
+use crate::session::Session;
+use crate::ui::Ui;
+use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, show_some};
+use crate::{conversation, login, panel, settings, sidebar, strings};
+
+pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts: Alerts) -> AnyView {
+    let page = ui.memo(App::page);
+    let shown = Memo::new(move |_| session.stop.read().is_none().then(|| page.get()));
+    // The columns stay mounted, so that the composer and the scroll position survive a stop or a new login.
+    let content = vec![
+        show_some(Memo::new(move |_| session.stop.get()), move |stop| stopped(session, stop)),
+        when(move || shown.get() == Some(Page::Server), || login::card(Vec::new())),
+        when(move || shown.get() == Some(Page::Login), move || login::view(ui, session)),
+        columns(ui, alerts, Memo::new(move |_| shown.get() != Some(Page::Main))),
+    ];
+    let banners = vec![connection(ui), eviction(ui, session), update(installation), certificate(installation)];
+    let banners = html::aside().attr("aria-label", strings::NOTICES).attr("aria-live", "polite").child(banners);
+    block("app", vec![banners.into_any(), content.into_any(), log_out_prompt(ui)])
+}
+
+fn reload() {
+    _ = window().location().reload();
+}
+
+/// Page that says why the engine has stopped, and offers what may help.
+fn stopped(session: Session, stop: Stop) -> AnyView {
+    let restart = |label| button(Style::Primary, label, move || session.restart());
+    let action = match stop {
+        Stop::OpenElsewhere => restart(strings::USE_HERE),
+        Stop::StorageFull => restart(strings::TRY_AGAIN),
+        Stop::StorageDenied | Stop::StorageDamaged => {
+            button(Style::Primary, strings::CONTINUE_WITHOUT_SAVING, move || {
+                session.set_shared(true);
+                session.restart();
+            })
+        }
+        Stop::Outdated | Stop::NoWorker => button(Style::Primary, strings::RELOAD, reload),
+    };
+    let why = html::p().class("statement").attr("role", "alert").child(stop.to_string());
+    login::card(vec![block("stack", vec![why.into_any(), action])])
+}
+
+/// What is beside the list, or covers it on a phone.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Pane {
+    Nothing,
+    Conversation,
+    /// A screen about the open conversation, which stays visible if there is space.
+    Details,
+    /// A screen that a tab leads to.
+    Panel,
+    /// A screen on top of another.
+    NestedPanel,
+    Settings,
+}
+
+impl Pane {
+    fn of(app: &App) -> Self {
+        match app.panel.screen().map(Screen::is_of_room) {
+            Some(true) => Self::Details,
+            Some(false) if app.panel.depth() > 1 || app.tab == Tab::Settings || app.chat.is_some() => Self::NestedPanel,
+            Some(false) => Self::Panel,
+            None if app.tab == Tab::Settings => Self::Settings,
+            None if app.chat.is_some() => Self::Conversation,
+            None => Self::Nothing,
+        }
+    }
+
+    /// Value of `data-pane`, by which `style.css` arranges the columns.
+    fn name(self) -> &'static str {
+        match self {
+            Self::Nothing => "nothing",
+            Self::Conversation => "conversation",
+            Self::Details => "details",
+            Self::Panel => "panel",
+            Self::NestedPanel => "nested-panel",
+            Self::Settings => "settings",
+        }
+    }
+}
+
+fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
+    let pane = ui.memo(Pane::of);
+    ui.on_command(move |cmd| {
+        if *cmd == Cmd::FocusFirst && pane.get_untracked() == Pane::Nothing && !widgets::is_touch() {
+            widgets::focus("#search");
+        }
+    });
+    let has_settings = Memo::new(move |_| Vec::from_iter((pane.get() == Pane::Settings).then_some(0)));
+    let content = vec![
+        block("blank", vec![icon(Icon::Chat), paragraph("", strings::CHOOSE_CONVERSATION)]),
+        block("open", vec![conversation::view(ui)]),
+        widgets::keyed(has_settings, move |_| settings::view(ui, alerts)),
+        panel::view(ui),
+    ];
+    // The conversation shows a notice above its composer.
+    let notice = ui.memo(|app| app.notice.clone().filter(|_| Pane::of(app) != Pane::Conversation));
+    let toast = show_some(notice, move |notice| {
+        block(
+            "toast",
+            vec![paragraph("", notice), icon_button(Icon::Close, strings::DISMISS, move |_| ui.post(Msg::Back))],
+        )
+    });
+    html::div()
+        .class("columns")
+        .attr("hidden", move || is_hidden.get())
+        .attr("data-pane", move || pane.get().name())
+        .child(block("side", vec![sidebar::view(ui), notification_offer(ui, alerts)]))
+        .child(html::main().child(content))
+        .child(sidebar::tabs(ui))
+        .child(html::div().attr("role", "alert").class("toasts").child(toast))
+        .into_any()
+}
+
+fn banner(class: &'static str, text: impl Into<String>, actions: Vec<AnyView>) -> AnyView {
+    block(class, [paragraph("", text)].into_iter().chain(actions).collect())
+}
+
+/// Shows a view while a condition holds.
+fn when(condition: impl Fn() -> bool + Send + Sync + 'static, view: impl Fn() -> AnyView + Send + 'static) -> AnyView {
+    let condition = Memo::new(move |_| condition());
+    show(move || if condition.get() { view() } else { ().into_any() })
+}
+
+fn connection(ui: Ui) -> AnyView {
+    let state = ui.memo(|app| {
+        let text = strings::banner(&app.model, app.now_ms).filter(|_| app.page() == Page::Main)?;
+        Some((text, app.banner_action().map(|(label, _)| label)))
+    });
+    let act = move || ui.with(App::banner_action).into_iter().for_each(|(_, msg)| ui.post(msg));
+    show_some(state, move |(text, action)| {
+        banner("banner", text, action.map(|label| button(Style::Link, label, act)).into_iter().collect())
+    })
+}
+
+/// Warns while messages wait in storage that may not last.
+fn eviction(ui: Ui, session: Session) -> AnyView {
+    let is_waiting = ui.memo(|app| {
+        let is_cut_off = strings::connection_warning(&app.model.link, app.now_ms).is_some();
+        is_cut_off && app.model.outbox.values().any(|outgoing| outgoing.write.is_send())
+    });
+    let text = Memo::new(move |_| match is_waiting.get() {
+        true if session.is_shared.get() => Some(strings::QUEUED_IN_MEMORY),
+        true if !session.is_persistent.get() => Some(strings::MAY_BE_EVICTED),
+        _ => None,
+    });
+    show_some(text, |text| banner("banner info", text, Vec::new()))
+}
+
+fn update(Installation { has_update, .. }: Installation) -> AnyView {
+    when(
+        move || has_update.get(),
+        move || {
+            let later = icon_button(Icon::Close, strings::DISMISS, move |_| has_update.set(false));
+            banner("banner info", strings::NEW_BUILD, vec![button(Style::Link, strings::RELOAD, reload), later])
+        },
+    )
+}
+
+fn certificate(Installation { is_untrusted, .. }: Installation) -> AnyView {
+    let dismiss = move |_| {
+        preferences::set_on(preferences::CERTIFICATE_NOTICE, false);
+        is_untrusted.set(false);
+    };
+    when(
+        move || is_untrusted.get() && preferences::is_on(preferences::CERTIFICATE_NOTICE),
+        move || {
+            let help = html::a().class("button link").attr("href", "/trust").attr("target", "_blank");
+            let actions =
+                vec![help.child(strings::SET_UP).into_any(), icon_button(Icon::Close, strings::DISMISS, dismiss)];
+            banner("banner info", strings::UNTRUSTED_CERTIFICATE, actions)
+        },
+    )
+}
+
+/// Offers notifications below the list, once there is something to be notified of.
+fn notification_offer(ui: Ui, alerts: Alerts) -> AnyView {
+    let has_conversations = ui.memo(|app| !app.model.conversations.is_empty());
+    when(
+        move || has_conversations.get() && alerts.is_worth_asking(),
+        move || {
+            let accept = button(Style::Link, strings::TURN_ON, move || alerts.set_notifies(true));
+            let decline = icon_button(Icon::Close, strings::NOT_NOW, move |_| alerts.set_notifies(false));
+            banner("banner offer", strings::NOTIFICATIONS_OFFER, vec![accept, decline])
+        },
+    )
+}
+
+/// The only prompt that does not belong to a conversation.
+fn log_out_prompt(ui: Ui) -> AnyView {
+    let texts = ui.memo(|app| app.prompt.as_ref().filter(|prompt| !prompt.is_of_chat()).map(Confirmation::texts));
+    show_some(texts, move |(question, label)| {
+        let dialog = NodeRef::<html::Dialog>::new();
+        dialog.on_load(|dialog| _ = dialog.show_modal());
+        let cancel = move || dialog.get_untracked().into_iter().for_each(|dialog| dialog.close());
+        // Cancel comes first and so has focus.
+        let buttons = vec![
+            button(Style::Plain, strings::CANCEL, cancel),
+            button(Style::Danger, label, move || ui.post(Msg::Confirm)),
+        ];
+        html::dialog()
+            .node_ref(dialog)
+            .class("prompt")
+            .attr("role", "alertdialog")
+            .attr("aria-label", question.clone())
+            .on(ev::close, move |_| ui.post(Msg::Back))
+            .child(vec![paragraph("statement", question), block("buttons", buttons)])
+            .into_any()
+    })
+}

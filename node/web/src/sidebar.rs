@@ -1,0 +1,248 @@
+//! Sidebar with the user's name, the search field and the list, and the tabs below it.
+
+use client_core::app::panel::{AdminScreen, Input, Screen};
+use client_core::app::{App, Avatar, Cmd, ListEntry, Listed, Msg, Tab, rooms};
+use client_core::model::{Delivery, LinkState};
+use leptos::prelude::*;
+use leptos::{ev, html};
+
+use crate::strings;
+use crate::ui::Ui;
+use crate::widgets::field::{self, Field, Kind};
+use crate::widgets::{
+    self, Icon, Style, avatar, block, button, icon, icon_button, menu, paragraph, show, show_some, text,
+};
+
+const SEARCH: Field = Field { hint: strings::SEARCH, ..Field::new("search", strings::SEARCH, Kind::Search) };
+
+pub(crate) fn view(ui: Ui) -> AnyView {
+    ui.on_command(|cmd| {
+        if *cmd == Cmd::FocusSearch {
+            SEARCH.focus();
+        }
+    });
+    let search = SEARCH
+        .bound(ui.memo(|app| app.search.text.clone()), Memo::new(|_| None), move |text| ui.post(Msg::Search(text)));
+    let open_first = move || {
+        if let Some(msg) = ui.with(|app| app.listed().into_iter().find_map(Listed::chosen)) {
+            ui.post(msg);
+        }
+    };
+    let name = ui.memo(|app| if app.tab == Tab::People { strings::PEOPLE } else { strings::CONVERSATIONS });
+    html::nav()
+        .class("sidebar")
+        .attr("aria-label", move || name.get())
+        .on(ev::keydown, |event| menu::step_focus(&event, "#search, .listed"))
+        .child(head(ui))
+        .child(field::form("", open_first, vec![search]))
+        .child(block("list", vec![conversations(ui), people(ui), empty(ui)]))
+        .into_any()
+}
+
+/// Opens the panel beside the conversations. A search would otherwise be the first thing that Back leaves, although it is covered.
+fn show_screen(ui: Ui, screen: Screen) {
+    if ui.with(|app| app.tab == Tab::People) {
+        ui.post(Msg::Tab(Tab::Chats));
+    }
+    if ui.with(|app| !app.search.text.is_empty()) {
+        ui.post(Msg::Search(String::new()));
+    }
+    ui.post(Msg::Panel(Input::Show(screen)));
+}
+
+fn head(ui: Ui) -> AnyView {
+    let account = ui.memo(|app| {
+        let account = app.model.account.as_ref()?;
+        let (username, name) = (account.username.clone(), account.nickname.clone());
+        let health = match app.model.link.state {
+            LinkState::Online if app.model.link.stale => "subtitle status stale",
+            LinkState::Online => "subtitle status online",
+            _ => "subtitle status",
+        };
+        let picture = Avatar::Person { username, name: name.clone(), is_gone: false, is_online: false, is_bot: false };
+        Some((picture, name, health, strings::status(&app.model)))
+    });
+    let account = show_some(account, |(picture, name, health, status)| {
+        let titles = vec![html::h1().child(widgets::name(&name, false)).into_any(), text(health, status)];
+        block("account", vec![avatar(&picture), block("titles", titles)])
+    });
+    let start = icon_button(Icon::Plus, strings::NEW_CONVERSATION, move |event| {
+        let screen = |screen: Screen| Msg::Panel(Input::Show(screen));
+        let steps = [
+            Some((strings::FIND_PEOPLE, Msg::Tab(Tab::People))),
+            Some((strings::BROWSE_ROOMS, screen(Screen::Directory))),
+            ui.with(rooms::may_create).then(|| (strings::CREATE_A_ROOM, screen(Screen::Create))),
+            ui.with(|app| app.model.is_admin())
+                .then(|| (strings::INVITE_PEOPLE, screen(AdminScreen::NewInvitation.into()))),
+        ];
+        menu::open(
+            ui,
+            menu::below(&event),
+            steps.into_iter().flatten().map(|(label, msg)| (label.into(), msg)).collect(),
+        );
+    });
+    block("header", vec![account, start])
+}
+
+fn conversations(ui: Ui) -> AnyView {
+    let ids = ui.memo(|app| {
+        let id = |listed| if let Listed::Conversation(id) = listed { Some(id) } else { None };
+        app.listed().into_iter().filter_map(id).collect()
+    });
+    widgets::keyed(ids, move |id| {
+        let entry = ui.memo(move |app| ListEntry::of(app, id));
+        let is_open =
+            ui.memo(move |app| Place::of(app) == Place::Chats && app.chat.as_ref().is_some_and(|chat| chat.id == id));
+        html::button()
+            .class("listed")
+            .attr("aria-current", move || widgets::aria(is_open.get()))
+            .on(ev::click, move |_| ui.post(Msg::Open(id)))
+            .on(ev::contextmenu, move |event| {
+                if let Some((label, msg)) = ui.with(|app| client_core::app::conversations::toggle_pin(&app.model, id)) {
+                    event.prevent_default();
+                    menu::open(ui, (event.client_x().into(), event.client_y().into()), vec![(label.to_owned(), msg)]);
+                }
+            })
+            .child(show_some(entry, summary))
+            .into_any()
+    })
+}
+
+fn summary(entry: ListEntry) -> AnyView {
+    let mut top = vec![widgets::name(&entry.title, entry.avatar.is_bot())];
+    top.extend(matches!(entry.avatar, Avatar::Room { .. }).then(|| text("sr-only", strings::ROOM_LOWER)));
+    top.extend(entry.time.map(|time| text("time", time)));
+    let mut bottom = Vec::from_iter(entry.delivery.map(|delivery| match delivery {
+        _ if entry.is_refused => block("refused", vec![icon(Icon::Warning)]),
+        Delivery::Read => block("read", vec![icon(Icon::of_delivery(delivery))]),
+        _ => icon(Icon::of_delivery(delivery)),
+    }));
+    bottom.push(text(if entry.is_highlighted { "preview highlighted" } else { "preview" }, entry.preview));
+    let class = match (&entry.unread, entry.is_inactive) {
+        (Some(_), _) => "lines unread",
+        (None, true) => "lines inactive",
+        (None, false) => "lines",
+    };
+    if entry.is_pinned {
+        bottom.extend([icon(Icon::Pin), text("sr-only", strings::PINNED_LOWER)]);
+    }
+    if let Some(unread) = entry.unread {
+        let spoken = text("sr-only", strings::unread_count(&unread));
+        bottom.extend([html::span().class("badge").attr("aria-hidden", "true").child(unread).into_any(), spoken]);
+    }
+    block("summary", vec![avatar(&entry.avatar), block(class, vec![block("top", top), block("bottom", bottom)])])
+}
+
+/// People that a search has found, between their heading and the button for more.
+fn people(ui: Ui) -> AnyView {
+    let heading = ui.memo(|app| {
+        app.listed().into_iter().find_map(|listed| if let Listed::Heading(words) = listed { Some(words) } else { None })
+    });
+    let more = ui.memo(|app| if let Some(&Listed::More(more)) = app.listed().last() { Some(more) } else { None });
+    let users = ui.memo(|app| {
+        let user = |listed| if let Listed::Person(person) = listed { Some(person.user) } else { None };
+        app.listed().into_iter().filter_map(user).collect()
+    });
+    let person = move |user| {
+        let found = ui.memo(move |app| {
+            let person = app.search.people.iter().find(|person| person.user == user)?;
+            Some((person.clone(), app.model.is_online(user)))
+        });
+        show_some(found, move |(person, is_online)| {
+            let (name, username) = (person.shown(), person.username.clone());
+            let lines = vec![widgets::name(&name, person.bot), text("detail", format!("@{username}"))];
+            let picture = Avatar::Person { username, name, is_gone: person.gone, is_online, is_bot: person.bot };
+            html::button()
+                .class("listed")
+                .on(ev::click, move |_| ui.post(Msg::OpenPerson(person.username.clone())))
+                .child(block("summary", vec![avatar(&picture), block("lines", lines)]))
+                .into_any()
+        })
+    };
+    vec![
+        show_some(heading, |words| html::h2().class("heading").child(words).into_any()),
+        widgets::keyed(users, person),
+        show_some(more, move |more| button(Style::Link, strings::show_more(more), move || ui.post(Msg::MorePeople))),
+    ]
+    .into_any()
+}
+
+/// Explanation of an empty list, with the first steps for a new user.
+fn empty(ui: Ui) -> AnyView {
+    let state = ui.memo(|app| {
+        let why = app.why_empty().filter(|_| app.listed().is_empty())?;
+        Some((why, app.is_new_user(), rooms::may_create(app)))
+    });
+    show_some(state, move |(why, is_new_user, may_create)| {
+        let mut content = vec![paragraph("", why)];
+        if is_new_user {
+            let step = |label, screen: Screen| button(Style::Plain, label, move || show_screen(ui, screen.clone()));
+            content.push(button(Style::Primary, strings::FIND_PEOPLE, move || ui.post(Msg::Tab(Tab::People))));
+            content.push(step(strings::BROWSE_ROOMS, Screen::Directory));
+            content.extend(may_create.then(|| step(strings::CREATE_A_ROOM, Screen::Create)));
+        }
+        block("empty", content)
+    })
+}
+
+/// Destination of a tab.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Place {
+    Chats,
+    People,
+    Rooms,
+    Settings,
+    Admin,
+}
+
+impl Place {
+    fn of(app: &App) -> Self {
+        match app.tab {
+            _ if app.panel.is_administration() => Self::Admin,
+            _ if matches!(app.panel.screen(), Some(Screen::Directory | Screen::Create)) => Self::Rooms,
+            Tab::Chats => Self::Chats,
+            Tab::People => Self::People,
+            Tab::Settings => Self::Settings,
+        }
+    }
+
+    fn open(self, ui: Ui) {
+        if !widgets::is_wide() {
+            ui.post(Msg::Uncover);
+        }
+        match self {
+            Self::Chats => ui.post(Msg::Tab(Tab::Chats)),
+            Self::People => ui.post(Msg::Tab(Tab::People)),
+            Self::Settings => ui.post(Msg::Tab(Tab::Settings)),
+            Self::Rooms => show_screen(ui, Screen::Directory),
+            Self::Admin => show_screen(ui, AdminScreen::Home.into()),
+        }
+    }
+}
+
+/// Bar of tabs.
+pub(crate) fn tabs(ui: Ui) -> AnyView {
+    let current = ui.memo(Place::of);
+    let tab = move |place: Place, symbol, label: &'static str, badge: fn(&App) -> Option<String>| {
+        html::button()
+            .attr("aria-current", move || widgets::aria(current.get() == place))
+            .on(ev::click, move |_| place.open(ui))
+            .child(icon(symbol))
+            .child(label)
+            .child(show_some(ui.memo(badge), |badge| text("badge", badge)))
+            .into_any()
+    };
+    let is_admin = ui.memo(|app| app.model.is_admin());
+    let admin = show(move || match is_admin.get() {
+        true => tab(Place::Admin, Icon::Shield, strings::ADMIN, |app| app.report_count.badge()),
+        false => ().into_any(),
+    });
+    let tabs = vec![
+        tab(Place::Chats, Icon::Chat, strings::CHATS, |_| None),
+        tab(Place::People, Icon::People, strings::PEOPLE, |_| None),
+        tab(Place::Rooms, Icon::Hash, strings::ROOMS, |_| None),
+        admin,
+        tab(Place::Settings, Icon::Settings, strings::SETTINGS, |_| None),
+    ];
+    html::nav().class("tabs").attr("aria-label", strings::SECTIONS).child(tabs).into_any()
+}

@@ -1,0 +1,87 @@
+//! Catalogue of the page's strings. No view contains text of its own.
+//!
+//! It includes [`client_core::app::strings`], which the desktop client shares.
+
+pub(crate) use client_core::app::strings::*;
+
+// Everywhere.
+pub(crate) const PRODUCT: &str = "Samira";
+pub(crate) const CLOSE: &str = "Close";
+pub(crate) const MENU: &str = "Menu";
+pub(crate) const SHOW_PASSWORD: &str = "Show password";
+pub(crate) const HIDE_PASSWORD: &str = "Hide password";
+
+// Banners, and pages on which nothing works.
+pub(crate) const NOTICES: &str = "Notices";
+pub(crate) const NEW_BUILD: &str = "A new version is ready.";
+pub(crate) const RELOAD: &str = "Reload";
+pub(crate) const UNTRUSTED_CERTIFICATE: &str = "This browser does not trust the servers' certificate. Samira cannot start \
+    offline, may not reach every server, and cannot detect an impostor.";
+pub(crate) const SET_UP: &str = "Set up";
+pub(crate) const MAY_BE_EVICTED: &str = "This browser may delete queued messages if it runs out of space.";
+pub(crate) const QUEUED_IN_MEMORY: &str = "Keep this tab open. On a shared computer, queued messages are lost with it.";
+pub(crate) const NOTIFICATIONS_OFFER: &str = "Get notified of new messages?";
+pub(crate) const TURN_ON: &str = "Turn on";
+pub(crate) const NOT_NOW: &str = "Not now";
+pub(crate) const USE_HERE: &str = "Use here";
+pub(crate) const CONTINUE_WITHOUT_SAVING: &str = "Continue without saving";
+pub(crate) const NO_RANDOMNESS: &str = "the browser refused";
+
+// The login page.
+pub(crate) const NICKNAME: &str = "Nickname";
+pub(crate) const NICKNAME_HINT: &str = "Display name (optional)";
+pub(crate) const SHARED_COMPUTER: &str = "This is a shared computer";
+pub(crate) const SHARED_COMPUTER_ABOUT: &str = "Keep no messages. Closing the tab logs out.";
+pub(crate) const DAMAGED_LINK: &str = "This link is incomplete. Copy all of it, or ask for a new one.";
+pub(crate) const DELETE_DATA_ITEM: &str = "Delete data…";
+
+// The sidebar.
+pub(crate) const CONVERSATIONS: &str = "Conversations";
+pub(crate) const SECTIONS: &str = "Sections";
+pub(crate) const CHATS: &str = "Chats";
+pub(crate) const SEARCH: &str = "Search";
+pub(crate) const NEW_CONVERSATION: &str = "New conversation";
+pub(crate) const FIND_PEOPLE: &str = "Find people";
+pub(crate) const BROWSE_ROOMS: &str = "Browse rooms";
+pub(crate) const CHOOSE_CONVERSATION: &str = "Choose a conversation, or start a new one.";
+
+// The settings.
+pub(crate) const SETTINGS: &str = "Settings";
+pub(crate) const PROFILE: &str = "Profile";
+pub(crate) const THEME: &str = "Theme";
+pub(crate) const DARK: &str = "Dark";
+pub(crate) const LIGHT: &str = "Light";
+pub(crate) const HIGH_CONTRAST: &str = "High contrast";
+pub(crate) const NOTIFICATIONS: &str = "Notifications";
+pub(crate) const SHOW_NOTIFICATIONS: &str = "Show notifications";
+pub(crate) const NOTIFICATIONS_ABOUT: &str = "While Samira is open. A locked phone may get none.";
+pub(crate) const NOTIFICATIONS_DENIED: &str = "Blocked. Allow them in the browser's settings for this site.";
+pub(crate) const NOTIFICATIONS_UNAVAILABLE: &str =
+    "Not available here. They need HTTPS, and on an iPhone the home screen.";
+pub(crate) const PLAY_SOUND: &str = "Play a sound";
+pub(crate) const SOUND_ABOUT: &str = "When a message arrives in the background.";
+pub(crate) const MESSAGES: &str = "Messages";
+pub(crate) const VIEW_LIMIT: &str = "Unread messages at a time";
+pub(crate) const VIEW_LIMIT_ABOUT: &str = "After an absence, unread messages appear in steps of this size.";
+pub(crate) const CURRENT_PASSWORD: &str = "Current password";
+pub(crate) const REPEAT_PASSWORD: &str = "Confirm new password";
+pub(crate) const CHANGE_PASSWORD: &str = "Change password";
+pub(crate) const PASSWORD_ABOUT: &str =
+    "Other devices have to log in again. If you have forgotten your password, ask an administrator for a reset link.";
+pub(crate) const DEVICES: &str = "Devices";
+pub(crate) const DEVICES_UNKNOWN: &str = "Not available offline.";
+pub(crate) const LOG_OUT_ABOUT: &str = "Deletes local data. The servers keep your messages.";
+pub(crate) const YOUR_PASSWORD: &str = "Your password";
+pub(crate) const DELETE_FOREVER: &str = "Delete forever";
+
+// The open conversation.
+pub(crate) const OPEN_CONVERSATION: &str = "Conversation";
+pub(crate) const CONVERSATION_MENU: &str = "Conversation menu";
+pub(crate) const MESSAGE_LOG: &str = "Messages";
+pub(crate) const MESSAGE_MENU: &str = "Message menu";
+pub(crate) const OWN_SENDER: &str = "You";
+pub(crate) const JUMP_TO_FIRST_NEW: &str = "Jump to first new message";
+pub(crate) const DELETE_SELECTED_ITEM: &str = "Delete…";
+pub(crate) const END_SELECTION: &str = "End selection";
+pub(crate) const COMPOSER: &str = "Message";
+pub(crate) const SEND_MESSAGE: &str = "Send";

@@ -1,0 +1,113 @@
+//! The handle through which views read the view model and post inputs to it.
+//!
+//! Inputs are queued and handled in a microtask, called a turn. After each turn every [`Ui::memo`] is recomputed, Leptos
+//! updates the DOM where a value has changed, and then the [`Ui::on_command`] listeners run.
+
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
+
+use client_core::app::{App, Cmd, Msg, update};
+use leptos::prelude::*;
+use wasm_bindgen_futures::spawn_local;
+
+/// Carries out a command that needs no view, and returns any other.
+type Perform = Box<dyn Fn(Ui, Cmd) -> Option<Cmd>>;
+
+type Listener = Rc<dyn Fn(&Cmd)>;
+
+struct State {
+    app: RefCell<App>,
+    posted: RefCell<VecDeque<Msg>>,
+    is_scheduled: Cell<bool>,
+    perform: Perform,
+    /// By the order of their registration.
+    listeners: RefCell<BTreeMap<u64, Listener>>,
+    next_listener: Cell<u64>,
+}
+
+/// Handle to the view model of this tab.
+#[derive(Clone, Copy)]
+pub(crate) struct Ui {
+    state: StoredValue<Rc<State>, LocalStorage>,
+    turn: Trigger,
+}
+
+impl Ui {
+    /// Wraps a view model. `perform` gets each command first, and returns those that are meant for the views.
+    pub(crate) fn new(app: App, perform: impl Fn(Self, Cmd) -> Option<Cmd> + 'static) -> Self {
+        let state = State {
+            app: RefCell::new(app),
+            posted: RefCell::default(),
+            is_scheduled: Cell::new(false),
+            perform: Box::new(perform),
+            listeners: RefCell::default(),
+            next_listener: Cell::new(0),
+        };
+        Self { state: StoredValue::new_local(Rc::new(state)), turn: Trigger::new() }
+    }
+
+    /// Queues an input for the next turn. It may be called from anywhere, even inside [`Ui::with`].
+    pub(crate) fn post(self, msg: Msg) {
+        let state = self.state.get_value();
+        state.posted.borrow_mut().push_back(msg);
+        if !state.is_scheduled.replace(true) {
+            spawn_local(async move { self.run_turn() });
+        }
+    }
+
+    /// Like [`Ui::post`], but ahead of all queued inputs.
+    pub(crate) fn post_first(self, msg: Msg) {
+        self.post(msg);
+        self.state.get_value().posted.borrow_mut().rotate_right(1);
+    }
+
+    /// Reads the view model without subscribing to it.
+    pub(crate) fn with<T>(self, read: impl FnOnce(&App) -> T) -> T {
+        read(&self.state.get_value().app.borrow())
+    }
+
+    /// Makes the current effect or memo run again after each turn.
+    pub(crate) fn track(self) {
+        self.turn.track();
+    }
+
+    /// Value that is derived from the view model after each turn. Its readers run only if it has changed.
+    pub(crate) fn memo<T>(self, read: impl Fn(&App) -> T + Send + Sync + 'static) -> Memo<T>
+    where
+        T: PartialEq + Send + Sync + 'static,
+    {
+        Memo::new(move |_| {
+            self.track();
+            self.with(&read)
+        })
+    }
+
+    /// Calls `listener` for each command to the views, once the DOM shows the turn that returned it. So a view also gets
+    /// the commands of the turn that created it. The listener is removed with the current reactive owner.
+    pub(crate) fn on_command(self, listener: impl Fn(&Cmd) + 'static) {
+        let state = self.state.get_value();
+        let id = state.next_listener.replace(state.next_listener.get() + 1);
+        state.listeners.borrow_mut().insert(id, Rc::new(listener));
+        on_cleanup(move || drop(self.state.get_value().listeners.borrow_mut().remove(&id)));
+    }
+
+    fn run_turn(self) {
+        let state = self.state.get_value();
+        let mut for_views = Vec::new();
+        let next = || state.posted.borrow_mut().pop_front();
+        while let Some(msg) = next() {
+            let cmds = update(&mut state.app.borrow_mut(), msg, js_sys::Date::now() as u64);
+            for_views.extend(cmds.into_iter().filter_map(|cmd| (state.perform)(self, cmd)));
+        }
+        state.is_scheduled.set(false);
+        self.turn.notify();
+        // Tasks run in order, so this one follows the render effects that were just woken.
+        spawn_local(async move {
+            for cmd in &for_views {
+                let listeners: Vec<_> = state.listeners.borrow().values().cloned().collect();
+                listeners.iter().for_each(|listener| listener(cmd));
+            }
+        });
+    }
+}

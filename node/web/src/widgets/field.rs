@@ -1,0 +1,139 @@
+//! Single-line text field with its label and the result of its last submission.
+
+use leptos::prelude::*;
+use leptos::{ev, html};
+use wasm_bindgen::JsCast;
+use web_sys::HtmlInputElement;
+
+use super::{Icon, icon, icon_button, show};
+use crate::strings;
+
+/// What a field holds, which decides the on-screen keyboard and what the browser fills in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Text,
+    Search,
+    Number,
+    Username,
+    Password,
+    NewPassword,
+}
+
+/// Text below a field, and whether it reports a success.
+pub(crate) type Feedback = Option<(bool, String)>;
+
+/// Description of a field. The text lives in the DOM alone, so a password is gone with its field.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Field {
+    /// Unique in the document.
+    pub(crate) id: &'static str,
+    /// Only screen readers get the label of a search field.
+    pub(crate) label: &'static str,
+    pub(crate) hint: &'static str,
+    pub(crate) kind: Kind,
+}
+
+impl Field {
+    pub(crate) const fn new(id: &'static str, label: &'static str, kind: Kind) -> Self {
+        Self { id, label, hint: "", kind }
+    }
+
+    fn element(self) -> Option<HtmlInputElement> {
+        document().get_element_by_id(self.id)?.dyn_into().ok()
+    }
+
+    /// Text in the field; empty if the field is not shown.
+    pub(crate) fn value(self) -> String {
+        self.element().map(|input| input.value()).unwrap_or_default()
+    }
+
+    /// Replaces the text. The same text is not set again, which would end an IME composition.
+    pub(crate) fn set(self, text: &str) {
+        self.element().into_iter().filter(|input| input.value() != text).for_each(|input| input.set_value(text));
+    }
+
+    pub(crate) fn focus(self) {
+        self.element().into_iter().for_each(|input| _ = input.focus());
+    }
+
+    /// Field whose text the view model owns: it shows `value`, and reports each edit.
+    pub(crate) fn bound(
+        self,
+        value: Memo<String>,
+        feedback: Memo<Feedback>,
+        typed: impl Fn(String) + 'static,
+    ) -> AnyView {
+        Effect::new(move || self.set(&value.read()));
+        html::div().on(ev::input, move |_| typed(self.value())).child(self.view(feedback)).into_any()
+    }
+
+    /// Field that is read with [`Field::value`] when its form is submitted.
+    pub(crate) fn view(self, feedback: Memo<Feedback>) -> AnyView {
+        let (kind, autocomplete) = match self.kind {
+            Kind::Text | Kind::Number => ("text", "off"),
+            Kind::Search => ("search", "off"),
+            Kind::Username => ("text", "username"),
+            Kind::Password => ("password", "current-password"),
+            Kind::NewPassword => ("password", "new-password"),
+        };
+        let (is_search, is_prose) = (self.kind == Kind::Search, self.kind == Kind::Text);
+        let is_revealed = RwSignal::new(false);
+        let feedback_id = format!("{}-feedback", self.id);
+        let input = html::input()
+            .attr("id", self.id)
+            .attr("type", move || if is_revealed.get() { "text" } else { kind })
+            .attr("placeholder", self.hint)
+            .attr("dir", "auto")
+            .attr("autocomplete", autocomplete)
+            .attr("autocapitalize", if is_prose { "sentences" } else { "none" })
+            .attr("spellcheck", if is_prose { "true" } else { "false" })
+            .attr("inputmode", if self.kind == Kind::Number { "numeric" } else { "text" })
+            .attr("aria-describedby", feedback_id.clone())
+            .attr("aria-invalid", move || super::aria(matches!(*feedback.read(), Some((false, _)))));
+        let reveal = || {
+            let toggle = move |_| is_revealed.update(|is_revealed| *is_revealed = !*is_revealed);
+            show(move || match is_revealed.get() {
+                true => icon_button(Icon::EyeOff, strings::HIDE_PASSWORD, toggle),
+                false => icon_button(Icon::Eye, strings::SHOW_PASSWORD, toggle),
+            })
+        };
+        let control = html::div().class("control").child(is_search.then(|| icon(Icon::Search))).child(input);
+        html::div()
+            .class(if is_search { "field search" } else { "field" })
+            .child(html::label().attr("for", self.id).class(if is_search { "sr-only" } else { "" }).child(self.label))
+            .child(control.child((kind == "password").then(reveal)))
+            .child(result(feedback_id, feedback))
+            .into_any()
+    }
+}
+
+/// Live region for the result of an action. It exists while it is empty, or screen readers would miss the change.
+pub(crate) fn result(id: String, feedback: Memo<Feedback>) -> AnyView {
+    html::p()
+        .attr("id", id)
+        .attr("role", "status")
+        .class(move || if matches!(*feedback.read(), Some((false, _))) { "feedback error" } else { "feedback" })
+        .child(move || feedback.get().map(|(_, text)| text))
+        .into_any()
+}
+
+/// Form that calls `submitted` for Enter in a field and for its [`submit`] button.
+pub(crate) fn form(class: &'static str, submitted: impl Fn() + 'static, content: Vec<AnyView>) -> AnyView {
+    let submit = move |event: ev::SubmitEvent| {
+        event.prevent_default();
+        submitted();
+    };
+    html::form().class(class).on(ev::submit, submit).child(content).into_any()
+}
+
+/// Button that submits its form. `state` is its label, and whether it can be pressed.
+pub(crate) fn submit(style: super::Style, state: Memo<(&'static str, bool)>) -> AnyView {
+    // A button that is `disabled` would lose focus.
+    let button = html::button().class(style.class()).attr("aria-disabled", move || super::aria(!state.get().1));
+    let guard = move |event: ev::MouseEvent| {
+        if !state.get_untracked().1 {
+            event.prevent_default();
+        }
+    };
+    button.on(ev::click, guard).child(move || state.get().0).into_any()
+}

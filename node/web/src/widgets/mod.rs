@@ -1,0 +1,140 @@
+//! Small views that several pages use. Their classes are in `style.css`.
+
+pub(crate) mod field;
+mod icon;
+pub(crate) mod menu;
+
+use std::sync::Arc;
+
+use client_core::app::{Avatar, strings as shared};
+use leptos::prelude::*;
+use leptos::{ev, html};
+use wasm_bindgen::JsCast;
+use web_sys::{HtmlElement, MouseEvent};
+
+pub(crate) use icon::{Icon, icon};
+
+/// Look of a [`button`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Style {
+    /// The main action of a page.
+    Primary,
+    /// Any other action.
+    Plain,
+    /// Action that destroys something.
+    Danger,
+    /// Text without a background.
+    Link,
+}
+
+impl Style {
+    /// Value of the `class` attribute.
+    pub(crate) fn class(self) -> &'static str {
+        match self {
+            Self::Primary => "button primary",
+            Self::Plain => "button",
+            Self::Danger => "button danger",
+            Self::Link => "button link",
+        }
+    }
+}
+
+/// Button with a text.
+pub(crate) fn button(style: Style, label: impl Into<String>, pressed: impl Fn() + 'static) -> AnyView {
+    let button = html::button().attr("type", "button").class(style.class());
+    button.on(ev::click, move |_| pressed()).child(label.into()).into_any()
+}
+
+/// Round button with an icon. `label` is its tooltip and its accessible name.
+pub(crate) fn icon_button(symbol: Icon, label: &'static str, pressed: impl Fn(MouseEvent) + 'static) -> AnyView {
+    let class = if symbol == Icon::Back { "icon-button back" } else { "icon-button" };
+    let button = html::button().attr("type", "button").class(class).attr("aria-label", label).attr("title", label);
+    button.on(ev::click, pressed).child(icon(symbol)).into_any()
+}
+
+/// Text in a `span` of this class.
+pub(crate) fn text(class: &'static str, text: impl Into<String>) -> AnyView {
+    html::span().class(class).child(text.into()).into_any()
+}
+
+/// Name of a person or room, which keeps its own writing direction, and the tag of a bot.
+pub(crate) fn name(name: &str, is_bot: bool) -> AnyView {
+    let (name, tag) = shared::name_and_tag(name, is_bot);
+    html::span()
+        .class("name")
+        .child(html::bdi().child(name.to_owned()))
+        .child(tag.map(|tag| text("tag", tag)))
+        .into_any()
+}
+
+/// Picture of a person or room, `--avatar-size` wide. Screen readers skip it.
+pub(crate) fn avatar(avatar: &Avatar) -> AnyView {
+    let (shape, content) = match avatar {
+        Avatar::Person { name, is_online, .. } => {
+            (if *is_online { "person online" } else { "person" }, shared::initial(name).into_any())
+        }
+        Avatar::Room { is_public, .. } => ("room", icon(if *is_public { Icon::Hash } else { Icon::Lock })),
+    };
+    let colour = avatar.colour().map_or_else(|| "gone".to_owned(), |colour| format!("colour-{colour}"));
+    html::span().class(format!("avatar {shape} {colour}")).attr("aria-hidden", "true").child(content).into_any()
+}
+
+/// `div` of this class.
+pub(crate) fn block(class: &'static str, content: Vec<AnyView>) -> AnyView {
+    html::div().class(class).child(content).into_any()
+}
+
+/// Paragraph of this class.
+pub(crate) fn paragraph(class: &'static str, text: impl Into<String>) -> AnyView {
+    html::p().class(class).child(text.into()).into_any()
+}
+
+/// View that is built again whenever a signal that it reads has changed.
+pub(crate) fn show(view: impl Fn() -> AnyView + Send + 'static) -> AnyView {
+    // Behind a box, Leptos's generic code is compiled once instead of once per caller.
+    let view: Box<dyn Fn() -> AnyView + Send> = Box::new(view);
+    view.into_any()
+}
+
+/// Like [`show`], for a value that may be absent.
+pub(crate) fn show_some<T>(value: Memo<Option<T>>, view: impl Fn(T) -> AnyView + Send + 'static) -> AnyView
+where
+    T: Clone + Send + Sync + 'static,
+{
+    show(move || value.get().map_or_else(|| ().into_any(), &view))
+}
+
+/// One view for each key. A view keeps its elements, and so its focus and scroll position, while its key is listed.
+pub(crate) fn keyed(keys: Memo<Vec<u64>>, view: impl Fn(u64) -> AnyView + Send + Sync + 'static) -> AnyView {
+    fn erased(keys: Memo<Vec<u64>>, view: Arc<dyn Fn(u64) -> AnyView + Send + Sync>) -> AnyView {
+        let children = move |key: u64| untrack(|| view(key));
+        For(ForProps::builder().each(move || keys.get()).key(|key: &u64| *key).children(children).build()).into_any()
+    }
+    erased(keys, Arc::new(view))
+}
+
+/// Value of an ARIA attribute that is true or false.
+pub(crate) fn aria(is_true: bool) -> &'static str {
+    if is_true { "true" } else { "false" }
+}
+
+/// Focuses the first element that matches a CSS selector. Returns whether there is one.
+pub(crate) fn focus(selector: &str) -> bool {
+    let found = document().query_selector(selector).ok().flatten();
+    found.is_some_and(|found| found.unchecked_into::<HtmlElement>().focus().is_ok())
+}
+
+/// Whether a CSS media query matches now.
+pub(crate) fn matches_media(query: &str) -> bool {
+    window().match_media(query).ok().flatten().is_some_and(|list| list.matches())
+}
+
+/// Whether the main input is a finger, so that focusing a field would open a keyboard over the page.
+pub(crate) fn is_touch() -> bool {
+    matches_media("(pointer: coarse)")
+}
+
+/// Whether the list and the conversation are side by side. `style.css` has the same width.
+pub(crate) fn is_wide() -> bool {
+    matches_media("(min-width: 720px)")
+}

@@ -1,0 +1,224 @@
+//! The worker's loop. It does the I/O of the engine and the dialler, as the desktop client's driver thread does.
+//!
+//! Each turn passes the queued inputs to the engine, commits its changes, and only then sends events to the tabs and
+//! bytes to the node. After a failed commit it sends nothing, and drops the engine.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::rc::Rc;
+
+use client_core::command::{Command, Ticket};
+use client_core::dial::{Action, Dialler, ErrorKind, Id, LinkPin};
+use client_core::engine::{Engine, Options, Output};
+use client_core::link::{Address, Origin};
+use client_core::store::{Contents, Storage};
+use js_sys::Reflect;
+use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::spawn_local;
+use web_sys::{MessagePort, console};
+use wire::codec::Codec;
+use wire::time::Millis;
+
+use crate::env::{self, Clock};
+use crate::inbox::{Inbox, Input};
+use crate::net::{self, Socket};
+use crate::protocol::{IN_MEMORY, Stop, ToWorker};
+use crate::store::Store;
+use crate::tabs::Tabs;
+
+/// Name of the profile's database. Browsers keep one for each origin.
+const DATABASE: &str = "samira";
+
+/// Ticket of the driver's own commands. No tab has the number 0, so the answers are dropped.
+const OWN: Ticket = Ticket(0);
+
+#[wasm_bindgen]
+extern "C" {
+    /// Ends this worker, whether it is shared or dedicated.
+    #[wasm_bindgen(js_name = close)]
+    fn close_worker();
+}
+
+/// Serves a tab on `port`. The first call in a worker starts its loop.
+#[wasm_bindgen]
+pub fn start_worker(port: MessagePort) {
+    thread_local!(static INBOX: OnceCell<Rc<Inbox>> = const { OnceCell::new() });
+    let start = || {
+        // After a panic the loop is gone, but heartbeats would still be answered. Tabs replace a worker that has ended.
+        std::panic::set_hook(Box::new(|panic| {
+            console::error_1(&panic.to_string().into());
+            close_worker();
+        }));
+        let inbox = Rc::default();
+        spawn_local(serve(Rc::clone(&inbox)));
+        inbox
+    };
+    INBOX.with(|inbox| inbox.get_or_init(start).push(Input::Attached(port)));
+}
+
+/// Starts an engine whenever a tab attaches and none runs.
+async fn serve(inbox: Rc<Inbox>) {
+    let mut tabs = Tabs::default();
+    loop {
+        while tabs.is_empty() {
+            inbox.wait(None).await;
+            for input in inbox.take() {
+                // Anything else is meant for an engine that has stopped.
+                if let Input::Attached(port) = input {
+                    tabs.attach(port, &inbox);
+                }
+            }
+        }
+        let Err(stop) = Driver::run(&inbox, &mut tabs).await;
+        tabs.stop(stop);
+    }
+}
+
+struct Driver<'a> {
+    engine: Engine,
+    dialler: Dialler,
+    store: Store,
+    clock: Clock,
+    is_https: bool,
+    sockets: BTreeMap<Id, Socket>,
+    /// Token that probes hold weakly. Once it is gone they report nothing, because the next dialler reuses their ids.
+    alive: Rc<()>,
+    inbox: &'a Rc<Inbox>,
+    tabs: &'a mut Tabs,
+}
+
+impl<'a> Driver<'a> {
+    async fn run(inbox: &'a Rc<Inbox>, tabs: &'a mut Tabs) -> Result<Infallible, Stop> {
+        let name = Reflect::get(&env::scope(), &"name".into()).ok().and_then(|name| name.as_string());
+        let (store, Contents { identity, addresses, model }) = if name.is_some_and(|name| name.starts_with(IN_MEMORY)) {
+            Store::in_memory(DATABASE).await
+        } else {
+            Store::open(DATABASE).await?
+        };
+        let Origin { is_https, address } = env::scope().location().origin().parse().map_err(|_| Stop::NoWorker)?;
+        let options = Options {
+            codec: Codec::Samira2,
+            device_name: env::device_name(),
+            plaintext_any: false,
+            in_browser: true,
+            addresses: vec![address],
+            incarnation: env::random(),
+        };
+        let mut clock = Clock::default();
+        let engine = Engine::new(options, identity, &addresses, model, clock.now());
+        let (dialler, sockets) = (Dialler::new(LinkPin::Same, ""), BTreeMap::new());
+        let mut driver = Self { engine, dialler, store, clock, is_https, sockets, alive: Rc::new(()), inbox, tabs };
+        loop {
+            driver.turn().await?;
+            let deadline = Millis::earlier(driver.engine.deadline(), driver.dialler.poll_timeout(&driver.engine));
+            let now = driver.clock.now().monotonic;
+            // One more millisecond, so that the deadline has passed when the timer fires.
+            inbox.wait(deadline.map(|at| u32::try_from(at.since(now) + 1).unwrap_or(u32::MAX >> 1))).await;
+        }
+    }
+
+    /// Does everything that is possible without waiting for the network or a tab.
+    async fn turn(&mut self) -> Result<(), Stop> {
+        let mut inputs = self.inbox.take();
+        // New tabs come first, so that they learn of a failure in this turn.
+        inputs.sort_by_key(|input| !matches!(input, Input::Attached(_)));
+        for input in inputs {
+            self.handle(input);
+            self.engine.read_pages(&self.store).await?;
+        }
+        if self.tabs.wants_model() {
+            self.dialler.reset_backoff(&mut self.engine);
+            self.engine.catch_up();
+        }
+        let now = self.clock.now();
+        self.engine.tick(now);
+        self.finish().await?;
+        // Not the time after the commit, during which the awaited reply may have arrived in the inbox.
+        self.dialler.handle_timeout(&mut self.engine, now);
+        self.start_actions();
+        // The dialler may have changed the state of the link, or failed commands.
+        self.finish().await
+    }
+
+    fn handle(&mut self, input: Input) {
+        let (engine, now) = (&mut self.engine, self.clock.now());
+        match input {
+            Input::Attached(port) => self.tabs.attach(port, self.inbox),
+            Input::FromTab(tab, message) => self.handle_message(tab, message),
+            Input::Fetched(id, body) => self.dialler.handle_fetched(engine, id, body, now),
+            Input::Connected(id) => self.dialler.handle_connected(engine, id, self.is_https, None, now),
+            Input::Received(id, mut bytes) => self.dialler.handle_received(engine, id, &mut bytes, now),
+            Input::Closed(id) => {
+                self.dialler.handle_error(engine, id, ErrorKind::Network, "the connection was closed", now);
+            }
+        }
+    }
+
+    fn handle_message(&mut self, tab: u32, message: ToWorker) {
+        match message {
+            ToWorker::Command(ticket, command) => {
+                if let Some((ticket, command)) = self.tabs.translate(tab, ticket, command) {
+                    self.command(ticket, command);
+                }
+            }
+            ToWorker::Ping { received_bytes } => self.tabs.acknowledge(tab, received_bytes),
+            ToWorker::Wake => {
+                self.tabs.activate(tab);
+                self.merge_views();
+                self.command(OWN, Command::ConnectNow);
+            }
+            ToWorker::Detach => {
+                self.tabs.detach(tab);
+                self.merge_views();
+                // The browser may end the worker at any moment now.
+                self.engine.flush_receipts();
+                if matches!(self.store, Store::Memory(_)) {
+                    self.command(OWN, Command::LogOut);
+                }
+            }
+        }
+    }
+
+    fn merge_views(&mut self) {
+        self.command(OWN, self.tabs.view());
+        self.command(OWN, self.tabs.watch());
+    }
+
+    fn command(&mut self, ticket: Ticket, command: Command) {
+        self.dialler.handle_command(&mut self.engine, &command);
+        self.engine.command(ticket, command, self.clock.now());
+    }
+
+    fn start_actions(&mut self) {
+        let is_https = self.is_https;
+        let origin = |address: Address| Origin { is_https, address };
+        while let Some(action) = self.dialler.poll_action(&mut self.engine, self.clock.now(), env::random) {
+            match action {
+                Action::Fetch(id, address) => net::probe(id, &origin(address), self.inbox, Rc::downgrade(&self.alive)),
+                Action::Connect { id, target, .. } => match Socket::open(id, &origin(target), self.inbox) {
+                    Ok(socket) => _ = self.sockets.insert(id, socket),
+                    Err(_) => self.inbox.push(Input::Closed(id)),
+                },
+                Action::Close(id) => _ = self.sockets.remove(&id),
+                Action::Resolve(_) | Action::Send(..) => unreachable!("the dialler of a browser probes by fetching"),
+            }
+        }
+    }
+
+    /// Commits, hands out the events, and sends the bytes, in this order.
+    async fn finish(&mut self) -> Result<(), Stop> {
+        self.engine.read_pages(&self.store).await?;
+        self.store.persist(self.engine.poll_batch(self.clock.now())).await?;
+        let Output { events, bytes } = self.engine.persisted(self.clock.now());
+        events.into_iter().for_each(|event| self.tabs.forward(event));
+        self.tabs.send_model(|| self.engine.first_event());
+        if let Some(socket) = self.dialler.connection().and_then(|id| self.sockets.get(&id))
+            && !bytes.is_empty()
+        {
+            self.store.check_epoch().await?;
+            socket.send(&bytes);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,55 @@
+//! The worker's global scope: time, randomness and the device's name.
+
+use client_core::engine::Now;
+use js_sys::Date;
+use wasm_bindgen::{JsCast, JsValue};
+use web_sys::{Crypto, WorkerGlobalScope};
+use wire::time::Millis;
+
+pub(crate) fn scope() -> WorkerGlobalScope {
+    js_sys::global().unchecked_into()
+}
+
+/// Monotonic clock that counts time in system suspend, so that a phone detects a dead connection as soon as it wakes.
+#[derive(Debug, Default)]
+pub(crate) struct Clock {
+    /// Largest lead so far of the time of day over `performance.now()`, which stops during suspend on some systems.
+    lead_ms: f64,
+}
+
+impl Clock {
+    pub(crate) fn now(&mut self) -> Now {
+        let (unix_ms, running_ms) = (Date::now(), scope().performance().expect("workers have a clock").now());
+        self.lead_ms = self.lead_ms.max(unix_ms - running_ms);
+        Now { monotonic: Millis::from_ms((running_ms + self.lead_ms) as u64), unix_ms: unix_ms as u64 }
+    }
+}
+
+pub(crate) fn random_from(crypto: Crypto) -> Result<u64, JsValue> {
+    let mut bytes = [0; 8];
+    crypto.get_random_values_with_u8_array(&mut bytes)?;
+    Ok(u64::from_le_bytes(bytes))
+}
+
+/// Random number, or 0 if the browser has none, which only removes the backoff jitter.
+pub(crate) fn random() -> u64 {
+    scope().crypto().and_then(random_from).unwrap_or_default()
+}
+
+/// Name for the list of the account's devices, such as "Firefox on Android".
+pub(crate) fn device_name() -> String {
+    // A user agent also names the ones that it imitates, so the order matters.
+    const BROWSERS: &[(&str, &str)] = &[
+        ("Edg", "Edge"),
+        ("Firefox", "Firefox"),
+        ("FxiOS", "Firefox"),
+        ("Chrome", "Chrome"),
+        ("CriOS", "Chrome"),
+        ("Safari", "Safari"),
+    ];
+    const SYSTEMS: &[&str] = &["Android", "iPhone", "iPad", "Windows", "Mac", "Linux"];
+    let agent = scope().navigator().user_agent().unwrap_or_default();
+    let browser = BROWSERS.iter().find(|(token, _)| agent.contains(token)).map_or("Browser", |(_, name)| name);
+    let system = SYSTEMS.iter().find(|system| agent.contains(*system));
+    system.map_or_else(|| browser.to_owned(), |system| format!("{browser} on {system}"))
+}

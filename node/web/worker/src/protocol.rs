@@ -1,0 +1,80 @@
+//! Messages between a tab and the worker, encoded with postcard.
+//!
+//! The format is private to one build. The worker's URL contains the build's hash, so a tab never meets the worker of
+//! another build.
+
+use client_core::command::{Command, Event, Ticket};
+use js_sys::Uint8Array;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use wasm_bindgen::JsCast;
+use web_sys::{MessageEvent, MessagePort};
+
+/// Beginning of the name of a worker that keeps everything in memory.
+pub(crate) const IN_MEMORY: &str = "memory";
+
+/// Why the engine has stopped. Nothing is stored or sent until [`Connection::restart`](crate::Connection::restart).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+pub enum Stop {
+    /// Another engine has taken over the profile. A restart takes it back.
+    #[error("Samira is open in another tab.")]
+    OpenElsewhere,
+    /// A newer build has upgraded the profile. Only a reload helps.
+    #[error("A newer version of Samira is open in another tab. Reload this page.")]
+    Outdated,
+    /// The profile cannot be opened. A login for a shared computer still works.
+    #[error(
+        "This browser does not let Samira store data. Allow site data for this address, or continue without saving."
+    )]
+    StorageDenied,
+    /// A transaction has failed, and nothing of it was stored or sent.
+    #[error(
+        "This browser's storage is full or has failed, so your last change was not saved or sent. Free some space and \
+         try again."
+    )]
+    StorageFull,
+    /// The profile holds a row that no build writes.
+    #[error("The data in this browser is damaged. Clear the site data for this address, and log in again.")]
+    StorageDamaged,
+    /// The worker cannot be started.
+    #[error("Samira could not start. Reload this page, or update your browser.")]
+    NoWorker,
+}
+
+/// Message from a tab.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum ToWorker {
+    /// A command, with a ticket that is unique within the tab.
+    Command(Ticket, Command),
+    /// Heartbeat, which also acknowledges the events that the tab has handled. Answered with [`ToPage::Pong`].
+    Ping {
+        /// Bytes of all messages that the tab has received, except for pongs.
+        received_bytes: u64,
+    },
+    /// The user has returned to the tab, or the network is back.
+    Wake,
+    /// The tab is closing.
+    Detach,
+}
+
+/// Message to a tab.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum ToPage {
+    Event(Event),
+    Pong,
+    /// The last message on this port.
+    Stopped(Stop),
+}
+
+/// Posts a message, and returns its size in bytes.
+pub(crate) fn post(port: &MessagePort, message: &impl Serialize) -> u64 {
+    let bytes = postcard::to_allocvec(message).expect("every message has a form in postcard");
+    port.post_message(&Uint8Array::from(&bytes[..])).expect("a byte array can be cloned");
+    bytes.len() as u64
+}
+
+/// Decodes the message in a `message` event, and returns it with its size in bytes; `None` if it is malformed.
+pub(crate) fn receive<T: DeserializeOwned>(event: &web_sys::Event) -> Option<(T, u64)> {
+    let bytes = event.unchecked_ref::<MessageEvent>().data().dyn_into::<Uint8Array>().ok()?.to_vec();
+    Some((postcard::from_bytes(&bytes).ok()?, bytes.len() as u64))
+}

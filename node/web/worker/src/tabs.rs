@@ -1,0 +1,167 @@
+//! The tabs that share the engine.
+//!
+//! All of them get the changes of the model, and each gets the answers to its own commands. The engine has one
+//! conversation in view and one list of watched users, so the tabs' subscriptions are merged.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use client_core::command::{Command, Event, Ticket};
+use gloo_events::EventListener;
+use web_sys::MessagePort;
+
+use crate::inbox::{Inbox, Input};
+use crate::protocol::{self, Stop, ToPage, ToWorker};
+
+/// Bytes of changes that a tab may leave unacknowledged. One that is frozen, or has crashed, then gets no more of them,
+/// and a new model if it answers again.
+const BACKLOG_BYTES_MAX: u64 = 4 << 20;
+
+/// The engine sees a ticket with the tab's number above this many bits.
+const TICKET_BITS: u32 = 40;
+
+/// Attached tabs, the one that the user turned to last first.
+#[derive(Default)]
+pub(crate) struct Tabs {
+    tabs: Vec<Tab>,
+    last_number: u32,
+}
+
+struct Tab {
+    number: u32,
+    port: MessagePort,
+    feed: Feed,
+    sent_bytes: u64,
+    view: Option<u64>,
+    watched: Vec<u64>,
+    _listener: EventListener,
+}
+
+/// What a tab gets of the model.
+#[derive(Clone, Copy, PartialEq)]
+enum Feed {
+    /// The whole model, at the end of this turn.
+    Model,
+    /// Changes, until `sent_bytes` passes this bound.
+    Changes { bytes_max: u64 },
+    /// Nothing, until it has handled what it was sent.
+    Paused,
+}
+
+impl Tabs {
+    pub(crate) fn attach(&mut self, port: MessagePort, inbox: &Rc<Inbox>) {
+        self.last_number += 1;
+        let (number, inbox, reply_port) = (self.last_number, Rc::clone(inbox), port.clone());
+        let listener = EventListener::new(&port, "message", move |event| {
+            let Some((message, _)) = protocol::receive(event) else { return };
+            // Not from the loop, where a slow disk would make the worker look dead.
+            if let ToWorker::Ping { .. } = message {
+                protocol::post(&reply_port, &ToPage::Pong);
+            }
+            inbox.push(Input::FromTab(number, message));
+        });
+        port.start();
+        let (view, watched) = Default::default();
+        self.tabs.push(Tab { number, port, feed: Feed::Model, sent_bytes: 0, view, watched, _listener: listener });
+    }
+
+    pub(crate) fn detach(&mut self, number: u32) {
+        self.tabs.retain(|tab| tab.number != number);
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.tabs.is_empty()
+    }
+
+    /// Gives a tab precedence over the others.
+    pub(crate) fn activate(&mut self, number: u32) {
+        self.tabs.sort_by_key(|tab| tab.number != number);
+    }
+
+    fn tab(&mut self, number: u32) -> Option<&mut Tab> {
+        self.tabs.iter_mut().find(|tab| tab.number == number)
+    }
+
+    pub(crate) fn acknowledge(&mut self, number: u32, received_bytes: u64) {
+        let Some(tab) = self.tab(number) else { return };
+        match &mut tab.feed {
+            Feed::Changes { bytes_max } => *bytes_max = (received_bytes + BACKLOG_BYTES_MAX).max(*bytes_max),
+            Feed::Paused if received_bytes == tab.sent_bytes => tab.feed = Feed::Model,
+            Feed::Paused | Feed::Model => {}
+        }
+    }
+
+    /// Translates a tab's command for the engine; `None` if the tab is no longer attached.
+    pub(crate) fn translate(&mut self, number: u32, ticket: Ticket, command: Command) -> Option<(Ticket, Command)> {
+        let tab = self.tab(number)?;
+        let command = match command {
+            Command::View(view) => {
+                tab.view = view;
+                self.view()
+            }
+            Command::Watch(users) => {
+                tab.watched = users;
+                self.watch()
+            }
+            command => command,
+        };
+        Some((Ticket(u64::from(number) << TICKET_BITS | ticket.0), command))
+    }
+
+    /// Command for the conversation in view, which is that of the first tab that has one.
+    pub(crate) fn view(&self) -> Command {
+        Command::View(self.tabs.iter().find_map(|tab| tab.view))
+    }
+
+    /// Command for the users whom any tab watches. If they are too many, the engine drops those of the last tabs.
+    pub(crate) fn watch(&self) -> Command {
+        let mut seen = BTreeSet::new();
+        Command::Watch(
+            self.tabs.iter().flat_map(|tab| &tab.watched).copied().filter(|&user| seen.insert(user)).collect(),
+        )
+    }
+
+    /// Sends an event to the tabs that it concerns.
+    pub(crate) fn forward(&mut self, mut event: Event) {
+        if let Event::Queued { ticket, .. } | Event::Answer { ticket, .. } = &mut event {
+            let number = (ticket.0 >> TICKET_BITS) as u32;
+            ticket.0 &= (1 << TICKET_BITS) - 1;
+            if let Some(tab) = self.tab(number) {
+                tab.post(&ToPage::Event(event));
+            }
+            return;
+        }
+        let message = ToPage::Event(event);
+        for tab in &mut self.tabs {
+            match tab.feed {
+                Feed::Changes { bytes_max } if tab.sent_bytes > bytes_max => tab.feed = Feed::Paused,
+                Feed::Changes { .. } => tab.post(&message),
+                Feed::Model | Feed::Paused => {}
+            }
+        }
+    }
+
+    /// Whether a tab waits for the model.
+    pub(crate) fn wants_model(&self) -> bool {
+        self.tabs.iter().any(|tab| tab.feed == Feed::Model)
+    }
+
+    /// Sends the model to the tabs that wait for it. Call it after the events of a turn, which the model includes.
+    pub(crate) fn send_model(&mut self, model: impl Fn() -> Event) {
+        for tab in self.tabs.iter_mut().filter(|tab| tab.feed == Feed::Model) {
+            tab.post(&ToPage::Event(model()));
+            tab.feed = Feed::Changes { bytes_max: tab.sent_bytes + BACKLOG_BYTES_MAX };
+        }
+    }
+
+    /// Tells all tabs that the engine has stopped, and detaches them.
+    pub(crate) fn stop(&mut self, stop: Stop) {
+        self.tabs.drain(..).for_each(|mut tab| tab.post(&ToPage::Stopped(stop)));
+    }
+}
+
+impl Tab {
+    fn post(&mut self, message: &ToPage) {
+        self.sent_bytes += protocol::post(&self.port, message);
+    }
+}

@@ -1,0 +1,129 @@
+//! `cargo xtask web`: builds the browser client, which is a workspace of its own in `node/web`. Also its lints and its
+//! tests in real browsers.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use anyhow::{Result, ensure};
+use rig::child::die_with_parent;
+
+use crate::cargo::{Background, build_binary, cargo, files_in, root};
+use crate::set_up::rustup_add;
+use crate::steps::step;
+use crate::system::{BROWSERS, DESKTOP};
+
+/// The target of the browser client.
+pub(crate) const WASM: &str = "wasm32-unknown-unknown";
+
+/// Manifest of its workspace, relative to the root.
+pub(crate) const MANIFEST: &str = "node/web/Cargo.toml";
+
+/// Cargo's output directory for that workspace, relative to the root.
+const BUILD_DIR: &str = "target/web-build";
+
+/// Selects the crates that run in the browser. Lints use `--release` too, so that Leptos's macros are compiled only once.
+const MODULE: [&str; 7] = ["--package", "web", "--package", "web-worker", "--release", "--target", WASM];
+
+/// Adds the test suite of the stores to the module, so that a browser test can run it on IndexedDB.
+const TEST_FEATURES: [&str; 1] = ["--features=web-worker/store-suite"];
+
+const BUNDLER: [&str; 2] = ["--package", "bundle"];
+
+const DENY_WARNINGS: [&str; 3] = ["--", "--deny", "warnings"];
+
+/// Test files that run at once. They often wait for timeouts, but each has a browser and up to three nodes.
+const TEST_CONCURRENCY: &str = "--test-concurrency=2";
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Then run the browser tests: all of them, or the files in tests/web whose names contain one of these texts
+    #[arg(long, value_name = "FILTER", num_args = 0..)]
+    test: Option<Vec<String>>,
+}
+
+pub(crate) fn run(args: &Args) -> Result<()> {
+    let Some(filters) = &args.test else { return build(&[]) };
+    BROWSERS.require()?;
+    DESKTOP.require()?;
+    for program in ["node", "chat", "client-fltk"] {
+        build_binary(program, false)?;
+    }
+    test(filters)
+}
+
+/// Directory of the built page, for `node --web-files`.
+pub(crate) fn files() -> PathBuf {
+    root().join("target/web")
+}
+
+/// A cargo command for the workspace of the browser client, which ends with this process.
+fn cargo_web(subcommand: &str, selection: &[&str]) -> Command {
+    let mut command = cargo();
+    command.args([subcommand, "--locked", "--manifest-path", MANIFEST, "--target-dir", BUILD_DIR]).args(selection);
+    die_with_parent(&mut command);
+    command
+}
+
+fn add_target() -> Result<()> {
+    rustup_add("target", WASM, |installed| installed == WASM)
+}
+
+/// Builds the page into [`files`]. `features` are further arguments of cargo.
+///
+/// # Errors
+/// When Rust's target for WebAssembly cannot be installed, or the build fails.
+pub(crate) fn build(features: &[&str]) -> Result<()> {
+    add_target()?;
+    let _early_build = Background::start(&cargo_web("build", &BUNDLER));
+    step("browser client", cargo_web("build", &MODULE).args(features))?;
+    let module = root().join(BUILD_DIR).join(WASM).join("release/web.wasm");
+    step("bundle", cargo_web("run", &BUNDLER).arg("--").arg(module).arg("node/web/assets").arg(files()))
+}
+
+/// Starts the longest part of [`test()`] in the background.
+pub(crate) fn build_early() -> Result<Background> {
+    add_target()?;
+    Ok(Background::start(cargo_web("build", &MODULE).args(TEST_FEATURES)))
+}
+
+/// Starts the longest part of [`lint`] in the background.
+pub(crate) fn lint_early() -> Result<Background> {
+    add_target()?;
+    Ok(Background::start(cargo_web("clippy", &MODULE).args(TEST_FEATURES).args(DENY_WARNINGS)))
+}
+
+/// Checks the code that the main workspace's checks do not see. That includes `client-core` as it is built for browsers.
+pub(crate) fn lint() -> Result<()> {
+    step("format of the browser client", cargo().args(["fmt", "--all", "--check", "--manifest-path", MANIFEST]))?;
+    step("clippy on the browser client", cargo_web("clippy", &MODULE).args(TEST_FEATURES).args(DENY_WARNINGS))?;
+    step("clippy on its bundler", cargo_web("clippy", &BUNDLER).args(DENY_WARNINGS))?;
+    let mut doc = cargo_web("doc", &MODULE);
+    doc.args(TEST_FEATURES).args(["--no-deps", "--document-private-items"]).env("RUSTDOCFLAGS", "--deny warnings");
+    step("documentation of the browser client", &mut doc)
+}
+
+fn tests_dir() -> PathBuf {
+    root().join("tests/web")
+}
+
+/// Installs the npm packages of its tests and benchmarks.
+pub(crate) fn install_packages() -> Result<()> {
+    step(
+        "npm packages",
+        Command::new("npm").args(["ci", "--prefer-offline", "--no-audit", "--no-fund"]).current_dir(tests_dir()),
+    )
+}
+
+/// Runs the test files whose names contain one of the `filters`, or all. The debug programs must be built already.
+pub(crate) fn test(filters: &[String]) -> Result<()> {
+    let mut tests = files_in(&tests_dir())?;
+    tests.retain(|file| {
+        let name = file.file_name().unwrap_or_default().to_string_lossy();
+        name.ends_with(".test.js") && (filters.is_empty() || filters.iter().any(|filter| name.contains(filter)))
+    });
+    ensure!(!tests.is_empty(), "no test file in tests/web has such a name");
+    build(&TEST_FEATURES)?;
+    install_packages()?;
+    // This `node` is Node.js.
+    step("browser tests", Command::new("node").args(["--test", "--test-reporter=spec", TEST_CONCURRENCY]).args(tests))
+}
