@@ -13,10 +13,18 @@ machine, or those started with `--plaintext any`.
 
 A client that takes part in rooms connects with `rooms=True`. With `all=True` as well it receives each of their messages
 in order, which suits a bot. Without it, it fills gaps with `history` and pulls deletions with `revisions`.
+
+An administrator creates a bot, which then logs in with its bot token in place of a password:
+
+    token = admin.add_bot("freezer")
+    bot = Client(page, "127.0.0.1", 5555, rooms=True, all=True)
+    bot.login("freezer", token)
 """
 
+import base64
 import collections
 import hashlib
+import secrets
 import socket
 import struct
 import unicodedata
@@ -262,6 +270,11 @@ def password_hash(password):
     return hashlib.sha256(unicodedata.normalize("NFC", password).encode()).hexdigest()
 
 
+def new_code():
+    """A code for a link, or a bot token: 128 random bits in lowercase base32."""
+    return base64.b32encode(secrets.token_bytes(16)).decode().rstrip("=").lower()
+
+
 class Client:
     """One connection, and what a device keeps over connections: see `state`."""
 
@@ -280,7 +293,8 @@ class Client:
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self._socket.sendall(PREFACE)
         self._preface = len(PREFACE)
-        self.welcome = self.request("hello", samira=version, client="samira_client.py", rooms=rooms, all=all)
+        self.welcome = self.request("hello", samira=version, client="samira_client.py", rooms=rooms, all=all,
+                                    admin=True)
 
     def close(self):
         self._socket.close()
@@ -374,6 +388,15 @@ class Client:
             after = reply.get("cursor", 0)
             if not reply.get("more") or reply.get("stale"):
                 return numbers, after
+
+    # ---- administration, if `welcome` has `admin` ----
+
+    def add_bot(self, username, nickname=""):
+        """Creates a bot, as an administrator; returns its bot token. The server stores only a hash of it."""
+        token = new_code()
+        digest = hashlib.sha256(password_hash(token).encode()).hexdigest()
+        self.request("bot", username=username, nickname=nickname, digest=digest, seq=self.take_seq())
+        return token
 
     # ---- what happens ----
 

@@ -35,7 +35,11 @@ const ADMIN_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Environment variable that names a directory of programs, for example of another release, to test instead of those
 /// built here.
-const PROGRAMS: &str = "SAMIRA_TEST_PROGRAMS";
+pub const PROGRAMS: &str = "SAMIRA_TEST_PROGRAMS";
+
+/// Environment variable that lets a new cluster set itself up. Tests have it `false` unless they set it in [`Node::env`],
+/// because the default room would be in every list of conversations.
+pub const FIRST_RUN: &str = "SAMIRA_TEST_FIRST_RUN";
 
 /// Path of a program of this workspace. `cargo xtask test` builds all of them before it runs a test.
 ///
@@ -110,7 +114,7 @@ fn program_at(path: &Path) -> Command {
             command.env_remove(key);
         }
     }
-    command.stdin(Stdio::null());
+    command.env(FIRST_RUN, "false").stdin(Stdio::null());
     command
 }
 

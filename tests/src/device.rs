@@ -210,7 +210,12 @@ impl Device {
     /// When the sign-up is refused.
     pub fn sign_up(&mut self, name: &str) {
         let password = Password::of(name);
-        self.ask_retrying(&Command::SignUp { username: name.into(), nickname: String::new(), password });
+        self.ask_retrying(&Command::SignUp {
+            username: name.into(),
+            nickname: String::new(),
+            password,
+            invitation: None,
+        });
         self.wait_synced();
     }
 

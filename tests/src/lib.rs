@@ -17,6 +17,7 @@
 //! * [`v2_client`]: a small blocking v2 client, from the `contract` crate.
 //! * [`legacy_client`]: a small blocking legacy client, in both codecs.
 //! * [`legacy_page`]: a model of the legacy client's chat page, which remembers only a message count.
+//! * [`http`]: HTTP requests and WebSockets, with or without TLS.
 //! * [`grpc`]: gRPC helpers for both dialects.
 //! * [`device`]: a test device built on the client library.
 //! * [`board`]: a microcontroller in QEMU.
@@ -30,6 +31,7 @@
 //! Checks and tools:
 //! * [`oracle`]: compares the replies that clients received with the database of every node.
 //! * [`mod@bench`], [`chaos`], [`dos`]: benchmarks, random fault campaigns and DoS tests, each with a binary.
+//! * [`http_fuzz`]: mutated HTTP and WebSocket input for a running node, also with a binary.
 //! * [`crashes`]: simulates power loss after every disk call, also with a binary.
 //!
 //! The scenarios are in `tests/tests/`. None of them sleeps: each waits for a condition with a timeout.
@@ -45,6 +47,8 @@ pub mod faults;
 pub mod grpc;
 pub mod gui;
 pub mod history;
+pub mod http;
+pub mod http_fuzz;
 pub mod impostor;
 pub mod legacy_page;
 pub mod load;

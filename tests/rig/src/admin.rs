@@ -32,6 +32,9 @@ pub struct Status {
     pub clients: u64,
     /// Link that clients use to find and verify the cluster.
     pub client_link: String,
+    /// Whether the cluster has no administrator yet.
+    #[serde(default)]
+    pub needs_administrator: bool,
     /// Servers whose history has diverged from this node's.
     #[serde(default)]
     pub forks: Vec<Value>,

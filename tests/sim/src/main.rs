@@ -153,6 +153,7 @@ fn command(args: &Args) -> Result<bool> {
 fn read_plan(file: &Path) -> Result<Plan> {
     let plan: Plan = serde_json::from_slice(&fs::read(file)?)?;
     ensure!((1..=5).contains(&plan.cluster.nodes), "a cluster has 1 to 5 nodes");
+    ensure!(plan.cluster.rooms || !plan.cluster.admin, "a cluster with admin needs rooms");
     let is_short = plan.faults.iter().all(|fault| fault.at_ms.saturating_add(fault.lasts_ms) <= FAULTS_MS_MAX);
     ensure!(is_short, "every fault must end within {FAULTS_MS_MAX} ms");
     ensure!(plan.persistent.is_none() || plan.faults.is_empty(), "a plan with persistent faults can have no others");
@@ -201,7 +202,7 @@ impl Summary {
     /// Fails if there is a kind of write that no run has logged, so that a new one cannot bypass the simulator.
     fn check_write_coverage(&self) -> Result<()> {
         // Only a legacy gRPC login causes `bind_address`, and the simulator has no HTTP/2 client.
-        let ops = OPS.iter().flatten().map(|op| op.name).filter(|&op| op != "bind_address");
+        let ops = OPS.iter().flatten().map(|op| op.name).chain(watch::REMOVALS).filter(|&op| op != "bind_address");
         let missing: Vec<_> = ops.filter(|op| !self.counts.contains_key(&watch::write_counter(op))).collect();
         ensure!(missing.is_empty(), "no client sends {missing:?}: add each to tests/sim/src/users, with an invariant");
         Ok(())

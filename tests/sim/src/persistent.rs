@@ -144,10 +144,14 @@ fn set_links(servers: &[Arc<Server>], link: Link) {
     }
 }
 
+/// Creates the account that [`Persistent::run`] needs. Later an administrator may close sign-up.
+pub(crate) fn sign_up_probe() {
+    let signed_up = Client::signed_up(servers::all()[0].address(), Codec::Json, PROBE);
+    require(signed_up.map(drop).context("people can sign up"));
+}
+
 /// Starts one client per server that writes continuously and reconnects after any error.
 fn start_probes(servers: &[Arc<Server>], sends_messages: bool) {
-    let signed_up = Client::signed_up(servers[0].address(), Codec::Json, PROBE);
-    require(signed_up.map(drop).context("people can sign up"));
     let machine = Machine::new(PROBE);
     for address in servers.iter().map(|server| server.address()) {
         machine.start(move || {

@@ -5,6 +5,7 @@
 
 use std::fmt;
 
+use chat_state::features::audit;
 use fastrand::Rng;
 use node::tunables::Tunables;
 use serde::{Deserialize, Serialize};
@@ -59,6 +60,9 @@ pub(crate) struct Cluster {
     /// Whether the workload includes rooms ([`crate::users::rooms`]).
     #[serde(default)]
     pub(crate) rooms: bool,
+    /// Whether the workload includes administration ([`crate::users::admin`]). It needs `rooms`.
+    #[serde(default)]
+    pub(crate) admin: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -235,12 +239,24 @@ impl fmt::Display for Plan {
 }
 
 impl Cluster {
+    /// Whether the servers have a web CA. Few do, because each certificate costs signatures.
+    pub(crate) fn has_web_ca(self) -> bool {
+        self.cluster_version == CLUSTER_VERSION && self.seed % 8 == 1
+    }
+
     fn draw(seed: u64, nodes: Option<usize>) -> Cluster {
         let rng = &mut Rng::with_seed(!seed).fork();
         let nodes = nodes.unwrap_or(pick(rng, &[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]));
-        let cluster_version = if rng.u8(..8) == 0 { CLUSTER_VERSION - 1 } else { CLUSTER_VERSION };
+        // Any 100 seeds must include every write, so every fourth cluster has administration from its start.
+        let has_everything = seed.is_multiple_of(4);
+        let is_old = rng.u8(..8) == 0 && !has_everything;
         // Races need a dense workload, so half of the clusters have all of it. Alternating puts some into any 100 seeds.
-        Cluster { seed, nodes, cluster_version, scale: small_tunables(rng), rooms: seed.is_multiple_of(2) }
+        let rooms = seed.is_multiple_of(2);
+        // The administrators' workload begins with their upgrade, so it needs a release without them.
+        let old_version = if rooms { audit::SINCE } else { CLUSTER_VERSION } - 1;
+        let cluster_version = if is_old { old_version } else { CLUSTER_VERSION };
+        let admin = has_everything || (rooms && is_old);
+        Cluster { seed, nodes, cluster_version, scale: small_tunables(rng, admin), rooms, admin }
     }
 }
 
@@ -351,7 +367,7 @@ fn target_membership_change(faults: &mut [Fault], rng: &mut Rng) {
 }
 
 /// Tunables so small that an outage of a second or two outlasts the log.
-fn small_tunables(rng: &mut Rng) -> Tunables {
+fn small_tunables(rng: &mut Rng, has_admin: bool) -> Tunables {
     let run_commands_max = pick(rng, &[1, 2, 4, 16]);
     Tunables {
         snapshot_entries: rng.u64(4..16),
@@ -365,5 +381,6 @@ fn small_tunables(rng: &mut Rng) -> Tunables {
         outcomes_kept: run_commands_max * rng.usize(1..3),
         silence_ms_max: pick(rng, &[2000, 5000, Tunables::DEFAULT.silence_ms_max]),
         password_cost: (8, 1, 1),
+        maintenance_poll_ms: if has_admin { 500 } else { Tunables::DEFAULT.maintenance_poll_ms },
     }
 }

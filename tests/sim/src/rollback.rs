@@ -13,11 +13,12 @@ use fastrand::Rng;
 
 use crate::plan::pick;
 use crate::run_outcome::count;
+use crate::servers;
 use crate::time::{STAGE_TIMEOUT, ms, retry_until};
 use crate::users::device::Device;
-use crate::users::workload::{PEOPLE, messages};
+use crate::users::workload::PEOPLE;
 use crate::users::{bot, rooms};
-use crate::{servers, watch};
+use crate::watch::{self, messages};
 
 /// Takes the snapshot, writes a history, rolls back, and writes a second one. Some clients are offline for all of the
 /// second history. Returns the texts that each device showed before the rollback.
@@ -64,7 +65,7 @@ pub(crate) fn cause(devices: &[Arc<Device>], rng: &mut Rng) -> Vec<BTreeSet<Stri
 /// Succeeds if a device can still show all these texts.
 pub(crate) fn is_readable(device: &Device, shown: &BTreeSet<String>) -> Result<()> {
     let held = texts(&device.shown());
-    let gone: Vec<_> = shown.difference(&held).collect();
+    let gone: Vec<_> = shown.difference(&held).filter(|text| !messages().is_removed(text)).collect();
     ensure!(gone.is_empty(), "a client keeps what it has shown: {} has lost {gone:.60?}", device.name);
     Ok(())
 }

@@ -7,21 +7,23 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
-use sim_os::{Machine, Observation};
+use serde_json::{Value, json};
+use sim_os::{Machine, Observation, Process};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
 
-use crate::checks::caches;
 use crate::checks::messages::Position;
+use crate::checks::{caches, web};
 use crate::plan::{Cluster, DEVICES, Plan, pick};
 use crate::run_outcome::{self, RunOutcome, count, fail, lock, require};
 use crate::servers::{self, Server};
 use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
-use crate::users::workload::{self, PEOPLE, messages};
-use crate::users::{bot, legacy, lifecycle, rooms, test_client};
-use crate::{faults, recovery, rollback, watch};
+use crate::users::workload::{self, PEOPLE};
+use crate::users::{admin, bot, legacy, lifecycle, rooms, test_client};
+use crate::watch::{self, messages};
+use crate::{faults, persistent, recovery, rollback};
 
 /// Virtual time after which a run counts as stuck in a wait without a deadline.
 const RUN_TIME_MAX: Duration = Duration::from_secs(100);
@@ -51,14 +53,24 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
             fail("every wait has an end: the faults or the last checks are still under way")
         });
         form(cluster);
+        let web_root = cluster.has_web_ca().then(|| compare_web(None));
+        if cluster.admin {
+            require(admin::before_accounts(cluster).context("an operator can set a cluster up"));
+        }
         let devices = require(create_accounts(&mut Rng::with_seed(cluster.seed).fork()).context("people can sign up"));
         if cluster.rooms {
             require(rooms::set_up(servers::all()[0].address()).context("people can create rooms"));
+        }
+        if cluster.admin {
+            require(admin::set_up(cluster).context("an administrator can set a cluster up"));
         }
         let plan = branch(plans);
         let rng = &mut Rng::with_seed(plan.seed).fork();
         inject_faults(&plan, &devices, rng);
         recover(&devices);
+        if web_root.is_some() {
+            compare_web(web_root);
+        }
         let mut stored = compare(&devices, rng);
         for (position, text) in watch::rooms().texts() {
             require(messages().found_at(position, &text));
@@ -98,6 +110,9 @@ fn branch(plans: Vec<Plan>) -> Plan {
 }
 
 fn form(cluster: Cluster) {
+    if cluster.has_web_ca() {
+        servers::WEB_NAME.get_or_init(|| "chat.test");
+    }
     for number in 1..=cluster.nodes {
         Server::add(&format!("n{number}"), cluster.cluster_version);
     }
@@ -125,6 +140,20 @@ fn all_vote() -> Result<()> {
     Ok(())
 }
 
+/// Waits until all servers agree on the web CA, and returns its root. That must be the `known` one, if there is one.
+fn compare_web(known: Option<Value>) -> Value {
+    retry_until(sim_os::now() + STAGE_TIMEOUT, "all servers present one web certificate", || {
+        let (servers, mut root) = (servers::all(), known.clone());
+        let urls: Vec<String> = servers.iter().filter_map(|server| server.web_url()).collect();
+        for server in &servers {
+            let shown = server.ask(json!({ "command": "web" }))?;
+            let root = root.get_or_insert_with(|| shown["root_sha256"].clone());
+            web::check(&shown, root, &urls).context(server.name.clone())?;
+        }
+        root.context("there is no server")
+    })
+}
+
 fn create_accounts(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
     let servers = servers::all();
     test_client::sign_up(servers[0].address())?;
@@ -133,8 +162,8 @@ fn create_accounts(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
     let mut devices: Vec<Arc<Device>> = Vec::new();
     for (name, account) in DEVICES {
         let link = pick(rng, &servers).status()?.client_link.parse()?;
-        let device =
-            Device::add((name, account), link, devices.iter().all(|other| other.account != account), rng.fork());
+        let signs_up = !watch::rooms().users.contains_key(account);
+        let device = Device::add((name, account), link, signs_up, rng.fork());
         retry_until(sim_os::now() + STAGE_TIMEOUT, "people can sign up", || device.is_online());
         devices.push(device);
     }
@@ -162,6 +191,10 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
         devices.iter().for_each(|device| device.use_rooms(rng.fork()));
         rooms::start(rng);
     }
+    if plan.persistent.is_some() {
+        persistent::sign_up_probe();
+    }
+    let administrators = if plan.cluster.admin { admin::start(plan.seed) } else { Vec::new() };
     if let Some(persistent) = plan.persistent {
         *lock(&EXTRA_TIME) = persistent.time_max();
         persistent.run(devices);
@@ -174,6 +207,7 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
         }
     });
     workload::set_workload_running(false);
+    administrators.into_iter().for_each(Process::kill);
     sim_os::log("CALM: all faults are over");
 }
 

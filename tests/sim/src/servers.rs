@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::mem::ManuallyDrop;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::thread::{self, sleep};
 use std::time::Duration;
 
@@ -42,6 +42,9 @@ static SERVERS: Mutex<Vec<Arc<Server>>> = Mutex::new(Vec::new());
 
 /// Highest cluster version that each node process supports.
 static VERSIONS: Mutex<BTreeMap<Process, u16>> = Mutex::new(BTreeMap::new());
+
+/// `--web-name` of all servers, if they have a web CA.
+pub(crate) static WEB_NAME: OnceLock<&str> = OnceLock::new();
 
 pub(crate) struct Server {
     pub(crate) name: String,
@@ -97,6 +100,11 @@ impl Server {
         (self.machine.address(), PORT).into()
     }
 
+    /// The node's `--web-url`, if the cluster has a web CA.
+    pub(crate) fn web_url(&self) -> Option<String> {
+        WEB_NAME.get().map(|name| format!("https://{}.{name}", self.name))
+    }
+
     /// The node's process, while there is one.
     pub(crate) fn process(&self) -> Option<Process> {
         self.state().process.filter(|process| !process.has_ended())
@@ -108,8 +116,12 @@ impl Server {
 
     /// Runs `node account logout-all --yes` on this machine.
     pub(crate) fn log_out_all(&self) -> Result<()> {
-        let request = serde_json::json!({ "command": "logout-all", "confirm": true });
-        self.administer(move |directory| admin::ask(directory, &request, ADMIN_TIMEOUT)).map(drop)
+        self.ask(serde_json::json!({ "command": "logout-all", "confirm": true })).map(drop)
+    }
+
+    /// Sends a request to the node's admin socket.
+    pub(crate) fn ask(&self, request: serde_json::Value) -> Result<serde_json::Value> {
+        self.administer(move |directory| admin::ask(directory, &request, ADMIN_TIMEOUT))
     }
 
     /// Prevents a restart within `time` if the node exits.
@@ -202,8 +214,7 @@ impl Server {
         self.state().is_being_removed = true;
         let request = serde_json::json!({ "command": "remove-member", "member": self.name });
         self.ask_others(|other| {
-            let request = request.clone();
-            let answer = other.administer(move |directory| admin::ask(directory, &request, ADMIN_TIMEOUT));
+            let answer = other.ask(request.clone());
             // The answer to an earlier attempt may have been lost.
             answer.map(drop).or_else(|error| match format!("{error:#}").contains("was removed already") {
                 true => Ok(()),
@@ -287,6 +298,9 @@ impl Server {
             data_dir: Some(DATA_DIR.into()),
             peers: join_code.is_some().then_some(peers),
             join_code,
+            web_name: WEB_NAME.get().map(|&name| vec![name.to_owned()]),
+            web_url: self.web_url(),
+            test_first_run: Some(false),
             ..RunArgs::default()
         };
         let (signal, signals) = Signals::manual();

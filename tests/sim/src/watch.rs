@@ -6,16 +6,20 @@ use std::sync::mpsc::{Sender, channel};
 use std::sync::{LazyLock, Mutex, MutexGuard};
 use std::time::Duration;
 
+use anyhow::Result;
 use chat_state::state::Change;
 use node::trace_hooks::Step;
 use sim_os::Machine;
-use wire::replication::command::{Batch, Command};
+use wire::replication::command::Command;
 use wire::replication::decode;
 use wire::replication::entry::{Entry, Payload};
 use wire::replication::op::OPS;
 
+use crate::checks::admin::Administration;
 use crate::checks::consensus::Consensus;
-use crate::checks::rooms::{Rooms, Row};
+use crate::checks::messages::Messages;
+use crate::checks::rooms::Rooms;
+use crate::checks::rows::{Commands, Row, audits, groups};
 use crate::plan::Moment;
 use crate::run_outcome::{count, fail, lock, require};
 
@@ -39,6 +43,21 @@ struct Trigger {
 
 static WATCH: LazyLock<Mutex<Watch>> = LazyLock::new(Mutex::default);
 static ROOMS: LazyLock<Mutex<Rooms>> = LazyLock::new(Mutex::default);
+static ADMINISTRATION: LazyLock<Mutex<Administration>> = LazyLock::new(Mutex::default);
+static MESSAGES: LazyLock<Mutex<Messages>> = LazyLock::new(Mutex::default);
+
+/// Names under which the commands that remove messages are counted, as if they were ops.
+pub(crate) const REMOVALS: [&str; 2] = ["expire", "erase_messages"];
+
+/// The record of sent messages.
+pub(crate) fn messages() -> MutexGuard<'static, Messages> {
+    lock(&MESSAGES)
+}
+
+/// Accounts, links and reports as of the newest entry that any node has applied.
+pub(crate) fn administration() -> MutexGuard<'static, Administration> {
+    lock(&ADMINISTRATION)
+}
 
 /// The rooms as of the newest entry that any node has applied.
 pub(crate) fn rooms() -> MutexGuard<'static, Rooms> {
@@ -64,8 +83,10 @@ pub(crate) fn step(step: Step<'_>) {
     }
     if matches!(step, Step::Began(_) | Step::Applied(..)) {
         let rows = watch.rows.remove(&machine).unwrap_or_default();
-        if matches!(step, Step::Applied(id, _) if id.index == watch.consensus.commits() as u64) {
-            require(rooms().apply(rows));
+        if let Step::Applied(id, _) = step
+            && id.index == watch.consensus.commits() as u64
+        {
+            require(check_rows(&rows, &Commands::of(watch.consensus.entry(id))));
         }
     }
     let node = watch.nodes[&machine];
@@ -75,8 +96,8 @@ pub(crate) fn step(step: Step<'_>) {
         Step::Logged(entry) => match decode(entry).map(|entry: Entry<'_>| entry.payload) {
             Ok(Payload::Membership(members)) if members.configs.len() > 1 => Moment::Joint,
             Ok(Payload::Membership(_)) => Moment::Members,
-            Ok(Payload::Batch(batch)) => {
-                count_writes(batch);
+            Ok(Payload::Batch(_)) => {
+                count_writes(&Commands::of(entry));
                 Moment::Append
             }
             _ => Moment::Append,
@@ -95,16 +116,29 @@ pub(crate) fn step(step: Step<'_>) {
     triggers.any(|trigger| trigger.caught.send(machine).is_ok());
 }
 
-/// Counts the writes of a batch that a node has logged, by the name of their op.
-fn count_writes(batch: &[u8]) {
-    for run in decode::<Batch<'_>>(batch).expect("nodes log valid batches").runs {
-        let mut rest = run.commands;
-        while let Ok((command, next)) = postcard::take_from_bytes(rest) {
-            if let Command::Write { op, .. } = command {
-                count(&write_counter(OPS[usize::from(op.tag)].expect("nodes log known ops").name), 1);
-            }
-            rest = next;
-        }
+/// Passes the rows of an entry that is applied for the first time to the oracles.
+fn check_rows(rows: &[Row], commands: &Commands<'_>) -> Result<()> {
+    let (mut administration, mut rooms) = (administration(), rooms());
+    for group in groups(rows) {
+        administration.apply(group, commands, &rooms)?;
+        rooms.apply(group)?;
+    }
+    audits(rows).for_each(|audit| count(&format!("audited {:?}", audit.act), 1));
+    count("messages expired, erased or deleted after a report", administration.removed.len());
+    administration.removed.drain(..).for_each(|(position, text)| messages().remove(position, &text));
+    Ok(())
+}
+
+/// Counts the writes of an entry that a node has logged, by the name of their op.
+fn count_writes(commands: &Commands<'_>) {
+    for command in &commands.all {
+        let name = match command {
+            Command::Write { op, .. } => OPS[usize::from(op.tag)].expect("nodes log known ops").name,
+            Command::Expire { .. } => REMOVALS[0],
+            Command::EraseMessages { .. } => REMOVALS[1],
+            _ => continue,
+        };
+        count(&write_counter(name), 1);
     }
 }
 
@@ -152,14 +186,14 @@ pub(crate) fn end() {
     lock(&WATCH).has_ended = true;
 }
 
-/// Copies the record of all logs, votes and rooms, for [`roll_back`].
-pub(crate) fn record() -> (Consensus, Rooms) {
-    (lock(&WATCH).consensus.clone(), rooms().clone())
+/// Copies the record of all logs, votes and rows, for [`roll_back`].
+pub(crate) fn record() -> (Consensus, Rooms, Administration) {
+    (lock(&WATCH).consensus.clone(), rooms().clone(), administration().clone())
 }
 
 /// Replaces the record by a copy from the instant to which all disks were rolled back.
-pub(crate) fn roll_back(record: (Consensus, Rooms)) {
-    (lock(&WATCH).consensus, *rooms()) = record;
+pub(crate) fn roll_back(record: (Consensus, Rooms, Administration)) {
+    (lock(&WATCH).consensus, *rooms(), *administration()) = record;
 }
 
 /// Number of leaders so far.

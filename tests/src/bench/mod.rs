@@ -14,6 +14,7 @@
 //! * [`rolling`]: the effect of a rolling restart or upgrade on users.
 //! * [`rooms`]: rooms, beside ejabberd and ngIRCd. [`fan_out`] is the load on one room.
 //! * [`usage`]: CPU usage and disk cache flushes.
+//! * [`websockets`]: a node's memory per browser.
 //!
 //! Clusters are measured as in the comparisons of `docs/performance.md`. Client and servers share the machine, and the
 //! client is one thread. A message's latency includes its wait behind the client's own earlier messages.
@@ -38,6 +39,7 @@ mod producer;
 pub mod rolling;
 pub mod rooms;
 pub mod usage;
+pub mod websockets;
 
 use wire::codec::Codec;
 

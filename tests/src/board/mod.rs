@@ -4,4 +4,5 @@
 //! * [`scenario`]: a scenario that takes the sensor through a failover, resets and a burst of messages.
 
 pub mod emulated;
+pub mod host;
 pub mod scenario;

@@ -17,7 +17,7 @@ use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 pub(crate) const REFUSED: i32 = 1;
 pub(crate) const USAGE: i32 = 2;
 const UNREACHABLE: i32 = 3;
-const NOT_LOGGED_IN: i32 = 4;
+pub(crate) const NOT_LOGGED_IN: i32 = 4;
 const OUTPUT_FAILED: i32 = 5;
 
 /// A person at a terminal, with a profile.
@@ -68,12 +68,12 @@ impl Ran {
 }
 
 impl Terminal {
-    fn new(cluster: &Cluster, name: &'static str, node: usize) -> Self {
+    pub(crate) fn new(cluster: &Cluster, name: &'static str, node: usize) -> Self {
         Self { name, profile: cluster.profile(name), link: link(&cluster.nodes[node]).to_string() }
     }
 
     /// The same person with another profile.
-    fn with_profile(&self, profile: &str) -> Self {
+    pub(crate) fn with_profile(&self, profile: &str) -> Self {
         Self { name: self.name, profile: self.profile.with_file_name(profile), link: self.link.clone() }
     }
 
@@ -87,6 +87,11 @@ impl Terminal {
 
     pub(crate) fn chat(&self, words: &[&str]) -> Ran {
         Ran::of(&mut self.command(words))
+    }
+
+    /// Runs a command with another password than the person's usual one.
+    pub(crate) fn chat_with_password(&self, password: &str, words: &[&str]) -> Ran {
+        Ran::of(self.command(words).env("SAMIRA_PASSWORD", password))
     }
 
     /// Texts of the conversation with a person, oldest first.

@@ -9,7 +9,7 @@ use crate::chat_binary::{REFUSED, Tail, Terminal, USAGE, signed_up};
 
 /// Values of `key` in the objects of one type that a command prints.
 #[track_caller]
-fn column(person: &Terminal, command: &str, kind: &str, key: &str) -> Vec<Value> {
+pub(crate) fn column(person: &Terminal, command: &str, kind: &str, key: &str) -> Vec<Value> {
     let words: Vec<_> = command.split(' ').chain(["--json"]).collect();
     person.chat(&words).json().iter().filter(|line| line["type"] == kind).map(|line| line[key].clone()).collect()
 }

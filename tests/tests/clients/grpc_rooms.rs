@@ -1,51 +1,17 @@
 //! Rooms over gRPC: every call, and what each member may see in events, sync, history and previews.
 
-use std::net::SocketAddr;
-
 use proto::v2 as pb;
-use proto::v2::chat_client::ChatClient;
 use proto::v2::event::Event;
 use proto::v2::write_reply::Outcome;
 use proto::v2::write_request::Write;
 use tests::cluster::Cluster;
-use tests::grpc::{channel, run, with};
-use tests::legacy_client::password;
-use tonic::transport::Channel;
-use tonic::{Code, Response, Status, Streaming};
+use tests::grpc::run;
+use tonic::{Code, Status, Streaming};
 use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
 
-/// Makes a call as a user, and returns its reply or status.
-macro_rules! call {
-    ($user:expr, $call:ident, $request:expr) => {{
-        let request = $request;
-        $user.calls.$call(with(&$user.token, request)).await.map(Response::into_inner)
-    }};
-}
-
-struct User {
-    calls: ChatClient<Channel>,
-    token: String,
-    id: u64,
-    last_seq: u64,
-}
+use crate::grpc_user::{User, call, refusal};
 
 impl User {
-    async fn sign_up(address: SocketAddr, name: &str) -> User {
-        let mut calls = ChatClient::new(channel(address).await);
-        let request = pb::SignUpRequest { username: name.into(), password: password(name), ..Default::default() };
-        let session = calls.sign_up(request).await.unwrap().into_inner();
-        User { calls, token: session.token, id: session.user, last_seq: 0 }
-    }
-
-    fn seq(&mut self) -> u64 {
-        self.last_seq += 1;
-        self.last_seq
-    }
-
-    async fn post(&mut self, conversation: u64, text: &str) -> Result<pb::Sent, Status> {
-        call!(self, send, pb::SendRequest { conversation, text: text.into(), seq: self.seq(), ..Default::default() })
-    }
-
     async fn configure(&mut self, conversation: u64, room: pb::Room) -> Result<pb::Done, Status> {
         call!(self, configure_room, pb::ConfigureRoomRequest { conversation, room: Some(room), seq: self.seq() })
     }
@@ -145,12 +111,6 @@ impl Events {
             self.until(|_| true).await;
         }
     }
-}
-
-/// gRPC status code of a refusal, and its `samira-code`.
-fn refusal<T>(answer: Result<T, Status>) -> (Code, u16) {
-    let status = answer.err().expect("the call is refused");
-    (status.code(), status.metadata().get("samira-code").unwrap().to_str().unwrap().parse().unwrap())
 }
 
 fn texts(messages: &[pb::Message]) -> Vec<&str> {

@@ -3,16 +3,20 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod accessibility;
+mod chat_admin;
 mod chat_binary;
 mod chat_rooms;
 mod client_devices;
 mod contract;
 mod desktop;
+mod desktop_admin;
 mod desktop_rooms;
 mod firmware;
 mod grpc;
+mod grpc_admin;
 mod grpc_python;
 mod grpc_rooms;
+mod grpc_user;
 mod grpc_writes;
 mod legacy;
 mod legacy_long_use;

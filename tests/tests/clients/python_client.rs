@@ -6,12 +6,15 @@ use std::process::Command;
 use tests::cluster::Cluster;
 use tests::{not_run, python};
 
-/// Runs a program in tests/python, which must succeed. If Python is missing, prints that the test is skipped.
-fn run(program: &str, args: &[&str]) {
+/// Runs a program in tests/python, which must succeed. If Python is missing, prints that the test is skipped, and
+/// returns `false`.
+fn run(program: &str, args: &[&str]) -> bool {
     if !tests::succeeds(Command::new("python3").arg("--version")) {
-        return not_run("the program `python3` is missing");
+        not_run("the program `python3` is missing");
+        return false;
     }
     python::run(program, &mut python::program("python3", program, args));
+    true
 }
 
 #[test]
@@ -25,6 +28,10 @@ fn client_built_from_the_wire_spec_chats_across_two_nodes() {
     let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address().to_string()).collect();
     let leader = cluster.leader();
     let other = (leader + 1) % addresses.len();
-    run("check.py", &[&addresses[leader], &addresses[other], "docs/wire.md"]);
+    if run("check.py", &[&addresses[leader], &addresses[other], "docs/wire.md"]) {
+        // check.py has created this account.
+        assert!(cluster.nodes[leader].cli(&["account", "promote", "alice"]).status.success());
+        run("bot.py", &[&addresses[other], "docs/wire.md", "alice", "alice's password"]);
+    }
     cluster.finish();
 }

@@ -1,104 +1,51 @@
 //! The device layer, run on the host against a real node: over a serial port, a serial link over TCP, and a plain
 //! stream.
 
-use std::io::{ErrorKind, Read, Write};
+use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::fd::{AsFd, AsRawFd};
-use std::time::Instant;
 
 use tests::board::emulated::{self, chat, provision, serial_address};
+use tests::board::host::{Plugged, buffers, sealed};
 use tests::cluster::Cluster;
 use tests::v2_client::Client;
-use tests::{now, terminal, wait_for, wait_until};
+use tests::{terminal, wait_until};
 use wire::codec::Codec;
-use wire::device::{Buffers, Device, Endpoint, Event, Key, Loss, Sealed, To};
-use wire::time::Millis;
+use wire::device::{Device, Endpoint, Event, Key, Loss, To};
 use wire::v2::item::Token;
 use wire::v2::{Request, request};
 
-/// A device attached to a port, with byte counters.
-struct Plugged<E, P> {
-    endpoint: E,
-    port: P,
-    began: Instant,
-    /// Length of each write.
-    written: Vec<usize>,
-    read: Vec<u8>,
+/// Returns the lengths of the writes since the last call, and the bytes that were read.
+fn count<E, P>(board: &mut Plugged<E, P>, what: &str) -> (Vec<usize>, Vec<u8>) {
+    let (written, read) = (std::mem::take(&mut board.written), std::mem::take(&mut board.read));
+    println!("{what}: {written:?} written, {} read", read.len());
+    (written, read)
 }
 
-fn buffers() -> Buffers<'static> {
-    let [receive, transmit, record] = [512; 3].map(|len| vec![0; len].leak());
-    Buffers { receive, transmit, record }
-}
-
-fn sealed(key: &Key) -> Sealed<'static> {
-    Sealed::new(key, buffers(), 0).expect("large buffers")
-}
-
-impl<E: Endpoint<'static>, P: Read + Write + AsFd> Plugged<E, P> {
-    fn new(endpoint: E, port: P) -> Self {
-        rustix::io::ioctl_fionbio(&port, true).expect("an open file");
-        Self { endpoint, port, began: now(), written: Vec::new(), read: Vec::new() }
-    }
-
-    fn now(&self) -> Millis {
-        Millis::from_ms(self.began.elapsed().as_millis() as u64)
-    }
-
-    fn next(&mut self) -> Event {
-        wait_for("an event", || self.poll())
-    }
-
-    fn poll(&mut self) -> Option<Event> {
-        loop {
-            let (now, mut byte) = (self.now(), [0]);
-            match self.endpoint.poll(now) {
-                Some(Event::Store) => self.endpoint.device().stored(),
-                Some(Event::Connect { .. }) => {}
-                Some(event) => return Some(event),
-                None => {
-                    let bytes = self.endpoint.poll_transmit(now);
-                    self.port.write_all(bytes).expect("the node reads");
-                    self.written.extend(Some(bytes.len()).filter(|len| *len > 0));
-                    match self.port.read(&mut byte) {
-                        Ok(1) => self.read.extend(&byte[..self.endpoint.handle_bytes(&byte, now)]),
-                        Err(error) if error.kind() == ErrorKind::WouldBlock => return None,
-                        ended => panic!("{ended:?}"),
-                    }
-                }
-            }
-        }
-    }
-
-    /// Returns the lengths of the writes since the last call, and the bytes that were read.
-    fn count(&mut self, what: &str) -> (Vec<usize>, Vec<u8>) {
-        let (written, read) = (std::mem::take(&mut self.written), std::mem::take(&mut self.read));
-        println!("{what}: {written:?} written, {} read", read.len());
-        (written, read)
-    }
-
-    /// Sends a note to self, then measures the bytes for waking up on a new port and for a message of 40 characters.
-    fn measure(&mut self, port: impl Fn() -> P) -> [(Vec<usize>, Vec<u8>); 2] {
-        assert_eq!(self.next(), Event::Online);
-        self.endpoint.device().send(To::Name("sensor"), "first").expect("the outbox has capacity");
-        let Event::Sent { conversation, .. } = self.next() else { panic!("not sent") };
-        // The first wake-up may still deliver the note.
-        let [_, waking] = [(); 2].map(|()| {
-            self.count("before");
-            self.endpoint.device().sleep();
-            self.endpoint.device().wake();
-            self.port = port();
-            rustix::io::ioctl_fionbio(&self.port, true).expect("an open file");
-            assert_eq!(self.next(), Event::Online);
-            self.count("waking")
-        });
-        self.endpoint.device().send(To::Conversation(conversation), &"x".repeat(40)).expect("the outbox has capacity");
-        let cursor = self.endpoint.device().state().cursor;
-        assert_eq!(self.next(), Event::Sent { conversation, number: 2 });
-        // The new cursor may come after `sent`, and counts too.
-        wait_until("the cursor to move", || self.poll().is_none() && self.endpoint.device().state().cursor > cursor);
-        [waking, self.count("a message")]
-    }
+/// Sends a note to self, then measures the bytes for waking up on a new port and for a message of 40 characters.
+fn measure<E: Endpoint<'static>, P: Read + Write + AsFd>(
+    board: &mut Plugged<E, P>,
+    port: impl Fn() -> P,
+) -> [(Vec<usize>, Vec<u8>); 2] {
+    assert_eq!(board.next_event(), Event::Online);
+    board.endpoint.device().send(To::Name("sensor"), "first").expect("the outbox has capacity");
+    let Event::Sent { conversation, .. } = board.next_event() else { panic!("not sent") };
+    // The first wake-up may still deliver the note.
+    let [_, waking] = [(); 2].map(|()| {
+        count(board, "before");
+        board.endpoint.device().sleep();
+        board.endpoint.device().wake();
+        board.port = port();
+        rustix::io::ioctl_fionbio(&board.port, true).expect("an open file");
+        assert_eq!(board.next_event(), Event::Online);
+        count(board, "waking")
+    });
+    board.endpoint.device().send(To::Conversation(conversation), &"x".repeat(40)).expect("the outbox has capacity");
+    let cursor = board.endpoint.device().state().cursor;
+    assert_eq!(board.next_event(), Event::Sent { conversation, number: 2 });
+    // The new cursor may come after `sent`, and counts too.
+    wait_until("the cursor to move", || board.poll().is_none() && board.endpoint.device().state().cursor > cursor);
+    [waking, count(board, "a message")]
 }
 
 #[test]
@@ -114,18 +61,18 @@ fn hotplugged_serial_port_is_served_until_the_key_is_revoked() {
     node.wait_printed("ttyUSB0:57600");
     ours.write_all(b"boot ROM 1.0\r\n\x03\x13").unwrap();
     let mut board = Plugged::new(sealed(&key), ours);
-    assert_eq!(board.next(), Event::Online);
+    assert_eq!(board.next_event(), Event::Online);
 
     let text = &*(0..1000).map(|number| format!("{number}é")).collect::<String>();
     let mut other_client = Client::logged_in(node.address(), Codec::Samira2, "outsider").unwrap();
     other_client.send(Request::Send(request::Send { username: "sensor", text, seq: 1, ..Default::default() })).unwrap();
-    assert_eq!(board.next(), Event::Message);
+    assert_eq!(board.next_event(), Event::Message);
     let message = board.endpoint.message();
     let (conversation, length, mut whole) = (message.conversation, message.length, message.text.to_owned());
     while (whole.len() as u64) < length {
         let now = board.now();
         board.endpoint.fetch(conversation, 1, whole.len() as u64, now).unwrap();
-        assert_eq!(board.next(), Event::Fetched);
+        assert_eq!(board.next_event(), Event::Fetched);
         whole += board.endpoint.message().text;
     }
     assert_eq!(whole, text);
@@ -134,13 +81,16 @@ fn hotplugged_serial_port_is_served_until_the_key_is_revoked() {
     for text in [" ", "thanks"] {
         board.endpoint.send(To::Conversation(conversation), text).unwrap();
     }
-    assert_eq!([board.next(), board.next()], [Event::Refused(200), Event::Sent { conversation, number: 2 }]);
+    assert_eq!(
+        [board.next_event(), board.next_event()],
+        [Event::Refused(200), Event::Sent { conversation, number: 2 }]
+    );
     std::thread::scope(|scope| {
         scope.spawn(|| chat(node, directory.path(), &["devices", "revoke", &key.device.to_string()]));
-        assert_eq!(board.next(), Event::Revoked);
+        assert_eq!(board.next_event(), Event::Revoked);
     });
     board.endpoint.wake();
-    assert_eq!(board.next(), Event::Lost(Loss::Timeout));
+    assert_eq!(board.next_event(), Event::Lost(Loss::Timeout));
 }
 
 #[test]
@@ -156,7 +106,7 @@ fn board_with_a_full_outbox_answers_each_backlog_message_once() {
     // The record holds about eight replies.
     let (mut answered, mut postponed) = (Vec::new(), 0);
     while answered.len() < 40 {
-        if board.next() == Event::Message {
+        if board.next_event() == Event::Message {
             let (conversation, number) = (board.endpoint.message().conversation, board.endpoint.message().number);
             if board.endpoint.send(To::Conversation(conversation), &"x".repeat(40)).is_ok() {
                 answered.push(board.endpoint.message().id);
@@ -177,9 +127,9 @@ fn serial_link_needs_both_the_link_key_and_the_token() {
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
     let plug = |key| Plugged::new(sealed(&key), TcpStream::connect(serial_address(&cluster.nodes[0])).unwrap());
     let mut other_client = plug(Key { link: [1; 32], ..key });
-    assert_eq!((other_client.next(), other_client.read.len()), (Event::Lost(Loss::Timeout), 0));
-    assert_eq!(plug(Key { token: Token([1; 24]), ..key }).next(), Event::Revoked);
-    assert_eq!(plug(key).next(), Event::Online);
+    assert_eq!((other_client.next_event(), other_client.read.len()), (Event::Lost(Loss::Timeout), 0));
+    assert_eq!(plug(Key { token: Token([1; 24]), ..key }).next_event(), Event::Revoked);
+    assert_eq!(plug(key).next_event(), Event::Online);
 }
 
 #[test]
@@ -187,7 +137,7 @@ fn wakeup_and_short_message_use_few_bytes() {
     let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
     let port = || TcpStream::connect(serial_address(&cluster.nodes[0])).unwrap();
-    let [_, (packets, _)] = Plugged::new(sealed(&key), port()).measure(port);
+    let [_, (packets, _)] = measure(&mut Plugged::new(sealed(&key), port()), port);
     assert!(
         packets.iter().max().is_some_and(|longest| (40..=80).contains(longest)),
         "a sealed message with its ids and an acknowledgement has {packets:?} bytes"
@@ -200,7 +150,7 @@ fn plain_stream_rotates_the_token_and_adds_no_overhead() {
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
     let port = || TcpStream::connect(cluster.nodes[0].address()).unwrap();
     let mut board = Plugged::new(Device::new(&key, buffers(), 0).unwrap(), port());
-    let [waking, message] = board.measure(port).map(|(written, read)| written.iter().sum::<usize>() + read.len());
+    let [waking, message] = measure(&mut board, port).map(|(written, read)| written.iter().sum::<usize>() + read.len());
     assert!(waking <= 220 && message <= 80, "{waking} and {message} bytes in both directions");
     assert_ne!(board.endpoint.state().token, key.token);
 }

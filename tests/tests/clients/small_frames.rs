@@ -28,14 +28,8 @@ impl Small {
             stream.write_all(&wire::samira2::PREFACE).expect("the node reads");
         }
         let mut small = Self { stream, codec, received: Vec::new() };
-        let reply = small.ask(Request::Hello(Hello {
-            samira: 2,
-            client: "",
-            frame_max: frame_max as u64,
-            all,
-            lean: false,
-            rooms: false,
-        }));
+        let reply =
+            small.ask(Request::Hello(Hello { samira: 2, frame_max: frame_max as u64, all, ..Hello::default() }));
         (small, reply)
     }
 

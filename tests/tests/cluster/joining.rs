@@ -202,12 +202,12 @@ fn bootstrap_is_announced_with_the_expect_cluster_flag() {
     first.wait_printed("prints the line to run");
     let id = first.admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
     let printed = first.printed();
-    assert!(printed.contains("BOOTSTRAPPED A NEW CLUSTER"), "{printed}");
+    assert!(printed.contains("Created a new cluster"), "{printed}");
     assert!(printed.contains(&format!("--expect-cluster {id}")), "{printed}");
     first.stop();
     first.start(None);
     wait_until("the second start-up text", || first.printed().matches("Samira server n1").count() == 2);
-    assert_eq!(first.printed().matches("BOOTSTRAPPED").count(), 1, "{}", first.printed());
+    assert_eq!(first.printed().matches("Created a new cluster").count(), 1, "{}", first.printed());
     // No start leaves a join code in the journal.
     wait_until("the second start-up text's end", || first.printed().matches("prints the line to run").count() == 2);
     assert!(!first.printed().contains("--join-code"), "{}", first.printed());

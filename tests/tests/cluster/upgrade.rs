@@ -9,8 +9,8 @@ use tests::load::Load;
 use tests::{v2_client, wait_until};
 use wire::codec::Codec;
 use wire::replication::command::CLUSTER_VERSION;
-use wire::v2::request::Create;
-use wire::v2::room::Room;
+use wire::replication::op::{RawOp, tag_of};
+use wire::v2::request::{Block, Nothing};
 use wire::v2::{Code, Reply, Request};
 
 /// Environment variable that makes a node act as an earlier release.
@@ -28,21 +28,27 @@ fn restart_with_version(cluster: &mut Cluster, index: usize, known: u16) {
     cluster.wait_voters(3);
 }
 
-/// Sends a write of the newest cluster version, and returns the code of its refusal. The next write must succeed.
+/// Sends a write of the newest cluster version that added one, and returns the code of its refusal. The next write must succeed.
 fn send_newest_write(node: &Node) -> Option<Code> {
-    let mut client = v2_client::Client::logged_in(node.address(), Codec::Samira2, "pat").expect("the node serves");
+    let log_in = |name| v2_client::Client::logged_in(node.address(), Codec::Samira2, name).expect("the node serves");
+    let own_id = |reply: Reply<'_>| Ok(if let Reply::Profile(account) = reply { account.user } else { 0 });
+    let user = log_in("sam").ask(Request::Account(Nothing {}), own_id).expect("the node answers");
+    let mut client = log_in("pat");
     let (conversation, seq) = (client.open("pat").expect("notes are opened"), client.take_seq());
     let code = |reply: Reply<'_>| Ok(if let Reply::Error(error) = reply { Some(error.code) } else { None });
-    let create = Create { room: Room { name: "team", ..Room::default() }, users: Vec::new(), seq };
-    let refusal = client.ask(Request::Create(create), code).expect("the node answers");
+    let refusal = client.ask(Request::Block(Block { user, on: true, seq }), code).expect("the node answers");
     client.send_text(conversation, "next").expect("the first write has consumed its sequence number");
     refusal
 }
 
 #[test]
 fn rolling_upgrade_under_load() {
-    let before = CLUSTER_VERSION - 1;
-    let mut cluster = Cluster::start_prepared(3, |node| node.env.push((KNOWN.into(), before.to_string().into())));
+    let before = RawOp { tag: tag_of("block"), bytes: &[] }.since() - 1;
+    let mut cluster = Cluster::start_prepared(3, |node| {
+        node.env.push((KNOWN.into(), before.to_string().into()));
+        node.args.extend(["--web-name".into(), "chat.test".into()]);
+    });
+    let has_web_root = |node: &Node| node.admin("web").unwrap()["root_sha256"].is_string();
     let load = Load::start(&cluster, 4);
     // The leader is upgraded first, then downgraded once. A downgrade works until all nodes run the new release.
     let first = cluster.leader();
@@ -60,11 +66,13 @@ fn rolling_upgrade_under_load() {
         load.wait_for_more(50);
     }
     assert_eq!(version(&cluster.nodes[cluster.leader()]), Some(before.into()));
+    assert!(!cluster.nodes.iter().any(has_web_root));
     restart_with_version(&mut cluster, 2, CLUSTER_VERSION);
     wait_until("the cluster version to rise", || {
         cluster.nodes.iter().all(|node| version(node) == Some(CLUSTER_VERSION.into()))
     });
     assert_eq!(send_newest_write(&cluster.nodes[first]), None);
+    wait_until("the web CA", || cluster.nodes.iter().all(has_web_root));
     load.wait_for_more(100);
     load.end(&cluster);
 }

@@ -69,6 +69,15 @@ fn check(golden: &str, node: &Node, others: &[(&Node, &str)]) {
         let own = normal.lines().filter(reached).map(|line| line.replace("reached at", "").trim().to_owned());
         let own: std::collections::BTreeSet<_> = own.collect();
         assert_eq!(own, expected.iter().map(|ip| format!("{ip}:PORT")).collect());
+        // A machine without a network has no web CA, so the lines about it are checked apart from the golden.
+        let web = node.admin("web").unwrap();
+        let fingerprint = web["root_sha256"].as_str().map(|fingerprint| fingerprint.split_at(48));
+        if let Some((first, second)) = fingerprint {
+            let page = web["trust_url"].as_str().unwrap().replace(&format!(":{port}"), ":PORT");
+            normal =
+                normal.replace(&format!("  trust page    {page}\n  root SHA-256  {first}\n{:16}{second}\n", ""), "");
+        }
+        normal = normal.replace(&web["url"].as_str().unwrap().replace(&format!(":{port}"), ":PORT"), "URL");
         let mut lines: Vec<_> = normal.lines().filter(|line| !reached(line)).map(ToOwned::to_owned).collect();
         lines.insert(2, "  reached at    ADDRESS:PORT, for every address of this machine".into());
         normal = lines.join("\n") + "\n";

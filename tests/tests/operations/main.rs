@@ -3,9 +3,11 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod accounts;
+mod administration;
 mod bad_start;
 mod banner;
 mod commands;
+mod import;
 mod manual;
 mod monitoring;
 mod packages;

@@ -41,9 +41,10 @@ impl Page {
         Page { text: pages.map(|path| fs::read_to_string(path).unwrap()).collect(), run: RefCell::default() }
     }
 
-    /// Lines of all blocks, without comments.
+    /// Lines of all indented blocks, without comments.
     fn blocks(&self) -> impl Iterator<Item = &str> {
-        let lines = self.text.lines().filter_map(|line| line.strip_prefix("    "));
+        let outside_fences = self.text.split("```").step_by(2);
+        let lines = outside_fences.flat_map(str::lines).filter_map(|line| line.strip_prefix("    "));
         lines.map(|line| line.split("  #").next().unwrap().trim())
     }
 
@@ -122,9 +123,31 @@ fn every_command_of_the_manual_works() {
         page.serve(node, "node --data-dir /srv/samira --peers 192.168.1.5:5555 --join-code CODE", &changes);
     }
 
+    // Accounts, invitations and the policy.
+    page.run(&first, "node invite create --admin", &[]);
     v2_client::Client::logged_in(first.address(), Codec::Json2, "ann").unwrap();
     let reset = page.run(&first, "node account password ann --data-dir /srv/samira", &at_first);
     assert!(reset.contains("ann has a new password"), "{reset}");
+    let invited = page.run(&first, "node invite create --uses 30 --valid 2d --room General", &[]);
+    page.run(&first, "node invite revoke ID", &[("ID", after(&invited, "Its id is ").trim_end_matches('.'))]);
+    for (command, expected) in [
+        ("node invite list", "first administrator"),
+        ("node account promote ann", "ann is an administrator"),
+        ("node account add bob", "/#"),
+        ("node account add alerts --bot", "alerts has a new token"),
+        ("node account reset ann", "/#"),
+        ("node account suspend bob", "bob is suspended"),
+        ("node account list", "user, suspended"),
+        ("node account unsuspend bob", "bob is not suspended"),
+        ("node account delete bob --with-messages", "are being deleted"),
+        ("node policy set signup invitation", "signup is invitation"),
+        ("node policy set message-days 30 --room General", "message-days of General is 30"),
+        ("node policy get", "message-days of General"),
+        ("node audit --limit 20", "An operator suspended bob"),
+    ] {
+        let output = page.run(&first, command, &[]);
+        assert!(output.contains(expected), "{command}: {output}");
+    }
 
     // Settings, monitoring and logs.
     let config = path("samira.toml");

@@ -95,14 +95,21 @@ fn local_cluster_survives_a_node_kill_and_stops_all_nodes() {
         xtask.expect(&[node, "serves"]);
     }
     let first = format!("127.0.0.1:{}", xtask.base_port);
+    xtask.expect(&["In a browser", &format!("http://{first}")]);
     xtask.expect(&["nc", &first.replace(':', " ")]);
     xtask.expect(&["samira://", &first]);
+    xtask.expect(&["This link creates the first administrator"]);
+    xtask.expect(&[&format!("http://{first}/#")]);
     xtask.expect(&["node1", &first, "leader", "term="]);
     xtask.say("kill 1");
     let hint = xtask.expect(&["node1 is down (signal 9)", "restart 1"]);
     let by_hand = xtask.expect(&["--listen", &first, "--data-dir", "--name node1"]);
     assert!(by_hand.starts_with("  /"), "the whole command follows {hint}: {by_hand}");
-    xtask.expect(&[" leader term="]);
+    // The new leader may be reported before or after the death of the old one.
+    let is_new_leader = |line: &String| line.contains(" leader term=") && !line.starts_with("node1");
+    if !xtask.seen.iter().any(is_new_leader) {
+        xtask.expect(&[" leader term="]);
+    }
     xtask.say("restart 1");
     xtask.expect(&["node1", " follower term="]);
     xtask.child.signal(Signal::INT);

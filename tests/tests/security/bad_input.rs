@@ -203,7 +203,8 @@ fn malformed_requests_get_an_error_and_are_closed() {
 #[test]
 fn unknown_first_byte_closes_the_connection_silently() {
     let mut target = Target::start();
-    let known = |first| matches!(Codec::sniff(first), Some(Codec::Json | Codec::Samira1)) || first == WATCH_PREFACE;
+    let is_legacy = |first| matches!(Codec::sniff(first), Some(Codec::Json | Codec::Samira1));
+    let known = |first: u8| is_legacy(first) || first.is_ascii_uppercase() || first == WATCH_PREFACE;
     for first in (0..=u8::MAX).filter(|first| !known(*first)) {
         let (mut stream, bytes) = (target.connect_raw(), [&[first][..], b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"].concat());
         let answered = if first == TLS {

@@ -49,6 +49,16 @@ fn incomplete_http2_headers_use_bounded_memory() {
 }
 
 #[test]
+fn incomplete_http_requests_use_bounded_memory() {
+    withstand("half-requests");
+}
+
+#[test]
+fn abusive_websockets_use_bounded_memory_and_lock_nobody_out() {
+    withstand("websockets");
+}
+
+#[test]
 fn password_change_flood_does_not_block_logins() {
     withstand("password-changes");
 }

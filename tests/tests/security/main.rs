@@ -2,10 +2,13 @@
 
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
+mod administration;
+mod administration_dialects;
 mod bad_input;
 mod ca_rotation;
 mod connection_limit;
 mod dos;
+mod http;
 mod idle_connections;
 mod join_codes;
 mod login_throttling;
@@ -13,3 +16,4 @@ mod secrets;
 mod sessions;
 mod terminal_escapes;
 mod tls;
+mod web_certificates;

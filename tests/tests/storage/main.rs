@@ -13,4 +13,5 @@ mod full_disks;
 mod pre_release;
 mod rejoin;
 mod rollback_guard;
+mod secure_erase;
 mod snapshot_kill;

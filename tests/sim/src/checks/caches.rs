@@ -5,7 +5,7 @@
 use anyhow::{Context, Result, ensure};
 use chat_state::room::RoomState;
 use client_core::model::{Conversation, Model, RoomSettings, is_orphaned};
-use wire::limits::ROOM_UNREAD_MAX;
+use wire::limits::{ROOM_UNREAD_MAX, SMALL_ROOM_MEMBERS_MAX};
 
 use super::rooms::{RoomHistory, Rooms};
 
@@ -95,12 +95,20 @@ pub(crate) fn settings(RoomHistory { row, .. }: &RoomHistory) -> RoomSettings {
         archived: row.state == RoomState::Archived,
         size: row.size,
         changed: row.changed,
+        days: row.retention.days,
     }
 }
 
 fn compare_room(room: &RoomHistory, talk: &Conversation, me: u64) -> Result<()> {
     let (cached, own) = (talk.room.as_ref().context("it is no room")?, room.membership(me));
-    ensure!(cached.settings == settings(room), "the settings are {:?}, not {:?}", cached.settings, room.row);
+    // Members of a large room are not told of every change of its size.
+    let size = if room.row.size > SMALL_ROOM_MEMBERS_MAX { cached.settings.size } else { room.row.size };
+    ensure!(
+        cached.settings == RoomSettings { size, ..settings(room) },
+        "the settings are {:?}, not {:?}",
+        cached.settings,
+        room.row
+    );
     let (here, there) = ((talk.last_number, talk.cleared, talk.read_by(me)), (room.last_number(), own.floor, own.read));
     ensure!(here == there, "last number, floor and read position are {here:?}, not {there:?}");
     ensure!(talk.messages.keys().all(|number| (own.floor + 1..=room.last_number()).contains(number)), "{talk:?}");

@@ -90,6 +90,11 @@ impl Consensus {
         self.leaders.last_key_value().map(|((_, node), _)| *node)
     }
 
+    /// The encoded entry with this id; empty if no node has logged it.
+    pub(crate) fn entry(&self, id: LogId) -> &[u8] {
+        self.entries.get(&id).map_or(&[], Vec::as_slice)
+    }
+
     pub(crate) fn commits(&self) -> usize {
         self.applied.len()
     }

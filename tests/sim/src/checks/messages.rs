@@ -2,7 +2,7 @@
 //!
 //! Each text starts with its index in this record, which identifies the message wherever it appears.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
 
@@ -36,6 +36,8 @@ pub(crate) struct Messages {
     written: Vec<Written>,
     positions: BTreeMap<Position, usize>,
     deletions: BTreeMap<Position, WriteStatus>,
+    /// Texts, without their padding, that expiry, erasure or a report has removed.
+    removed: BTreeSet<String>,
     /// Whether a rollback may have assigned a position to a second message.
     ignores_positions: bool,
 }
@@ -63,6 +65,20 @@ impl Messages {
 
     pub(crate) fn set_deletion(&mut self, position: Position, status: WriteStatus) {
         self.deletions.insert(position, status);
+    }
+
+    /// Records that expiry, erasure or a report has removed a message, which a client may just have read.
+    pub(crate) fn remove(&mut self, position: Position, text: &str) {
+        self.deletions.entry(position).or_insert(WriteStatus::Unknown);
+        self.removed.insert(text.trim_end_matches('.').to_owned());
+        if let Ok(index) = self.find(text) {
+            self.written[index].position.get_or_insert(position);
+        }
+    }
+
+    /// Whether [`Messages::remove`] was called for a text, which is given without its padding.
+    pub(crate) fn is_removed(&self, text: &str) -> bool {
+        self.removed.contains(text)
     }
 
     /// Checks that an account may see a text, and returns its index.

@@ -3,8 +3,11 @@
 //! Each error starts with the name of the invariant and a colon. Nothing here depends on the simulated OS.
 
 pub(crate) mod accounts;
+pub(crate) mod admin;
 pub(crate) mod caches;
 pub(crate) mod consensus;
 pub(crate) mod messages;
 pub(crate) mod rooms;
+pub(crate) mod rows;
 pub(crate) mod visibility;
+pub(crate) mod web;

@@ -7,54 +7,11 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, ensure};
 use chat_state::room::{Membership, Room, RoomState};
-use chat_state::state::Change;
+use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::Role;
 
 use super::messages::Position;
-
-/// The part of a [`Change`] that concerns rooms.
-#[derive(Debug)]
-pub(crate) enum Row {
-    User { id: u64, name: String },
-    Room { id: u64, room: Room },
-    Membership { room: u64, user: u64, membership: Membership, changed: u64 },
-    Read { room: u64, user: u64, read: u64 },
-    Message { conversation: u64, message: Posted },
-    Deletion { conversation: u64, number: u64, changed: u64 },
-}
-
-impl Row {
-    pub(crate) fn of(change: &Change<'_>) -> Option<Row> {
-        let posted = |id, number, sender, text: &str| Posted { id, number, sender, text: text.into(), deleted: None };
-        Some(match *change {
-            Change::UserAdded { id, name, .. } => Row::User { id, name: name.into() },
-            Change::RoomSet { id, room, .. } => Row::Room { id, room: room.clone() },
-            Change::MembershipSet { room, user, membership, changed } => {
-                Row::Membership { room, user, membership, changed }
-            }
-            Change::RoomRead { room, user, read, .. } => Row::Read { room, user, read },
-            Change::MessageAdded { id, conversation, number, sender, text, .. } => {
-                Row::Message { conversation, message: posted(id, number, sender, text) }
-            }
-            Change::NoticeAdded { id, room, number, text, .. } => {
-                Row::Message { conversation: room, message: posted(id, number, 0, text) }
-            }
-            Change::MessageDeleted { conversation, number, changed } => Row::Deletion { conversation, number, changed },
-            _ => return None,
-        })
-    }
-}
-
-/// A message, or a notice if `sender` is 0.
-#[derive(Debug, Clone)]
-pub(crate) struct Posted {
-    pub(crate) id: u64,
-    pub(crate) number: u64,
-    pub(crate) sender: u64,
-    pub(crate) text: String,
-    /// Change number of its deletion.
-    pub(crate) deleted: Option<u64>,
-}
+use super::rows::{Posted, Row, audits, has_import};
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RoomHistory {
@@ -66,6 +23,9 @@ pub(crate) struct RoomHistory {
     memberships: BTreeMap<u64, Vec<(u64, Membership)>>,
     /// Number of messages at the time when the history was opened to new members; `None` while it is closed.
     opened_at: Option<u64>,
+    /// Whether the room has had no owner since an operator created it, an administrator overruled its roles or settings,
+    /// or it was empty as the default room or when an import published it.
+    may_lack_owner: bool,
 }
 
 impl RoomHistory {
@@ -105,21 +65,27 @@ impl RoomHistory {
         })
     }
 
-    fn set_membership(&mut self, user: u64, membership: Membership, changed: u64) -> Result<()> {
+    fn check_membership(&self, user: u64, membership: Membership, is_overruled: bool) -> Result<()> {
         let was = self.membership(user);
         let joins = membership.role.is_member() && !was.role.is_member();
-        ensure!(!joins || was.role != Role::Banned, "a ban keeps a user out: {user} has joined");
+        ensure!(!joins || was.role != Role::Banned || is_overruled, "a ban keeps a user out: {user} has joined");
         let floor_min = if joins { self.opened_at.unwrap_or(self.last_number()).max(was.floor) } else { was.floor };
         ensure!(membership.floor >= floor_min, "a floor hides closed history: {user} has {membership:?} after {was:?}");
-        self.memberships.entry(user).or_default().push((changed, membership));
         Ok(())
     }
 
-    fn check_members(&self, id: u64) -> Result<()> {
+    /// Records a membership. Its floor and read position are never below the messages that have expired.
+    fn set_membership(&mut self, user: u64, membership: Membership, changed: u64) {
+        let [floor, read] = [membership.floor, membership.read].map(|number| number.max(self.row.retention.floor));
+        self.memberships.entry(user).or_default().push((changed, Membership { floor, read, ..membership }));
+    }
+
+    fn check_members(&mut self, id: u64) -> Result<()> {
         let roles: Vec<Role> = self.members().map(|(_, role)| role).collect();
         ensure!(self.row.size == roles.len() as u64, "size counts the members: {id} has {roles:?} in {:?}", self.row);
         let is_managed = roles.contains(&Role::Owner) || (roles.is_empty() && self.row.state == RoomState::Archived);
-        ensure!(is_managed, "a room has an owner: {id} has {roles:?}");
+        ensure!(is_managed || self.may_lack_owner, "a room has an owner: {id} has {roles:?}");
+        self.may_lack_owner &= !roles.contains(&Role::Owner);
         Ok(())
     }
 }
@@ -130,13 +96,15 @@ pub(crate) struct Rooms {
     pub(crate) all: BTreeMap<u64, RoomHistory>,
     /// User ids by name.
     pub(crate) users: BTreeMap<String, u64>,
+    /// Id of the room that new accounts join; 0 for none.
+    default_room: u64,
 }
 
 impl Rooms {
-    /// Records the rows of the next log entry, and checks the rooms afterwards.
-    pub(crate) fn apply(&mut self, rows: Vec<Row>) -> Result<()> {
-        rows.into_iter().try_for_each(|row| self.record(row))?;
-        self.all.iter().filter(|(_, room)| !room.is_gone()).try_for_each(|(&id, room)| room.check_members(id))
+    /// Records the rows of the next commands, and checks the rooms afterwards.
+    pub(crate) fn apply(&mut self, rows: &[Row]) -> Result<()> {
+        rows.iter().try_for_each(|row| self.record(row, rows))?;
+        self.all.iter_mut().filter(|(_, room)| !room.is_gone()).try_for_each(|(&id, room)| room.check_members(id))
     }
 
     /// The rooms of which `user` is a member.
@@ -152,33 +120,55 @@ impl Rooms {
         })
     }
 
-    fn record(&mut self, row: Row) -> Result<()> {
-        match row {
-            Row::User { id, name } => _ = self.users.insert(name, id),
-            Row::Room { id, room: row } => {
-                let room = self.all.entry(id).or_default();
-                room.opened_at = row.history_from.map(|_| room.opened_at.unwrap_or(room.last_number()));
-                room.row = row;
+    /// Records one of the rows of a `group`. [`super::admin`] checks who has caused its audit rows and imports.
+    fn record(&mut self, row: &Row, group: &[Row]) -> Result<()> {
+        match *row {
+            Row::User { id, ref name } => _ = self.users.insert(name.clone(), id),
+            Row::Policy { setting: Setting::DefaultRoom, value } => self.default_room = value,
+            Row::Audit(audit) if matches!(audit.act, AdminAct::SetRole | AdminAct::ConfigureRoom) => {
+                self.all.entry(audit.subject.room).or_default().may_lack_owner = true
             }
-            Row::Membership { room, user, membership, changed } => {
-                self.all.entry(room).or_default().set_membership(user, membership, changed)?
+            Row::Room { id, room: ref row } => {
+                let is_exempt = id == self.default_room || !self.all.contains_key(&id) || has_import(group);
+                let room = self.all.entry(id).or_default();
+                room.may_lack_owner |= row.size == 0 && is_exempt;
+                let opened_at = row.history_from.map(|_| room.opened_at.unwrap_or(room.last_number()));
+                room.opened_at = if has_import(group) { row.history_from } else { opened_at };
+                room.row = row.clone();
+            }
+            Row::Membership { room: id, user, membership, changed } => {
+                let room = self.all.entry(id).or_default();
+                if !has_import(group) {
+                    room.check_membership(user, membership, audits(group).any(|it| it.act == AdminAct::SetRole))?;
+                }
+                room.set_membership(user, membership, changed);
+            }
+            Row::Floor { room, floor, changed } => {
+                let room = self.all.entry(room).or_default();
+                ensure!(floor > room.row.retention.floor, "a floor hides closed history: {floor} in {:?}", room.row);
+                room.row.retention.floor = floor;
+                for user in Vec::from_iter(room.memberships.keys().copied()) {
+                    room.set_membership(user, room.membership(user), changed);
+                }
             }
             Row::Read { room, user, read } => {
                 let all = self.all.get_mut(&room).and_then(|room| room.memberships.get_mut(&user));
                 all.and_then(|all| all.last_mut()).expect("only members read").1.read = read;
             }
-            Row::Message { conversation, message } => {
+            Row::Message { conversation, ref message } => {
                 let Some(room) = self.all.get_mut(&conversation) else { return Ok(()) };
                 ensure!(message.number == room.last_number() + 1, "numbers are dense: {message:?} in {conversation}");
                 let role_min = if room.row.announce { Role::Moderator } else { Role::Member };
                 let may_post = room.row.state == RoomState::Live && room.membership(message.sender).role >= role_min;
-                ensure!(message.sender == 0 || may_post, "only members post: {message:?} in {:?}", room.row);
-                room.messages.push(message);
+                let is_permitted = may_post || message.sender == 0 || has_import(group);
+                ensure!(is_permitted, "only members post: {message:?} in {:?}", room.row);
+                room.messages.push(message.clone());
             }
             Row::Deletion { conversation, number, changed } => {
                 let Some(room) = self.all.get_mut(&conversation) else { return Ok(()) };
                 room.messages[number as usize - 1].deleted = Some(changed);
             }
+            _ => {}
         }
         Ok(())
     }
@@ -202,14 +192,14 @@ pub(super) mod tests {
     /// 15 to 25. The numbers 1 and 2 are deleted at 21 and 22.
     pub(in crate::checks) fn example() -> Rooms {
         let post = |number| {
-            let message = Posted { id: 10 * number, number, sender: 1, text: "text".into(), deleted: None };
+            let message = Posted { id: 10 * number, number, sender: 1, time_ms: 0, text: "text".into(), deleted: None };
             Row::Message { conversation: ROOM, message }
         };
         let delete = |number| Row::Deletion { conversation: ROOM, number, changed: 20 + number };
         let mut rooms = Rooms::default();
-        rooms.apply(vec![sized(1), member(1, Role::Owner, 0, 1), post(1)]).unwrap();
-        rooms.apply(vec![sized(2), member(2, Role::Member, 1, 15), post(2), delete(1), delete(2)]).unwrap();
-        rooms.apply(vec![sized(1), member(2, Role::Out, 1, 25), post(3)]).unwrap();
+        rooms.apply(&[sized(1), member(1, Role::Owner, 0, 1), post(1)]).unwrap();
+        rooms.apply(&[sized(2), member(2, Role::Member, 1, 15), post(2), delete(1), delete(2)]).unwrap();
+        rooms.apply(&[sized(1), member(2, Role::Out, 1, 25), post(3)]).unwrap();
         rooms
     }
 
@@ -221,7 +211,7 @@ pub(super) mod tests {
             (vec![sized(2), member(2, Role::Member, 2, 40)], "floor"),
         ];
         for (rows, word) in table {
-            assert!(example().apply(rows).unwrap_err().to_string().contains(word), "{word}");
+            assert!(example().apply(&rows).unwrap_err().to_string().contains(word), "{word}");
         }
     }
 }

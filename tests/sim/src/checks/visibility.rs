@@ -116,6 +116,7 @@ impl<'a> Viewer<'a> {
 #[cfg(test)]
 mod tests {
     use super::super::rooms::tests::{ROOM, example};
+    use super::super::rows::Row;
     use super::*;
 
     #[test]
@@ -128,5 +129,13 @@ mod tests {
         viewer.deletion((ROOM, 2)).unwrap();
         viewer.deletion((ROOM, 1)).unwrap_err();
         Viewer { has_rooms: false, ..viewer }.deletion((ROOM, 2)).unwrap_err();
+    }
+
+    #[test]
+    fn detects_a_message_that_is_read_after_it_has_expired() {
+        let mut rooms = example();
+        rooms.apply(&[Row::Floor { room: ROOM, floor: 3, changed: 40 }]).unwrap();
+        let viewer = Viewer { rooms: &rooms, user: 1, has_rooms: true };
+        assert_eq!([39, 40].map(|read_at| viewer.text((ROOM, 3), "text", read_at).is_ok()), [true, false]);
     }
 }

@@ -11,9 +11,10 @@ use sha2::{Digest, Sha256};
 use wire::v2::request::{History, Login, Page, Pin, Sync};
 use wire::v2::{Reply, Request};
 
-use super::workload::{greet, messages};
+use super::workload::greet;
 use crate::checks::messages::Position;
 use crate::run_outcome::require;
+use crate::watch::messages;
 
 /// A session that reads for an account.
 pub(crate) struct Auditor {

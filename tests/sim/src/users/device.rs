@@ -18,14 +18,14 @@ use wire::v2::{Code, Request};
 
 use super::rooms::actions::Actor;
 use super::rooms::session::REFUSALS;
-use super::workload::{PEOPLE, is_workload_running, messages, think_time};
+use super::workload::{PEOPLE, is_workload_running, think_time};
 use crate::checks::caches;
 use crate::checks::messages::WriteStatus;
 use crate::checks::visibility::Viewer;
 use crate::plan::pick;
 use crate::run_outcome::{count, has_counted, lock, require};
 use crate::time::ms;
-use crate::watch;
+use crate::watch::{self, messages};
 
 pub(crate) struct Device {
     pub(crate) name: &'static str,
@@ -73,8 +73,12 @@ impl Device {
         };
         let device =
             Arc::new(Device { name, account, machine: Machine::new(name), settings, person: Mutex::new(person) });
-        let sign_up =
-            Command::SignUp { username: account.into(), nickname: String::new(), password: Password::of(account) };
+        let sign_up = Command::SignUp {
+            username: account.into(),
+            nickname: String::new(),
+            password: Password::of(account),
+            invitation: None,
+        };
         device.start(vec![if signs_up { sign_up } else { device.log_in() }]);
         device
     }
@@ -214,6 +218,7 @@ impl Device {
         for (id, before) in person.shown.conversations.iter().filter(|(_, talk)| talk.room.is_none()) {
             for message in before.messages.values().filter(|message| !message.deleted) {
                 match model.conversations.get(id).and_then(|talk| talk.messages.get(&message.number)) {
+                    None if messages().is_removed(message.text.trim_end_matches('.')) => {}
                     Some(held) if held.deleted => messages().missed((*id, message.number))?,
                     held => ensure!(held == Some(message), "a client keeps what it has shown: {message:?} is {held:?}"),
                 }
@@ -357,7 +362,11 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
         WriteState::Refused(refusal) if refusal.code == Code::Undecided && has_counted("fault OldProfile") => {
             WriteStatus::Unknown
         }
-        WriteState::Refused(refusal) if refusal.code == Code::NumberTaken && has_counted("fault OldProfile") => {
+        // A restored profile may reuse the sequence number of a write that was applied, or of one that was voided.
+        WriteState::Refused(refusal)
+            if (refusal.code == Code::NumberTaken || refusal.text.contains("refused before"))
+                && has_counted("fault OldProfile") =>
+        {
             WriteStatus::Refused
         }
         WriteState::Refused(refusal) => bail!("a message is refused only for a reason: {refusal:?}"),

@@ -7,11 +7,12 @@ use contract::legacy_client::Client;
 use fastrand::Rng;
 use wire::codec::Codec;
 
-use super::workload::{PEOPLE, dial, messages, think_and_continue};
+use super::workload::{PEOPLE, dial, think_and_continue};
 use crate::checks::messages::WriteStatus;
 use crate::plan::pick;
 use crate::run_outcome::require;
 use crate::time::ms;
+use crate::watch::messages;
 
 const ME: &str = PEOPLE[2];
 

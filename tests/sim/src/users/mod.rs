@@ -6,8 +6,10 @@
 //! * [`lifecycle`]: one account after another, from sign-up to deletion.
 //! * [`bot`]: a v2 client that stores only its cursor.
 //! * [`rooms`]: what devices do in rooms, and further raw clients for them.
+//! * [`admin`]: an operator, administrators, invited guests, and users who block and report.
 //! * [`audit`]: the final comparison of all clients with the cluster.
 
+pub(crate) mod admin;
 pub(crate) mod audit;
 pub(crate) mod bot;
 pub(crate) mod device;

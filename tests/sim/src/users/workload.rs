@@ -1,8 +1,7 @@
-//! State shared by all workload clients: account names, pacing, and the record of sent messages.
+//! State shared by all workload clients: account names and pacing.
 
 use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{LazyLock, Mutex, MutexGuard};
 use std::thread::sleep;
 use std::time::Duration;
 
@@ -11,9 +10,7 @@ use contract::client::Client;
 use fastrand::Rng;
 use wire::codec::Codec;
 
-use crate::checks::messages::Messages;
 use crate::plan::pick;
-use crate::run_outcome::lock;
 use crate::servers;
 use crate::time::ms;
 
@@ -23,12 +20,7 @@ pub(crate) const PEOPLE: [&str; 3] = ["ann", "bob", "lee"];
 /// Connect timeout of the simple clients.
 const CONNECT_TIMEOUT: Duration = ms(500);
 
-static MESSAGES: LazyLock<Mutex<Messages>> = LazyLock::new(Mutex::default);
 static IS_WORKLOAD_RUNNING: AtomicBool = AtomicBool::new(false);
-
-pub(crate) fn messages() -> MutexGuard<'static, Messages> {
-    lock(&MESSAGES)
-}
 
 /// Starts or stops the workload.
 pub(crate) fn set_workload_running(is_workload_running: bool) {

@@ -26,13 +26,14 @@ struct Part {
 }
 
 /// `failover` is a part of `cluster`. The longest come last.
-const PARTS: [Part; 11] = [
+const PARTS: [Part; 12] = [
     Part { name: "codec", quick: "", has_plot: true },
     Part { name: "cluster", quick: "--seconds 1 --warm 0 --trials 1", has_plot: false },
     Part { name: "latency", quick: "--seconds 1", has_plot: false },
     Part { name: "connections", quick: "--idle 200", has_plot: false },
     Part { name: "rolling", quick: "--rounds 1", has_plot: false },
     Part { name: "client", quick: "--idle 1", has_plot: false },
+    Part { name: "web", quick: "--messages 5000 --clients 200", has_plot: false },
     Part { name: "backup", quick: "--messages 10000 --seconds 1", has_plot: false },
     Part { name: "links", quick: "--seconds 1", has_plot: false },
     Part { name: "rooms", quick: "--sizes 10/10 --seconds 1", has_plot: false },

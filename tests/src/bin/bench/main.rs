@@ -1,9 +1,10 @@
-//! `cargo xtask bench`: measures the codecs, a cluster on this machine or the desktop client, and prints a table of the
+//! `cargo xtask bench`: measures the codecs, a cluster on this machine or the clients, and prints a table of the
 //! results.
 
 mod all;
 mod compare;
 mod rooms;
+mod web;
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -24,7 +25,7 @@ use tests::people;
 #[derive(Parser)]
 #[command(
     name = "cargo xtask bench",
-    about = "Measure the codecs, a cluster on this machine, the links between its nodes, or the desktop client. TMPDIR chooses the disk.",
+    about = "Measure the codecs, a cluster on this machine, the links between its nodes, or the clients. TMPDIR chooses the disk.",
     disable_help_subcommand = true
 )]
 struct Cli {
@@ -122,6 +123,8 @@ enum Bench {
         #[arg(long, default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..))]
         idle: u64,
     },
+    /// Download size, startup time and scrolling of the browser client, and a node's memory per WebSocket
+    Web(web::Args),
 }
 
 #[derive(Args)]
@@ -177,6 +180,7 @@ fn main() -> Result<()> {
         Bench::Growth { messages, accounts } => ("growth", growth(&messages, accounts as usize)?),
         Bench::Links { seconds } => ("links", links(secs(seconds))?),
         Bench::Client { idle } => ("client", client(secs(idle))?),
+        Bench::Web(args) => ("web", web::run(&args)?),
     };
     results["bench"] = name.into();
     json.map_or(Ok(()), |path| write_text(&path, &format!("{results}\n")))
@@ -205,6 +209,11 @@ impl Table {
         let cells: Vec<_> = self.0.split(' ').map(|key| format!("{:>1$}", cell(key), key.len().max(10))).collect();
         println!("{}", cells.join(" "));
     }
+}
+
+/// Prints a measurement beside its goal.
+fn goal_row(what: &str, value: String, goal: &str) {
+    println!("{what:<58} {value:>10}   goal {goal}");
 }
 
 fn with_protocol(mut results: Value, protocol: Protocol) -> Value {
@@ -301,16 +310,15 @@ fn links(measure: Duration) -> Result<Value> {
 fn client(idle: Duration) -> Result<Value> {
     println!("on a virtual display, one window, against a cluster of three on the same machine");
     let found = client::run(idle)?;
-    let row = |what: &str, value: String, goal: &str| println!("{what:<58} {value:>10}   goal {goal}");
-    row("from launch to a drawn list, 10 x 1 000 messages", format!("{:.0} ms", found.start_ms), "200 ms");
-    row("resident with a conversation open", format!("{:.1} MB", found.rss_mb), "45 MB");
-    row("  of which anonymous", format!("{:.1} MB", found.rss_anonymous_mb), "-");
-    row("idle CPU, of one core", format!("{:.2} %", found.idle_cpu_percent), "0.0 %");
-    row("stripped binary", format!("{:.1} MB", found.binary_mb), "8 MB");
-    row("from the key to an open conversation, 1 000 000 messages", format!("{:.0} ms", found.open_ms), "100 ms");
-    row("longest frame while scrolling", format!("{:.1} ms", found.longest_frame_ms), "33 ms");
-    row("  p99 frame time", format!("{:.1} ms", found.frame_p99_ms), "-");
-    row("resident afterwards", format!("{:.1} MB", found.long_rss_mb), "-");
+    goal_row("from launch to a drawn list, 10 x 1 000 messages", format!("{:.0} ms", found.start_ms), "200 ms");
+    goal_row("resident with a conversation open", format!("{:.1} MB", found.rss_mb), "45 MB");
+    goal_row("  of which anonymous", format!("{:.1} MB", found.rss_anonymous_mb), "-");
+    goal_row("idle CPU, of one core", format!("{:.2} %", found.idle_cpu_percent), "0.0 %");
+    goal_row("stripped binary", format!("{:.1} MB", found.binary_mb), "8 MB");
+    goal_row("from the key to an open conversation, 1 000 000 messages", format!("{:.0} ms", found.open_ms), "100 ms");
+    goal_row("longest frame while scrolling", format!("{:.1} ms", found.longest_frame_ms), "33 ms");
+    goal_row("  p99 frame time", format!("{:.1} ms", found.frame_p99_ms), "-");
+    goal_row("resident afterwards", format!("{:.1} MB", found.long_rss_mb), "-");
     println!("starts {:.0?} ms, openings {:.0?} ms", found.starts_ms, found.opens_ms);
     println!("frames {}", found.frames);
     Ok(json!(found))

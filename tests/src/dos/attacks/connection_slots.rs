@@ -28,6 +28,16 @@ pub(super) const HALF_HEADERS: Attack = Attack {
     prepare: |_| Ok(flood(vec![half_header()])),
 };
 
+pub(super) const HALF_REQUESTS: Attack = Attack {
+    name: "half-requests",
+    about: "11 000 HTTP/1.1 connections that trickle a request head of 7 KB and more",
+    accounts: 0,
+    prepare: |_| {
+        let first = [b"GET / HTTP/1.1\r\nCookie: ".as_slice(), &[b'x'; 7000]].concat();
+        Ok(flood(vec![Kind { first, again: b"x".to_vec() }]))
+    },
+};
+
 /// Number of connections, more than a node serves.
 const CONNECTIONS: usize = 11_000;
 

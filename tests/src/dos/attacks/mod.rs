@@ -12,6 +12,7 @@ mod request_floods;
 mod typing;
 mod unread_events;
 mod unread_replies;
+mod websockets;
 
 use anyhow::Result;
 
@@ -44,6 +45,8 @@ pub const ALL: &[Attack] = &[
     passwords::ONE_ACCOUNT,
     connection_slots::MIXED,
     connection_slots::HALF_HEADERS,
+    connection_slots::HALF_REQUESTS,
+    websockets::ATTACK,
     request_floods::WATCHING,
     typing::ATTACK,
     request_floods::SIGN_UPS,

@@ -9,8 +9,8 @@ use wire::v2::room::Role;
 use crate::checks::caches;
 use crate::checks::rooms::{RoomHistory, Rooms};
 use crate::plan::pick;
-use crate::users::workload::{PEOPLE, messages};
-use crate::watch;
+use crate::users::workload::PEOPLE;
+use crate::watch::{self, messages};
 
 /// Accounts of the raw clients that write in rooms.
 pub(super) const MEMBERS: [&str; 2] = ["cleo", "dave"];
@@ -19,7 +19,7 @@ pub(super) const MEMBERS: [&str; 2] = ["cleo", "dave"];
 pub(super) const FOLLOWER: &str = "follower";
 
 /// Accounts that are added to rooms, and removed from them.
-pub(super) const ACCOUNTS: [&str; 6] = [MEMBERS[0], MEMBERS[1], FOLLOWER, PEOPLE[0], PEOPLE[1], PEOPLE[2]];
+pub(crate) const ACCOUNTS: [&str; 6] = [MEMBERS[0], MEMBERS[1], FOLLOWER, PEOPLE[0], PEOPLE[1], PEOPLE[2]];
 
 /// A device and its account.
 #[derive(Clone, Copy)]
@@ -63,7 +63,7 @@ impl Actor {
     }
 
     /// A message with a unique text, and `padding` extra bytes.
-    pub(super) fn post(self, room: u64, padding: usize) -> Command {
+    pub(crate) fn post(self, room: u64, padding: usize) -> Command {
         let text = messages().write(self.device, [self.account, "a room"], padding);
         Command::Send { to: Target::Conversation(room), text: text.into() }
     }
@@ -81,7 +81,7 @@ pub(super) fn create(rooms: &Rooms, rng: &mut Rng) -> Command {
     Command::create_room(&settings, some_users(rooms, rng))
 }
 
-fn configure(id: u64, room: &RoomHistory, rng: &mut Rng) -> Command {
+pub(crate) fn configure(id: u64, room: &RoomHistory, rng: &mut Rng) -> Command {
     let mut settings = caches::settings(room);
     match rng.u8(..10) {
         _ if room.is_gone() => settings.name = name(rng),
@@ -97,7 +97,7 @@ fn configure(id: u64, room: &RoomHistory, rng: &mut Rng) -> Command {
     Command::configure_room(id, &settings)
 }
 
-fn set_role(id: u64, user: u64, rng: &mut Rng) -> Command {
+pub(crate) fn set_role(id: u64, user: u64, rng: &mut Rng) -> Command {
     match pick(rng, &[Role::Banned, Role::Out, Role::Out, Role::Member, Role::Moderator, Role::Owner]) {
         Role::Member => Command::demote(id, vec![user]),
         role => Command::set_role(id, vec![user], role),

@@ -189,9 +189,9 @@ impl Member {
 
     /// Checks that the node lists the members of a room, and the newest messages that the user may see.
     fn audit(&mut self, conversation: u64) -> Result<()> {
-        let members: Vec<_> = self.session.ask(
+        let (members, more_members): (Vec<_>, _) = self.session.ask(
             Request::Members(Members { conversation, ..Members::default() }),
-            expect_reply!(Members(page) => page.members.iter().map(|it| (it.person.user, it.role)).collect()),
+            expect_reply!(Members(page) => (page.members.iter().map(|it| (it.person.user, it.role)).collect(), page.more)),
         )?;
         let (numbers, more): (Vec<_>, _) = self.session.ask(
             Request::History(History { conversation, ..History::default() }),
@@ -199,6 +199,7 @@ impl Member {
         )?;
         let room = &watch::rooms().all[&conversation];
         let true_members = room.members().map(|(user, role)| (user, role.number()));
+        let true_members = true_members.take(if more_members { members.len() } else { usize::MAX });
         ensure!(true_members.eq(members.iter().copied()), "room {conversation} lists the members {members:?}");
         let visible = room.visible(self.session.user).rev().map(|posted| posted.number);
         let is_whole = visible.take(if more { numbers.len() } else { usize::MAX }).eq(numbers.iter().copied());

@@ -13,8 +13,8 @@ use wire::v2::{Code, Event, Reply, Request};
 use crate::checks::messages::WriteStatus;
 use crate::checks::visibility::Viewer;
 use crate::run_outcome::{count, require};
-use crate::users::workload::{dial, messages};
-use crate::watch;
+use crate::users::workload::dial;
+use crate::watch::{self, messages};
 
 /// Refusals by the rules of rooms. They consume the sequence number, so the session can go on.
 pub(crate) const REFUSALS: [Code; 5] =

@@ -1,0 +1,171 @@
+//! What the oracles learn about a log entry: its commands, and owned copies of the rows that they have changed.
+
+use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Subject};
+use chat_state::op::Tagged;
+use chat_state::room::{Membership, Room};
+use chat_state::state::Change;
+use serde::Deserialize;
+use wire::replication::command::{Batch, Command};
+use wire::replication::decode;
+use wire::replication::entry::{Entry, Payload};
+use wire::replication::op::Auth;
+use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::request::Block;
+
+/// The commands of a log entry, whether or not they were refused.
+#[derive(Debug, Default)]
+pub(crate) struct Commands<'a> {
+    /// Time on the leader's clock.
+    pub(crate) time_ms: u64,
+    pub(crate) all: Vec<Command<'a>>,
+}
+
+impl<'a> Commands<'a> {
+    /// Decodes an entry. One without a batch has no commands.
+    pub(crate) fn of(entry: &'a [u8]) -> Commands<'a> {
+        let Ok(Entry { payload: Payload::Batch(batch), .. }) = decode(entry) else { return Commands::default() };
+        let Batch { time_ms, runs, .. } = decode(batch).expect("nodes log valid batches");
+        let mut all = Vec::new();
+        for run in runs {
+            let mut rest = run.commands;
+            while let Ok((command, next)) = postcard::take_from_bytes(rest) {
+                all.push(command);
+                rest = next;
+            }
+        }
+        Commands { time_ms, all }
+    }
+
+    /// The writes of one kind, each with its credential.
+    pub(crate) fn writes<O: Tagged + Deserialize<'a>>(&self) -> impl Iterator<Item = (Auth, O)> {
+        self.all.iter().filter_map(|command| match *command {
+            Command::Write { auth, op } if op.tag == O::TAG => Some((auth, postcard::from_bytes(op.bytes).ok()?)),
+            _ => None,
+        })
+    }
+}
+
+/// A message, or a notice if `sender` is 0.
+#[derive(Debug, Clone)]
+pub(crate) struct Posted {
+    pub(crate) id: u64,
+    pub(crate) number: u64,
+    pub(crate) sender: u64,
+    pub(crate) time_ms: u64,
+    pub(crate) text: String,
+    /// Change number of its deletion.
+    pub(crate) deleted: Option<u64>,
+}
+
+/// A row of the audit log.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Audit {
+    /// 0 for an operator.
+    pub(crate) by: u64,
+    pub(crate) act: AdminAct,
+    pub(crate) subject: Subject,
+}
+
+/// What lets a client act for an account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Login {
+    Device(u64),
+    Address([u8; 16]),
+}
+
+/// The part of a [`Change`] that an oracle needs.
+#[derive(Debug)]
+pub(crate) enum Row {
+    User { id: u64, name: String },
+    UserDeleted { id: u64 },
+    Flags { id: u64, flags: Flags },
+    Password { id: u64, hash: String },
+    Login { user: u64, login: Login, until_ms: u64 },
+    Logout { user: u64, login: Login },
+    Block { by: u64, user: u64, is_on: bool },
+    Direct { id: u64, members: Vec<u64> },
+    Room { id: u64, room: Room },
+    Membership { room: u64, user: u64, membership: Membership, changed: u64 },
+    Read { room: u64, user: u64, read: u64 },
+    Floor { room: u64, floor: u64, changed: u64 },
+    Message { conversation: u64, message: Posted },
+    Deletion { conversation: u64, number: u64, changed: u64 },
+    Expiry { conversation: u64, upto: u64 },
+    Policy { setting: Setting, value: u64 },
+    Invitation { digest: [u8; 32], invitation: Invitation },
+    InvitationDropped { digest: [u8; 32] },
+    Report { conversation: u64, number: u64 },
+    ReportDropped { id: u64 },
+    Audit(Audit),
+    ImportBatch { digest: [u8; 32] },
+    // The last row of a device's idempotent write, or of a node's run of commands.
+    End { writer: u64 },
+}
+
+impl Row {
+    pub(crate) fn of(change: &Change<'_>) -> Option<Row> {
+        let message = |conversation, (id, number), sender, time_ms, text: &str| {
+            let message = Posted { id, number, sender, time_ms, text: text.into(), deleted: None };
+            Row::Message { conversation, message }
+        };
+        Some(match *change {
+            Change::UserAdded { id, name, .. } => Row::User { id, name: name.into() },
+            Change::UserDeleted { id, .. } => Row::UserDeleted { id },
+            Change::FlagsSet { id, flags, .. } => Row::Flags { id, flags },
+            Change::PasswordSet { id, password_hash } => Row::Password { id, hash: password_hash.into() },
+            Change::DeviceAdded { id, user, .. } | Change::LegacyDeviceAdded { id, user, .. } => {
+                Row::Login { user, login: Login::Device(id), until_ms: u64::MAX }
+            }
+            Change::AddressBound { address, user, until_ms, .. } => {
+                Row::Login { user, login: Login::Address(*address), until_ms }
+            }
+            Change::DeviceRevoked { id, user, .. } => Row::Logout { user, login: Login::Device(id) },
+            Change::AddressFreed { address, user } => Row::Logout { user, login: Login::Address(*address) },
+            Change::RecordSet { owner, name: Block::TABLE, key, value, .. } => {
+                Row::Block { by: owner, user: key, is_on: value != 0 }
+            }
+            Change::ConversationAdded { id, members, .. } => Row::Direct { id, members: members.into() },
+            Change::RoomSet { id, room, .. } => Row::Room { id, room: room.clone() },
+            Change::MembershipSet { room, user, membership, changed } => {
+                Row::Membership { room, user, membership, changed }
+            }
+            Change::RoomRead { room, user, read, .. } => Row::Read { room, user, read },
+            Change::RoomFloorRaised { room, floor, changed } => Row::Floor { room, floor, changed },
+            Change::MessageAdded { id, conversation, number, sender, time_ms, text, .. } => {
+                message(conversation, (id, number), sender, time_ms, text)
+            }
+            Change::NoticeAdded { id, room, number, time_ms, text, .. } => {
+                message(room, (id, number), 0, time_ms, text)
+            }
+            Change::MessageDeleted { conversation, number, changed } => Row::Deletion { conversation, number, changed },
+            Change::MessagesExpired { conversation, upto, .. } => Row::Expiry { conversation, upto },
+            Change::PolicySet { setting, value } => Row::Policy { setting, value },
+            Change::InvitationSet { digest, invitation } => {
+                Row::Invitation { digest: *digest, invitation: invitation.clone() }
+            }
+            // The oracle decides by itself when the other ways void an invitation.
+            Change::InvitationsDropped(InvitationFilter::Digest(digest)) => Row::InvitationDropped { digest: *digest },
+            Change::ReportAdded(report) => Row::Report { conversation: report.conversation, number: report.number },
+            Change::ReportDropped(id) => Row::ReportDropped { id },
+            Change::Audited(AuditRow { by, act, subject, .. }) => Row::Audit(Audit { by, act, subject }),
+            Change::ImportAdvanced { digest, .. } => Row::ImportBatch { digest: *digest },
+            Change::WriterMoved { writer, .. } => Row::End { writer: writer.device },
+            _ => return None,
+        })
+    }
+}
+
+/// Splits the rows of an entry into groups of whole commands. Only the last command of a group can be an idempotent write.
+pub(crate) fn groups(rows: &[Row]) -> impl Iterator<Item = &[Row]> {
+    rows.split_inclusive(|row| matches!(row, Row::End { .. }))
+}
+
+/// The rows of the audit log among `rows`.
+pub(crate) fn audits(rows: &[Row]) -> impl Iterator<Item = Audit> {
+    rows.iter().filter_map(|row| if let Row::Audit(audit) = row { Some(*audit) } else { None })
+}
+
+/// Whether an import has written some of these rows.
+pub(crate) fn has_import(rows: &[Row]) -> bool {
+    rows.iter().any(|row| matches!(row, Row::ImportBatch { .. }))
+}

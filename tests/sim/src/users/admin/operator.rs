@@ -1,0 +1,83 @@
+//! An operator who sends commands to the admin socket of any node, and does not repeat those that fail.
+
+use std::net::SocketAddr;
+
+use anyhow::{Context, Result};
+use contract::client::password;
+use fastrand::Rng;
+use serde_json::{Value, json};
+use wire::v2::admin::AdminAct;
+
+use super::{accounts, actions, import, links};
+use crate::servers::{self, Server};
+use crate::watch;
+
+/// Validity of a link in seconds.
+const VALID_S: u64 = 60;
+
+/// Asks for the link that creates the first administrator.
+pub(super) fn set_up(server: &Server) -> Result<()> {
+    manage(server, json!({ "action": "set-up", "valid_s": VALID_S }))
+}
+
+pub(super) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
+    let server = &servers::all().into_iter().find(|server| server.address() == address).context("it is removed")?;
+    if rng.bool() {
+        import::resume(server, rng)?;
+    }
+    let has_admin = !watch::administration().admins().is_empty();
+    if !has_admin && rng.u8(..3) == 0 {
+        return set_up(server);
+    }
+    choose(has_admin, rng).map_or(Ok(()), |action| manage(server, action))
+}
+
+fn choose(has_admin: bool, rng: &mut Rng) -> Option<Value> {
+    let name = |user| accounts::credentials(user).0;
+    Some(match rng.u8(..12) {
+        _ if !has_admin && rng.bool() => on_account(AdminAct::Promote, &name(accounts::prefer(rng, |_| true)?)),
+        0 => {
+            let (account, admin) = (accounts::new_name(), rng.bool());
+            let digest = password(&account);
+            json!({ "action": "add-account", "account": account, "password_digest": digest, "admin": admin })
+        }
+        1 => json!({ "action": "invite", "uses": rng.u64(1..4), "valid_s": VALID_S }),
+        2 => {
+            let account = name(accounts::prefer(rng, |it| it.flags.admin)?);
+            json!({ "action": "reset", "account": account, "valid_s": VALID_S })
+        }
+        3 => json!({ "action": "revoke", "id": actions::any_digest(rng)? }),
+        4 | 5 => {
+            let (setting, value) = actions::policy(rng);
+            let word = setting.named_values().iter().find(|(_, number)| *number == value);
+            let value = word.map_or(value.to_string(), |(word, _)| (*word).to_owned());
+            json!({ "action": "set-policy", "setting": setting.name(), "value": value, "confirmed": true })
+        }
+        6 => {
+            let (room, days) = (actions::any_room(rng)?.to_string(), actions::room_days(rng).to_string());
+            json!({ "action": "set-policy", "setting": "message-days", "value": days, "room": room, "confirmed": true })
+        }
+        7 => on_account(AdminAct::Demote, &name(accounts::prefer(rng, |it| it.flags.admin)?)),
+        _ => actions::on_account(rng).map(|(act, user)| on_account(act, &name(user)))?,
+    })
+}
+
+fn on_account(act: AdminAct, account: &str) -> Value {
+    match act {
+        AdminAct::Promote | AdminAct::Demote => {
+            json!({ "action": "set-admin", "account": account, "admin": act == AdminAct::Promote })
+        }
+        AdminAct::Suspend | AdminAct::Unsuspend => {
+            json!({ "action": "set-suspended", "account": account, "suspended": act == AdminAct::Suspend })
+        }
+        _ => json!({ "action": "delete-account", "account": account, "with_messages": act == AdminAct::EraseAccount }),
+    }
+}
+
+/// Sends an action, and passes the code of a new link on to the guests.
+fn manage(server: &Server, mut action: Value) -> Result<()> {
+    action["command"] = "manage".into();
+    let answer = server.ask(action.clone()).with_context(|| action["action"].to_string())?;
+    answer["link"].as_str().and_then(|link| link.rsplit('/').next()).into_iter().for_each(links::share);
+    Ok(())
+}

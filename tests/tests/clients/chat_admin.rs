@@ -1,0 +1,113 @@
+//! Administration in the `chat` command line, with the real binaries.
+
+use serde_json::Value;
+use tests::wait_until;
+
+use crate::chat_binary::{NOT_LOGGED_IN, REFUSED, Ran, Terminal, USAGE, signed_up};
+use crate::chat_rooms::column;
+
+fn run(person: &Terminal, command: &str) -> Ran {
+    person.chat(&command.split(' ').collect::<Vec<_>>())
+}
+
+/// The one line that a command prints.
+#[track_caller]
+fn line(person: &Terminal, command: &str) -> String {
+    run(person, command).done().trim_end().to_owned()
+}
+
+#[test]
+fn administrator_invites_resets_suspends_and_deletes() {
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
+    let [bob, eve, bot] = ["bob", "eve", "ci"].map(|name| Terminal::new(&cluster, name, 0));
+    run(&ann, "admin account list").failed(REFUSED, "administrator");
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    assert_eq!(column(&ann, "status", "status", "admin"), [true]);
+    run(&ann, "admin policy set signup invitation").done();
+    assert_eq!(column(&ann, "admin policy get", "policy", "signup"), ["invitation"]);
+    run(&bob, "signup bob").failed(REFUSED, "invitation");
+
+    // Neither a lookup nor a name that is taken uses the invitation up.
+    run(&ann, "room create lab").done();
+    let invitation = line(&ann, "admin invite create --room lab --valid 1h");
+    run(&bob, &format!("--connect {invitation} reset")).failed(USAGE, "chat signup");
+    run(&bob, &format!("--connect {invitation} signup ann")).failed(REFUSED, "");
+    assert_eq!(column(&ann, "admin invite list", "invitation", "uses"), [1]);
+    run(&bob, &format!("--connect {invitation} signup bob")).done();
+    assert_eq!(column(&bob, "room list", "room", "name"), ["lab"]);
+    run(&eve, &format!("--connect {invitation} signup eve")).failed(REFUSED, "chat login");
+    let id = column(&ann, "admin invite create", "link", "id").remove(0);
+    run(&ann, &format!("admin invite revoke {}", id.as_str().unwrap())).done();
+    assert!(column(&ann, "admin invite list", "invitation", "id").is_empty());
+
+    let reset = line(&ann, "admin account reset bob");
+    bob.with_profile("laptop").chat_with_password("new", &["--connect", &reset, "reset"]).done();
+    run(&bob, "status").failed(NOT_LOGGED_IN, "log in");
+    assert_ne!(bob.chat_with_password("new", &["login", "bob", "--json"]).json()[0]["reset_ms"], 0);
+    for (code, person) in [(&invitation, "ann"), (&invitation, "bob"), (&reset, "ann"), (&reset, "laptop")] {
+        let code = code.rsplit_once('/').unwrap().1.as_bytes();
+        for file in std::fs::read_dir(cluster.profile(person)).unwrap() {
+            let bytes = std::fs::read(file.unwrap().path()).unwrap();
+            assert!(!bytes.windows(code.len()).any(|part| part == code), "{person} has stored a code");
+        }
+    }
+
+    run(&ann, "admin account suspend bob").done();
+    bob.chat_with_password("new", &["login", "bob"]).failed(REFUSED, "suspended");
+    run(&ann, "admin account unsuspend bob").done();
+    bob.chat_with_password("new", &["login", "bob"]).done();
+
+    let token = line(&ann, "admin bot add ci");
+    bot.chat_with_password(&token, &["login", "ci"]).done();
+    run(&bot, "send ann built").done();
+    assert!(line(&ann, "history ci").ends_with("ci (bot): built"));
+    run(&ann, "admin bot revoke ci").done();
+    bot.chat_with_password(&token, &["login", "ci"]).failed(REFUSED, "");
+
+    run(&ann, "admin account delete bob").failed(USAGE, "bob with 1 device");
+    run(&ann, "admin account delete bob --yes").done();
+    assert_eq!(column(&ann, "admin account list", "account", "username"), ["ann", "ci"]);
+    assert_eq!(column(&ann, "admin audit -n 1", "audit", "text"), ["ann deleted the account bob"]);
+    assert_eq!(column(&ann, "admin health", "health", "stale"), [false]);
+    cluster.finish();
+}
+
+#[test]
+fn users_block_report_and_export() {
+    let (cluster, [ann, bob, eve]) = signed_up(1, ["ann", "bob", "eve"]);
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    run(&bob, "room create lab eve").done();
+    run(&eve, "send bob hello").done();
+    let number = column(&eve, "send room:lab spam", "stored", "number").remove(0);
+
+    run(&bob, "block eve").done();
+    assert_eq!(column(&bob, "blocked", "user", "username"), ["eve"]);
+    run(&eve, "send bob again").failed(REFUSED, "");
+    for command in ["history room:lab", "conversations"] {
+        let shown = line(&bob, command);
+        assert!(shown.contains("blocked user") && !shown.contains("spam"), "{shown}");
+    }
+    let exported = run(&bob, "export").json();
+    let texts = exported.iter().filter(|line| line["type"] == "message").map(|line| &line["text"]);
+    assert_eq!(
+        (&exported[0]["username"], texts.collect()),
+        (&"bob".into(), vec![&Value::from("spam"), &"hello".into()])
+    );
+    run(&bob, "unblock eve").done();
+    run(&eve, "send bob again").done();
+
+    run(&bob, &format!("report room:lab {number} not nice")).done();
+    assert_eq!(column(&ann, "admin reports", "report", "reason"), ["not nice"]);
+    let id = column(&ann, "admin reports", "report", "id").remove(0);
+    run(&ann, &format!("admin reports delete {id}")).failed(USAGE, "> spam");
+    run(&ann, &format!("admin reports delete {id} --yes")).done();
+    wait_until("the deletion", || column(&bob, "history room:lab", "message", "text").is_empty());
+
+    run(&bob, "room set lab --days 30").failed(USAGE, "deletes 0 messages in #lab");
+    assert_eq!(column(&bob, "room set lab --days 30 --yes --topic mice", "room", "days"), [30]);
+    run(&ann, "admin policy set message-days 60 --room lab").done();
+    assert_eq!(column(&ann, "admin rooms", "room", "days"), [60]);
+    run(&ann, "admin owner lab ann").done();
+    assert_eq!(column(&ann, "room show lab", "room", "role"), ["owner"]);
+    cluster.finish();
+}

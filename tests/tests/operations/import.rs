@@ -1,0 +1,155 @@
+//! `node export` and `node import`.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::thread;
+
+use rusqlite::{Connection, OpenFlags};
+use serde_json::{Value, json};
+use tests::cluster::{Cluster, Node, json_answer};
+use tests::{legacy_client, rooms, v2_client};
+use wire::codec::Codec;
+
+/// A cluster with a default room and a link for the first administrator, as an operator starts it.
+fn new_cluster() -> Cluster {
+    Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_TEST_FIRST_RUN".into(), "true".into())))
+}
+
+/// A short export, which must fit the pipe.
+fn export(node: &Node) -> String {
+    let output = node.cli(&["export"]);
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn import(node: &Node, file: &Path, options: &[&str]) -> Result<Value, String> {
+    json_answer(&node.cli(&[&["import", file.to_str().unwrap(), "--json"], options].concat()))
+}
+
+#[test]
+fn export_import_and_export_give_the_same_lines() {
+    let (old, new) = (new_cluster(), new_cluster());
+    let (source, target) = (&old.nodes[0], &new.nodes[0]);
+    let (mut ann, chat) =
+        legacy_client::Client::with_conversation(source.address(), Codec::Json, ["ann", "bob"]).unwrap();
+    for text in ["two\nlines", "ünread"] {
+        ann.send(&chat, "ann", text).unwrap();
+    }
+    let mut cy = rooms::greet([127, 0, 0, 1].into(), source.address()).unwrap();
+    cy.authenticate(v2_client::signup("cy", &v2_client::password("cy"))).unwrap().unwrap();
+    let room = rooms::create(&mut cy, "lab").unwrap();
+    rooms::add(&mut cy, room, &[1, 2]).unwrap();
+    let commands: [&[&str]; 5] = [
+        &["account", "promote", "ann"],
+        &["account", "add", "robot", "--bot"],
+        &["account", "add", "dee"],
+        &["account", "delete", "bob", "--yes"],
+        &["policy", "set", "signup", "closed"],
+    ];
+    for words in commands {
+        json_answer(&source.cli(&[words, &["--json"]].concat())).unwrap();
+    }
+
+    let file = old.profile("export.jsonl");
+    json_answer(&source.cli(&["export", file.to_str().unwrap(), "--json"])).unwrap();
+    assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
+    let lines = fs::read_to_string(&file).unwrap();
+    for part in ["ünread", r#""type":"notice""#, r#""role":"owner""#, r#""role":"out""#, "default-room"] {
+        assert!(lines.contains(part), "no {part} in {lines}");
+    }
+
+    let (empty, truncated) = (export(target), old.profile("truncated.jsonl"));
+    fs::write(&truncated, &lines[..lines.len() - 5]).unwrap();
+    let error = import(target, &truncated, &["--from", "samira", "--yes"]).unwrap_err();
+    assert!(error.contains(&format!("line {}: ", lines.lines().count())), "{error}");
+    assert!(import(target, &file, &["--from", "samira"]).unwrap_err().contains("--yes"));
+    assert_eq!(import(target, &file, &["--from", "samira", "--dry-run"]).unwrap()["messages"], 2);
+    assert_eq!(export(target), empty);
+
+    let answer = import(target, &file, &["--from", "samira", "--yes"]).unwrap();
+    assert_eq!((&answer["changes"], &answer["reset_links"][0]["account"]), (&json!({}), &json!("dee")));
+    assert_eq!(export(target), lines);
+    let mut ann = legacy_client::Client::connect(target.address(), Codec::Json).unwrap();
+    ann.login("ann").unwrap();
+}
+
+#[test]
+fn import_resumes_after_the_leader_is_killed() {
+    let mut lines = vec![
+        r#"{"type":"samira","version":1}"#.to_owned(),
+        r#"{"type":"person","id":1,"name":"ann","nickname":"ann","created_ms":1}"#.to_owned(),
+        r#"{"type":"room","id":1,"name":"lab"}"#.to_owned(),
+    ];
+    let message = |at| format!(r#"{{"type":"message","conversation":1,"person":1,"time_ms":{at},"text":"text"}}"#);
+    lines.extend((0..40_000).map(message));
+    lines.push(format!("{{\"type\":\"end\",\"lines\":{}}}\n", lines.len()));
+    let cluster = Cluster::start(3);
+    let file = cluster.profile("export.jsonl");
+    fs::write(&file, lines.join("\n")).unwrap();
+
+    // Runs the import on one node, and kills the leader once that node has stored more of it.
+    let import_and_kill = |through: usize, leader: usize| {
+        let node = &cluster.nodes[through];
+        let state = Connection::open_with_flags(node.dir.join("state.db"), OpenFlags::SQLITE_OPEN_READ_ONLY).unwrap();
+        let position = || {
+            node.admin("barrier").unwrap();
+            state.query_row("SELECT ifnull(max(position), 0) FROM imports", [], |row| row.get::<_, i64>(0)).unwrap()
+        };
+        let before = position();
+        thread::scope(|scope| {
+            let command = scope.spawn(|| import(node, &file, &["--from", "samira", "--yes"]));
+            tests::wait_until("the import advances", || position() > before);
+            cluster.nodes[leader].kill();
+            command.join().unwrap()
+        })
+    };
+    let first = cluster.leader();
+    let error = import_and_kill(first, first).unwrap_err();
+    assert!(error.contains("Run the same command again"), "{error}");
+    cluster.wait_new_leader(first);
+    cluster.start_together(&[first]);
+    cluster.settle();
+    let follower = cluster.follower();
+    let answer = import_and_kill(follower, cluster.leader()).unwrap();
+    assert!((1..100).contains(&answer["resumed_at_percent"].as_u64().unwrap()), "{answer}");
+    let copy = cluster.profile("copy.jsonl");
+    json_answer(&cluster.nodes[follower].cli(&["export", copy.to_str().unwrap(), "--json"])).unwrap();
+    assert!(fs::read_to_string(copy).unwrap() == lines.join("\n"));
+    cluster.finish();
+}
+
+#[test]
+fn legacy_client_logs_in_and_sees_its_chats_after_an_import_of_the_original() {
+    let cluster = Cluster::start(1);
+    let (node, file) = (&cluster.nodes[0], cluster.profile("chat_app.db"));
+    let password = v2_client::password("old");
+    let statements = format!(
+        "CREATE TABLE users (id INTEGER PRIMARY KEY, username TEXT UNIQUE, nickname TEXT, password TEXT);
+         CREATE TABLE userconfig (username TEXT UNIQUE, msg_view_limit INTEGER);
+         CREATE TABLE messages (id INTEGER PRIMARY KEY, sender_id INTEGER, receiver_id INTEGER, content TEXT,
+                                timestamp TEXT, read INTEGER);
+         INSERT INTO users VALUES (1, 'Ann', 'A', '{password}'), (2, 'ann', 'a', '{password}'), (3, '007', 'B', '{password}');
+         INSERT INTO userconfig VALUES ('007', 12);
+         INSERT INTO messages VALUES (1, 'gone', '007', 'bye', '2025-03-01T10:00:00', 1),
+                                     (2, '007', 'ann', 'hello', '2025-03-02T10:00:00.500000', 1),
+                                     (3, 'ann', '007', 'unread', '2025-03-03T10:00:00.500000', 0)"
+    );
+    Connection::open(&file).unwrap().execute_batch(&statements).unwrap();
+    assert!(import(node, &file, &["--from", "original", "--yes"]).unwrap_err().contains("--zone"));
+    let answer = import(node, &file, &["--from", "original", "--zone", "-05:00", "--yes"]).unwrap();
+    assert_eq!((&answer["people"], &answer["reset_links"]), (&json!(4), &json!([])));
+
+    let connect = || legacy_client::Client::connect(node.address(), Codec::Json).unwrap();
+    for name in ["Ann", "ann"] {
+        connect().login_with(name, &password).unwrap();
+    }
+    let mut bond = connect();
+    bond.login_with("007", &password).unwrap();
+    let chats: Vec<_> = bond.chats("007").unwrap().into_iter().map(|chat| (chat.chat_id, chat.unread_count)).collect();
+    assert_eq!(chats, [("007_ann".to_owned(), 1), ("007_gone".to_owned(), 0)]);
+    bond.send("007_ann", "007", "again").unwrap();
+    let messages = bond.messages("007_ann", "007").unwrap();
+    assert_eq!(messages.iter().map(|message| &*message.content).collect::<Vec<_>>(), ["hello", "unread", "again"]);
+    assert_eq!(bond.limit("007").unwrap(), "12");
+}

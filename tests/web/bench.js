@@ -1,0 +1,72 @@
+// `node bench.js MESSAGES`: the part of `cargo xtask bench web` that needs a browser. Prints one JSON object.
+
+import { measureScroll } from "./bench-scroll.js";
+import { conversations, scoped, signUp, startBrowser, startCluster } from "./harness.js";
+import { downloadBytes } from "./support/files.js";
+
+const CONVERSATIONS = 10;
+const MESSAGES_EACH = 1000;
+const STARTS = 5;
+const LAST_TEXT = "the newest message";
+
+/** Milliseconds of each start from the cache, at full speed and with the page's CPU slowed down four times. */
+async function measureStarts(t) {
+  const cluster = await startCluster(t);
+  const browser = await startBrowser(t);
+  const page = await browser.open(cluster.url);
+  await signUp(page, "ann");
+  const ann = await cluster.device("ann");
+  const texts = [...Array.from({ length: MESSAGES_EACH - 1 }, (_, number) => `message ${number}`), LAST_TEXT];
+  for (let number = 0; number < CONVERSATIONS; number++) {
+    await cluster.user(`user${number}`);
+    await ann.sendAll(`user${number}`, texts);
+  }
+  await conversations(page).getByText(LAST_TEXT).nth(CONVERSATIONS - 1).waitFor({ timeout: 0 });
+  await page.evaluate(() => navigator.serviceWorker.ready.then(() => true));
+  await browser.restart();
+
+  const starts = { starts_ms: [], throttled_starts_ms: [] };
+  for (let round = 0; round < STARTS; round++) {
+    starts.starts_ms.push(await timeStart(browser, cluster.url, 1));
+    starts.throttled_starts_ms.push(await timeStart(browser, cluster.url, 4));
+  }
+  return starts;
+}
+
+/** Time from navigation to the frame that shows the whole list, in a browser where no tab or worker of the client runs. */
+async function timeStart(browser, url, slowdown) {
+  const page = await browser.context.newPage();
+  const devtools = await browser.context.newCDPSession(page);
+  await devtools.send("ServiceWorker.enable");
+  await devtools.send("ServiceWorker.stopAllWorkers");
+  await devtools.send("Emulation.setCPUThrottlingRate", { rate: slowdown });
+  await page.addInitScript(watchList, [LAST_TEXT, CONVERSATIONS]);
+  await page.goto(url, { waitUntil: "commit" });
+  const ms = await page.evaluate(() => globalThis.listShown);
+  // The shared worker ends with its last tab.
+  await page.close();
+  return Math.round(ms);
+}
+
+/** Runs in the page. A timer that is set in an animation frame fires after that frame is painted. */
+function watchList([text, count]) {
+  globalThis.listShown = new Promise((resolve) => {
+    new MutationObserver((_, observer) => {
+      if (document.documentElement.textContent.split(text).length <= count) return;
+      observer.disconnect();
+      requestAnimationFrame(() => setTimeout(() => resolve(performance.now())));
+    }).observe(document, { childList: true, characterData: true, subtree: true });
+  });
+}
+
+const median = (values) => [...values].sort((one, other) => one - other)[values.length >> 1];
+
+const starts = await scoped(measureStarts);
+const results = {
+  gzip_kb: Math.round(downloadBytes() / 1000),
+  start_ms: median(starts.starts_ms),
+  throttled_start_ms: median(starts.throttled_starts_ms),
+  ...starts,
+  scroll: await measureScroll({ messages: Number(process.argv[2] ?? 100_000) }),
+};
+console.log(JSON.stringify(results));

@@ -1,0 +1,90 @@
+// The browser client beside the other clients.
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { connect } from "node:net";
+import test from "node:test";
+
+import { message, openConversation, send, signUp, startBrowser, startCluster } from "./harness.js";
+import { PASSWORD, passwordHash } from "./support/client.js";
+import { isInstalled, program, run, start } from "./support/process.js";
+import { defer, temporaryDirectory, waitFor } from "./support/scope.js";
+
+const skip = !(isInstalled("Xvfb") && isInstalled("xdotool")) && "the desktop client needs Xvfb and xdotool";
+
+test("a browser user, a desktop user and a legacy client exchange messages", { skip }, async (t) => {
+  const { nodes } = await startCluster(t, { nodes: 3 });
+  const ann = await (await startBrowser(t)).open(nodes[0].url);
+  await signUp(ann, "ann");
+  const bob = await startDesktop(t, nodes[1], "bob");
+  const eve = await startLegacy(t, nodes[2], "eve");
+
+  await eve.send("ann", "Grüße from the old client");
+  await openConversation(ann, "eve");
+  await message(ann, "Grüße from the old client").waitFor();
+  await send(ann, "Grüße from the browser 🎉");
+  await eve.waitForText("ann", "Grüße from the browser 🎉");
+
+  await ann.getByRole("searchbox").fill("bob");
+  await ann.getByRole("navigation").getByText("@bob").click();
+  await ann.getByRole("heading", { name: "bob" }).waitFor();
+  await send(ann, "Hello, desktop");
+  await bob.waitForTitle("(1) Samira");
+  await bob.press("alt+Down");
+  await bob.waitForTitle("ann – Samira");
+  await bob.say("Hello, browser");
+  await message(ann, "Hello, browser").waitFor();
+
+  await eve.send("bob", "Hello from the old client");
+  await bob.waitForTitle("(1) ann – Samira");
+  await bob.press("alt+Up");
+  await bob.waitForTitle("eve – Samira");
+  await bob.say("Hello from the desktop");
+  await eve.waitForText("bob", "Hello from the desktop");
+});
+
+/** Signs up a user, and opens the real desktop client for them on a virtual display. */
+async function startDesktop(t, node, name) {
+  const profile = ["--data-dir", await temporaryDirectory(t)];
+  const { client_link: link } = await node.command("status");
+  await run(program("chat"), [...profile, "--connect", link, "--password-stdin", "signup", name], { input: PASSWORD });
+
+  // Without -noreset the server restarts whenever xdotool was its only client, and drops a client that is connecting.
+  const screen = start(t, "Xvfb", ["-displayfd", "1", "-nolisten", "tcp", "-noreset", "-screen", "0", "1280x800x24"]);
+  const display = await waitFor("Xvfb to choose a display", () => screen.stdoutText.trim());
+  const env = { DISPLAY: `:${display}`, DBUS_SESSION_BUS_ADDRESS: "disabled:" };
+  const { pid } = start(t, program("client-fltk"), profile, { env });
+  const xdotool = async (...args) => (await run("xdotool", args, { env })).trim();
+  const found = await waitFor("a window", () => xdotool("search", "--onlyvisible", "--pid", pid).catch(() => ""));
+  const [window] = found.split("\n");
+  await xdotool("windowfocus", "--sync", window);
+  return {
+    press: (keys) => xdotool("key", keys),
+    say: (text) => xdotool("type", `${text}\r`),
+    waitForTitle: (title) => waitFor(`the title "${title}"`, async () => (await xdotool("getwindowname", window)) === title),
+  };
+}
+
+/** Signs up a user with the JSON protocol of the original system (docs/wire.md, sections 5 to 7). */
+async function startLegacy(t, node, name) {
+  const socket = connect(node.port, node.listenHost);
+  defer(t, () => socket.destroy());
+  // Like the original client, this relies on each reply arriving in one piece.
+  const call = async (request) => {
+    socket.write(JSON.stringify(request));
+    const reply = JSON.parse((await once(socket, "data"))[0]);
+    assert.ok(!reply.error_message, reply.error_message);
+    return reply;
+  };
+  await call({ client_id: name, message: "connection_request" });
+  await call({ action: "signup", username: name, nickname: name, password: passwordHash(PASSWORD) });
+  const chatWith = async (other) => (await call({ action: "start_chat", current_user: name, other_user: other })).chat_id;
+  return {
+    send: async (to, content) => call({ action: "send_chat_message", chat_id: await chatWith(to), sender: name, content }),
+    async waitForText(from, text) {
+      const request = { action: "get_messages", chat_id: await chatWith(from), current_user: name };
+      const isExpected = ({ sender, content }) => sender === from && content === text;
+      await waitFor(`"${text}" in the legacy client`, async () => (await call(request)).messages.some(isExpected));
+    },
+  };
+}

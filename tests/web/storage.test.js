@@ -1,0 +1,147 @@
+// What the browser client stores, and what it does when it cannot.
+
+import assert from "node:assert/strict";
+import { cp, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import {
+  WEB_FILES, composer, conversations, message, openConversation, send, signUp, startBrowser, startCluster,
+  temporaryDirectory, waitFor,
+} from "./harness.js";
+import { inWorker, installed, startDevice, type } from "./support/device.js";
+
+/** Random sequences of the store suite. Each takes about 30 fsyncs. */
+const SEEDS = 12;
+
+test("storage", async (t) => {
+  const cluster = await startCluster(t);
+  const bob = await cluster.user("bob");
+
+  await t.test("IndexedDB passes the suite that SQLite passes", async (t) => {
+    const page = await (await startBrowser(t)).open(cluster.url);
+    await page.evaluate(async (seeds) => {
+      const web = await import(document.querySelector("script[src$='main.js']").src.replace("main.js", "web.js?suite"));
+      await web.default();
+      await new Promise((resolve, reject) => {
+        addEventListener("error", ({ error }) => reject(error));
+        addEventListener("unhandledrejection", ({ reason }) => reject(reason));
+        web.run_store_suite(seeds).then(resolve);
+      });
+    }, SEEDS);
+  });
+
+  await t.test("a message that does not fit is neither shown as queued nor sent, and its text is kept", async (t) => {
+    const { page } = await startDevice(t, cluster, "ann", bob, { dedicated: true });
+    // Browsers abort a transaction that exceeds the quota when it commits.
+    await inWorker(page, () => {
+      const { put } = IDBObjectStore.prototype;
+      IDBObjectStore.prototype.put = function (value, key) {
+        if (this.transaction.durability !== "strict") throw new Error("the transaction would not be fsynced");
+        if (key.startsWith("data/outbox/")) this.transaction.commit = this.transaction.abort;
+        return put.call(this, value, key);
+      };
+    });
+    await type(page, ["too much"]);
+    await page.getByRole("alert").getByText("storage is full").waitFor();
+    assert.equal(await page.locator("article", { hasText: "too much" }).count(), 0);
+
+    await page.getByRole("button", { name: "Try again" }).click();
+    assert.equal(await composer(page).inputValue(), "too much");
+    await send(page, "less");
+    assert.deepEqual(await bob.waitForText("ann", "less"), ["hello", "less"]);
+  });
+
+  await t.test("a browser that denies storage says so, and can go on without it", async (t) => {
+    const blocksSiteData = { profile: { default_content_setting_values: { cookies: 2 } } };
+    const browser = await startBrowser(t, { preferences: blocksSiteData });
+    const page = await browser.open(cluster.url);
+    await page.getByRole("alert").getByText("does not let Samira store data").waitFor();
+    await page.getByRole("button", { name: "Continue without saving" }).click();
+    await signUp(page, "cat");
+    await bob.send("cat", "hello");
+    await openConversation(page, "bob");
+    await message(page, "hello").waitFor();
+  });
+
+  await t.test("a login on a shared computer stores nothing, and ends with its tab", async (t) => {
+    const page = await (await startBrowser(t)).open(cluster.url);
+    await page.getByLabel("This is a shared computer").check();
+    await signUp(page, "dan");
+    await bob.send("dan", "private");
+    await openConversation(page, "bob");
+    await send(page, "reply");
+    await bob.waitForText("dan", "reply");
+    const other = await cluster.device("dan");
+    const countDevices = async () => (await other.ask("devices")).devices.length;
+    assert.equal(await countDevices(), 2);
+    assert.deepEqual(await withRows(page, (rows) => rows.getAllKeys()), ["epoch", "format"]);
+
+    await page.reload();
+    await page.getByLabel("Username", { exact: true }).waitFor();
+    await waitFor("the logout", async () => (await countDevices()) === 1);
+  });
+
+  await t.test("a build leaves the rows of a newer one alone", async (t) => {
+    const { page } = await startDevice(t, cluster, "eve", bob, { dedicated: true });
+    await withRows(page, (rows) => rows.put(1000, "format"));
+    await page.reload();
+    await page.getByRole("alert").getByText("newer version").waitFor();
+    assert.equal(await withRows(page, (rows) => rows.get("epoch")), 1);
+  });
+});
+
+test("the service worker installs only a whole build, and never an older one", async (t) => {
+  const webFiles = await temporaryDirectory(t);
+  await cp(WEB_FILES, webFiles, { recursive: true });
+  const read = (name) => readFile(join(WEB_FILES, name), "utf8");
+  const [worker, index] = await Promise.all([read("sw.js"), read("index.html")]);
+  const [base] = index.match(/\/v\/\w+/);
+  const built = Number(worker.match(/BUILT = Number\("(\d+)"\)/)[1]);
+
+  const cluster = await startCluster(t, { webFiles });
+  const { browser, page } = await startDevice(t, cluster, "ann", await cluster.user("bob"));
+  await installed(page);
+
+  /** Serves a copy of the build under another hash, and returns the state in which its service worker ends. */
+  async function deploy(hash, age, { isWhole = true, indexHash = hash } = {}) {
+    await cp(join(WEB_FILES, base), join(webFiles, "v", hash), { recursive: true });
+    const remove = (path) => Promise.all([path, `${path}.gz`].map((it) => rm(join(webFiles, it), { force: true })));
+    await Promise.all(["sw.js", "index.html", `v/${hash}/main.js`].map(remove));
+    const rebase = (text, hash) => text.replaceAll(base, `/v/${hash}`);
+    if (isWhole) await writeFile(join(webFiles, "v", hash, "main.js"), rebase(await read(`${base}/main.js`), hash));
+    await writeFile(join(webFiles, "sw.js"), rebase(worker, hash).replace(`"${built}"`, `"${built + age}"`));
+    await writeFile(join(webFiles, "index.html"), rebase(index, indexHash));
+    await waitFor("the node to serve it", async () => (await (await fetch(`${cluster.url}/sw.js`)).text()).includes(hash));
+    return page.evaluate(async () => {
+      const { installing } = await (await navigator.serviceWorker.ready).update();
+      while (!["activated", "redundant"].includes(installing.state)) {
+        await new Promise((resolve) => installing.addEventListener("statechange", resolve));
+      }
+      return installing.state;
+    });
+  }
+
+  assert.equal(await deploy("older", -1), "redundant");
+  assert.equal(await deploy("partial", 1, { isWhole: false }), "redundant");
+  assert.equal(await deploy("mixed", 1, { indexHash: "older" }), "redundant");
+  assert.equal(await deploy("newer", 1), "activated");
+  await page.getByRole("button", { name: "Reload" }).waitFor();
+  // A rejected installation is an uncaught error in the service worker.
+  browser.errors = browser.errors.filter((error) => !/newer build|another build|addAll|Request failed/.test(error));
+
+  // The two builds have a worker each, and the one that started last has the profile.
+  const newer = await browser.open(cluster.url);
+  await conversations(newer).waitFor();
+  assert.match(await newer.content(), /\/v\/newer\//);
+  await page.getByRole("button", { name: "Use here" }).waitFor();
+});
+
+/** Makes a request on the profile's object store, and returns its result. */
+function withRows(page, request) {
+  return page.evaluate(`(async () => {
+    const result = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+    const database = await result(indexedDB.open("samira"));
+    return result((${request})(database.transaction("rows", "readwrite").objectStore("rows")));
+  })()`);
+}

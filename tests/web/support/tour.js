@@ -1,0 +1,153 @@
+// A believable cluster, and a walk through every page of the client. Screenshots and the accessibility test share both.
+
+import { PASSWORD, composer, conversations, logIn, message, openConversation } from "../harness.js";
+
+const PEOPLE = {
+  mira: "Mira Kovac",
+  sam: "Sam Okafor",
+  aya: "Aya Tanaka",
+  jonas: "Jonas Berg",
+  priya: "Priya Nair",
+  mucyo: "Mucyo Habimana",
+};
+
+/** Fills a cluster with a research group, whose administrator is `mira`. Returns an invitation link. */
+export async function seed(cluster) {
+  const users = {};
+  for (const [name, nickname] of Object.entries(PEOPLE)) users[name] = await cluster.user(name, undefined, { nickname });
+  const { mira, sam, aya, jonas, priya, mucyo } = users;
+  await cluster.nodes[0].command("account", "promote", "mira");
+  const talk = async (to, ...lines) => {
+    let sent;
+    for (const [user, text] of lines) sent = await user.send(to, text);
+    return sent;
+  };
+
+  await jonas.createRoom("Climbing", [sam], { topic: "Thursdays after work" });
+  const news = await sam.createRoom("Announcements", [mira, aya, jonas, priya, mucyo], { announce: true });
+  await talk(news, [sam, "The lift is serviced on Friday morning."]);
+  await mira.send("jonas", "Thanks, the adapter works!");
+  const grant = await priya.createRoom("Grant 2027", [mira, sam], { public: false });
+  await talk(grant, [priya, "Draft two is in the shared folder. Comments by Monday, please."]);
+  await mucyo.send("mira", "The failover demo works 🎉");
+  const lunch = await jonas.createRoom("Lunch", [mira, sam, aya, mucyo]);
+  const spam = await talk(lunch, [aya, "Anyone hungry?"], [mucyo, "Always."], [jonas, "Noodles at noon?"]);
+  await aya.write("report", { conversation: lunch, number: spam.number, text: "Noodles, for the third day running" });
+  await aya.send("mira", "Can I borrow the spare probe?");
+  const lab = await mira.createRoom("Sensor lab", [sam, aya, jonas, mucyo], { topic: "Boards and the cold room" });
+  await talk(
+    lab,
+    [sam, "The new board ran all night."],
+    [sam, "4.1 °C, and not one reading missing."],
+    [mira, "Even when the second server lost power?"],
+    [aya, "Yes, it switched to the third by itself. Nobody noticed until I read the log."],
+    [mucyo, "I can wire the second freezer tomorrow 🔧"],
+    [mira, "Great, I will bring the probes."],
+  );
+  await mira.write("pin", { conversation: lab, pinned: true });
+  priya.close();
+  return (await cluster.nodes[0].command("invite", "create")).link;
+}
+
+/** Locator of the button with exactly this name. */
+export const button = (scope, name) => scope.getByRole("button", { name, exact: true });
+
+/** Opens one of the tabs at the bottom. */
+export const openTab = (page, name) =>
+  page.getByRole("navigation", { name: "Sections" }).getByRole("button", { name }).click();
+
+/** Chooses the row of the panel whose label is `label`. */
+export const choose = (page, label) => page.getByRole("main").getByText(label, { exact: true }).last().click();
+
+/** Waits until the panel has this title, and has loaded its list. */
+export async function panel(page, title) {
+  const region = page.getByRole("region", { name: title, exact: true });
+  await region.waitFor();
+  await region.getByText("Loading…").waitFor({ state: "detached" });
+  return region;
+}
+
+/** Walks from `link` through the pages, and awaits `visit(name)` on each. It ends with every node killed. */
+export async function tour(cluster, link, page, visit) {
+  const back = () => page.evaluate(() => new Promise((done) => (addEventListener("popstate", done), history.back())));
+  /** Chooses a row, visits the screen that it opens, runs `inside` there, and returns. */
+  const descend = async (label, title, name, inside) => {
+    await choose(page, label);
+    await panel(page, title);
+    await visit(name);
+    await inside?.();
+    await back();
+  };
+
+  await page.goto(link);
+  await page.getByText("You are invited").waitFor();
+  await visit("invitation");
+  await button(page, "Log in").click();
+  await page.getByLabel("Username").fill("mira");
+  await page.getByLabel("Password", { exact: true }).fill(`not ${PASSWORD}`);
+  await button(page, "Log in").click();
+  await page.getByText("Wrong username or password.").waitFor();
+  await visit("log-in");
+  await logIn(page, "mira");
+  await conversations(page).getByText("Great, I will bring the probes.").waitFor();
+  await visit("failed-login");
+  await button(page, "Dismiss").click();
+  await page.getByText(/failed login/).waitFor({ state: "detached" });
+  await visit("list");
+
+  await openConversation(page, "Sensor lab");
+  await message(page, "Great, I will bring the probes.").waitFor();
+  await visit("room");
+  await button(page, "Conversation menu").click();
+  await visit("menu");
+  await page.getByRole("menuitem", { name: "Members" }).click();
+  await panel(page, "Members");
+  await visit("members");
+  await descend("Sam Okafor", "Sam Okafor", "member", () => descend("Ban…", "Ban Sam Okafor?", "confirmation"));
+  await descend("Room settings", "Room settings", "room-settings");
+  await descend("Add people", "Add people", "add-people");
+  await back();
+  await back();
+
+  await openTab(page, "People");
+  await page.getByText("@sam").waitFor();
+  await visit("people");
+  await openTab(page, "Rooms");
+  await panel(page, "Rooms");
+  await visit("directory");
+  await descend("Create a room", "New room", "new-room");
+
+  await openTab(page, "Admin");
+  await panel(page, "Administration");
+  await visit("administration");
+  await descend("People", "People", "accounts", () => descend("Jonas Berg", "Jonas Berg", "account"));
+  await descend("Policy", "Policy", "policy");
+  await descend("Reports", "Reports", "reports", () => descend("@jonas in Lunch", "Report", "report"));
+  await descend("Audit log", "Audit log", "audit");
+  await descend("Cluster health", "Cluster health", "health");
+  await descend("Invitations", "Invitations", "invitations", () =>
+    descend("Invite people", "Invite people", "new-invitation", async () => {
+      await button(page, "Create link").click();
+      await panel(page, "Invitation link");
+      await visit("invitation-link");
+    }),
+  );
+
+  await openTab(page, "Settings");
+  await page.getByText("(this device)").waitFor();
+  await visit("settings");
+  await button(page, "Delete account…").scrollIntoViewIfNeeded();
+  await visit("settings-end");
+  await button(page.getByRole("group", { name: "Log out" }), "Log out").click();
+  await page.getByRole("alertdialog").waitFor();
+  await visit("log-out");
+  await button(page, "Cancel").click();
+
+  await openTab(page, "Chats");
+  await openConversation(page, "Aya Tanaka");
+  await Promise.all(cluster.nodes.map((node) => node.kill()));
+  await composer(page).fill("Sure, it is in the second drawer.");
+  await button(page, "Send").click();
+  await page.getByText(/^No connection since/).waitFor();
+  await visit("offline");
+}
