@@ -1,0 +1,124 @@
+//! Tracks which rows a batch of deltas makes dirty.
+
+use std::collections::BTreeSet;
+
+use crate::model::{Delta, Model};
+
+/// Rows to write again from the model. The default writes nothing.
+#[derive(Debug, Default, PartialEq)]
+pub struct Touched {
+    /// Deletes everything of the account before the rest is written.
+    pub wipe: bool,
+    /// Orphans all replicated data before the rest is written.
+    pub orphan_history: bool,
+    /// Messages that came or were deleted in the same batch before `orphan_history`.
+    pub messages_before: BTreeSet<(u64, u64)>,
+    /// Conversations that were cleared in the same batch before `orphan_history`, with the last number that was
+    /// cleared.
+    pub cleared_before: Vec<(u64, u64)>,
+    cleared: Vec<(u64, u64)>,
+    /// Whether the account has changed.
+    pub account: bool,
+    /// Whether the cursor or `rooms_skipped` has changed.
+    pub cursor: bool,
+    /// User ids of people.
+    pub people: BTreeSet<u64>,
+    /// Ids of conversations, whose rows include members, spans and the room.
+    pub conversations: BTreeSet<u64>,
+    /// Rooms that were deleted or removed. Their rows are removed before the conversations are written.
+    pub gone: BTreeSet<u64>,
+    /// Conversation and number of each message. One that the model lacks was deleted.
+    pub messages: BTreeSet<(u64, u64)>,
+    /// Table and key of each record.
+    pub records: BTreeSet<(String, u64)>,
+    outbox: BTreeSet<u64>,
+    /// Messages have come, or are known to be gone, so outgoing ones may have left the model's outbox.
+    pub prune_outbox: bool,
+    /// Conversations whose drafts have changed.
+    pub drafts: BTreeSet<u64>,
+}
+
+impl Touched {
+    /// Finds the rows that `deltas` change.
+    #[must_use]
+    pub fn by(deltas: &[Delta]) -> Self {
+        let mut touched = Self::default();
+        for delta in deltas {
+            touched.add(delta);
+        }
+        touched
+    }
+
+    /// Keys of the outbox entries to replace or delete. A history change gives all messages to rooms new recipients.
+    pub fn outbox_keys<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = u64> {
+        self.outbox.iter().chain(model.outbox.keys().filter(|_| self.orphan_history)).copied()
+    }
+
+    fn add(&mut self, delta: &Delta) {
+        match delta {
+            // Changes before this one are deleted with everything else.
+            Delta::Wipe => *self = Self { wipe: true, account: true, cursor: true, ..Self::default() },
+            Delta::OrphanHistory => {
+                self.orphan_history = true;
+                self.cursor = true;
+                self.people.clear();
+                self.conversations.clear();
+                self.gone.clear();
+                self.messages_before.append(&mut self.messages);
+                self.cleared_before.append(&mut self.cleared);
+            }
+            Delta::Account(_) => self.account = true,
+            Delta::Person(person) => _ = self.people.insert(person.user),
+            Delta::Conversation(summary) | Delta::Opened(summary) => {
+                self.people.extend(summary.members.iter().map(|(person, _)| person.user));
+                self.conversations.insert(summary.conversation);
+                self.cleared.push((summary.conversation, if summary.gone { u64::MAX } else { summary.cleared }));
+                if summary.gone {
+                    self.gone.insert(summary.conversation);
+                    self.drafts.insert(summary.conversation);
+                }
+                self.prune_outbox = true;
+            }
+            Delta::RoomRemoved { conversation } => {
+                self.cleared.push((*conversation, u64::MAX));
+                self.gone.insert(*conversation);
+                self.drafts.insert(*conversation);
+            }
+            Delta::Message { conversation, message, .. } => {
+                self.conversations.insert(*conversation);
+                self.messages.insert((*conversation, message.number));
+                self.prune_outbox |= message.seq != 0;
+            }
+            Delta::Deleted { conversation, number } => {
+                self.conversations.insert(*conversation);
+                self.messages.insert((*conversation, *number));
+                self.prune_outbox = true;
+            }
+            Delta::Cleared { conversation, upto } => {
+                self.conversations.insert(*conversation);
+                self.cleared.push((*conversation, *upto));
+                self.prune_outbox = true;
+            }
+            Delta::Covered { conversation, .. } => {
+                self.conversations.insert(*conversation);
+                self.prune_outbox = true;
+            }
+            Delta::Receipts { conversation, .. }
+            | Delta::Room { conversation, .. }
+            | Delta::Next { conversation, .. }
+            | Delta::ReadHere { conversation, .. } => _ = self.conversations.insert(*conversation),
+            Delta::Record(record) => _ = self.records.insert((record.table.clone(), record.key)),
+            Delta::Cursor { .. } | Delta::RoomsListed => self.cursor = true,
+            Delta::Queued(outgoing) => _ = self.outbox.insert(outgoing.key),
+            Delta::WriteState { key, .. } | Delta::Dropped { key } => _ = self.outbox.insert(*key),
+            Delta::Draft { conversation, .. } => _ = self.drafts.insert(*conversation),
+            // Every connection reports these again, so they are not stored.
+            Delta::Link(_)
+            | Delta::FailedLogins(_)
+            | Delta::PasswordReset(_)
+            | Delta::Nodes(_)
+            | Delta::Typing { .. }
+            | Delta::Presence { .. } => {}
+        }
+    }
+}
