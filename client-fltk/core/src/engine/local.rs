@@ -16,7 +16,7 @@ use crate::model::delta::of_history;
 use crate::model::{
     Conversation, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Person, RoomChange, is_orphaned,
 };
-use crate::store::{Batch, Identity, Storage};
+use crate::store::{Batch, Identity, Storage, Touched};
 
 /// Time of an input to the engine.
 #[derive(Debug, Clone, Copy, Default)]
@@ -270,7 +270,8 @@ impl Local {
             return Ok(true);
         };
         let count = usize::try_from(limit.clamp(1, MESSAGES_PER_REPLY_MAX as u64)).unwrap_or(MESSAGES_PER_REPLY_MAX);
-        let mut messages = store.read_page(conversation, last.saturating_add(1), count).await?;
+        let stored = store.read_page(conversation, last.saturating_add(1), count).await?;
+        let mut messages = self.with_uncommitted(conversation, stored);
         // Without a node, a page with gaps is better than none.
         messages.retain(|message| stale || message.number >= first);
         if !stale && messages.iter().any(Message::is_cut) {
@@ -290,6 +291,20 @@ impl Local {
         messages.retain(|message| !message.deleted);
         self.answer(ticket, Ok(Answer::Messages { conversation, messages, more, stale }));
         Ok(true)
+    }
+
+    /// Applies the changes of this turn, which the disk does not have yet, to messages that were read from it.
+    fn with_uncommitted(&self, conversation: u64, stored: Vec<Message>) -> Vec<Message> {
+        let touched = Touched::by(&self.deltas);
+        let is_replaced = touched.wipe || touched.orphan_history || touched.gone.contains(&conversation);
+        let Some(found) = self.model.conversations.get(&conversation).filter(|_| !is_replaced) else {
+            return Vec::new();
+        };
+        let current = |message: Message| match touched.messages.contains(&(conversation, message.number)) {
+            true => found.messages.get(&message.number).cloned().unwrap_or_else(|| message.tombstone()),
+            false => message,
+        };
+        stored.into_iter().filter(|message| message.number > found.cleared).map(current).collect()
     }
 }
 

@@ -368,6 +368,19 @@ fn late_page_does_not_revive_a_deleted_message() {
 }
 
 #[test]
+fn page_from_disk_does_not_revive_a_message_deleted_in_the_same_turn() {
+    let mut client = Client::in_room(json!({}));
+    // So many that the engine keeps the first ones only on disk.
+    let count = crate::limits::MEMORY_MESSAGES_MAX as u64 + 1;
+    (1..=count).for_each(|number| client.push(json!({"message": message(number, 100 + number)})));
+    client.engine.command(Ticket(1), history(3, 2), client.now);
+    client.push(json!({"deleted": deleted(1, 101 + count)}));
+    let Some(Ok(Answer::Messages { messages, .. })) = client.answers.pop() else { panic!("no page") };
+    assert_eq!(Vec::from_iter(messages.iter().map(|message| message.number)), [2]);
+    assert!(client.engine.local.model.conversations[&ROOM].messages[&1].deleted);
+}
+
+#[test]
 fn pull_is_repeated_if_a_late_page_arrives_meanwhile() {
     let mut client = Client::in_room(json!({"last_number": 9, "read": 9}));
     client.command(history(10, 2));
