@@ -39,6 +39,8 @@ test("an invited user writes in a room on a phone, and goes on after the page's 
   await send(page, "Good morning");
   await teacher.waitForText(room, "Good morning");
 
+  // The reload below needs the service worker, which can be installed only from the page's own node.
+  await installed(page);
   await first.kill();
   await send(page, "Still here");
   assert.deepEqual(await teacher.waitForText(room, "Still here"), ["Good morning", "Still here"]);
@@ -46,7 +48,6 @@ test("an invited user writes in a room on a phone, and goes on after the page's 
   await message(page, "So am I").waitFor();
 
   await t.test("a reload keeps the conversation open", async () => {
-    await installed(page);
     await page.reload();
     await message(page, "So am I").waitFor();
   });
