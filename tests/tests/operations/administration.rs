@@ -77,6 +77,7 @@ fn first_run_creates_the_administrator_and_the_default_room_once() {
     let lost = run(&cluster.nodes[0], "invite create --admin")["link"].as_str().unwrap().to_owned();
     assert_eq!(run(&cluster.nodes[0], "policy get")["settings"][4]["value"], "General");
     assert!(cluster.nodes[0].cli_stdout(&["status"]).contains("invite create --admin"));
+    assert!(cluster.nodes[0].cli_stdout(&["audit"]).contains("created a link for the first administrator"));
 
     // Until there is an account, each start replaces the link.
     cluster.nodes[0].kill();

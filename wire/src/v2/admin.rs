@@ -127,7 +127,7 @@ numbered! {
         DeleteReported = 8,
         /// An operator has created an account.
         AddAccount = 9,
-        /// An invitation was created. `value` is its number of uses.
+        /// An invitation was created. `value` is its number of uses, or 0 for the link for the first administrator.
         Invite = 10,
         /// An invitation or a reset link was revoked.
         RevokeInvitation = 11,
@@ -263,6 +263,7 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::DismissReport => write!(f, "{by} dismissed a report about {user}"),
             AdminAct::DeleteReported => write!(f, "{by} deleted a reported message of {user}"),
             AdminAct::AddAccount => write!(f, "{by} added the account {user}"),
+            AdminAct::Invite if value == 0 => write!(f, "{by} created a link for the first administrator"),
             AdminAct::Invite => write!(f, "{by} created an invitation with {value} use{plural}"),
             AdminAct::RevokeInvitation if user.is_empty() => write!(f, "{by} revoked an invitation"),
             AdminAct::RevokeInvitation => write!(f, "{by} revoked the password reset link for {user}"),

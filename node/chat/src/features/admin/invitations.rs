@@ -209,7 +209,7 @@ impl Op for SetUp<'_> {
         state.write(&Change::InvitationsDropped(InvitationFilter::FirstAdmin))?;
         let invitation = &Invitation { admin: true, rooms, ..one_use(at, self.valid_ms) };
         state.write(&Change::InvitationSet { digest: &self.digest, invitation })?;
-        audit::record(state, at, AdminAct::Invite, Subject { value: 1, ..Subject::default() })?;
+        audit::record(state, at, AdminAct::Invite, Subject::default())?;
         Ok(Outcome::Done)
     }
 
