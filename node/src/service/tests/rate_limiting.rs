@@ -171,7 +171,7 @@ async fn typing_notifications_are_rate_limited() {
 }
 
 #[tokio::test]
-async fn repeated_watch_reports_only_new_users() {
+async fn repeated_watch_reports_only_added_and_dropped_users() {
     let mut server = Server::start().await;
     let mut people = [
         server.sign_up(Codec::Samira2, "alice").await,
@@ -186,17 +186,20 @@ async fn repeated_watch_reports_only_new_users() {
     for users in [vec![2, 1], vec![1, 2, 2], vec![2, 3], vec![], vec![2]] {
         server.request(alice, "watch", json!({"users": users})).await;
         server.send_frames(alice, &[json!({"id": 2, "ping": {}})]).await;
-        let mut online = Vec::new();
+        let (mut online, mut offline) = (Vec::new(), Vec::new());
         loop {
             let frame = server.frame(alice).await;
-            online.extend(frame["presence"]["user"].as_u64());
+            let reported = if frame["presence"]["online"] == true { &mut online } else { &mut offline };
+            reported.extend(frame["presence"]["user"].as_u64());
             if frame["re"] == 2 {
                 break;
             }
         }
-        events.push(online);
+        events.push((online, offline));
     }
-    assert_eq!(events, [vec![1, 2], vec![], vec![3], vec![], vec![2]]);
+    let (online, offline): (Vec<_>, Vec<_>) = events.into_iter().unzip();
+    assert_eq!(online, [vec![1, 2], vec![], vec![3], vec![], vec![2]]);
+    assert_eq!(offline, [vec![], vec![], vec![1], vec![2, 3], vec![]]);
 }
 
 #[tokio::test]

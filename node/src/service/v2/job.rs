@@ -405,11 +405,13 @@ async fn watch<C: Cluster>(
         let user = requester.who.user;
         let (contacts, members) = (reader.contacts(user)?, reader.fellow_members(user, room, &users)?);
         let is_known = |other: &u64| contacts.binary_search(other).is_ok() || members.binary_search(other).is_ok();
-        let (mut known, mut blocked) = (Vec::new(), Vec::new());
+        let mut known = Vec::new();
         for other in users.iter().copied().filter(is_known) {
-            if reader.is_blocked(user, other)? { blocked.push(other) } else { known.push(other) }
+            if !reader.is_blocked(user, other)? {
+                known.push(other);
+            }
         }
-        Ok(Box::new(Watchable { wanted: users, known, blocked }))
+        Ok(Box::new(Watchable { wanted: users, known }))
     });
     Ok(Done { update: Update::Watches(found.await?), ..requester.reply(answer::done()) })
 }

@@ -62,15 +62,13 @@ pub(super) struct Opening {
     pub(super) limited: RateLimited,
 }
 
-/// The users whose presence a client may see. All lists are sorted.
+/// The users whose presence a client may see. Both lists are sorted.
 #[derive(Debug)]
 pub(super) struct Watchable {
     /// Users whom the client has asked for.
     pub(super) wanted: Box<[u64]>,
-    /// Those who share a conversation or the room in view with the user, without `blocked`.
+    /// Those who share a conversation or the room in view with the user, unless either has blocked the other.
     pub(super) known: Vec<u64>,
-    /// Those who would be known, but have blocked the user or are blocked by them.
-    pub(super) blocked: Vec<u64>,
 }
 
 /// Result of a job: a frame for the client, and a change of its session.

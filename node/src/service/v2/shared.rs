@@ -361,15 +361,16 @@ impl<C: Cluster> V2<C> {
     }
 
     /// Watches the known among the wanted users, and sends the client which of the new ones are online. A user who is
-    /// hidden by a new block goes offline. Nothing happens if the client has sent another list meanwhile.
-    pub(super) fn watch_known(&mut self, session: &mut V2Session, Watchable { wanted, known, blocked }: Watchable) {
+    /// no longer watched goes offline, or the client would show them online for good. Nothing happens if the client has
+    /// sent another list meanwhile.
+    pub(super) fn watch_known(&mut self, session: &mut V2Session, Watchable { wanted, known }: Watchable) {
         if session.wanted != wanted {
             return;
         }
-        let is_new = |user: &u64| session.watched.binary_search(user).is_err();
-        let added = known.iter().copied().filter(is_new).map(|user| (user, true));
-        let hidden = blocked.into_iter().filter(|user| !is_new(user)).map(|user| (user, false));
-        let changed: Vec<_> = added.chain(hidden).filter(|&(user, _)| self.presence.is_online(user)).collect();
+        let before = &session.watched;
+        let added = known.iter().filter(|user| before.binary_search(user).is_err()).map(|&user| (user, true));
+        let dropped = before.iter().filter(|user| known.binary_search(user).is_err()).map(|&user| (user, false));
+        let changed: Vec<_> = added.chain(dropped).filter(|&(user, _)| self.presence.is_online(user)).collect();
         self.watch(session, known.into());
         for (user, online) in changed {
             self.work.out.push(session.event(Event::Presence(event::Presence { user, online })));

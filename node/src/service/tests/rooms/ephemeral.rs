@@ -36,6 +36,18 @@ async fn presence_is_visible_to_members_of_the_watched_room() {
 }
 
 #[tokio::test]
+async fn user_who_is_no_longer_watched_goes_offline() {
+    let (mut node, [ann, bob]) = Node::with_users(["ann", "bob"]).await;
+    let room = node.create(ann, json!({"name": "town"}), &[bob]).await;
+    for narrower in [json!({"conversation": room}), json!({"users": [ann.id]})] {
+        node.get(bob, "watch", json!({"users": [ann.id], "conversation": room})).await;
+        node.forget_events();
+        node.get(bob, "watch", narrower).await;
+        assert_eq!(node.pushed(bob), json!([{"presence": {"user": ann.id}}]));
+    }
+}
+
+#[tokio::test]
 async fn removed_member_no_longer_sees_presence() {
     check_presence_after_removal(false).await;
 }
