@@ -41,9 +41,10 @@ impl ListEntry {
                 RowContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, message.number)))
             }),
         };
-        let body = last.as_ref().and_then(RowContent::body);
+        // The row of a room that the user has left says so, in place of its last message.
+        let body = last.as_ref().and_then(RowContent::body).filter(|_| !found.is_left());
         let is_open = app.chat.as_ref().is_some_and(|chat| chat.id == id);
-        let draft = Some(app.drafts.of(id)).filter(|draft| !draft.is_empty() && !is_open);
+        let draft = Some(app.drafts.of(id)).filter(|draft| !draft.is_empty() && !is_open && !found.is_left());
         let typing = app.typing(id);
         let is_highlighted = typing.is_some() || draft.is_some();
         let preview = match (body, typing, draft) {
@@ -58,7 +59,7 @@ impl ListEntry {
         Some(Self {
             title: model.title(id),
             avatar: Avatar::of_conversation(app, id),
-            is_inactive: is_gone || room.is_some_and(|room| !room.role.is_member()),
+            is_inactive: is_gone || found.is_left(),
             is_pinned: is_pinned(model, id),
             time: body.filter(|body| body.time_ms > 0).map(|body| strings::short(body.time_ms, app.now_ms)),
             unread: (model.unread(id) > 0).then(|| model.unread_label(id)),

@@ -83,17 +83,19 @@ pub fn why_read_only(app: &App) -> Option<&'static str> {
 /// Label and message of the button beside [`why_read_only`]; `None` if nothing can be done.
 pub fn read_only_action(app: &App) -> Option<(&'static str, Msg)> {
     let id = app.chat.as_ref()?.id;
+    // The composer is hidden, and the text in it must not be lost.
+    let draft = app.drafts.of(id);
+    let copy = (!draft.is_empty()).then(|| (strings::COPY_DRAFT, Msg::Copy(draft.to_owned())));
     if app.model.link.is_suspended() {
-        return None;
+        return copy;
     }
     if app.model.may_post(id) == Err(ReadOnly::Blocked) {
         return blocks::toggle(&app.model, app.peer(id)?.user);
     }
-    let (room, draft) = (app.model.room(id)?, app.drafts.of(id));
+    let room = app.model.room(id)?;
     let apply = |change| Msg::Panel(Input::Apply(change));
     match app.model.may_post(id).err()? {
-        // The composer is hidden, and the text in it must not be lost.
-        _ if !draft.is_empty() => Some((strings::COPY_DRAFT, Msg::Copy(draft.to_owned()))),
+        _ if copy.is_some() => copy,
         ReadOnly::NotMember if room.settings.public => Some((strings::JOIN, apply(Change::Join(id)))),
         ReadOnly::Archived if room.role == Role::Owner => Some((strings::UNARCHIVE, apply(Change::Archive(false)))),
         _ => app.model.is_removable(id).then_some((strings::REMOVE_ITEM, Msg::RemoveRoom)),

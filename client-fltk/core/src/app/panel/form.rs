@@ -299,7 +299,11 @@ fn members(model: &Model, page: &Page, room: &Room) -> Vec<Row> {
         let link = |label, screen| Row::link(label, Input::Push(screen));
         // The header of the conversation shortens a long topic.
         rows.extend((!room.settings.topic.is_empty()).then(|| Row::text(strings::topic_line(&room.settings.topic.0))));
-        rows.extend(rooms::may_add(room).then(|| link(strings::ADD_PEOPLE, Screen::Add)));
+        rows.push(match rooms::may_add(room) {
+            true => link(strings::ADD_PEOPLE, Screen::Add),
+            false if room.settings.archived => Row::text(strings::READ_ONLY_ARCHIVED),
+            false => Row::text(strings::MODERATORS_ADD),
+        });
         rows.extend(moderates.then(|| link(strings::ROOM_SETTINGS, Screen::Settings)));
         rows.extend(moderates.then(|| link(strings::BANNED_PEOPLE, Screen::Banned)));
         rows.push(Row::confirmed(strings::LEAVE_ROOM_ITEM, Change::Leave));
@@ -372,7 +376,7 @@ fn add(model: &Model, page: &Page) -> Vec<Row> {
     let entries = page.listing.people.iter().filter(|person| person.user != model.me()).map(|person| {
         // Members can be chosen too, which changes nothing, so that the cursor stays on one who was just added.
         let is_new = !is_member(person);
-        Row::person(model, person, if is_new { strings::ADD } else { strings::MEMBER }, is_new)
+        Row::person(model, person, if is_new { strings::ADD } else { strings::IN_THE_ROOM }, is_new)
             .on(Input::Apply(Change::Add(person.clone())))
     });
     let if_empty = if page.filter.is_empty() { strings::NOBODY_ELSE } else { strings::NO_SUCH_PERSON };

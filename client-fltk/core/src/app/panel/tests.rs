@@ -230,6 +230,7 @@ fn removed_user_sees_the_reason_and_keeps_the_draft_and_the_refused_message() {
     assert_eq!(app.panel.screen(), None);
     assert_eq!(rooms::why_read_only(&app), Some("You are no longer a member of this room."));
     assert!(matches!(rooms::read_only_action(&app), Some((_, Msg::Copy(text))) if text == "half"));
+    assert_eq!(crate::app::ListEntry::of(&app, CHAT).unwrap().preview, "not a member");
     assert_eq!(app.refusal().as_deref(), Some("Not sent: you were removed."));
     assert_eq!(app.shown(RowId::Outgoing(1)).unwrap().text().as_deref(), Some("late"));
     assert!(conversations::actions(&app).iter().all(|action| !matches!(action.msg, Msg::Panel(_) | Msg::Clear)));

@@ -128,7 +128,7 @@ pub(super) fn question(action: AccountAction, person: &Person) -> Question {
 
 pub(super) fn reset_warning(time_ms: u64) -> Vec<Row> {
     vec![
-        Row::new(RowKind::Warning, model::reset_warning(&strings::calendar_day(time_ms))),
+        Row::new(RowKind::Warning, model::reset_warning(&strings::day_and_time(time_ms))),
         Row::text(strings::RESET_WARNING_ABOUT),
         Row::msg_link(strings::CHANGE_PASSWORD_IN_SETTINGS, Msg::Tab(Tab::Settings)),
         Row::new(RowKind::Cancel, strings::THAT_WAS_ME).on(Input::Close),
