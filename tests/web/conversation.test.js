@@ -190,10 +190,10 @@ test("a long conversation on a phone", async (t) => {
     assert.equal(await top(oldest), before);
   });
 
-  await t.test("the DOM holds at most 200 rows, however far the user scrolls", async () => {
-    assert.ok((await scrollTo(page, "message 1", -1000)) <= 200);
+  await t.test("the DOM holds at most 128 rows, however far the user scrolls", async () => {
+    assert.ok((await scrollTo(page, "message 1", -1000)) <= 128);
     assert.equal(await message(page, "message 1000").count(), 0);
-    assert.ok((await scrollTo(page, "message 1000", 1000)) <= 200);
+    assert.ok((await scrollTo(page, "message 1000", 1000)) <= 128);
   });
 
   await t.test("a new message does not move the view of somebody who reads older ones", async () => {

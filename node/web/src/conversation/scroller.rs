@@ -17,11 +17,11 @@ use web_sys::HtmlElement;
 use super::list::{Entry, List};
 use super::row;
 
-/// Rows in the DOM at which those far from the viewport are removed.
-const ROWS_MAX: usize = 200;
+/// Rows in the DOM at which those far from the viewport are removed. Each costs time in every frame that adds one.
+const ROWS_MAX: usize = 128;
 
 /// Rows that are wanted beyond each edge of the viewport. A gap among them is fetched before it comes into view.
-const MARGIN_ROWS: usize = 40;
+const MARGIN_ROWS: usize = 24;
 
 /// Rows that are added to one side in a frame. At 60 frames a second that is faster than any fling.
 const STEP_ROWS: usize = 8;
@@ -68,8 +68,8 @@ pub(super) struct Scroller {
     has_end: bool,
     /// Number in the last [`Msg::Seen`].
     seen: u64,
-    /// Range in the last [`Msg::Viewing`], and the number of messages in memory then.
-    viewing: (u64, u64, usize),
+    /// Messages in memory at the last [`Msg::Viewing`]. It only evicts messages, so scrolling alone does not repeat it.
+    held: usize,
 }
 
 impl Scroller {
@@ -83,7 +83,7 @@ impl Scroller {
             applied_at: None,
             has_end: false,
             seen: 0,
-            viewing: (0, 0, 0),
+            held: 0,
         }
     }
 
@@ -241,9 +241,9 @@ impl Scroller {
         let numbers = || self.list.ids().filter_map(RowId::number);
         // A page that is evicted between its messages and its answer would count as loaded.
         if let (Some(first), Some(last), None) = (numbers().next(), numbers().next_back(), chat.fetching_before)
-            && self.viewing != (first, last, found.messages.len())
+            && self.held != found.messages.len()
         {
-            self.viewing = (first, last, found.messages.len());
+            self.held = found.messages.len();
             inputs.push(Msg::Viewing { first, last });
         }
         let seen = self.newest_seen().unwrap_or(0).min(found.readable());
