@@ -47,7 +47,8 @@ pub trait Transaction {
     /// Why the store has failed, or a row cannot be parsed. The transaction must not be committed after an error.
     type Error: From<Damaged>;
 
-    /// Reads the values of the first `limit` keys in a range, which is not empty. `limit` is at least 1.
+    /// Reads the values of the first `limit` keys in a range, which is not empty. `limit` is at least 1. The read
+    /// may begin with the call, before the future is polled.
     ///
     /// # Errors
     /// If the store cannot be read.
@@ -103,13 +104,13 @@ fn messages_upto(conversation: u64, last: u64) -> Range<String> {
 
 // ---- reading -------------------------------------------------------------------------------------------------
 
-async fn read<V: DeserializeOwned, T: Transaction>(
+fn read<V: DeserializeOwned, T: Transaction>(
     from: &T,
     keys: Range<String>,
     limit: u32,
-) -> Result<Vec<V>, T::Error> {
-    let values = from.scan(keys, limit).await?;
-    values.iter().map(|json| serde_json::from_str(json).map_err(|_| Damaged.into())).collect()
+) -> impl Future<Output = Result<Vec<V>, T::Error>> {
+    let values = from.scan(keys, limit);
+    async { values.await?.iter().map(|json| serde_json::from_str(json).map_err(|_| Damaged.into())).collect() }
 }
 
 async fn read_table<V: DeserializeOwned, T: Transaction>(from: &T, table: &str) -> Result<Vec<V>, T::Error> {
@@ -133,13 +134,17 @@ pub async fn load<T: Transaction>(from: &T) -> Result<Contents, T::Error> {
         model.people.insert(person.user, person);
     }
     model.reindex_names();
-    for mut conversation in read_table::<Conversation, _>(from, CONVERSATIONS).await? {
+    let conversations = read_table::<Conversation, _>(from, CONVERSATIONS).await?;
+    // All are requested at once, so that the store reads the next while this one is parsed.
+    let tails = Vec::from_iter(conversations.iter().map(|conversation| {
         let (id, first) = (conversation.id, conversation.tail_from(model.me()));
-        let tail = under(&key(MESSAGES, id)).start..message_key(id, first - 1);
-        for message in read::<Message, _>(from, tail, u32::MAX).await? {
+        read::<Message, _>(from, under(&key(MESSAGES, id)).start..message_key(id, first - 1), u32::MAX)
+    }));
+    for (mut conversation, tail) in conversations.into_iter().zip(tails) {
+        for message in tail.await? {
             conversation.messages.insert(message.number, message);
         }
-        model.conversations.insert(id, conversation);
+        model.conversations.insert(conversation.id, conversation);
     }
     for record in read_table(from, RECORDS).await? {
         model.records.set(&record);

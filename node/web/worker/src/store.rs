@@ -171,10 +171,11 @@ impl<'a> Rows<'a> {
 impl kv::Transaction for Rows<'_> {
     type Error = Stop;
 
-    async fn scan(&self, keys: Range<String>, limit: u32) -> Result<Vec<String>, Stop> {
-        let store = self.0.object_store(ROWS)?;
-        let request = store.get_all::<String>().with_query::<String, _>(keys).with_limit(limit).primitive()?;
-        Ok(request.await?.collect::<Result<_, _>>()?)
+    fn scan(&self, keys: Range<String>, limit: u32) -> impl Future<Output = Result<Vec<String>, Stop>> {
+        let store = self.0.object_store(ROWS);
+        let request = store
+            .and_then(|store| store.get_all::<String>().with_query::<String, _>(keys).with_limit(limit).primitive());
+        async { Ok(request?.await?.collect::<Result<_, _>>()?) }
     }
 
     fn put(&self, key: String, value: String) -> Result<(), Stop> {
