@@ -186,7 +186,7 @@ test("a long conversation on a phone", async (t) => {
     const before = await top(oldest);
     assert.ok(before > 0 && before < PHONE.viewport.height);
     cluster.nodes[0].thaw();
-    await message(page, `message ${Number(oldest.split(" ")[1]) - 40}`).waitFor();
+    await message(page, `message ${Number(oldest.split(" ")[1]) - 24}`).waitFor();
     assert.equal(await top(oldest), before);
   });
 
