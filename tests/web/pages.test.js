@@ -17,7 +17,6 @@ import {
   startCluster,
   waitFor,
 } from "./harness.js";
-import { installed } from "./support/device.js";
 import { button, choose, openTab, panel, seed, tour } from "./support/tour.js";
 
 const field = (page, label) => page.getByLabel(label, { exact: true });
@@ -39,8 +38,9 @@ test("an invited user writes in a room on a phone, and goes on after the page's 
   await send(page, "Good morning");
   await teacher.waitForText(room, "Good morning");
 
-  // The reload below needs the service worker, which can be installed only from the page's own node.
-  await installed(page);
+  // The reload below needs the service worker, which can be installed only from the page's own node. It need not
+  // control this page: Chromium does not let it claim one that was loading while it became active.
+  await page.evaluate(() => navigator.serviceWorker.ready.then(() => true));
   await first.kill();
   await send(page, "Still here");
   assert.deepEqual(await teacher.waitForText(room, "Still here"), ["Good morning", "Still here"]);
