@@ -5,8 +5,8 @@ use std::collections::VecDeque;
 
 use chat_state::effect::{Effect, EffectKind, Scope};
 
-/// Effects in the buffer: at 1,000 changes a second, more than the slowest read takes.
-const EFFECTS_MAX: usize = 4096;
+/// Effects in the buffer: at 1,000 changes a second, more than a read takes. A full buffer holds about 350 KB.
+const EFFECTS_MAX: usize = 1024;
 
 /// Bytes of message text in the buffer.
 const TEXT_BYTES_MAX: usize = 4 << 20;
