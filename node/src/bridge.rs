@@ -434,6 +434,8 @@ pub struct CallOptions {
     pub rooms: bool,
     /// As [`wire::v2::request::Hello::all`].
     pub all: bool,
+    /// As [`wire::v2::request::Hello::revisions`].
+    pub revisions: bool,
 }
 
 /// Queues of replies and events to gRPC calls, one for each call. Clones share them.

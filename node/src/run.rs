@@ -39,6 +39,7 @@ use crate::storage::OpenFiles;
 use crate::storage::fault::{Cause, DAMAGED, Fault, FaultLatch};
 use crate::storage::machine::state::OpenError;
 use crate::storage::raft_log::log_store;
+use crate::storage::search::start_indexer;
 use crate::storage::tables::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
@@ -390,6 +391,8 @@ async fn serve(
     let web = web::Web::start(parts, web::Settings::load(&config.web)?, &fault_latch);
     let queries =
         Queries::start(&data.file("state.db"), QUERY_THREADS, fault_latch.clone())?.beside(consensus.apply.clone());
+    let space = consensus.space.clone();
+    let _indexer = start_indexer(&data.file("state.db"), clock, move || space.has_free_space())?;
 
     let (to_service, batches) = mpsc::channel(INPUT_BATCHES_MAX);
     let tls = setup::client_server(chains.clone())?;

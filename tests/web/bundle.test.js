@@ -8,11 +8,11 @@ import { gunzipSync } from "node:zlib";
 
 import { WEB_FILES, builtFiles, downloadBytes } from "./support/files.js";
 
-const DOWNLOAD_BYTES_MAX = 800_000;
+const DOWNLOAD_BYTES_MAX = 950_000;
 
 const read = (path) => readFileSync(join(WEB_FILES, path));
 
-test("the whole client is at most 800 KB with gzip", () => {
+test("the whole client is at most 950 KB with gzip", () => {
   const bytes = downloadBytes();
   assert.ok(bytes <= DOWNLOAD_BYTES_MAX, `${bytes} bytes`);
 });

@@ -101,7 +101,7 @@ test("a conversation with a mouse and a keyboard", async (t) => {
     assert.deepEqual(await cyd.texts("ann"), ["hello", "two", "four"]);
 
     // The same without a mouse.
-    await composer(page).press("ArrowUp");
+    await composer(page).press("Shift+Tab");
     await page.keyboard.press("ArrowUp");
     await page.keyboard.press("Delete");
     await page.getByRole("alertdialog").waitFor();

@@ -82,6 +82,8 @@ pub mod names;
 pub mod replication;
 pub mod samira1;
 pub mod samira2;
+#[cfg(feature = "names")]
+pub mod search;
 #[cfg(feature = "serial")]
 pub mod serial;
 pub mod session;

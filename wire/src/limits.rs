@@ -53,7 +53,7 @@ pub const VIEW_LIMIT_MAX: u32 = 100_000;
 /// View limit of a new account.
 pub const VIEW_LIMIT_DEFAULT: u32 = 6;
 
-/// Bytes of a search pattern for people.
+/// Bytes of a search pattern, for people, rooms or messages.
 pub const SEARCH_PATTERN_BYTES_MAX: usize = 256;
 
 // ---- the v2 dialect ---------------------------------------------------------------------------------------
@@ -203,6 +203,24 @@ pub const ROOM_SYNC_MESSAGES_MAX: usize = 20;
 
 /// Bytes of text in the push of a room's message. A longer one has `length`, and clients that show it fetch the rest.
 pub const ROOM_PUSH_TEXT_BYTES_MAX: usize = 4 << 10;
+
+/// Users whom one message mentions.
+pub const MENTIONS_MAX: usize = 32;
+
+/// Unread mentions that a summary lists.
+pub const UNREAD_MENTIONS_MAX: usize = 100;
+
+/// Bytes of a reaction. The longest emoji of Unicode 17, a kiss with two skin tones, has 35.
+pub const EMOJI_BYTES_MAX: usize = 40;
+
+/// Distinct emoji among the reactions to one message.
+pub const REACTIONS_MAX: usize = 20;
+
+/// Reactions of one user to one message.
+pub const REACTIONS_PER_USER_MAX: usize = 5;
+
+/// Messages in one reply to `search`.
+pub const SEARCH_HITS_MAX: usize = 50;
 
 /// Characters of the code of an invitation or reset link, and of a bot's token: 128 random bits in base32.
 pub const CODE_CHARS: usize = 26;

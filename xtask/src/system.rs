@@ -91,6 +91,12 @@ pub(crate) const BROWSERS: Needs = Needs {
     ],
 };
 
+/// Unicode's list of emoji.
+pub(crate) const UNICODE: Needs = Needs {
+    who: "the test of all emoji needs",
+    parts: &[(Probe::File("/usr/share/unicode/emoji/emoji-test.txt"), "unicode-data")],
+};
+
 /// The program `ip`, which connects network namespaces.
 pub(crate) const MACHINES: Needs =
     Needs { who: "the tests of separate machines need", parts: &[(Probe::Program("ip"), "iproute2")] };

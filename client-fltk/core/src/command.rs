@@ -222,6 +222,28 @@ pub enum Command {
     ConnectNow,
     /// Reads something about administration. Answered with the variant of [`Answer`] that has the name of the query.
     Query(Query),
+    /// Searches the messages that the user may see, and is answered with [`Answer::Found`].
+    Search(MessageSearch),
+    /// Finds the first message that is not older than a time. It is answered with [`Answer::Messages`], which has none if
+    /// all are older.
+    Locate {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Time in Unix milliseconds.
+        time_ms: u64,
+    },
+}
+
+/// A search for messages. [`wire::v2::request::Search`] describes the fields, in which 0 means no filter.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[expect(missing_docs)]
+pub struct MessageSearch {
+    pub pattern: Text,
+    pub conversation: u64,
+    pub sender: u64,
+    pub since_ms: u64,
+    pub until_ms: u64,
+    pub before: u64,
 }
 
 impl Command {
@@ -241,6 +263,8 @@ pub struct MemberFilter {
     pub role: Option<Role>,
     /// Number of one of the user's own messages, to list the others who have read it; 0 for none.
     pub read: u64,
+    /// Number of a message, and an emoji with which the members must have reacted to it.
+    pub reaction: Option<(u64, String)>,
 }
 
 /// Member of a room.
@@ -369,6 +393,17 @@ pub enum Answer {
     Audit(Page<AuditEntry>),
     /// State of the servers.
     Health(Health),
+    /// A part of the result of a search. The messages are not added to the model.
+    Found {
+        /// Messages with the ids of their conversations, the newest first.
+        hits: Vec<(u64, Message)>,
+        /// [`MessageSearch::before`] for the next part; 0 if this is the last.
+        before: u64,
+        /// While the node builds its index, the percentage that is missing; otherwise 0.
+        indexing: u64,
+        /// True if no majority confirmed the answer.
+        stale: bool,
+    },
 }
 
 /// Why a command failed.

@@ -22,6 +22,26 @@ impl Command {
         Self::write(Request::Delete(request::Delete { conversation, numbers, seq: 0 }), None)
     }
 
+    /// Replaces the text and the mentions of one of the user's own messages.
+    #[must_use]
+    pub fn edit(conversation: u64, number: u64, text: &str, mentions: Vec<u64>) -> Self {
+        Self::write(Request::Edit(request::Edit { conversation, number, text, mentions, seq: 0 }), None)
+    }
+
+    /// Adds or removes a reaction.
+    #[must_use]
+    pub fn react(conversation: u64, number: u64, emoji: &str, on: bool) -> Self {
+        Self::write(Request::React(request::React { conversation, number, emoji, on, seq: 0 }), None)
+    }
+
+    /// Chooses when a conversation notifies. Until `until_ms`, in Unix milliseconds, it is muted.
+    #[must_use]
+    pub fn notify(conversation: u64, level: request::NotifyLevel, until_ms: u64) -> Self {
+        let notify = request::Notify { conversation, notify: level.number(), until_ms, seq: 0 };
+        let record = Record { table: request::Notify::TABLE.to_owned(), key: conversation, value: notify.value() };
+        Self::write(Request::Notify(notify), Some(record))
+    }
+
     /// Clears the user's own view of a conversation, up to and including the message `upto`.
     #[must_use]
     pub fn clear(conversation: u64, upto: u64) -> Self {

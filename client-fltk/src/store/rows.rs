@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use client_core::model::orphaned::{ORPHANED_ID_MIN, next_range};
 use client_core::model::{
-    Account, Conversation, Message, Model, Notice, Outgoing, Person, Receipts, Record, Refusal, Role, Room,
+    Account, Conversation, Message, Model, Notice, Outgoing, Person, Receipts, Record, Refusal, Revisions, Role, Room,
     RoomSettings, Text, Write, WriteState, is_orphaned,
 };
 use client_core::store::{Identity, Touched};
@@ -21,6 +21,10 @@ pub(super) fn integer(number: u64) -> i64 {
 
 pub(super) fn number(row: &Row<'_>, column: usize) -> rusqlite::Result<u64> {
     Ok(u64::try_from(row.get::<_, i64>(column)?).unwrap_or(0))
+}
+
+fn text<'r>(row: &'r Row<'_>, column: usize) -> rusqlite::Result<Option<&'r str>> {
+    Ok(row.get_ref(column)?.as_str_or_null()?)
 }
 
 // ---- writing -------------------------------------------------------------------------------------------------
@@ -55,12 +59,12 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
     for conversation in touched.conversations.iter().filter_map(|id| model.conversations.get(id)) {
         write_conversation(to, conversation, model.me())?;
     }
-    for &(id, number) in &touched.messages {
+    for (id, number) in touched.messages(model) {
         if let Some(message) = model.conversations.get(&id).and_then(|found| found.messages.get(&number)) {
             write_message(to, id, message)?;
         } else {
             // A deleted message that is not in memory may still be on disk.
-            let sql = "UPDATE messages SET deleted = 1, text = '', length = 0, notice_act = NULL
+            let sql = "UPDATE messages SET deleted = 1, text = '', length = 0, notice_act = NULL, details = NULL
                        WHERE conversation = ?1 AND number = ?2";
             execute(to, sql, [integer(id), integer(number)])?;
         }
@@ -145,7 +149,7 @@ fn write_room(to: &Transaction<'_>, conversation: i64, room: &Room) -> rusqlite:
     let RoomSettings { name, topic, public, history, announce, archived, size, changed, days } = &room.settings;
     execute(
         to,
-        "INSERT OR REPLACE INTO rooms VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)",
+        "INSERT OR REPLACE INTO rooms VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12)",
         params![
             conversation,
             name,
@@ -157,8 +161,6 @@ fn write_room(to: &Transaction<'_>, conversation: i64, room: &Room) -> rusqlite:
             integer(*size),
             integer(*changed),
             integer(room.role.number()),
-            integer(room.revised),
-            integer(room.known),
             room.outdated,
             integer(*days),
         ],
@@ -173,7 +175,7 @@ fn write_conversation(to: &Transaction<'_>, conversation: &Conversation, me: u64
     }
     execute(
         to,
-        "INSERT OR REPLACE INTO conversations VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)",
+        "INSERT OR REPLACE INTO conversations VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16)",
         params![
             id,
             integer(conversation.last_number),
@@ -188,6 +190,9 @@ fn write_conversation(to: &Transaction<'_>, conversation: &Conversation, me: u64
             preview.map(|message| integer(message.sender)),
             preview.map(|message| integer(message.time_ms)),
             preview.map(|message| &*message.text),
+            integer(conversation.revisions.latest),
+            integer(conversation.revisions.known),
+            serde_json::to_string(&conversation.mentions).ok(),
         ],
     )?;
     execute(to, "DELETE FROM messages WHERE conversation = ?1 AND number <= ?2", [id, integer(conversation.cleared)])?;
@@ -207,7 +212,7 @@ fn write_message(to: &Transaction<'_>, conversation: u64, message: &Message) -> 
     let notice = message.notice.unwrap_or_default();
     execute(
         to,
-        "INSERT OR REPLACE INTO messages VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13)",
+        "INSERT OR REPLACE INTO messages VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)",
         params![
             integer(conversation),
             integer(message.number),
@@ -222,6 +227,7 @@ fn write_message(to: &Transaction<'_>, conversation: u64, message: &Message) -> 
             integer(notice.by),
             integer(notice.user),
             integer(notice.count),
+            message.details.as_ref().and_then(|details| serde_json::to_string(details).ok()),
         ],
     )
 }
@@ -365,6 +371,8 @@ fn conversation(row: &Row<'_>) -> rusqlite::Result<Conversation> {
         unheld: number(row, 6)?,
         announced: number(row, 7)?,
         preview,
+        revisions: Revisions { latest: number(row, 13)?, known: number(row, 14)? },
+        mentions: text(row, 15)?.and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default(),
         ..Conversation::default()
     })
 }
@@ -379,16 +387,16 @@ fn room(row: &Row<'_>) -> rusqlite::Result<Room> {
         archived: row.get(6)?,
         size: number(row, 7)?,
         changed: number(row, 8)?,
-        days: number(row, 13)?,
+        days: number(row, 11)?,
     };
     let role = Role::from_number(number(row, 9)?).unwrap_or(Role::Member);
-    Ok(Room { settings, role, revised: number(row, 10)?, known: number(row, 11)?, outdated: row.get(12)? })
+    Ok(Room { settings, role, outdated: row.get(10)? })
 }
 
 /// Columns of a message, without its sequence number. The write is done once its message is here, and the next device
 /// of this profile counts from 1 again.
 const MESSAGE: &str = "SELECT number, id, sender, time_ms, text, deleted, length,
-                              notice_act, notice_by, notice_user, notice_count FROM messages";
+                              notice_act, notice_by, notice_user, notice_count, details FROM messages";
 
 fn message(row: &Row<'_>) -> rusqlite::Result<Message> {
     let notice = match row.get::<_, Option<i64>>(7)? {
@@ -407,6 +415,7 @@ fn message(row: &Row<'_>) -> rusqlite::Result<Message> {
         seq: 0,
         length: number(row, 6)?,
         notice,
+        details: text(row, 11)?.and_then(|json| serde_json::from_str(json).ok()),
     })
 }
 

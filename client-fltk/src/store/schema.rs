@@ -16,6 +16,7 @@ const MIGRATIONS: &[Migration] = &[
     add_records_and_encode_outbox,
     |to| Ok(to.execute_batch(ROOMS)?),
     |to| Ok(to.execute_batch(ADMINISTRATION)?),
+    |to| Ok(to.execute_batch(REVISIONS)?),
 ];
 
 /// Schema version 1.
@@ -86,6 +87,16 @@ const ADMINISTRATION: &str = "
     ALTER TABLE identity ADD COLUMN admin INTEGER NOT NULL DEFAULT 0;
     ALTER TABLE people ADD COLUMN bot INTEGER NOT NULL DEFAULT 0;
     ALTER TABLE rooms ADD COLUMN days INTEGER NOT NULL DEFAULT 0;
+";
+
+/// Adds edits, reactions and mentions, in columns of JSON. An existing cursor may have passed revisions, so all are pulled.
+const REVISIONS: &str = "
+    ALTER TABLE rooms DROP COLUMN revised;
+    ALTER TABLE rooms DROP COLUMN known;
+    ALTER TABLE conversations ADD COLUMN revised INTEGER NOT NULL DEFAULT 1;
+    ALTER TABLE conversations ADD COLUMN known INTEGER NOT NULL DEFAULT 0;
+    ALTER TABLE conversations ADD COLUMN mentions TEXT;
+    ALTER TABLE messages ADD COLUMN details TEXT;
 ";
 
 /// Adds the records, and replaces the outbox's columns for each kind of write with the encoded request.

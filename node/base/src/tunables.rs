@@ -54,6 +54,8 @@ pub struct Tunables {
     pub silence_ms_max: u64,
     /// Interval at which the background tasks look for a new policy, deleted rooms and accounts, and old log entries.
     pub maintenance_poll_ms: u64,
+    /// Changes that wait before the search index is updated, and the most messages in one of its transactions.
+    pub search_batch: u64,
     /// Cost of a new Argon2id hash: memory in KiB, passes, and lanes.
     pub password_cost: (u32, u32, u32),
 }
@@ -94,6 +96,8 @@ impl Tunables {
         silence_ms_max: IDLE_TIMEOUT_MS_MAX,
         // Each time takes three lookups in small indexes.
         maintenance_poll_ms: 5_000,
+        // A search scans so many unindexed messages in about a millisecond.
+        search_batch: 2048,
         // One of OWASP's settings, with little memory for small machines.
         password_cost: (9 << 10, 4, 1),
     };

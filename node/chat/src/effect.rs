@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use wire::v2::request::Block;
 
 use crate::room::{Notice, Room};
-use crate::state::{Change, Person, Revocation, Rows};
+use crate::state::{Change, Person, References, Revocation, Rows};
 
 /// One changed row, as live sessions are notified of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,6 +64,17 @@ pub enum EffectKind {
         seq: u64,
         /// What the message reports, if it is a notice.
         notice: Option<Notice>,
+        /// Reply and mentions, if it has any.
+        references: Option<Arc<References>>,
+    },
+    /// A message was edited or reacted to. Members of a direct conversation who have cleared it are not in the audience.
+    Revised {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message in its conversation.
+        number: u64,
+        /// What has changed.
+        revision: Arc<Revision>,
     },
     /// A message was deleted.
     Deleted {
@@ -160,6 +171,14 @@ pub enum EffectKind {
     MembersChanged,
 }
 
+/// Content of [`EffectKind::Revised`]. The fields are those of [`Change::MessageEdited`] and [`Change::ReactionSet`].
+#[derive(Clone, PartialEq, Eq)]
+#[expect(missing_docs)]
+pub enum Revision {
+    Edit { sender: u64, text: String, mentions: Vec<u64>, added: Vec<u64>, time_ms: u64 },
+    Reaction { user: u64, emoji: String, on: bool, count: u64 },
+}
+
 /// Leaves out the text of messages, which must not be logged.
 impl fmt::Debug for EffectKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -174,6 +193,7 @@ impl fmt::Debug for EffectKind {
                 .field("device", &device)
                 .field("seq", &seq)
                 .finish(),
+            EffectKind::Revised { conversation, number, .. } => write!(f, "Revised({conversation}, {number})"),
             EffectKind::Deleted { conversation, number } => write!(f, "Deleted({conversation}, {number})"),
             EffectKind::Receipts { conversation, user, delivered, read } => {
                 write!(f, "Receipts({conversation}, {user}, {delivered}, {read})")
@@ -305,17 +325,48 @@ impl Effects {
         // Number of this change, if it has one, or else of the last change before it.
         let id = state.next_ids().message - 1;
         let (receivers, kind) = match *change {
-            Change::MessageAdded { conversation, number, sender, time_ms, text, writer, seq, .. } => {
+            Change::MessageAdded { conversation, number, sender, time_ms, text, writer, seq, references, .. } => {
                 let receivers = self.members(state, conversation)?;
                 if is_nobody(&receivers) {
                     return Ok(());
                 }
                 let (text, device, notice) = (text.into(), writer.device, None);
-                (receivers, EffectKind::Message { conversation, number, sender, time_ms, text, device, seq, notice })
+                let references = (!references.is_empty()).then(|| Arc::new(references.clone()));
+                (
+                    receivers,
+                    EffectKind::Message {
+                        conversation,
+                        number,
+                        sender,
+                        time_ms,
+                        text,
+                        device,
+                        seq,
+                        notice,
+                        references,
+                    },
+                )
+            }
+            Change::MessageEdited { conversation, number, sender, text, mentions, added, time_ms, .. } => {
+                let (text, mentions, added) = (text.to_owned(), mentions.to_vec(), added.to_vec());
+                self.revised(state, conversation, number, Revision::Edit { sender, text, mentions, added, time_ms })?
+            }
+            Change::ReactionSet { conversation, number, user, emoji, on, count, .. } => {
+                self.revised(state, conversation, number, Revision::Reaction { user, emoji: emoji.into(), on, count })?
             }
             Change::NoticeAdded { room: conversation, number, time_ms, notice, text, .. } => {
                 let (text, notice, sender, device, seq) = (text.into(), Some(notice), 0, 0, 0);
-                let kind = EffectKind::Message { conversation, number, sender, time_ms, text, device, seq, notice };
+                let kind = EffectKind::Message {
+                    conversation,
+                    number,
+                    sender,
+                    time_ms,
+                    text,
+                    device,
+                    seq,
+                    notice,
+                    references: None,
+                };
                 (self.members(state, conversation)?, kind)
             }
             Change::RoomSet { id: conversation, room, touched: Some(_) } => {
@@ -411,6 +462,22 @@ impl Effects {
         }
     }
 
+    fn revised<S: Rows>(
+        &mut self,
+        state: &S,
+        conversation: u64,
+        number: u64,
+        revision: Revision,
+    ) -> Result<(Receivers, EffectKind), S::Error> {
+        let ((members, scope), mut audience) = (self.members(state, conversation)?, Vec::new());
+        for &user in members.iter() {
+            if state.member_receipts(conversation, user)?.cleared < number {
+                audience.push(user);
+            }
+        }
+        Ok(((audience.into(), scope), EffectKind::Revised { conversation, number, revision: Arc::new(revision) }))
+    }
+
     fn filter_present(&self, users: &[u64]) -> Receivers {
         (users.iter().copied().filter(|user| self.present.has(*user)).collect(), Scope::Audience)
     }
@@ -468,6 +535,7 @@ mod tests {
             device: 5,
             seq: 6,
             notice: None,
+            references: None,
         };
         let shown = format!("{:?}", Effect { id: 1, audience: Arc::default(), scope: Scope::Audience, kind });
         assert!(!shown.contains("secret") && shown.contains("bytes: 8"), "{shown}");

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use wire::limits::{NAME_CHARS_MAX, NAME_KEY_BYTES_MAX};
-use wire::replication::command::{AdminRefusal, Outcome, Refusal, Writer};
+use wire::replication::command::{Outcome, Refusal, Writer};
 
 use crate::state::{Lookup, Rows, State, User};
 
@@ -41,8 +41,8 @@ impl<E> From<E> for Rejection<E> {
 pub type RuleResult<S> = Result<Outcome, Rejection<<S as State>::Error>>;
 
 /// Refuses a write for a reason of administration.
-pub(crate) fn refuse<T, E>(why: AdminRefusal) -> Result<T, Rejection<E>> {
-    Err(Rejection::Refused(Refusal::Admin(why)))
+pub(crate) fn refuse<T, E>(why: impl Into<Refusal>) -> Result<T, Rejection<E>> {
+    Err(Rejection::Refused(why.into()))
 }
 
 /// Refuses the write unless `condition` holds.

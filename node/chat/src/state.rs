@@ -79,8 +79,11 @@ pub trait Rows: Lookup + Sized {
     /// The message with this id, unless it is deleted.
     fn locate_message(&self, id: u64) -> Result<Option<MessageLocation>, Self::Error>;
 
-    /// Whether the message with this id has another text. A deleted one has none to compare.
+    /// Whether the message with this id was sent with another text. A deleted or edited one has none to compare.
     fn has_other_text(&self, id: u64, text: &str) -> Result<bool, Self::Error>;
+
+    /// Details of a message as `user` sees them. They are empty for one that was deleted or never sent.
+    fn details(&self, conversation: u64, number: u64, user: u64) -> Result<Details, Self::Error>;
 
     /// Receipts of a member. All are 0 for a user who is not a member.
     fn member_receipts(&self, conversation: u64, user: u64) -> Result<MemberReceipts, Self::Error>;
@@ -275,8 +278,11 @@ pub enum Change<'a> {
         writer: Writer,
         /// Sequence number of the write.
         seq: u64,
+        /// Reply and mentions. Cluster version 5 had none, so the default stays out of the state hash.
+        #[serde(skip_serializing_if = "References::is_empty")]
+        references: &'a References,
     },
-    /// A message is deleted. Its row stays as a tombstone, without the text.
+    /// A message is deleted. Its row stays as a tombstone, without the text and the details.
     MessageDeleted {
         /// Id of the conversation.
         conversation: u64,
@@ -615,5 +621,41 @@ pub enum Change<'a> {
         revision: u64,
         /// The encoded record.
         value: &'a [u8],
+    },
+    /// A message has another text or other mentions.
+    MessageEdited {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message in its conversation.
+        number: u64,
+        /// User id of the sender.
+        sender: u64,
+        /// The new text.
+        text: &'a str,
+        /// The new mentions.
+        mentions: &'a [u64],
+        /// Those of `mentions` that the message did not have before.
+        added: &'a [u64],
+        /// Time of the edit in milliseconds since 1970.
+        time_ms: u64,
+        /// Number of this change.
+        changed: u64,
+    },
+    /// A user has added or removed a reaction.
+    ReactionSet {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message in its conversation.
+        number: u64,
+        /// Id of the user.
+        user: u64,
+        /// The emoji.
+        emoji: &'a str,
+        /// Whether the user has the reaction afterwards.
+        on: bool,
+        /// Number of users who have it afterwards.
+        count: u64,
+        /// Number of this change.
+        changed: u64,
     },
 }

@@ -41,7 +41,7 @@ const LOST: &str = "lost-";
 const DAMAGE: &str = "damage";
 
 /// Name prefixes of all files that belong to an identity. Other files are the operator's.
-const IDENTITY_FILES: [&str; 16] = [
+const IDENTITY_FILES: [&str; 17] = [
     "ca.",
     DAMAGE,
     "endorsed",
@@ -57,6 +57,7 @@ const IDENTITY_FILES: [&str; 16] = [
     "peers.json",
     super::addresses::REACHED,
     "received.",
+    "search.db",
     "state.db",
 ];
 

@@ -20,14 +20,10 @@ use crate::env::{Clock, Entropy};
 use crate::query_pool::Queries;
 use crate::raft::io::propose::{ProposeError, Ticket};
 use crate::raft::io::read::Freshness;
-use crate::storage::query::people::{Person, Search};
+use crate::storage::query::people::Person;
 use crate::storage::query::{Account, QueryError, StateReader};
 use crate::storage::tables::usage::Quota;
 use crate::task;
-
-/// Accounts that one query scans, which takes a few milliseconds. A larger search is split into several queries, so
-/// that others can run in between. In tests every search is split.
-const SEARCHED_AT_ONCE: usize = if cfg!(test) { 2 } else { 4096 };
 
 /// The cluster interface that the service uses. Tests replace consensus with a fake.
 pub(crate) trait Cluster: Clone + Send + Sync + 'static {
@@ -246,16 +242,6 @@ impl<C: Cluster> Backend<C> {
             })
         });
         Ok(Read { value: value.await??, stale })
-    }
-
-    /// Searches for people for a session, in as many queries as it takes. Other reads can run between those queries.
-    pub(super) async fn search(&self, who: Identity, search: Search) -> Result<Read<Search>, ReadError> {
-        let mut read = self.read(who, move |reader, _| reader.search(search, SEARCHED_AT_ONCE)).await?;
-        while !read.value.is_over {
-            let search = read.value;
-            read.value = self.queries.run(move |reader| reader.search(search, SEARCHED_AT_ONCE)).await?;
-        }
-        Ok(read)
     }
 
     /// Checks whether an account may be created now, before a password is hashed for it.

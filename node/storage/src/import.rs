@@ -137,11 +137,8 @@ mod tests {
         let _writer = StateDb::open(&state).unwrap();
         let reader = StateReader::open(&state).unwrap();
         assert_eq!(reader.found("ZOË").unwrap(), Some((3, "Zoë".into())));
-        let mut search = Search::new(Pattern::parse("muller"), 0, 9);
-        while !search.is_over {
-            search = reader.search(search, 2).unwrap();
-        }
-        assert_eq!((search.people[0].user, search.total), (2, 1));
+        let (people, total) = reader.search(&Search::new(Pattern::parse("muller"), 0, 9)).unwrap();
+        assert_eq!((people[0].user, total), (2, 1));
     }
 
     #[test]

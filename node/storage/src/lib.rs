@@ -22,6 +22,7 @@
 //! * [`import`]: conversion of a pre-release backup.
 //! * [`original`]: reader of a database of the original system.
 //! * [`query`], [`inspect`]: read-only queries.
+//! * [`search`]: message search, with its index in a third, disposable file.
 //! * [`machine::snapshot`]: Raft snapshot files.
 //! * `sqlite`: helpers for both databases.
 //! * [`fault`], [`free_space`]: storage faults and free disk space.
@@ -38,6 +39,7 @@ pub mod original;
 pub mod query;
 pub mod raft_log;
 mod schema;
+pub mod search;
 mod sqlite;
 pub mod tables;
 pub mod testing;

@@ -3,19 +3,22 @@
 //! A reader sees the last committed transaction. The caller makes sure with a read barrier that this is fresh enough.
 //!
 //! This file has the queries of the legacy dialect. Those of v2 are in [`people`], [`devices`], [`conversations`],
-//! [`rooms`], [`timeline`], [`sync`] and [`admin`].
+//! [`rooms`], [`timeline`], [`revisions`], [`sync`] and [`admin`]. Message search is in [`crate::search`].
 
 pub mod admin;
 mod codes;
 pub mod conversations;
 pub mod devices;
+pub(crate) mod directory;
 pub mod maintenance;
 pub mod people;
+pub mod revisions;
 pub mod rooms;
 pub mod sync;
 pub mod timeline;
 pub mod transfer;
 
+use std::cell::RefCell;
 use std::ops::Range;
 use std::path::Path;
 use std::rc::Rc;
@@ -126,6 +129,7 @@ pub struct Page {
 #[derive(Debug)]
 pub struct StateReader {
     connection: Connection,
+    directory: RefCell<directory::Directory>,
 }
 
 impl Prepared for StateReader {
@@ -140,7 +144,7 @@ impl StateReader {
     /// # Errors
     /// [`OpenError`] if the database is damaged, has another format, or cannot be accessed.
     pub fn open(path: &Path) -> Result<StateReader, OpenError> {
-        Ok(StateReader { connection: schema::open_reader(path)? })
+        Ok(StateReader { connection: schema::open_reader(path)?, directory: RefCell::default() })
     }
 
     /// Runs several queries in one read transaction, isolated from concurrent commits.

@@ -27,6 +27,7 @@ pub(super) const MIGRATIONS: &[&str] = &[
     include_str!("schema/rooms.sql"),
     include_str!("schema/admin.sql"),
     include_str!("schema/web.sql"),
+    include_str!("schema/revisions.sql"),
 ];
 
 /// Newest format that this build knows.

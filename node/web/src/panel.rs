@@ -114,6 +114,7 @@ fn text_field(ui: Ui, shown: Memo<Form>, at: usize) -> AnyView {
             panel::Field::Name => ("panel-name", Kind::Text),
             panel::Field::Topic => ("panel-topic", Kind::Text),
             panel::Field::Reason => ("panel-reason", Kind::Text),
+            panel::Field::Date => ("panel-date", Kind::Text),
             panel::Field::Filter => ("panel-filter", Kind::Search),
             panel::Field::Uses => ("panel-uses", Kind::Number),
             panel::Field::Days => ("panel-days", Kind::Number),
@@ -143,6 +144,21 @@ fn row(ui: Ui, at: usize, Row { kind, label, detail, is_enabled }: Row) -> AnyVi
         RowKind::Qr(code) => return qr_code(&code, label),
         RowKind::Button { is_danger: true } => (Style::Danger.class(), None, vec![text("", &label)]),
         RowKind::Button { is_danger: false } => (Style::Primary.class(), None, vec![text("", &label)]),
+        RowKind::Emoji(emoji) => {
+            let picture =
+                html::span().attr("role", "img").attr("aria-label", label.clone()).attr("title", label.clone());
+            ("emoji", None, vec![picture.child(emoji).into_any()])
+        }
+        RowKind::Hit { text: found, matches } => {
+            let (mut parts, mut done) = (Vec::new(), 0);
+            for range in matches {
+                parts.push(text("", &found[done..range.start]));
+                done = range.end;
+                parts.push(text("match", &found[range]));
+            }
+            parts.push(text("", &found[done..]));
+            ("row", None, vec![block("lines", vec![text("detail", &label), block("snippet", parts)])])
+        }
         RowKind::Cancel => (Style::Plain.class(), None, vec![text("", &label)]),
         RowKind::Link { is_danger } => {
             (if is_danger { "row action danger" } else { "row action" }, None, vec![plain()])

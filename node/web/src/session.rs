@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use client_core::app::notifications::Preferences;
 use client_core::app::{App, Cmd, Msg, Page, Purpose, Theme};
 use client_core::command::{Event, Ticket};
 use client_core::link::Link;
@@ -38,6 +39,8 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>) -> (Ui, Sess
     };
     let mut app = App::default();
     app.settings.theme = Theme::named(&preferences::get(preferences::THEME).unwrap_or_default());
+    app.settings.notifications =
+        Preferences::from_words(&preferences::get(preferences::NOTIFICATION_STYLE).unwrap_or_default());
     app.wanted = window().location().host().unwrap_or_default();
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
     let connection = Connection::start(worker_url, worker, move |update| session.handle(ui, update));
@@ -93,6 +96,7 @@ impl Session {
                 _ = window().open_with_url_and_target_and_features(&url, "_blank", "noopener,noreferrer")
             }
             Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
+            Cmd::SaveNotifications(chosen) => preferences::set(preferences::NOTIFICATION_STYLE, &chosen.to_words()),
             // The page's address decides the cluster, and notifications take the place of the urgency hint.
             Cmd::Connect(_) | Cmd::Attention(_) => {}
             Cmd::Write { .. }
@@ -101,6 +105,11 @@ impl Session {
             | Cmd::ClearSettings
             | Cmd::ShowChat
             | Cmd::ShowNewest
+            | Cmd::ShowMessage(_)
+            | Cmd::Reveal(_)
+            | Cmd::Caret(_)
+            | Cmd::Notify(_)
+            | Cmd::Withdraw(_)
             | Cmd::ShowNew => return Some(cmd),
         }
         None

@@ -31,7 +31,7 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
     let sections = vec![
         section(strings::PROFILE, vec![nickname(ui)]),
         section(strings::THEME, vec![themes(ui)]),
-        section(strings::NOTIFICATIONS, vec![notifications(alerts)]),
+        section(strings::NOTIFICATIONS, vec![notifications(ui, alerts)]),
         section(strings::MESSAGES, vec![view_limit(ui), blocked(ui)]),
         section(strings::PASSWORD, vec![password(ui)]),
         section(strings::DEVICES, vec![devices(ui)]),
@@ -118,19 +118,24 @@ fn switch(label: &'static str, detail: &'static str, is_on: bool, set: impl Fn(b
         .into_any()
 }
 
-fn notifications(alerts: Alerts) -> AnyView {
+fn notifications(ui: Ui, alerts: Alerts) -> AnyView {
     let notify = show(move || {
         let detail = match alerts.permission() {
             Permission::Unavailable => strings::NOTIFICATIONS_UNAVAILABLE,
             Permission::Denied => strings::NOTIFICATIONS_DENIED,
-            Permission::Undecided | Permission::Granted => strings::NOTIFICATIONS_ABOUT,
+            Permission::Undecided | Permission::Granted => strings::SHOW_NOTIFICATIONS_ABOUT,
         };
         switch(strings::SHOW_NOTIFICATIONS, detail, alerts.notifies(), move |is_on| alerts.set_notifies(is_on))
     });
-    let sound = show(move || {
-        switch(strings::PLAY_SOUND, strings::SOUND_ABOUT, alerts.sounds(), move |is_on| alerts.set_sounds(is_on))
+    let chosen = ui.memo(|app| app.settings.notifications);
+    let others = (0..3).map(|at| {
+        let switch_at = move || chosen.get().switches().into_iter().nth(at).expect("there are three");
+        show(move || {
+            let (label, detail, is_on, _) = switch_at();
+            switch(label, detail, is_on, move |_| ui.post(untrack(switch_at).3))
+        })
     });
-    vec![notify, sound].into_any()
+    [notify].into_iter().chain(others).collect::<Vec<_>>().into_any()
 }
 
 fn blocked(ui: Ui) -> AnyView {

@@ -67,7 +67,7 @@ enum Pane {
 
 impl Pane {
     fn of(app: &App) -> Self {
-        match app.panel.screen().map(Screen::is_of_room) {
+        match app.panel.screen().map(Screen::is_of_chat) {
             Some(true) => Self::Details,
             Some(false) if app.panel.depth() > 1 || app.tab == Tab::Settings || app.chat.is_some() => Self::NestedPanel,
             Some(false) => Self::Panel,

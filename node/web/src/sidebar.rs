@@ -126,9 +126,24 @@ fn summary(entry: ListEntry) -> AnyView {
     if entry.is_pinned {
         bottom.extend([icon(Icon::Pin), text("sr-only", strings::PINNED_LOWER)]);
     }
+    if let Some(mentions) = entry.mentions {
+        let spoken = text("sr-only", strings::mention_count(&&mentions[1..]));
+        bottom.extend([
+            html::span().class("badge mention").attr("aria-hidden", "true").child(mentions).into_any(),
+            spoken,
+        ]);
+    }
+    bottom.extend(entry.is_muted.then(|| text("sr-only", strings::MUTED_LOWER)));
     if let Some(unread) = entry.unread {
         let spoken = text("sr-only", strings::unread_count(&unread));
-        bottom.extend([html::span().class("badge").attr("aria-hidden", "true").child(unread).into_any(), spoken]);
+        bottom.extend([
+            html::span()
+                .class(if entry.is_muted { "badge muted" } else { "badge" })
+                .attr("aria-hidden", "true")
+                .child(unread)
+                .into_any(),
+            spoken,
+        ]);
     }
     block("summary", vec![avatar(&entry.avatar), block(class, vec![block("top", top), block("bottom", bottom)])])
 }
@@ -138,7 +153,11 @@ fn people(ui: Ui) -> AnyView {
     let heading = ui.memo(|app| {
         app.listed().into_iter().find_map(|listed| if let Listed::Heading(words) = listed { Some(words) } else { None })
     });
-    let more = ui.memo(|app| if let Some(&Listed::More(more)) = app.listed().last() { Some(more) } else { None });
+    let more = ui.memo(|app| {
+        app.listed().into_iter().find_map(|listed| if let Listed::More(more) = listed { Some(more) } else { None })
+    });
+    let messages = ui
+        .memo(|app| if let Some(&Listed::Messages(text)) = app.listed().last() { Some(text.to_owned()) } else { None });
     let users = ui.memo(|app| {
         let user = |listed| if let Listed::Person(person) = listed { Some(person.user) } else { None };
         app.listed().into_iter().filter_map(user).collect()
@@ -163,6 +182,15 @@ fn people(ui: Ui) -> AnyView {
         show_some(heading, |words| html::h2().class("heading").child(words).into_any()),
         widgets::keyed(users, person),
         show_some(more, move |more| button(Style::Link, strings::show_more(more), move || ui.post(Msg::MorePeople))),
+        show_some(messages, move |typed| {
+            let label = text("action", strings::search_messages_for(&typed));
+            let search = move |_| ui.post(Msg::SearchMessages(Some(typed.clone())));
+            html::button()
+                .class("listed")
+                .on(ev::click, search)
+                .child(block("summary", vec![icon(Icon::Search), label]))
+                .into_any()
+        }),
     ]
     .into_any()
 }

@@ -52,14 +52,11 @@ pub(crate) const THEME: &str = "Theme";
 pub(crate) const DARK: &str = "Dark";
 pub(crate) const LIGHT: &str = "Light";
 pub(crate) const HIGH_CONTRAST: &str = "High contrast";
-pub(crate) const NOTIFICATIONS: &str = "Notifications";
 pub(crate) const SHOW_NOTIFICATIONS: &str = "Show notifications";
-pub(crate) const NOTIFICATIONS_ABOUT: &str = "While Samira is open. A locked phone may get none.";
+pub(crate) const SHOW_NOTIFICATIONS_ABOUT: &str = "While Samira is open. A locked phone may get none.";
 pub(crate) const NOTIFICATIONS_DENIED: &str = "Blocked. Allow them in the browser's settings for this site.";
 pub(crate) const NOTIFICATIONS_UNAVAILABLE: &str =
     "Not available here. They need HTTPS, and on an iPhone the home screen.";
-pub(crate) const PLAY_SOUND: &str = "Play a sound";
-pub(crate) const SOUND_ABOUT: &str = "When a message arrives in the background.";
 pub(crate) const MESSAGES: &str = "Messages";
 pub(crate) const VIEW_LIMIT: &str = "Unread messages at a time";
 pub(crate) const VIEW_LIMIT_ABOUT: &str = "After an absence, unread messages appear in steps of this size.";

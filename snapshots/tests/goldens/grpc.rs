@@ -12,8 +12,12 @@ use crate::shape::{Shape, of, of_message};
 const FOR_SMALL_FRAMES: [(&str, &str); 3] = [("History", "offset"), ("Skip", "skip"), ("Devices", "more")];
 
 /// Keys of the hello, each with the call that carries it instead.
-const FROM_THE_HELLO: [(&str, &str); 3] =
-    [("SyncRequest", "rooms"), ("SyncRequest", "all"), ("ListConversationsRequest", "rooms")];
+const FROM_THE_HELLO: [(&str, &str); 4] = [
+    ("SyncRequest", "rooms"),
+    ("SyncRequest", "revisions"),
+    ("SyncRequest", "all"),
+    ("ListConversationsRequest", "rooms"),
+];
 
 /// Writes a type with all its keys by name, because protobuf numbers them in another order. A value that may be missing
 /// counts as one that is there.
@@ -87,6 +91,10 @@ fn grpc_messages_have_the_v2_keys() {
         reports ListReportsRequest,
         audit GetAuditLogRequest,
         health GetHealthRequest,
+        edit EditMessageRequest,
+        react ReactRequest,
+        notify SetNotifyRequest,
+        search SearchMessagesRequest,
     }
     // `invitations` shares its struct with `devices`, but a call needs its `skip`.
     assert_eq!(keys(&of::<pb::ListInvitationsRequest>()), "{skip: I}");
@@ -111,6 +119,7 @@ fn grpc_messages_have_the_v2_keys() {
         reports Reports,
         audit AuditLog,
         health Health,
+        found Found,
         message Message,
         deleted Deleted,
         mark Moved,
@@ -118,6 +127,8 @@ fn grpc_messages_have_the_v2_keys() {
         typing Typing,
         presence Presence,
         room RoomChanged,
+        edited Edited,
+        reacted Reacted,
     }
 }
 

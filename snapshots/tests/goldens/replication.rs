@@ -7,12 +7,13 @@ use chat_state::features::*;
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 use chat_state::room::Notice;
-use chat_state::state::NameKeys;
+use chat_state::state::{NameKeys, References};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::dump;
 use wire::replication::command::{
-    AdminRefusal, Batch, CLUSTER_VERSION, CaStage, Command, Outcome, Reach, Refusal, RoomRefusal, Run, Writer,
+    AdminRefusal, Batch, CLUSTER_VERSION, CaStage, Command, MessageRefusal, Outcome, Reach, Refusal, RoomRefusal, Run,
+    Writer,
 };
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
@@ -140,6 +141,13 @@ fn ops_match_the_goldens() {
         invite_reset: Invite { digest: HASH, uses: 1, valid_ms: 3_600_000, rooms: Vec::new(), user: 300 },
         bot_add: SetBot::Add(Signup { password_hash: "$sha256$abab", ..signup }),
         bot_set_token: SetBot::SetToken { user: 300, password_hash: "$sha256$abab" },
+        post: PostMessage {
+            message: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "hello" },
+            references: References { reply_to: 300, mentions: vec![0, 2] },
+        },
+        edit: EditMessage { conversation: 9, number: 300, text: "hello", mentions: vec![0, 2] },
+        react: React { conversation: 9, number: 300, emoji: "👍", on: true },
+        notify: SetNotify { conversation: 9, value: 301 },
         import: Import { digest: HASH, position: 300, items: import_items(signup, settings) },
     }
     for (tag, op) in (0..).zip(OPS) {
@@ -278,6 +286,19 @@ fn room_refusals_match_the_goldens() {
         ("refusal_room_too_many_rooms", RoomRefusal::TooManyRooms("bob".into())),
     ] {
         owned(name, &Outcome::Refused(Refusal::Room(refusal)));
+    }
+}
+
+#[test]
+fn message_refusals_match_the_goldens() {
+    for (name, refusal) in [
+        ("refusal_message_no_such_message", MessageRefusal::NoSuchMessage),
+        ("refusal_message_not_sender", MessageRefusal::NotSender),
+        ("refusal_message_mentions_all", MessageRefusal::MentionsAll),
+        ("refusal_message_too_many_reactions", MessageRefusal::TooManyReactions),
+        ("refusal_message_too_many_own_reactions", MessageRefusal::TooManyOwnReactions),
+    ] {
+        owned(name, &Outcome::Refused(refusal.into()));
     }
 }
 

@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use wire::codec::Codec;
 use wire::v2::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, NodeHealth, Report, Setting, SignupMode};
-use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Record, Token};
+use wire::v2::item::{
+    Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Reaction, Record, Revised, Token,
+};
 use wire::v2::request::{self, Nothing};
 use wire::v2::room::{Act, Notice, Role, Room};
 use wire::v2::{Code, Event, FromClient, FromNode, List, Reply, Request, event, reply};
@@ -46,6 +48,11 @@ const HELLO: Message<'_> = Message {
     seq: 0,
     length: 0,
     notice: None,
+    reply_to: 0,
+    mentions: Vec::new(),
+    changed: 0,
+    edited_ms: 0,
+    reactions: Vec::new(),
 };
 
 const MARK: Mark = Mark { conversation: 3, user: 2, delivered: 9, read: 8 };
@@ -72,7 +79,15 @@ const LAB: Room<'_> = Room {
     days: 0,
 };
 
-const IN_LAB: Message<'_> = Message { conversation: 8, ..HELLO };
+fn in_lab() -> Message<'static> {
+    Message { conversation: 8, ..HELLO }
+}
+
+fn revised() -> Message<'static> {
+    let reactions =
+        list([Reaction { emoji: "👍", count: 2, own: true }, Reaction { emoji: "❤️", count: 1, own: false }]);
+    Message { reply_to: 7, mentions: list([0, 1]), changed: 4720, edited_ms: NOON_MS + 60_000, reactions, ..HELLO }
+}
 
 fn list<T>(items: impl IntoIterator<Item = T>) -> List<'static, T> {
     items.into_iter().collect()
@@ -117,7 +132,7 @@ fn lab() -> Conversation<'static> {
         last_number: 10,
         unread: 1,
         cleared: 4,
-        newest: Some(IN_LAB),
+        newest: Some(in_lab()),
         room: Some(LAB),
         role: Role::Moderator.number(),
         revised: 4705,
@@ -150,8 +165,14 @@ fn requests() -> Vec<Request<'static>> {
         Request::Conversations(request::Page { skip: 200, limit: 50, conversation: 0 }),
         Request::Open(request::Open { username: "bob" }),
         Request::Next(request::Next { conversation: 3, after: 9 }),
-        Request::History(request::History { conversation: 3, after: 1, before: 100, limit: 64, offset: 0 }),
-        Request::Send(request::Send { conversation: 3, username: "bob", user: 0, text: "Hello, Bob!", seq: 70 }),
+        Request::History(request::History { conversation: 3, after: 1, before: 100, limit: 64, ..Default::default() }),
+        Request::Send(request::Send {
+            conversation: 3,
+            username: "bob",
+            text: "Hello, Bob!",
+            seq: 70,
+            ..Default::default()
+        }),
         Request::Delete(request::Delete { conversation: 3, numbers: list([7, 64, 5000]), seq: 71 }),
         Request::Clear(request::Clear { conversation: 3, upto: 9, seq: 72 }),
         Request::Mark(request::Receipts {
@@ -193,6 +214,7 @@ fn requests() -> Vec<Request<'static>> {
             pattern: "b*",
             role: Role::Member.number(),
             read: 9,
+            ..Default::default()
         }),
         Request::People(request::People { users: list([2, 77]) }),
         Request::Revisions(request::Revisions { conversation: 8, after: 4700, limit: 100 }),
@@ -222,6 +244,18 @@ fn requests() -> Vec<Request<'static>> {
         Request::Reports(request::Before { before: 12, limit: 10 }),
         Request::Audit(request::Before { before: 300, limit: 10 }),
         Request::Health(Nothing {}),
+        Request::Edit(request::Edit { conversation: 3, number: 9, text: "Hello, @bob!", mentions: list([2]), seq: 85 }),
+        Request::React(request::React { conversation: 3, number: 9, emoji: "👍", on: true, seq: 86 }),
+        Request::Notify(request::Notify { conversation: 8, notify: 1, until_ms: NOON_MS, seq: 87 }),
+        Request::Search(request::Search {
+            pattern: "\"TNF-α\" samples",
+            conversation: 8,
+            sender: 2,
+            since_ms: NOON_MS - 86_400_000,
+            until_ms: NOON_MS,
+            before: 4711,
+            limit: 20,
+        }),
     ]
 }
 
@@ -247,6 +281,7 @@ fn replies() -> Vec<Reply<'static>> {
             rooms: false,
             admin: false,
             url: "",
+            revisions: false,
         }),
         Reply::Session(reply::Session {
             user: 1,
@@ -268,6 +303,7 @@ fn replies() -> Vec<Reply<'static>> {
             people: list([BOB, GONE]),
             account: Some(ACCOUNT),
             records: list([]),
+            revisions: list([]),
             cursor: 4713,
             more: true,
             resync: true,
@@ -311,6 +347,7 @@ fn replies() -> Vec<Reply<'static>> {
         }),
         Reply::Revisions(reply::Revisions {
             deleted: list([Deleted { id: 4705, conversation: 8, number: 7 }]),
+            messages: list([]),
             cursor: 4705,
             more: true,
             stale: true,
@@ -404,6 +441,26 @@ fn events() -> Vec<Event<'static>> {
         Event::Nodes(event::Nodes { nodes: list(NODES), pin: "" }),
         Event::Bye(event::Bye { code: Code::Stopping, text: "The server is stopping." }),
         Event::Room(event::RoomChanged { id: 4700, conversation: 8, room: LAB }),
+        Event::Edited(event::Edited {
+            id: 4720,
+            conversation: 3,
+            number: 9,
+            sender: 2,
+            text: "Hello, @alice and @all!",
+            length: 0,
+            mentions: list([0, 1]),
+            users: list([1]),
+            edited_ms: NOON_MS,
+        }),
+        Event::Reacted(event::Reacted {
+            id: 4721,
+            conversation: 3,
+            number: 9,
+            user: 2,
+            emoji: "👍",
+            on: true,
+            count: 2,
+        }),
     ]
 }
 
@@ -427,7 +484,8 @@ fn requests_match_the_goldens() {
 
 #[test]
 fn replies_match_the_goldens() {
-    let replies = [replies(), admin_replies()].concat();
+    let found = reply::Found { messages: list([in_lab(), revised()]), before: 4000, indexing: 40, stale: true };
+    let replies = [replies(), admin_replies(), vec![Reply::Found(found)]].concat();
     assert_eq!(replies.iter().map(Reply::name).collect::<Vec<_>>(), Reply::NAMES);
     replies.into_iter().for_each(|body| reply(body.name(), body));
 }
@@ -459,13 +517,41 @@ fn special_cases_match_the_goldens() {
 }
 
 #[test]
+fn revisions_match_the_goldens() {
+    let send = request::Send {
+        conversation: 3,
+        text: "@bob yes",
+        reply_to: 7,
+        mentions: list([2]),
+        seq: 88,
+        ..Default::default()
+    };
+    request("send_reply", 7, Request::Send(send));
+    request(
+        "history_time",
+        7,
+        Request::History(request::History { conversation: 3, time_ms: NOON_MS, ..Default::default() }),
+    );
+    let reactors = request::Members { conversation: 8, number: 9, emoji: "👍", ..Default::default() };
+    request("members_reacted", 7, Request::Members(reactors));
+    let conversations = list([Conversation { revised: 4720, mentions: list([9]), ..direct() }]);
+    let revisions = list([Revised { id: 4720, conversation: 3 }]);
+    reply(
+        "changes_revised",
+        Reply::Changes(reply::Changes { conversations, revisions, cursor: 4720, ..Default::default() }),
+    );
+    let page = reply::Revisions { messages: list([revised()]), cursor: 4720, ..Default::default() };
+    reply("revisions_messages", Reply::Revisions(page));
+}
+
+#[test]
 fn small_frames_match_the_goldens() {
     request(
         "hello_small",
         1,
         Request::Hello(request::Hello { samira: 2, frame_max: 512, all: true, lean: true, ..Default::default() }),
     );
-    let rest = request::History { conversation: 3, after: 0, before: 10, limit: 1, offset: 14 };
+    let rest = request::History { conversation: 3, before: 10, limit: 1, offset: 14, ..Default::default() };
     request("history_offset", 7, Request::History(rest));
     request("devices_skip", 7, Request::Devices(request::Skip { skip: 4 }));
     event("message_cut", Event::Message(Message { length: 5000, ..HELLO }));
@@ -482,15 +568,15 @@ fn room_keys_match_the_goldens() {
     request("watch_room", 7, Request::Watch(request::Watch { users: list([2]), conversation: 8 }));
     reply(
         "messages_room",
-        Reply::Messages(reply::Messages { messages: list([IN_LAB]), cursor: 4712, ..Default::default() }),
+        Reply::Messages(reply::Messages { messages: list([in_lab()]), cursor: 4712, ..Default::default() }),
     );
     let notice = Some(Notice { act: Act::Added.number(), by: 1, user: 2, count: 2 });
-    event("message_notice", Event::Message(Message { id: 4712, number: 10, sender: 0, text: "", notice, ..IN_LAB }));
+    event("message_notice", Event::Message(Message { id: 4712, number: 10, sender: 0, text: "", notice, ..in_lab() }));
     let gone = Room { gone: true, ..Room::default() };
     event("room_gone", Event::Room(event::RoomChanged { id: 4713, conversation: 9, room: gone }));
     let out = Conversation { conversation: 5, role: Role::Out.number(), ..Conversation::default() };
     let deleted = Conversation { conversation: 9, room: Some(gone), ..out.clone() };
-    let (conversations, messages) = (list([out, lab(), deleted]), list([IN_LAB]));
+    let (conversations, messages) = (list([out, lab(), deleted]), list([in_lab()]));
     reply(
         "changes_rooms",
         Reply::Changes(reply::Changes { conversations, messages, cursor: 4713, ..Default::default() }),

@@ -187,7 +187,8 @@ fn pushes(ann: &mut Client, bob: &mut Client) -> Result<()> {
         _ => None,
     })?;
     ensure!(read == (conversation, number), "{read:?}");
-    let history = Request::History(request::History { conversation, after: 0, before: number, limit: 1, offset: 0 });
+    let history =
+        Request::History(request::History { conversation, after: 0, before: number, limit: 1, offset: 0, time_ms: 0 });
     let texts = bob.ask(
         history,
         expect_reply!(Messages(found) => (found.messages.iter().map(|one| one.text.to_owned()).collect(), found.more)),

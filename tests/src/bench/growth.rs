@@ -154,7 +154,7 @@ fn median_ms(work: impl FnMut() -> Result<()>) -> Result<f64> {
     percentile_ms(50, |done| done == SAMPLES, work)
 }
 
-fn percentile_ms(
+pub(super) fn percentile_ms(
     percent: usize,
     is_enough: impl Fn(usize) -> bool,
     mut work: impl FnMut() -> Result<()>,

@@ -87,7 +87,7 @@ fn throughput(client: &mut Client, message: Send<'_>, in_flight: usize, time: Du
     while begin.elapsed() < time {
         while pending.len() < in_flight {
             let seq = client.take_seq();
-            pending.push_back(client.send(Request::Send(Send { seq, ..message }))?);
+            pending.push_back(client.send(Request::Send(Send { seq, ..message.clone() }))?);
         }
         client.answer(pending.pop_front().context("nothing is in flight")?, expect_reply!(Sent(_) => ()))?;
         stored += 1;

@@ -13,6 +13,7 @@
 //! * [`links`]: a cluster over slow, narrow and lossy links.
 //! * [`rolling`]: the effect of a rolling restart or upgrade on users.
 //! * [`rooms`]: rooms, beside ejabberd and ngIRCd. [`fan_out`] is the load on one room.
+//! * [`search`]: searches for messages and people, and the cost of the index.
 //! * [`usage`]: CPU usage and disk cache flushes.
 //! * [`websockets`]: a node's memory per browser.
 //!
@@ -38,6 +39,7 @@ mod plot;
 mod producer;
 pub mod rolling;
 pub mod rooms;
+pub mod search;
 pub mod usage;
 pub mod websockets;
 

@@ -8,18 +8,19 @@ use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::thread;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use client_core::command::{Answer, Command};
 use client_core::model::Target;
 use serde::Serialize;
-use wire::v2::Event;
+use wire::v2::request::{Edit, History};
+use wire::v2::{Event, Request};
 
 use super::acks::AckTracker;
 use super::usage::milliseconds;
 use crate::cluster::Cluster;
 use crate::device::Device;
 use crate::v2_client::{password, signup};
-use crate::{SetOnDrop, now, rooms, wait_for};
+use crate::{SetOnDrop, expect_reply, now, rooms, wait_for};
 
 /// Number of people, each with one message in flight. They are spread over all nodes.
 const PEOPLE: usize = 8;
@@ -92,7 +93,8 @@ pub fn run(cluster: &Cluster, rounds: usize) -> Rolled {
     }
 }
 
-/// Checks that an upgraded cluster has rooms: a message in a new room must be pushed to a member on each node.
+/// Checks that an upgraded cluster has the newest features: a message in a new room must be pushed to a member on each
+/// node, who must also see its edit.
 ///
 /// # Errors
 /// When a connection fails, or a node refuses.
@@ -115,7 +117,15 @@ pub fn use_room(cluster: &Cluster) -> Result<()> {
         member.wait_event(|event| matches!(event, Event::Update(_)).then_some(()))?;
     }
     let number = owner.send_text(room, "it works")?;
+    wait_for("an edit to be accepted", || {
+        let edit =
+            Edit { conversation: room, number, text: "it still works", seq: owner.take_seq(), ..Edit::default() };
+        owner.ask(Request::Edit(edit), expect_reply!(Done(_) => ())).ok()
+    });
     members.iter_mut().try_for_each(|member| {
+        let history = Request::History(History { conversation: room, limit: 1, ..History::default() });
+        let is_edited = member.ask(history, expect_reply!(Messages(page) => page.messages[0].edited_ms != 0))?;
+        ensure!(is_edited, "a node lacks the edit");
         member.wait_event(|event| matches!(event, Event::Message(it) if it.number == number).then_some(()))
     })
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use client_core::command::{Answer, Command};
-use client_core::model::{Delta, Message, MessageSource, Receipts, Text};
+use client_core::model::{Delta, Details, Message, MessageSource, Reaction, Receipts, References, Text};
 use client_fltk::env::Clock;
 use client_fltk::store::Store;
 
@@ -35,7 +35,7 @@ pub const TIMELINE: Area = (320, 80, 740, 500);
 /// Time without a change after which the screen counts as idle.
 const IDLE_AFTER: Duration = Duration::from_millis(700);
 
-/// Text of a message: short or long, in several scripts.
+/// Text of a message: short or long, plain or formatted, in several scripts.
 pub fn words(number: u64) -> String {
     const WORDS: [&str; 8] = [
         "ok",
@@ -44,11 +44,18 @@ pub fn words(number: u64) -> String {
         "バックアップは完了しました",
         "👍",
         "See https://example.org/wiki/power?rack=3 for what we did the last time.\nI have ordered another one.",
-        "It rains.",
+        "It **rains**, so *please* run `make dry`:\n```\nclose --all\n```",
         "مرحبا",
     ];
     let text = WORDS[usize::try_from(number).unwrap_or(0) % WORDS.len()];
     if number.is_multiple_of(97) { [text; 12].join(" ") } else { format!("{text} ({number})") }
+}
+
+/// Every fifth message is a reply with two reactions.
+fn details(number: u64) -> Option<Box<Details>> {
+    let reactions = ["👍", "🎉"].map(|emoji| Reaction { emoji: emoji.into(), count: 1, own: false }).into();
+    let references = References { reply_to: number.saturating_sub(2), mentions: Vec::new() };
+    Details { references, reactions, ..Details::default() }.boxed().filter(|_| number.is_multiple_of(5))
 }
 
 /// Creates an account with one conversation, whose other member is the existing user `with`. The `count` messages exist
@@ -74,7 +81,8 @@ pub fn make(cluster: &Cluster, profile: &Path, with: &str, count: u64) -> Result
             let time_ms = now_ms - (count - number) * 20_000;
             let text = Text(words(number));
             // An id above the cursor would show the cluster that this device has another history.
-            let message = Message { number, id: 1, sender, time_ms, text, ..Message::default() };
+            let message =
+                Message { number, id: 1, sender, time_ms, text, details: details(number), ..Message::default() };
             Delta::Message { conversation, message, source: MessageSource::Stream }
         }));
         model.apply_all(&deltas);
@@ -101,8 +109,8 @@ pub fn scroll_through(window: &Window<'_>, screen: &Screen, pages: usize) -> Res
     open_first(window);
     // The mouse pointer would be in the picture.
     window.point(0, WINDOW.1 + 20);
-    // This key moves the focus from the empty text field to the messages.
-    window.press("Up");
+    // This key moves the focus from the text field to the newest message.
+    window.press("shift+Tab");
     let mut before = screen.picture(shifted(TIMELINE));
     for (far, near) in [("Home", "Page_Down"), ("End", "Page_Up")] {
         window.press(far);

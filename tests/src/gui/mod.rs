@@ -3,3 +3,4 @@
 pub mod accessibility;
 pub mod desktop;
 pub mod long_conversation;
+pub mod notifications;

@@ -27,7 +27,7 @@ fn texts(window: &Window<'_>) -> Vec<String> {
 }
 
 /// Waits until the title names these parts of the window. It may begin with a number of unread messages.
-fn wait_shown(window: &Window<'_>, parts: &str) {
+pub(crate) fn wait_shown(window: &Window<'_>, parts: &str) {
     wait_until(parts, || window.title().rsplit(") ").next() == Some(&format!("{parts} – Samira")));
 }
 
@@ -41,7 +41,7 @@ fn open_room(window: &Window<'_>) {
     });
 }
 
-fn screenshot(window: &Window<'_>, name: &str) {
+pub(crate) fn screenshot(window: &Window<'_>, name: &str) {
     window.picture().save(&Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("screenshots/{name}.ppm")));
 }
 

@@ -213,3 +213,38 @@ fn members_see_a_room_only_between_joining_and_removal() {
     });
     cluster.finish();
 }
+
+#[test]
+fn edits_and_reactions_reach_streams_revisions_and_search() {
+    let cluster = Cluster::start(1);
+    let address = cluster.nodes[0].address();
+    run(async {
+        let (mut ann, mut bob) = (User::sign_up(address, "ann").await, User::sign_up(address, "bob").await);
+        let room = Some(pb::Room { name: "lab".into(), ..Default::default() });
+        let create = pb::CreateRoomRequest { room, users: vec![bob.id], seq: ann.seq() };
+        let conversation = call!(ann, create_room, create).unwrap().conversation;
+        let number = ann.post(conversation, "foo test").await.unwrap().number;
+        let mut bobs = bob.events(pb::EventsRequest { revisions: true, ..with_rooms() }).await;
+
+        let (text, mentions) = ("bar test".to_owned(), vec![bob.id]);
+        let edit = pb::EditMessageRequest { conversation, number, text, mentions, seq: ann.seq() };
+        call!(ann, edit_message, edit.clone()).unwrap();
+        let foreign = call!(bob, edit_message, pb::EditMessageRequest { seq: bob.seq(), ..edit });
+        assert_eq!(refusal(foreign).0, Code::PermissionDenied);
+        call!(bob, react, pb::ReactRequest { conversation, number, emoji: "👍".into(), on: true, seq: bob.seq() })
+            .unwrap();
+        call!(bob, set_notify, pb::SetNotifyRequest { conversation, notify: 1, until_ms: 0, seq: bob.seq() }).unwrap();
+        bobs.until(|event| matches!(event, Event::Edited(it) if it.text == "bar test" && it.users == [bob.id])).await;
+        bobs.until(|event| matches!(event, Event::Reacted(it) if it.count == 1)).await;
+
+        assert_eq!(bob.summary(conversation, true).await.unwrap().mentions, [number]);
+        let revised =
+            call!(bob, get_revisions, pb::GetRevisionsRequest { conversation, ..Default::default() }).unwrap();
+        assert!(revised.messages[0].reactions == [pb::Reaction { emoji: "👍".into(), count: 1, own: true }]);
+        for (pattern, expected) in [("foo", &[][..]), ("bar", &revised.messages)] {
+            let search = pb::SearchMessagesRequest { pattern: pattern.into(), ..Default::default() };
+            assert!(call!(bob, search_messages, search).unwrap().messages == expected, "{pattern}");
+        }
+    });
+    cluster.finish();
+}

@@ -5,11 +5,13 @@
 mod accessibility;
 mod chat_admin;
 mod chat_binary;
+mod chat_messaging;
 mod chat_rooms;
 mod client_devices;
 mod contract;
 mod desktop;
 mod desktop_admin;
+mod desktop_messaging;
 mod desktop_rooms;
 mod firmware;
 mod grpc;

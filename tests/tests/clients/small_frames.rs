@@ -141,7 +141,13 @@ fn longest_text_is_truncated_and_fetched_by_offset() {
         let Message { conversation, number, length, text: beginning, .. } = small.sync()[0];
         let mut whole = beginning.to_owned();
         while (whole.len() as u64) < length {
-            let rest = History { conversation, before: number + 1, limit: 1, offset: whole.len() as u64, after: 0 };
+            let rest = History {
+                conversation,
+                before: number + 1,
+                limit: 1,
+                offset: whole.len() as u64,
+                ..History::default()
+            };
             let Reply::Messages(page) = small.ask(Request::History(rest)) else { panic!("no history") };
             assert!(page.messages[0].length == length && !page.messages[0].text.is_empty());
             whole += page.messages[0].text;

@@ -157,7 +157,7 @@ fn chat_scenario(tag: &str, here: (SocketAddr, Codec), there: (SocketAddr, Codec
     send(&mut a, chat, "seven");
     assert_eq!(pushed(&mut b), "message 7 seven");
     let history = |client: &mut Client, after, before| {
-        let page = History { conversation: chat, after, before, limit: 3, offset: 0 };
+        let page = History { conversation: chat, after, before, limit: 3, ..History::default() };
         let numbers = expect_reply!(Messages(it) => (Vec::from_iter(it.messages.iter().map(|m| m.number)), it.more));
         client.ask(Request::History(page), numbers).unwrap()
     };

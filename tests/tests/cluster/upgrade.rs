@@ -10,7 +10,7 @@ use tests::{v2_client, wait_until};
 use wire::codec::Codec;
 use wire::replication::command::CLUSTER_VERSION;
 use wire::replication::op::{RawOp, tag_of};
-use wire::v2::request::{Block, Nothing};
+use wire::v2::request::{Block, Nothing, Send};
 use wire::v2::{Code, Reply, Request};
 
 /// Environment variable that makes a node act as an earlier release.
@@ -37,7 +37,9 @@ fn send_newest_write(node: &Node) -> Option<Code> {
     let (conversation, seq) = (client.open("pat").expect("notes are opened"), client.take_seq());
     let code = |reply: Reply<'_>| Ok(if let Reply::Error(error) = reply { Some(error.code) } else { None });
     let refusal = client.ask(Request::Block(Block { user, on: true, seq }), code).expect("the node answers");
-    client.send_text(conversation, "next").expect("the first write has consumed its sequence number");
+    let next = Send { conversation, text: "@sam", mentions: vec![user], seq: client.take_seq(), ..Send::default() };
+    let next = client.ask(Request::Send(next), code).expect("the node answers");
+    assert_eq!(next, None, "the first write has consumed its sequence number, and a mention needs no new version");
     refusal
 }
 

@@ -28,7 +28,13 @@ export async function seed(cluster) {
   await talk(news, [sam, "The lift is serviced on Friday morning."]);
   await mira.send("jonas", "Thanks, the adapter works!");
   const grant = await priya.createRoom("Grant 2027", [mira, sam], { public: false });
-  await talk(grant, [priya, "Draft two is in the shared folder. Comments by Monday, please."]);
+  const steps = "**Draft two** is ready. To do:\n- check the *budget*\n- run `make figures`\n```\ngit pull && make\n```";
+  const draft = { conversation: grant, number: (await priya.send(grant, steps)).number };
+  await talk(grant, [sam, "> check the budget\nDone, see [the sheet](https://example.org/budget)."]);
+  await mira.write("send", { conversation: grant, text: "I will read it tonigt.", reply_to: draft.number });
+  await mira.write("edit", { ...draft, number: draft.number + 2, text: "I will read it tonight." });
+  for (const [user, emoji] of [[sam, "👍"], [mira, "👍"], [sam, "🎉"]]) await user.write("react", { ...draft, emoji, on: true });
+  await priya.write("send", { conversation: grant, text: "@mira comments by Monday, please.", mentions: [mira.id] });
   await mucyo.send("mira", "The failover demo works 🎉");
   const lunch = await jonas.createRoom("Lunch", [mira, sam, aya, mucyo]);
   const spam = await talk(lunch, [aya, "Anyone hungry?"], [mucyo, "Always."], [jonas, "Noodles at noon?"]);
@@ -106,6 +112,31 @@ export async function tour(cluster, link, page, visit) {
   await descend("Sam Okafor", "Sam Okafor", "member", () => descend("Ban…", "Ban Sam Okafor?", "confirmation"));
   await descend("Room settings", "Room settings", "room-settings");
   await descend("Add people", "Add people", "add-people");
+  await back();
+  await back();
+
+  await openConversation(page, "Grant 2027");
+  await message(page, "I will read it tonight.").focus();
+  await page.keyboard.press("r");
+  await composer(page).pressSequentially("What do you think, @");
+  await page.getByRole("group", { name: "People to mention" }).getByRole("button", { name: "@sam" }).waitFor();
+  await visit("reply");
+  await composer(page).fill("");
+  await button(page, "Cancel").click();
+  await message(page, "I will read it tonight.").focus();
+  await page.keyboard.press("a");
+  await panel(page, "Add a reaction");
+  await visit("emoji");
+  await back();
+  await button(page, "Conversation menu").click();
+  await page.getByRole("menuitem", { name: "Notifications…" }).click();
+  await panel(page, "Notifications");
+  await visit("notifications");
+  await back();
+  await page.keyboard.press("Control+f");
+  await (await panel(page, "Search this conversation")).getByLabel("Words to find").fill("budget");
+  await page.locator(".match").first().waitFor();
+  await visit("search");
   await back();
   await back();
 

@@ -152,7 +152,7 @@ impl<'b> Device<'b> {
     #[inline(always)]
     pub fn message(&self) -> Message<'_> {
         let view::Message { id, conversation, number, sender, time_ms, text, seq, length } = self.current_message();
-        Message { id, conversation, number, sender, time_ms, text, seq, length, notice: None }
+        Message { id, conversation, number, sender, time_ms, text, seq, length, ..Default::default() }
     }
 
     /// Bytes to store at [`Event::Store`], all or none of them.
@@ -239,7 +239,7 @@ impl<'b> Device<'b> {
             return Err(Refusal::Full);
         }
         let id = self.client.request(FETCH, now).map_err(|_| Refusal::Full)?;
-        let history = History { conversation, after: 0, before: number.wrapping_add(1), limit: 1, offset };
+        let history = History { conversation, after: 0, before: number.wrapping_add(1), limit: 1, offset, time_ms: 0 };
         self.is_fetching = self.outgoing.request(id, const { keys::of("history") }, &|out| history.write(out));
         Ok(())
     }

@@ -56,7 +56,7 @@ pub fn search_key(name: &str) -> String {
 }
 
 /// Search key of a piece of text. Its spaces stay, because they may go on in the next piece.
-pub(super) fn unaccented(text: &str) -> String {
+pub(crate) fn unaccented(text: &str) -> String {
     let folded = text.chars().filter(|&c| !is_ignorable(c)).nfd().default_case_fold().nfkd().default_case_fold().nfkd();
     // Vowel signs have class 0 and stay, because without them a word is another one.
     let bare = folded.filter(|&c| matches!(canonical_combining_class(c), 0 | VIRAMA));

@@ -70,6 +70,14 @@ impl Pattern {
         &self.text
     }
 
+    /// The longest text that every matching key contains, once its characters have passed [`plain_punctuation`].
+    #[must_use]
+    pub fn longest_literal(&self) -> String {
+        let literals = self.parts.split(|part| !matches!(part, Part::Char(_)));
+        let longest = literals.max_by_key(|literal| literal.len()).unwrap_or_default().iter();
+        longest.filter_map(|part| if let Part::Char(c) = *part { Some(plain_punctuation(c)) } else { None }).collect()
+    }
+
     /// Whether the pattern matches `name`.
     #[must_use]
     pub fn matches(&self, name: &str) -> bool {

@@ -331,11 +331,19 @@ pub enum Refusal {
     Room(RoomRefusal),
     /// A rule of administration forbids the write.
     Admin(AdminRefusal),
+    /// A reply, mention, edit or reaction is not possible.
+    Message(MessageRefusal),
 }
 
 impl From<RoomRefusal> for Refusal {
     fn from(refusal: RoomRefusal) -> Refusal {
         Refusal::Room(refusal)
+    }
+}
+
+impl From<MessageRefusal> for Refusal {
+    fn from(refusal: MessageRefusal) -> Refusal {
+        Refusal::Message(refusal)
     }
 }
 
@@ -420,4 +428,19 @@ pub enum RoomRefusal {
     NotAdded(String),
     /// The user with this name is in [`crate::limits::ROOMS_PER_USER_MAX`] rooms.
     TooManyRooms(String),
+}
+
+/// Reason why a reply, mention, edit or reaction is refused.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum MessageRefusal {
+    /// The message is deleted, hidden from the user or a notice, or was never sent.
+    NoSuchMessage,
+    /// Only its sender may edit a message.
+    NotSender,
+    /// In a room above [`crate::limits::SMALL_ROOM_MEMBERS_MAX`] members, only moderators may mention everybody.
+    MentionsAll,
+    /// The message has [`crate::limits::REACTIONS_MAX`] distinct reactions.
+    TooManyReactions,
+    /// The user has [`crate::limits::REACTIONS_PER_USER_MAX`] reactions to the message.
+    TooManyOwnReactions,
 }

@@ -16,6 +16,7 @@ const OTHER_OPS: &[(&str, LogTag)] = &[
     ("register", LogTag { tag: 104, since: 4 }),
     ("set_up", LogTag { tag: 105, since: 4 }),
     ("import", LogTag { tag: 106, since: 4 }),
+    ("post", LogTag { tag: 107, since: 6 }),
 ];
 
 /// Newest cluster version that changed anything other than the set of ops: a cluster command, [`Auth`], or a rule.

@@ -200,6 +200,21 @@ pub const KEYS: &[&str] = &[
     "health",
     "voter",
     "url",
+    "reply_to",
+    "mentions",
+    "edited_ms",
+    "reactions",
+    "emoji",
+    "edit",
+    "edited",
+    "react",
+    "reacted",
+    "notify",
+    "until_ms",
+    "search",
+    "since_ms",
+    "found",
+    "indexing",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.
@@ -262,15 +277,16 @@ const SPREAD: u32 = 0x9e37_79b9;
 /// lookup of a literal.
 const TABLE: &Table = &build();
 
-/// Four bytes of a key and its length. They differ for any two names of the table; otherwise [`build`] fails.
+/// Five bytes of a key and its length. They differ for any two names of the table; otherwise [`build`] fails.
 #[inline(always)]
 const fn sample(key: &[u8]) -> Option<u32> {
     let len = key.len();
     if len == 0 {
         return None;
     }
-    let (first, third, middle, last) = (key[0], key[len / 3], key[len / 2], key[len - 1]);
-    Some(u32::from_le_bytes([first, middle, last, len as u8 ^ third.rotate_left(4)]))
+    let (first, middle, last) = (key[0], key[len / 2], key[len - 1]);
+    let thirds = key[len / 3].wrapping_add(key[2 * len / 3]);
+    Some(u32::from_le_bytes([first, middle, last, len as u8 ^ thirds.rotate_left(4)]))
 }
 
 #[inline(always)]

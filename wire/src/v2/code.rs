@@ -104,7 +104,7 @@ codes! {
     NoSuchConversation = 208 GiveUp,
     /// The other member of the conversation has deleted the account.
     PeerGone = 209 GiveUp,
-    /// Somebody else sent one of these messages. None of them is deleted.
+    /// Somebody else sent one of these messages. None of them is deleted or edited.
     NotYours = 210 GiveUp,
     /// The write was applied so long ago that its reply is no longer kept.
     AlreadyDone = 211 GiveUp,
@@ -142,7 +142,7 @@ codes! {
     Suspended = 226 GiveUp,
     /// The cluster would have no administrator left.
     LastAdmin = 227 GiveUp,
-    /// There would be too many invitations, blocks or reports. The text names the limit.
+    /// There would be too many invitations, blocks, reports or reactions. The text names the limit.
     LimitReached = 228 GiveUp,
 }
 

@@ -87,7 +87,8 @@ pub(crate) fn is_private(message: &str, key: &str) -> bool {
     matches!(
         (message, key),
         (_, "password" | "new_password" | "invitation" | "content")
-            | ("Send" | "Message" | "Report", "text")
+            | ("Send" | "Message" | "Report" | "Edit" | "Edited", "text")
+            | ("Search", "pattern")
             | ("Room", "topic")
             | ("Bot", "digest")
     )

@@ -33,6 +33,10 @@ super::frame::bodies! {
         bye: Bye(Bye<'a>),
         /// The settings or the size of one of the user's rooms have changed, or the room was deleted.
         room: Room(RoomChanged<'a>),
+        /// A message was edited.
+        edited: Edited(Edited<'a>),
+        /// Somebody has added or removed a reaction.
+        reacted: Reacted(Reacted<'a>),
     }
 }
 
@@ -53,6 +57,46 @@ messages! {
         conversation: u64,
         /// The current settings.
         room: Room<'a>,
+    }
+
+    /// Content of [`Event::Edited`]. The keys are those of a [`Message`](Item).
+    Edited<'a> {
+        /// Change number of the edit.
+        id: u64,
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message.
+        number: u64,
+        /// User id of the sender.
+        sender: u64,
+        /// The new text.
+        text: &'a str,
+        /// Bytes of the whole text if `text` is only its beginning, and otherwise 0.
+        length: u64,
+        /// The new mentions.
+        mentions: List<'a, u64>,
+        /// Those of `mentions` that the message did not have before.
+        users: List<'a, u64>,
+        /// Time of the edit, in milliseconds since 1970, UTC.
+        edited_ms: u64,
+    }
+
+    /// Content of [`Event::Reacted`].
+    Reacted<'a> {
+        /// Change number of the reaction.
+        id: u64,
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message.
+        number: u64,
+        /// Id of the user who has reacted.
+        user: u64,
+        /// The emoji in its fully qualified form.
+        emoji: &'a str,
+        /// Whether the reaction was added, or else removed.
+        on: bool,
+        /// Number of users who have this reaction afterwards.
+        count: u64,
     }
 
     /// Content of [`Event::Typing`].

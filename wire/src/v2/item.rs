@@ -12,9 +12,12 @@ use crate::limits::TOKEN_BYTES;
 use crate::samira2::table::{Input, Output, Value};
 use crate::samira2::tag;
 
+/// Stands for everybody in the conversation (`@all`) among the user ids that a message mentions.
+pub const MENTION_ALL: u64 = 0;
+
 messages! {
     /// A message in a conversation.
-    #[derive(Copy, Eq)]
+    #[derive(Eq)]
     Message<'a> {
         /// Change number of the message.
         id: u64,
@@ -35,6 +38,27 @@ messages! {
         /// The event that this message reports, if it is a notice in a room. Notices are never unread, and their text
         /// may be empty.
         notice: Option<Notice>,
+        /// Number of the message that this one replies to; 0 for none. That message may be deleted or hidden.
+        reply_to: u64,
+        /// Ids of the users whom the message mentions, ascending, and [`MENTION_ALL`].
+        mentions: List<'a, u64>,
+        /// Change number of the latest edit or reaction; 0 if there was none.
+        changed: u64,
+        /// Time of the latest edit, in milliseconds since 1970, UTC; 0 if there was none.
+        edited_ms: u64,
+        /// Reactions, in the order in which each emoji was first used.
+        reactions: List<'a, Reaction<'a>>,
+    }
+
+    /// The reactions to a message that have the same emoji.
+    #[derive(Copy, Eq)]
+    Reaction<'a> {
+        /// The emoji in its fully qualified form (Unicode Technical Standard #51).
+        emoji: &'a str,
+        /// Number of users who have reacted with it.
+        count: u64,
+        /// Whether the asking user is one of them.
+        own: bool,
     }
 
     /// A conversation as one of its members sees it.
@@ -64,8 +88,11 @@ messages! {
         room: Option<Room<'a>>,
         /// Number of the user's [`Role`](super::room::Role) in a room, and 0 in a direct conversation.
         role: u64,
-        /// Change number of the room's latest revision; see [`super::Request::Revisions`].
+        /// Change number of the latest revision; see [`super::Request::Revisions`].
         revised: u64,
+        /// Numbers of the unread messages that mention the user, ascending: the first
+        /// [`crate::limits::UNREAD_MENTIONS_MAX`] that are not from blocked users.
+        mentions: List<'a, u64>,
     }
 
     /// A user who has an account, or had one.
@@ -105,6 +132,15 @@ messages! {
         conversation: u64,
         /// Number of the deleted message.
         number: u64,
+    }
+
+    /// Note that a direct conversation has revisions to fetch with [`super::Request::Revisions`].
+    #[derive(Copy, Eq)]
+    Revised {
+        /// Change number of the latest revision.
+        id: u64,
+        /// Id of the conversation.
+        conversation: u64,
     }
 
     /// Row of a small table that is synced between the devices of one user (docs/adr/0047).

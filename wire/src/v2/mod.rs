@@ -32,6 +32,10 @@
 //! *Rooms.* A room is a conversation with roles. Lists, `sync` and pushes contain rooms only if the client has asked for
 //! them in its hello. A room never has a backlog: `sync` carries its summary and at most a few messages, and the client
 //! fetches the rest with [`Request::History`] and its deletions with [`Request::Revisions`].
+//!
+//! *Revisions.* An edit, a reaction or a deletion is a *revision* of its message. A client that has asked for them in its
+//! hello gets each as an event while it is connected. `sync` only tells it which conversations have newer ones, and the
+//! client fetches those with [`Request::Revisions`].
 
 pub mod admin;
 pub mod code;

@@ -2,8 +2,10 @@
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
 use super::admin::{AccountInfo, AuditEntry, Invitation, NodeHealth, Report};
-use super::content::{listing, messages};
-use super::item::{Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Token};
+use super::content::messages;
+use super::item::{
+    Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Revised, Token,
+};
 use super::request::Nothing;
 use super::{Code, List};
 
@@ -42,8 +44,8 @@ super::frame::bodies! {
         unread: Unread(Unread),
         /// Answers `members` with a part of a room's members.
         members: Members(Members<'a>),
-        /// Answers `revisions` with the changes to a room's earlier messages.
-        revisions: Revisions(listing!(Revisions, 'a)),
+        /// Answers `revisions` with the changes to earlier messages.
+        revisions: Revisions(Revisions<'a>),
         /// Answers `policy`.
         policy: Policy(Policy),
         /// Answers `accounts` with a part of the list.
@@ -56,6 +58,8 @@ super::frame::bodies! {
         audit: Audit(Audit<'a>),
         /// Answers `health`.
         health: Health(Health<'a>),
+        /// Answers `search`.
+        found: Found(Found<'a>),
     }
 }
 
@@ -97,6 +101,8 @@ messages! {
         admin: bool,
         /// Base URL of the browser client, for links. It is set together with `admin`.
         url: &'a str,
+        /// Whether the node supports the requests from `edit` on. It is set only for a client that has asked.
+        revisions: bool,
     }
 
     /// Content of [`Reply::Session`].
@@ -143,6 +149,8 @@ messages! {
         account: Option<Account<'a>>,
         /// Current values of the user's records that have changed.
         records: List<'a, Record<'a>>,
+        /// Direct conversations with new edits or reactions. For a room, its summary tells.
+        revisions: List<'a, Revised>,
         /// Cursor for the next `sync`, once the device has stored all of this.
         cursor: u64,
         /// Whether more changes are waiting, so that the client asks again. If not, new changes are pushed from now on.
@@ -174,8 +182,36 @@ messages! {
         unread: u64,
         /// Whether no majority confirmed this reply.
         stale: bool,
-        /// For a room, the change number at which the messages were read. Later revisions are not in them.
+        /// Change number at which the messages were read. Later revisions are not in them. For a direct conversation it
+        /// is set only with `hello.revisions`.
         cursor: u64,
+    }
+
+    /// Content of [`Reply::Revisions`]. Some of its messages the device may never have received.
+    Revisions<'a> {
+        /// Deletions by ascending change number.
+        deleted: List<'a, Deleted>,
+        /// Messages that were edited or reacted to, as they are now, by ascending `changed`.
+        messages: List<'a, Message<'a>>,
+        /// Change number up to which this reply is complete, and the `after` of the next request.
+        cursor: u64,
+        /// Whether there are more revisions.
+        more: bool,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
+    }
+
+    /// Content of [`Reply::Found`].
+    Found<'a> {
+        /// Matching messages, the newest first.
+        messages: List<'a, Message<'a>>,
+        /// The `before` of the request that continues the search; 0 if it is complete. The work for one request is
+        /// bounded, so this may be set although `messages` is empty.
+        before: u64,
+        /// While the search is slow because the node builds its index, the percentage that is missing; otherwise 0.
+        indexing: u64,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
     }
 
     /// Content of [`Reply::Members`].
@@ -330,29 +366,6 @@ messages! {
         stale: bool,
     }
 }
-
-/// Declares the contents that `listing!` names.
-macro_rules! listings {
-    ($list:lifetime $(, $lt:lifetime)?) => {
-        messages! {
-            /// Content of [`Reply::Revisions`].
-            Revisions $(<$lt>)? {
-                /// Deletions by ascending change number, some of messages that the device never received.
-                deleted: List<$list, Deleted>,
-                /// Change number up to which this reply is complete, and the `after` of the next request.
-                cursor: u64,
-                /// Whether there are more revisions.
-                more: bool,
-                /// Whether no majority confirmed this reply.
-                stale: bool,
-            }
-        }
-    };
-}
-#[cfg(feature = "alloc")]
-listings!('static);
-#[cfg(not(feature = "alloc"))]
-listings!('a, 'a);
 
 /// Finds a member of a conversation by user id.
 #[cfg(feature = "alloc")]

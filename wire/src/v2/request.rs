@@ -2,7 +2,7 @@
 //! `{"id": 7, "send": {"conversation": 3, "text": "hello", "seq": 12}}`.
 
 use super::List;
-use super::content::{listing, messages};
+use super::content::{listing, messages, numbered};
 use super::item::{Mark, Token};
 use super::room::Room;
 use super::rule::{Effect, Rule, Stage};
@@ -180,7 +180,7 @@ requests! {
     members: Members(Members<'a>) => members, LoggedIn open None, ListMembers;
     /// Fetches the names of users by id, such as the senders in a room.
     people: People(listing!(People, 'a)) => users, LoggedIn open None, GetPeople;
-    /// Fetches the changes to a room's earlier messages, which `sync` does not carry. So far these are deletions.
+    /// Fetches the edits, reactions and deletions of a conversation's earlier messages.
     revisions: Revisions(Revisions) => revisions, LoggedIn open None, GetRevisions;
     /// Looks up an invitation or a password reset link by its code, without using it.
     invitation: Invitation(Invitation<'a>) => invitations, Greeted secret None, GetInvitation;
@@ -210,6 +210,14 @@ requests! {
     audit: Audit(Before) => audit, LoggedIn open None, GetAuditLog;
     /// For administrators: reports the state of the servers.
     health: Health(Nothing) => health, LoggedIn open None, GetHealth;
+    /// Replaces the text and the mentions of one of the user's own messages. No earlier text is kept.
+    edit: Edit(Edit<'a>) => done, LoggedIn open IdempotentWrite, EditMessage, log 25 since 6;
+    /// Adds or removes a reaction.
+    react: React(React<'a>) => done, LoggedIn open IdempotentWrite, React, log 26 since 6;
+    /// Chooses when a conversation notifies. The user's devices receive the result as a record of [`Notify::TABLE`].
+    notify: Notify(Notify) => done, LoggedIn open IdempotentWrite, SetNotify, log 27 since 6;
+    /// Searches the messages that the user may see.
+    search: Search(Search<'a>) => found, LoggedIn open None, SearchMessages;
 }
 
 /// One row of the table of requests.
@@ -258,6 +266,8 @@ messages! {
         rooms: bool,
         /// Whether the client asks if the node supports administration; see [`super::reply::Welcome::admin`].
         admin: bool,
+        /// Whether `sync` and pushes include edits and reactions.
+        revisions: bool,
     }
 
     /// Content of [`Request::Signup`].
@@ -334,6 +344,9 @@ messages! {
         limit: u64,
         /// Bytes to leave out at the beginning of the first message's text.
         offset: u64,
+        /// Replaces `after` and `before`: the reply begins with the first message that is not older than this time, in
+        /// milliseconds since 1970, UTC; 0 for none.
+        time_ms: u64,
     }
 
     /// Content of [`Request::Devices`] and [`Request::Invitations`].
@@ -354,6 +367,70 @@ messages! {
         text: &'a str,
         /// Sequence number of the write.
         seq: u64,
+        /// Number of the message that this one replies to; 0 for none.
+        reply_to: u64,
+        /// Ids of the users whom the message mentions, at most [`crate::limits::MENTIONS_MAX`].
+        /// [`MENTION_ALL`](super::item::MENTION_ALL) stands for everybody. The node does not read the text for them.
+        mentions: List<'a, u64>,
+    }
+
+    /// Content of [`Request::Edit`].
+    Edit<'a> {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message.
+        number: u64,
+        /// The new text.
+        text: &'a str,
+        /// All mentions of the new text, as in [`Send`].
+        mentions: List<'a, u64>,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::React`].
+    React<'a> {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message.
+        number: u64,
+        /// One emoji, with or without its variation selectors.
+        emoji: &'a str,
+        /// Whether the user has this reaction afterwards.
+        on: bool,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Notify`].
+    #[derive(Copy, Eq)]
+    Notify {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of a [`NotifyLevel`].
+        notify: u64,
+        /// Time until which the conversation is muted, whatever its level, in milliseconds since 1970, UTC; 0 for none.
+        until_ms: u64,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Search`]. A message must pass all filters.
+    Search<'a> {
+        /// Words that must all occur, as docs/wire.md describes in section 25. If empty, every message matches.
+        pattern: &'a str,
+        /// Filter: the id of a conversation; 0 for all.
+        conversation: u64,
+        /// Filter: the user id of the sender; 0 for all.
+        sender: u64,
+        /// Filter: messages from this time on, in milliseconds since 1970, UTC.
+        since_ms: u64,
+        /// Filter: messages before this time; 0 for no bound.
+        until_ms: u64,
+        /// The reply begins below this change number; 0 for the newest message.
+        before: u64,
+        /// Maximum number of messages in the reply; 0 lets the node choose.
+        limit: u64,
     }
 
     /// Content of [`Request::Clear`].
@@ -467,13 +544,17 @@ messages! {
         role: u64,
         /// Filter: the number of one of the user's own messages, to list the others who have read it; 0 for none.
         read: u64,
+        /// Filter: the number of a message, to list those who have reacted to it with `emoji`; 0 for none.
+        number: u64,
+        /// The emoji for `number`, as the message has it.
+        emoji: &'a str,
     }
 
     /// Content of [`Request::Revisions`].
     Revisions {
-        /// Id of the room.
+        /// Id of the conversation.
         conversation: u64,
-        /// Change number up to which the client's messages of this room are current.
+        /// Change number up to which the client's messages of this conversation are current.
         after: u64,
         /// Maximum number of revisions in the reply; 0 lets the node choose.
         limit: u64,
@@ -610,6 +691,40 @@ impl Block {
 impl Pin {
     /// Table of the [`Record`](super::item::Record)s that have the value 1 for the id of each pinned conversation.
     pub const TABLE: &'static str = "pins";
+}
+
+numbered! {
+    /// Which messages of a conversation raise a notification. Clients decide that; nodes only store the choice.
+    #[derive(Default)]
+    NotifyLevel {
+        /// Every message.
+        #[default]
+        All = 0,
+        /// Only messages that mention the user.
+        Mentions = 1,
+        /// None.
+        Nothing = 2,
+    }
+}
+
+impl Notify {
+    /// Table of the [`Record`](super::item::Record)s that have [`Notify::value`] for the id of a conversation.
+    pub const TABLE: &'static str = "notify";
+
+    /// Latest `until_ms`, in the year 10889. With it a value still is exact in a JSON number.
+    pub const UNTIL_MS_MAX: u64 = 1 << 48;
+
+    /// Value of the record: `4 * until_ms + notify`.
+    #[must_use]
+    pub const fn value(&self) -> u64 {
+        self.until_ms << 2 | self.notify
+    }
+
+    /// The request that gives a conversation the record with this value.
+    #[must_use]
+    pub const fn from_record(conversation: u64, value: u64) -> Self {
+        Self { conversation, notify: value & 3, until_ms: value >> 2, seq: 0 }
+    }
 }
 
 /// Declares the contents that `listing!` names.

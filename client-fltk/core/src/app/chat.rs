@@ -3,9 +3,12 @@
 //! A conversation may have a million messages. Only the newest ones and those near the viewport are in memory. A
 //! [`RowId::Gap`] represents the others, and is loaded when it scrolls into view.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
+use super::completion::Completion;
+use super::composer::Composing;
+use super::messages::Missing;
 use crate::model::{Conversation, Delivery, Message, Model, Outgoing, Spans, Write, WriteState};
 
 /// Messages that one request fetches, which is enough for several screens.
@@ -40,6 +43,15 @@ pub struct Chat {
     pub history_unavailable: bool,
     /// True while the next unread messages are being fetched.
     pub is_fetching_next: bool,
+    /// Number of the message that the user has jumped to, which is outlined.
+    pub target: Option<u64>,
+    /// What the composer is used for.
+    pub composing: Composing,
+    pub(super) completion: Option<Completion>,
+    /// Ids of those who were chosen from the completion list for the text in the composer.
+    pub(super) chosen: Vec<u64>,
+    /// Quoted messages that were asked for and are not in memory, by number.
+    pub(super) missing_quotes: BTreeMap<u64, Missing>,
 }
 
 /// Row of the window, identified by its content, so that it is found again after changes.
@@ -97,6 +109,11 @@ impl Chat {
         chat
     }
 
+    /// Whether the composer holds an edit in place of the draft.
+    pub(super) fn is_editing(&self) -> bool {
+        matches!(self.composing, Composing::Edit(..))
+    }
+
     /// Leaves selection mode.
     pub fn end_selection(&mut self) {
         self.selecting = false;
@@ -139,7 +156,10 @@ impl Chat {
         }
         let tail = found.tail_from(me);
         let kept = first.saturating_sub(KEPT)..=last.saturating_add(KEPT);
-        found.messages.retain(|number, _| *number >= tail || kept.contains(number));
+        let is_kept = |number: &u64| *number >= tail || kept.contains(number);
+        let replies = found.messages.values().filter(|message| is_kept(&message.number));
+        let quoted: Vec<u64> = replies.map(|reply| reply.details().references.reply_to).filter(|&to| to != 0).collect();
+        found.messages.retain(|number, _| is_kept(number) || quoted.contains(number));
         let inside = |(start, end): (u64, u64)| {
             let near = (start.max(*kept.start()), end.min(*kept.end()));
             [near, (start.max(tail), end)].into_iter().filter(|(start, end)| start <= end)
@@ -264,8 +284,8 @@ impl Chat {
 
 /// Content of a row in the window.
 pub enum RowContent<'m> {
-    /// Message of the conversation. Own messages come with their delivery status.
-    Message(&'m Message, Option<Delivery>),
+    /// Message of the conversation. Own messages come with their delivery status, and the text of a pending edit.
+    Message(&'m Message, Option<Delivery>, Option<&'m str>),
     /// Notice in a room, with its wording. That is empty if this build does not know the event. A collapsed
     /// message of a blocked user is shown as a notice too.
     Notice(&'m Message, String),
@@ -294,8 +314,8 @@ impl<'m> RowContent<'m> {
     /// Text of the row, if it has one.
     pub fn body(&self) -> Option<MessageBody<'m>> {
         match *self {
-            RowContent::Message(message, delivery) => Some(MessageBody {
-                text: &message.text,
+            RowContent::Message(message, delivery, edit) => Some(MessageBody {
+                text: edit.unwrap_or(&message.text),
                 time_ms: message.time_ms,
                 by: delivery.is_none().then_some(message.sender),
                 delivery,

@@ -54,7 +54,7 @@ pub struct Action {
 
 /// Actions on the open conversation, in the order of its menu. Empty if none is shown.
 pub fn actions(app: &App) -> Vec<Action> {
-    let is_covered = app.tab == Tab::Settings || app.panel.screen().is_some_and(|screen| !screen.is_of_room());
+    let is_covered = app.tab == Tab::Settings || app.panel.screen().is_some_and(|screen| !screen.is_of_chat());
     let Some(chat) = app.chat.as_ref().filter(|_| !is_covered) else { return Vec::new() };
     let mut actions = vec![
         Action { label: strings::JUMP_TO_NEWEST, shortcut: None, msg: Msg::Newest },
@@ -65,6 +65,12 @@ pub fn actions(app: &App) -> Vec<Action> {
     }
     if let Some((label, msg)) = toggle_pin(&app.model, chat.id) {
         actions.insert(2, Action { label, shortcut: Some('p'), msg });
+    }
+    if !is_orphaned(chat.id) && !app.model.is_removable(chat.id) && !app.model.link.lacks_revisions {
+        let show = |label, shortcut, screen| Action { label, shortcut, msg: Msg::Panel(Input::Show(screen)) };
+        actions.insert(0, show(strings::SEARCH_HERE, Some('f'), Screen::Search { is_here: true }));
+        actions.insert(1, show(strings::JUMP_TO_DATE_ITEM, Some('g'), Screen::Date));
+        actions.insert(5, show(strings::NOTIFICATIONS_ITEM, Some('m'), Screen::Notify));
     }
     if app.model.is_removable(chat.id) {
         actions.push(Action { label: strings::REMOVE_FROM_LIST_ITEM, shortcut: None, msg: Msg::RemoveRoom });

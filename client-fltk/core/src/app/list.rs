@@ -1,8 +1,10 @@
 //! Content of the rows in the sidebar.
 
+use wire::v2::request::NotifyLevel;
+
 use super::chat::RowContent;
 use super::conversations::is_pinned;
-use super::{App, Avatar, Listed, Msg, strings};
+use super::{App, Avatar, Listed, Msg, messages, notifications, strings};
 use crate::model::Delivery;
 
 /// Everything that the list shows of a conversation.
@@ -20,6 +22,10 @@ pub struct ListEntry {
     pub time: Option<String>,
     /// Number of unread messages, such as `3` or `99+`; `None` if there are none.
     pub unread: Option<String>,
+    /// Badge for unread mentions, such as `@2`; `None` if there are none.
+    pub mentions: Option<String>,
+    /// True if ordinary messages do not notify. The unread count is then dimmed.
+    pub is_muted: bool,
     /// Line below the title: who types, the draft, or the last message.
     pub preview: String,
     /// True if that line is about typing or a draft.
@@ -38,7 +44,11 @@ impl ListEntry {
         let last = match model.outgoing(id).last() {
             Some(outgoing) => Some(RowContent::Outgoing(outgoing, Delivery::Queued)),
             None => found.newest().map(|message| {
-                RowContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, message.number)))
+                RowContent::Message(
+                    message,
+                    (message.sender == model.me()).then(|| model.delivery(id, message.number)),
+                    None,
+                )
             }),
         };
         // The row of a room that the user has left says so, in place of its last message.
@@ -64,6 +74,8 @@ impl ListEntry {
             time: body.filter(|body| body.time_ms > 0).map(|body| strings::short(body.time_ms, app.now_ms)),
             unread: (model.unread(id) > 0).then(|| model.unread_label(id)),
             preview,
+            mentions: messages::mention_badge(app, id),
+            is_muted: notifications::level(app, id) != NotifyLevel::All,
             is_highlighted,
             delivery: body.and_then(|body| body.delivery).filter(|_| !is_highlighted),
             is_refused: last.is_some_and(|last| last.is_refused()),
@@ -78,6 +90,7 @@ impl Listed<'_> {
             Self::Conversation(id) => Some(Msg::Open(id)),
             Self::Person(person) => Some(Msg::OpenPerson(person.username.clone())),
             Self::More(_) => Some(Msg::MorePeople),
+            Self::Messages(text) => Some(Msg::SearchMessages(Some(text.to_owned()))),
             Self::Heading(_) => None,
         }
     }
@@ -87,15 +100,19 @@ impl Listed<'_> {
         match self {
             Self::Heading(words) => words.to_owned(),
             Self::More(more) => strings::show_more(more),
+            Self::Messages(text) => strings::search_messages_for(&text),
             Self::Person(person) => format!("{}, @{}", person.shown(), person.username),
             Self::Conversation(id) => {
                 let model = &app.model;
-                let last = model.conversations.get(&id).and_then(|found| found.newest());
+                let last =
+                    model.conversations.get(&id).filter(|found| !found.is_left()).and_then(|found| found.newest());
                 let parts = [
                     Some(model.title(id)),
                     model.room(id).map(|_| strings::ROOM_LOWER.to_owned()),
                     is_pinned(model, id).then(|| strings::PINNED_LOWER.to_owned()),
                     (model.unread(id) > 0).then(|| strings::unread_count(&model.unread_label(id))),
+                    (model.mention_count(id) > 0).then(|| strings::mention_count(&model.mention_count(id))),
+                    (notifications::level(app, id) != NotifyLevel::All).then(|| strings::MUTED_LOWER.to_owned()),
                     (!app.drafts.of(id).is_empty()).then(|| strings::DRAFT_LOWER.to_owned()),
                     last.map(|last| app.preview(id, Some(last.sender), &last.text)),
                 ];

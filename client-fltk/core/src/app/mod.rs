@@ -4,6 +4,7 @@
 //! [`msg`] lists inputs and actions, and [`update()`] is the only function that handles inputs. [`sending`] handles
 //! Enter in the composer, [`conversations`] has the order of the list and the menu, [`chat`] the open conversation,
 //! [`timeline`] the presentation of its rows, [`composer`] the texts below them,
+//! [`messages`] quotes, edits and reactions, [`completion`] the list for `@`, [`notifications`] when to notify,
 //! [`drafts`] the unsent texts, [`rooms`] the user's permissions in a room, [`panel`] the screens about rooms and
 //! administration, [`blocks`] the offers to block and report, [`ListEntry`] a row of the list, and [`strings`] the
 //! UI strings.
@@ -11,12 +12,15 @@
 mod avatar;
 pub mod blocks;
 pub mod chat;
+pub mod completion;
 pub mod composer;
 pub mod conversations;
 mod drafts;
 mod list;
 mod login;
+pub mod messages;
 pub mod msg;
+pub mod notifications;
 pub mod panel;
 mod report_count;
 pub mod rooms;
@@ -78,6 +82,8 @@ pub struct App {
     pub search: Search,
     /// Open conversation, if there is one.
     pub chat: Option<Chat>,
+    /// Replies and edits that were begun in conversations that are closed now.
+    unfinished: std::collections::BTreeMap<u64, composer::Composing>,
     /// Screens about rooms and administration, beside or in place of the conversation.
     pub panel: Panel,
     /// Policy of the cluster as it was last fetched. It only decides what is offered.
@@ -102,6 +108,7 @@ pub struct App {
     /// Fatal storage error.
     pub broken: Option<String>,
     wants_attention: bool,
+    notifier: notifications::Notifier,
     watched: Vec<u64>,
     /// Room that the driver knows to be in view.
     viewed: Option<u64>,
@@ -210,6 +217,8 @@ pub enum Listed<'a> {
     Heading(&'static str),
     /// Button for more people, with their number.
     More(u64),
+    /// Button that searches the messages for this text.
+    Messages(&'a str),
 }
 
 /// Part of the window that [`Msg::Back`] leaves.
@@ -223,12 +232,16 @@ pub enum Top {
     Server,
     /// Selection mode.
     Selecting,
+    /// The list of people to mention.
+    Completion,
     /// The search.
     Search,
     /// The screen on top of the panel.
     Panel,
     /// The settings page.
     Settings,
+    /// A reply or an edit in the composer.
+    Composing,
     /// The open conversation.
     Chat,
 }
@@ -241,9 +254,11 @@ impl App {
             () if self.notice.is_some() => Some(Top::Notice),
             () if self.server.is_some() && self.is_started => Some(Top::Server),
             () if self.is_selecting() => Some(Top::Selecting),
+            () if completion::shown(self).is_some() => Some(Top::Completion),
             () if !self.search.text.is_empty() => Some(Top::Search),
             () if self.panel.screen().is_some() => Some(Top::Panel),
             () if self.tab == Tab::Settings => Some(Top::Settings),
+            () if self.is_composing() => Some(Top::Composing),
             () => self.chat.as_ref().map(|_| Top::Chat),
         }
     }
@@ -257,6 +272,8 @@ impl App {
             self.is_selecting(),
             !self.search.text.is_empty(),
             self.tab == Tab::Settings,
+            completion::shown(self).is_some(),
+            self.is_composing(),
             self.chat.is_some(),
         ];
         parts.into_iter().filter(|&is_open| is_open).count() + self.panel.depth()
@@ -307,6 +324,10 @@ impl App {
         self.model.account.is_some() && matches!(self.model.link.state, LinkState::LogInNeeded { .. })
     }
 
+    fn is_composing(&self) -> bool {
+        self.chat.as_ref().is_some_and(|chat| chat.composing != composer::Composing::New)
+    }
+
     /// Whether selection mode is on.
     pub fn is_selecting(&self) -> bool {
         self.chat.as_ref().is_some_and(|chat| chat.selecting)
@@ -324,7 +345,9 @@ impl App {
                         RowContent::Notice(message, strings::collapsed_message(&BLOCKED_MESSAGE))
                     }
                     None => {
-                        RowContent::Message(message, (message.sender == model.me()).then(|| model.delivery(id, number)))
+                        let is_own = message.sender == model.me();
+                        let edit = is_own.then(|| model.pending_edit(id, number)).flatten().map(|(text, _)| text);
+                        RowContent::Message(message, is_own.then(|| model.delivery(id, number)), edit)
                     }
                 }
             }
@@ -364,6 +387,14 @@ impl App {
         if held < self.search.total && held > 0 {
             listed.push(Listed::More(self.search.total - held));
         }
+        // Enter chooses the first row, which must not be this one while a person may yet be found.
+        if self.tab != Tab::People
+            && !self.search.waiting
+            && self.search.failure.is_none()
+            && !self.model.link.lacks_revisions
+        {
+            listed.push(Listed::Messages(text));
+        }
         listed
     }
 
@@ -394,8 +425,8 @@ impl App {
     pub fn preview(&self, conversation: u64, by: Option<u64>, text: &str) -> String {
         match by.filter(|&user| user != self.model.me() && self.model.room(conversation).is_some()) {
             Some(user) if self.model.is_blocked(user) => BLOCKED_MESSAGE.to_owned(),
-            Some(user) => format!("{}: {}", self.model.name(user), strings::one_line(text)),
-            None => strings::one_line(text),
+            Some(user) => format!("{}: {}", self.model.name(user), messages::excerpt(text)),
+            None => messages::excerpt(text),
         }
     }
 
@@ -409,11 +440,11 @@ impl App {
 
     /// Title of the window, with the number of unread messages.
     pub fn window_title(&self) -> String {
-        let unread = match self.model.unread_total() {
+        let unread = match notifications::unread_total(self) {
             0 => String::new(),
             unread => format!("({unread}) "),
         };
-        let is_covered = self.panel.screen().is_some_and(|screen| !screen.is_of_room());
+        let is_covered = self.panel.screen().is_some_and(|screen| !screen.is_of_chat());
         let chat = self.chat.as_ref().filter(|_| !is_covered).map(|chat| self.model.title(chat.id));
         let parts = panel::form::title(self).into_iter().chain(chat).filter(|_| self.page() == Page::Main);
         strings::window_title(&unread, &parts.map(|part| part + " – ").collect::<String>())
@@ -478,6 +509,10 @@ impl App {
         }
         if let Some(due_ms) = self.report_count.due_ms {
             next = next.min(due_ms.saturating_sub(self.now_ms));
+        }
+        for &id in self.model.conversations.keys() {
+            let muted_ms = notifications::choice(&self.model, id).1.checked_sub(self.now_ms).filter(|&ms| ms > 0);
+            next = next.min(muted_ms.unwrap_or(next));
         }
         let someone = self.chat.as_ref().is_some_and(|chat| self.model.typing(chat.id, self.now_ms).next().is_some());
         // The exact time does not matter, because the end of typing is an estimate anyway.

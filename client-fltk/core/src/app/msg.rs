@@ -1,5 +1,6 @@
 //! Inputs to the application state, and the actions that it returns.
 
+use super::notifications::{Notification, Preferences};
 use super::panel::admin::Action;
 use super::panel::state::{Change, Input};
 use super::{Tab, Theme};
@@ -113,6 +114,22 @@ pub enum Msg {
     Rewrite(u64),
     /// The user sends a refused message again, by its key.
     Resend(u64),
+    /// Begins a reply to the message with this number.
+    Reply(u64),
+    /// Begins to edit the message with this number.
+    Edit(u64),
+    /// Ends a reply or an edit without sending it.
+    CancelComposing,
+    /// Moves the selection in the list of people to mention by so many rows.
+    StepCompletion(i32),
+    /// Inserts the person with this index in that list, or else the selected one.
+    Complete(Option<usize>),
+    /// Adds the user's reaction to the message with this number, or removes it. It also closes the emoji picker.
+    React { number: u64, emoji: String },
+    /// Opens a conversation at a message.
+    Jump { conversation: u64, number: u64 },
+    /// Opens the search for messages, with this text or the previous one.
+    SearchMessages(Option<String>),
     /// The user confirms the open prompt.
     Confirm,
 
@@ -130,6 +147,8 @@ pub enum Msg {
     DeleteAccount { password: String },
     /// The user has selected a theme.
     Theme(Theme),
+    /// Replaces how this device notifies.
+    Notifications(Preferences),
 
     /// The user has chosen an action that is just this command. Only its failure is shown.
     Command(Command),
@@ -175,6 +194,18 @@ pub enum Cmd {
     ShowNewest,
     /// Scrolls to the first new message.
     ShowNew,
+    /// Scrolls to the message with this number, which may have to be fetched first.
+    ShowMessage(u64),
+    /// Like [`Cmd::ShowMessage`], unless the message is in view.
+    Reveal(u64),
+    /// Moves the caret of the composer to this byte of its text.
+    Caret(usize),
+    /// Shows a notification, in place of the one for the same conversation.
+    Notify(Notification),
+    /// Removes the notification of the conversation with this id.
+    Withdraw(u64),
+    /// Stores how this device notifies.
+    SaveNotifications(Preferences),
 }
 
 /// Purpose of a command, which decides what happens with the answer.
@@ -248,6 +279,29 @@ pub enum Purpose {
     CountUnread,
     /// Deletes the account for good.
     DeleteAccount,
+    /// Edits a message. The text returns to the composer if that fails.
+    Editing {
+        /// Id of the conversation.
+        conversation: u64,
+        /// The new text.
+        text: String,
+    },
+    /// Fetches the message that a reply quotes.
+    Quote {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the quoted message.
+        number: u64,
+    },
+    /// Finds the members who match what was typed after `@`.
+    Completion {
+        /// Id of the room.
+        conversation: u64,
+        /// What was typed.
+        typed: String,
+    },
+    /// Finds the first message of a day in the conversation with this id.
+    Locating(u64),
 }
 
 /// Setting whose result is shown under its field.

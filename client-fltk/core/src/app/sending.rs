@@ -4,10 +4,13 @@
 //! queue is full.
 
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
+use wire::v2::Request;
 
+use super::composer::{self, Composing};
 use super::{App, Cmd, Confirmation, Purpose, strings};
 use crate::command::Command;
-use crate::model::{Outgoing, Target, Write, WriteState};
+use crate::mentions;
+use crate::model::{Delta, Outgoing, References, Target, Write, WriteState};
 
 /// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
 pub const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
@@ -23,10 +26,21 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
         app.drafts.write(conversation, text, app.now_ms);
         return Vec::new();
     };
+    let mentions = mentions::find(&app.model, conversation, wanted, &std::mem::take(&mut chat.chosen));
+    (chat.completion, chat.target, app.notice) = (None, None, None);
+    let reply_to = match std::mem::take(&mut chat.composing) {
+        Composing::New => 0,
+        Composing::Reply(number) => number,
+        Composing::Edit(number, _) => {
+            let purpose = Purpose::Editing { conversation, text: wanted.to_owned() };
+            let mut cmds = composer::switch(app, Composing::New);
+            cmds.push(Cmd::Ask(Command::edit(conversation, number, wanted, mentions), purpose));
+            return cmds;
+        }
+    };
     chat.new_from = None;
-    app.notice = None;
     let mut cmds = stop_typing(app);
-    cmds.push(ask(conversation, wanted));
+    cmds.push(ask(conversation, wanted, References { reply_to, mentions }));
     // The draft is deleted after the message was queued. So the text may be on disk twice, but is never missing.
     app.drafts.write(conversation, "", app.now_ms);
     cmds.extend(app.drafts.save());
@@ -34,16 +48,24 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     cmds
 }
 
-fn ask(conversation: u64, text: &str) -> Cmd {
-    let command = Command::Send { to: Target::Conversation(conversation), text: text.into() };
+fn ask(conversation: u64, text: &str, references: References) -> Cmd {
+    let to = Target::Conversation(conversation);
+    let command = match references == References::default() {
+        true => Command::Send { to, text: text.into() },
+        false => Command::Write(Write::Send { to, text: text.into(), references }),
+    };
     Cmd::Ask(command, Purpose::Sending { conversation, text: text.to_owned() })
 }
 
 /// Replaces a refused message with a new one of the same text.
 pub(super) fn resend(app: &App, conversation: u64, key: u64) -> Vec<Cmd> {
     match app.model.outbox.get(&key) {
-        Some(Outgoing { write: Write::Send { text, .. }, state: WriteState::Refused(_), .. }) => {
-            vec![Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure), ask(conversation, text), Cmd::ShowNewest]
+        Some(Outgoing { write: Write::Send { text, references, .. }, state: WriteState::Refused(_), .. }) => {
+            vec![
+                Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure),
+                ask(conversation, text, references.clone()),
+                Cmd::ShowNewest,
+            ]
         }
         _ => Vec::new(),
     }
@@ -51,27 +73,55 @@ pub(super) fn resend(app: &App, conversation: u64, key: u64) -> Vec<Cmd> {
 
 /// Returns a message that the driver did not accept to the composer, after any text typed since.
 pub(super) fn put_back(app: &mut App, conversation: u64, text: &str, why: &str) -> Vec<Cmd> {
-    let text = [app.drafts.of(conversation), text].map(str::trim_end).join("\n").trim_start().to_owned();
+    let text = [app.drafts.of(conversation), text].map(str::trim_end).join("\n").trim().to_owned();
     app.drafts.write(conversation, &text, app.now_ms);
     app.notice = Some(strings::sentence(why));
     let mut cmds = app.drafts.save();
-    if app.chat.as_ref().is_some_and(|chat| chat.id == conversation) {
+    if app.chat.as_ref().is_some_and(|chat| chat.id == conversation && !chat.is_editing()) {
         cmds.push(Cmd::Write { conversation, text });
+    }
+    cmds
+}
+
+/// Like [`put_back`] for an edit, whose refusal is reported both by its answer and by [`refused_edits`].
+pub(super) fn put_edit_back(app: &mut App, conversation: u64, text: &str, why: &str) -> Vec<Cmd> {
+    let is_back = app.drafts.of(conversation).ends_with(text);
+    put_back(app, conversation, if is_back { "" } else { text }, why)
+}
+
+/// Keeps the texts of the edits that these changes refuse. One that was queued before a restart has no answer.
+pub(super) fn refused_edits(app: &mut App, deltas: &[Delta]) -> Vec<Cmd> {
+    let mut cmds = Vec::new();
+    for delta in deltas {
+        if let Delta::WriteState { key, state: WriteState::Refused(refusal), .. } = delta
+            && let Some(write) = app.model.outbox.get(key).map(|outgoing| outgoing.write.clone())
+            && let Some(Request::Edit(edit)) = write.request(0)
+        {
+            cmds.extend(put_edit_back(app, edit.conversation, edit.text, &refusal.text));
+        }
     }
     cmds
 }
 
 /// Asks whether a text that is too long for one message is to be sent in parts. It stays in the field until then.
 pub(super) fn ask_for_parts(app: &mut App, conversation: u64) {
-    if app.chat.as_ref().is_some_and(|chat| chat.id == conversation) {
-        app.open_prompt(Confirmation::Parts(parts(app.drafts.of(conversation)).len()));
+    match app.chat.as_ref().filter(|chat| chat.id == conversation) {
+        Some(chat) if chat.is_editing() => app.notice = Some(strings::EDIT_TOO_LONG.to_owned()),
+        Some(_) => app.open_prompt(Confirmation::Parts(parts(app.drafts.of(conversation)).len())),
+        None => {}
     }
 }
 
 /// Sends the text in the field in as many messages as it needs.
 pub(super) fn send_parts(app: &mut App, conversation: u64) -> Vec<Cmd> {
     let text = app.drafts.of(conversation).to_owned();
-    let mut cmds: Vec<_> = parts(&text).into_iter().map(|part| ask(conversation, part)).collect();
+    let Some(chat) = &app.chat else { return Vec::new() };
+    let mut reply_to = if let Composing::Reply(number) = chat.composing { number } else { 0 };
+    let ask_part = |part| {
+        let mentions = mentions::find(&app.model, conversation, part, &chat.chosen);
+        ask(conversation, part, References { reply_to: std::mem::take(&mut reply_to), mentions })
+    };
+    let mut cmds: Vec<_> = parts(&text).into_iter().map(ask_part).collect();
     let sent = send(app, conversation, &text);
     // `send` does everything that follows a message, which is needed only once. Its command to send the whole text is
     // left out.

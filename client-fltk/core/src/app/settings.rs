@@ -46,6 +46,8 @@ pub struct Settings {
     pub loss: Option<u64>,
     /// Selected theme.
     pub theme: Theme,
+    /// How this device notifies.
+    pub notifications: super::notifications::Preferences,
 }
 
 impl Settings {

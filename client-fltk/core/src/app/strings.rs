@@ -8,6 +8,7 @@ mod admin;
 mod common;
 mod conversations;
 mod login;
+mod messaging;
 mod rooms;
 mod timeline;
 
@@ -20,6 +21,7 @@ pub use admin::*;
 pub use common::*;
 pub use conversations::*;
 pub use login::*;
+pub use messaging::*;
 pub use rooms::*;
 pub use timeline::*;
 
@@ -271,6 +273,17 @@ pub fn one_line(text: &str) -> String {
 pub fn show_more(more: u64) -> String {
     let counted_max = wire::limits::PEOPLE_COUNTED_MAX as u64;
     if more < counted_max { format!("Show more ({more})") } else { format!("Show more ({counted_max}+)") }
+}
+
+/// Beginning of a local calendar day that is written as `2026-01-31`, plus so many days, in Unix milliseconds.
+pub fn parse_day(text: &str, later_days: u64) -> Option<u64> {
+    let mut numbers = text.trim().split('-').map(|number| number.parse::<u16>().ok());
+    let (year, month, day) = (numbers.next()??, numbers.next()??, numbers.next()??);
+    let date = chrono::NaiveDate::from_ymd_opt(year.into(), month.into(), day.into())?;
+    let date = date.checked_add_days(chrono::Days::new(later_days)).filter(|_| numbers.next().is_none())?;
+    // Daylight saving time skips midnight in some countries.
+    let start = (0..2).find_map(|hour| date.and_hms_opt(hour, 0, 0)?.and_local_timezone(chrono::Local).earliest())?;
+    start.timestamp_millis().try_into().ok()
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Tests of the view model: inputs go to `update`, and its commands and the state are checked.
 
 mod links;
+mod messaging;
 
 use std::collections::BTreeSet;
 
@@ -498,7 +499,7 @@ fn account_deletion_shows_the_loss_before_confirming() {
 #[test]
 fn refused_message_can_be_edited() {
     let mut app = opened(1);
-    let write = Write::Send { to: Target::Conversation(CHAT), text: "no".into() };
+    let write = Write::send(Target::Conversation(CHAT), "no".into());
     let refusal = Refusal { code: Code::PeerGone, text: "gone".into() };
     let outgoing = Outgoing { key: 3, seq: 0, write, created_ms: NOW, state: WriteState::Refused(refusal) };
     receive(&mut app, vec![Delta::Queued(outgoing)]);

@@ -1,15 +1,12 @@
-//! How the rows of the open conversation are presented: dividers, grouping, labels, links and the menu of a message.
+//! How the rows of the open conversation are presented: dividers, grouping, labels and the menu of a message.
 //! [`super::chat`] decides which rows exist.
-
-use std::ops::Range;
 
 use wire::limits::ROOM_UNREAD_MAX;
 
 use super::chat::{RowContent, RowId};
-use super::{App, Chat, Msg, blocks, rooms, strings};
+use super::{App, Chat, Msg, blocks, messages, rooms, strings};
 use crate::command::Command;
 use crate::model::{Delivery, WriteState};
-use crate::sanitize::is_direction;
 
 /// Milliseconds within which messages of one person form a group.
 const GROUP_MS: u64 = 5 * 60 * 1000;
@@ -125,9 +122,10 @@ pub fn delivery_label(content: &RowContent<'_>, is_room: bool) -> &'static str {
 pub fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
     let (Some(content), Some(chat)) = (app.shown(row_id), &app.chat) else { return Vec::new() };
     let item = |label: &str, msg| (label.to_owned(), msg);
-    let mut items = Vec::from_iter(content.text().map(|text| item(strings::COPY_TEXT, Msg::Copy(text))));
+    let mut items: Vec<_> = messages::actions(app, row_id).map(|(label, msg)| item(label, msg)).collect();
+    items.extend(content.text().map(|text| item(strings::COPY_TEXT, Msg::Copy(text))));
     match content {
-        RowContent::Message(message, _) | RowContent::Notice(message, _) => {
+        RowContent::Message(message, ..) | RowContent::Notice(message, _) => {
             items.push(item(strings::SELECT_MESSAGE, Msg::StartSelection(Some(message.number))));
             items.extend(rooms::show_readers(app, message).map(|msg| item(strings::READ_BY, msg)));
             items.extend(blocks::message_actions(app, message));
@@ -148,36 +146,6 @@ pub fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
     items
 }
 
-/// Finds the `http` and `https` URLs in a text, without the punctuation after them. Returns byte ranges.
-///
-/// A URL with a user name, or with a host that is not ASCII, is left out, because it can pass for that of another site.
-pub fn links(text: &str) -> Vec<Range<usize>> {
-    let mut links = Vec::new();
-    let mut from = 0;
-    while let Some(found) = text[from..].find("http") {
-        let start = from + found;
-        let rest = &text[start..];
-        let scheme = ["https://", "http://"].into_iter().find(|scheme| rest.starts_with(scheme));
-        let end = rest
-            .find(|c: char| c.is_whitespace() || c.is_control() || is_direction(c) || matches!(c, '<' | '>' | '"'))
-            .unwrap_or(rest.len());
-        let mut link = &rest[..end];
-        link = link.trim_end_matches(['.', ',', ';', ':', '!', '?', '\'', '،', '؛', '؟', '。', '，', '、', '！', '？']);
-        if link.ends_with(')') && !link.contains('(') {
-            link = &link[..link.len() - 1];
-        }
-        let host = scheme.and_then(|scheme| link.get(scheme.len()..)?.split(['/', '?', '#']).next());
-        match host {
-            Some(host) if !host.is_empty() && host.is_ascii() && !host.contains(['@', '\\']) => {
-                links.push(start..start + link.len());
-                from = start + link.len();
-            }
-            _ => from = start + "http".len(),
-        }
-    }
-    links
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::tests::{NOW, commands, opened, receive};
@@ -185,14 +153,6 @@ mod tests {
     use super::*;
     use crate::model::tests::{BO, CHAT, ME, message, streamed};
     use crate::model::{Delta, Message, MessageSource, Outgoing, Refusal, Target, Write};
-
-    #[test]
-    fn url_that_can_pass_for_another_is_no_link() {
-        for url in ["https://a.org∕b.test/", "https://a.org@b.test/", "https://аpple.com", "https:///b.test"] {
-            assert_eq!(links(url), [], "{url}");
-        }
-        assert_eq!(links("https://a.org/@ü").len(), 1);
-    }
 
     #[test]
     fn group_ends_at_a_divider_another_sender_or_a_pause() {
@@ -215,7 +175,7 @@ mod tests {
         let mut app = opened(1);
         let (to, text) = (Target::Conversation(CHAT), "again".into());
         let state = WriteState::Refused(Refusal { code: wire::v2::Code::PeerGone, text: String::new() });
-        let refused = Outgoing { key: 9, seq: 1, write: Write::Send { to, text }, created_ms: NOW, state };
+        let refused = Outgoing { key: 9, seq: 1, write: Write::send(to, text), created_ms: NOW, state };
         receive(&mut app, vec![Delta::Queued(refused)]);
         let (_, msg) =
             actions(&app, RowId::Outgoing(9)).into_iter().find(|(label, _)| label == strings::RESEND).unwrap();

@@ -6,12 +6,14 @@ use wire::limits::{ITEMS_PER_REQUEST_MAX, VIEW_LIMIT_MAX, WATCHED_MAX};
 use wire::v2::Code;
 
 use super::chat::{PAGE, RowId};
+use super::composer::{self, Composing};
+use super::messages::{self, Missing};
 use super::panel::admin::AdminScreen;
-use super::panel::state::Input;
+use super::panel::state::{Input, Screen};
 use super::panel::update::{self as panel, Outcome};
 use super::{
     App, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Search, Setting, Settings, TYPING_REPEAT_MS,
-    Tab, Top, conversations, login, rooms, sending, strings,
+    Tab, Top, completion, conversations, login, notifications, rooms, sending, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
 use crate::model::{Delta, LinkState, Message, MessageSource, Role, Summary, Write, is_orphaned};
@@ -23,11 +25,13 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     // No other input changes the people or the number of unread messages.
     let is_model_change = matches!(msg, Msg::Started(_) | Msg::Changed(_));
     let is_listing = matches!(msg, Msg::Answered(Purpose::Listing { .. }, _));
-    let unread = if is_model_change { app.model.unread_total() } else { 0 };
+    let is_page = matches!(msg, Msg::Answered(Purpose::History { .. } | Purpose::Quote { .. } | Purpose::Next(_), _));
+    let unread = if is_model_change { notifications::unread_total(app) } else { 0 };
     let mut cmds = Vec::new();
     let is_first_admin = matches!(msg, Msg::Answered(Purpose::Login, Ok(_))) && app.login.creates_admin();
     match msg {
         Msg::Started(model) => {
+            let was_editing = app.chat.as_ref().is_some_and(Chat::is_editing);
             app.drafts.load(model.drafts.clone());
             app.model = *model;
             app.is_started = true;
@@ -35,6 +39,10 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             let open = before.filter(|id| app.model.conversations.contains_key(id));
             app.chat = open.map(|id| Chat::open(&app.model, id));
             cmds.extend(open.map(|_| Cmd::ShowChat));
+            // The composer may hold an edit, which has ended.
+            cmds.extend(
+                open.filter(|_| was_editing).map(|id| Cmd::Write { conversation: id, text: app.drafts.of(id).into() }),
+            );
             // A new driver knows neither.
             (app.watched, app.viewed) = (Vec::new(), None);
             app.server = None;
@@ -51,7 +59,12 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             cmds.extend(adopt_drafts(app, &deltas));
             let was_online = app.model.link.state == LinkState::Online;
             let membership_before = membership(app);
+            cmds.extend(sending::refused_edits(app, &deltas));
             changed(app, &deltas);
+            panel::search::changed(app, &deltas);
+            let mut notifier = std::mem::take(&mut app.notifier);
+            cmds.extend(notifier.changed(app, &deltas));
+            app.notifier = notifier;
             let is_back = !was_online && app.model.link.state == LinkState::Online;
             if is_back {
                 cmds.extend(ask_again(app));
@@ -185,6 +198,29 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             app.settings.theme = theme;
             cmds.push(Cmd::SaveTheme(theme));
         }
+        Msg::Notifications(preferences) => {
+            app.settings.notifications = preferences;
+            cmds.push(Cmd::SaveNotifications(preferences));
+        }
+        Msg::Reply(number) => cmds.extend(composer::switch(app, Composing::Reply(number))),
+        Msg::Edit(number) => cmds.extend(composer::edit(app, number)),
+        Msg::CancelComposing => cmds.extend(composer::switch(app, Composing::New)),
+        Msg::StepCompletion(rows) => completion::step(app, rows),
+        Msg::Complete(index) => cmds.extend(completion::choose(app, index).into_iter().flatten()),
+        Msg::React { number, emoji } => {
+            cmds.extend(messages::toggle_reaction(app, number, &emoji));
+            if let Some(Screen::React(..)) = app.panel.screen() {
+                cmds.extend(panel::input(app, Input::Close));
+            }
+        }
+        Msg::Jump { conversation, number } => cmds.extend(jump(app, conversation, number)),
+        Msg::SearchMessages(text) => {
+            cmds.extend(end_search(app));
+            if let Some(text) = text {
+                app.panel.searched = text;
+            }
+            cmds.extend(panel::input(app, Input::Show(Screen::Search { is_here: false })));
+        }
         Msg::Confirm => cmds.extend(confirm(app)),
         Msg::Send { conversation, text } => cmds.extend(sending::send(app, conversation, &text)),
         Msg::SendLong(conversation) => sending::ask_for_parts(app, conversation),
@@ -223,7 +259,14 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     if is_model_change || is_listing || is_other_view || app.page() != page {
         watch(app, &mut cmds);
     }
-    let arrived = is_model_change && page == Page::Main && app.model.unread_total() > unread;
+    if is_model_change || is_page || app.chat.as_ref().map(|chat| chat.id) != before {
+        cmds.extend(messages::fetch_quotes(app));
+    }
+    let mut notifier = std::mem::take(&mut app.notifier);
+    cmds.extend(notifier.poll_withdrawn(app));
+    app.notifier = notifier;
+    let is_wanted = page == Page::Main && !app.settings.notifications.do_not_disturb;
+    let arrived = is_model_change && is_wanted && notifications::unread_total(app) > unread;
     if app.has_focus == app.wants_attention && (app.has_focus || arrived) {
         app.wants_attention = !app.has_focus;
         cmds.push(Cmd::Attention(app.wants_attention));
@@ -234,7 +277,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
 /// Values that change when the members of the open room do: its size, the user's role, and the number of the newest
 /// notice in memory.
 fn membership(app: &App) -> Option<(u64, Role, Option<u64>)> {
-    app.panel.screen().filter(|screen| screen.is_of_room())?;
+    app.panel.screen().filter(|screen| screen.is_of_chat())?;
     let found = app.model.conversations.get(&app.chat.as_ref()?.id)?;
     let notice = found.messages.values().rfind(|message| message.notice.is_some());
     found.room.as_ref().map(|room| (room.settings.size, room.role, notice.map(|notice| notice.number)))
@@ -246,7 +289,7 @@ fn adopt_drafts(app: &mut App, deltas: &[Delta]) -> Option<Cmd> {
     for delta in deltas {
         if let &Delta::Draft { conversation, ref text } = delta
             && app.drafts.adopt(conversation, text)
-            && app.chat.as_ref().is_some_and(|chat| chat.id == conversation)
+            && app.chat.as_ref().is_some_and(|chat| chat.id == conversation && !chat.is_editing())
         {
             shown = Some(Cmd::Write { conversation, text: text.to_string() });
         }
@@ -286,14 +329,18 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     if deltas.iter().any(|delta| matches!(delta, Delta::Wipe)) {
         app.chat = None;
         app.drafts = Drafts::default();
+        app.unfinished.clear();
         app.tab = Tab::Chats;
         app.prompt = None;
         app.search = Search::default();
         app.panel.codes.clear();
-        app.settings = Settings { theme: app.settings.theme, ..Settings::default() };
+        app.settings =
+            Settings { theme: app.settings.theme, notifications: app.settings.notifications, ..Settings::default() };
+        app.panel.searched.clear();
     }
     let was_orphaned = deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory));
     if was_orphaned {
+        app.unfinished.clear();
         app.notice = Some(strings::HISTORY_ORPHANED.to_owned());
     }
     let is_online = app.model.link.state == LinkState::Online;
@@ -305,6 +352,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     }
     if is_online && deltas.iter().any(|delta| matches!(delta, Delta::Link(_))) {
         chat.history_unavailable = false;
+        chat.missing_quotes.retain(|_, why| *why != Missing::Offline);
     }
     chat.refresh(&app.model);
     // A user who has written here, on any device, has seen the new messages.
@@ -359,16 +407,34 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     }
     cmds.extend(sending::stop_typing(app));
     app.model.trim(Some(id));
-    app.chat = Some(Chat::open(&app.model, id));
-    let text = app.drafts.of(id).to_owned();
+    close_chat(app);
+    app.chat = Some(Chat { composing: app.unfinished.remove(&id).unwrap_or_default(), ..Chat::open(&app.model, id) });
+    let text = composer::text(app).to_owned();
     cmds.extend([Cmd::ShowChat, Cmd::Write { conversation: id, text }]);
+    cmds
+}
+
+/// Opens a conversation at a message.
+fn jump(app: &mut App, conversation: u64, number: u64) -> Vec<Cmd> {
+    if app.model.conversations.get(&conversation).is_none_or(|found| number <= found.cleared) {
+        return Vec::new();
+    }
+    let mut cmds = open(app, conversation);
+    app.chat.iter_mut().for_each(|chat| chat.target = Some(number));
+    cmds.push(Cmd::ShowMessage(number));
     cmds
 }
 
 /// Closes the conversation and the panel.
 fn uncover(app: &mut App) {
-    (app.prompt, app.chat) = (None, None);
+    app.prompt = None;
+    close_chat(app);
     app.panel.close();
+}
+
+fn close_chat(app: &mut App) {
+    let unfinished = app.chat.take().filter(|chat| chat.composing != Composing::New);
+    app.unfinished.extend(unfinished.map(|chat| (chat.id, chat.composing)));
 }
 
 /// Leaves the part of the window that is on top.
@@ -378,10 +444,12 @@ fn back(app: &mut App) -> Vec<Cmd> {
         Some(Top::Notice) => app.notice = None,
         Some(Top::Server) => app.server = None,
         Some(Top::Selecting) => app.chat.iter_mut().for_each(Chat::end_selection),
+        Some(Top::Completion) => app.chat.iter_mut().for_each(|chat| chat.completion = None),
+        Some(Top::Composing) => return composer::switch(app, Composing::New),
         Some(Top::Search) => return end_search(app).into_iter().collect(),
         Some(Top::Panel) => return panel::input(app, Input::Back),
         Some(Top::Settings) => app.tab = Tab::Chats,
-        Some(Top::Chat) => app.chat = None,
+        Some(Top::Chat) => close_chat(app),
         None => {}
     }
     Vec::new()
@@ -503,7 +571,12 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
         }
         Msg::Resend(key) => return sending::resend(app, conversation, key),
         Msg::Rewrite(key) => {
-            if let Some(Write::Send { text, .. }) = app.model.outbox.get(&key).map(|outgoing| &outgoing.write) {
+            if let Some(Write::Send { text, references, .. }) =
+                app.model.outbox.get(&key).map(|outgoing| &outgoing.write)
+            {
+                let is_visible = found.is_some_and(|found| references.reply_to > found.cleared);
+                chat.composing = if is_visible { Composing::Reply(references.reply_to) } else { Composing::New };
+                chat.chosen.extend(&references.mentions);
                 // The text goes after the one that was begun meanwhile.
                 let text = [app.drafts.of(conversation), text].map(str::trim_end).join("\n").trim_start().to_owned();
                 app.drafts.write(conversation, &text, app.now_ms);
@@ -547,18 +620,23 @@ fn confirm(app: &mut App) -> Vec<Cmd> {
 }
 
 fn typed(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
-    let has_changed = app.drafts.write(conversation, text, app.now_ms);
-    if !has_changed || app.chat.as_ref().is_none_or(|chat| chat.id != conversation) {
+    if app.chat.as_ref().is_none_or(|chat| chat.id != conversation) {
+        app.drafts.write(conversation, text, app.now_ms);
         return Vec::new();
     }
+    let before = composer::text(app).to_owned();
+    if before == text {
+        return Vec::new();
+    }
+    composer::set_text(app, text);
+    let mut cmds = Vec::from_iter(completion::typed(app, &before, text));
     if text.is_empty() {
-        return sending::stop_typing(app);
+        cmds.extend(sending::stop_typing(app));
+    } else if app.now_ms >= app.typing_until_ms && !app.chat.as_ref().is_some_and(Chat::is_editing) {
+        app.typing_until_ms = app.now_ms + TYPING_REPEAT_MS;
+        cmds.push(Cmd::Ask(Command::Typing { conversation, on: true }, Purpose::Nothing));
     }
-    if app.now_ms < app.typing_until_ms {
-        return Vec::new();
-    }
-    app.typing_until_ms = app.now_ms + TYPING_REPEAT_MS;
-    vec![Cmd::Ask(Command::Typing { conversation, on: true }, Purpose::Nothing)]
+    cmds
 }
 
 /// Sets the users whose presence is needed, which are those on the panel, and the members of the first conversations
@@ -593,6 +671,22 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::Sending { conversation, .. }, Err(Failure::Refused(_))) if app.model.room(conversation).is_some() => {
         }
         (Purpose::Sending { .. } | Purpose::ReportFailure, Ok(_)) | (Purpose::Nothing, _) => {}
+        (Purpose::Editing { conversation, text }, Err(failure)) => {
+            return sending::put_edit_back(app, conversation, &text, &strings::failure(&failure));
+        }
+        (Purpose::Quote { conversation, number }, outcome) => {
+            messages::quote_fetched(app, conversation, number, &outcome)
+        }
+        (Purpose::Completion { conversation, typed }, Ok(Answer::Members { members, .. })) => {
+            completion::listed(app, conversation, &typed, &members);
+        }
+        (Purpose::Locating(id), Ok(Answer::Messages { messages, .. })) if app.panel.screen() == Some(&Screen::Date) => {
+            let last = app.model.conversations.get(&id).map_or(0, |found| found.last_number);
+            app.panel.close();
+            return jump(app, id, messages.first().map_or(last, |first| first.number));
+        }
+        (Purpose::Locating(_), Err(failure)) => panel::search::fail(app, strings::failure(&failure)),
+        (Purpose::Editing { .. } | Purpose::Completion { .. } | Purpose::Locating(_), _) => {}
         (Purpose::Login, Ok(_)) => app.login.restart(false),
         (Purpose::Login, Err(failure)) => app.login.refused(&failure),
         (Purpose::Invitation, outcome) => return login::looked_up(app, outcome),

@@ -30,7 +30,7 @@ pub(super) struct Addresses {
     /// Whether there are nodes that may not be used, because this profile has no pin.
     pub(super) lacks_link: bool,
     /// Addresses of nodes that were found to run a release without rooms.
-    without_rooms: BTreeSet<String>,
+    old_nodes: BTreeSet<String>,
 }
 
 impl Addresses {
@@ -39,8 +39,8 @@ impl Addresses {
         let texts = |addresses: &[Address]| addresses.iter().map(Address::to_string).collect::<Vec<_>>();
         let given = texts(given);
         let candidates = build_candidates(&given, &texts(known));
-        let (kept, without_rooms) = Default::default();
-        Self { candidates, given, kept, plaintext_any, in_browser, lacks_link: false, without_rooms }
+        let (kept, old_nodes) = Default::default();
+        Self { candidates, given, kept, plaintext_any, in_browser, lacks_link: false, old_nodes }
     }
 
     /// Resets the backoff, so that the next attempt starts immediately.
@@ -75,13 +75,13 @@ impl Addresses {
         self.keep(local);
     }
 
-    /// Records that the current node lacks rooms. Returns whether to leave it for one that may have them, which happens
+    /// Records that the current node lacks rooms or revisions. Returns whether to leave it for one that may have them, which happens
     /// at most once for each address.
-    pub(super) fn skip_node_without_rooms(&mut self) -> bool {
-        let Self { candidates, without_rooms, .. } = self;
-        without_rooms.retain(|old| candidates.addresses().any(|address| address == old));
-        candidates.current().is_some_and(|current| without_rooms.insert(current.to_owned()))
-            && candidates.addresses().any(|address| !without_rooms.contains(address))
+    pub(super) fn skip_old_node(&mut self) -> bool {
+        let Self { candidates, old_nodes, .. } = self;
+        old_nodes.retain(|old| candidates.addresses().any(|address| address == old));
+        candidates.current().is_some_and(|current| old_nodes.insert(current.to_owned()))
+            && candidates.addresses().any(|address| !old_nodes.contains(address))
     }
 
     /// Stores the known addresses of the cluster.

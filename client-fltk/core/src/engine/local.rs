@@ -14,7 +14,8 @@ use crate::command::{Answer, Command, Event, Failure, Ticket};
 use crate::limits::DELTAS_PER_EVENT_MAX;
 use crate::model::delta::of_history;
 use crate::model::{
-    Conversation, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Person, RoomChange, is_orphaned,
+    Conversation, Delta, Link, LinkState, Message, MessageSource, Model, Outage, Person, Revision, RoomChange,
+    is_orphaned,
 };
 use crate::store::{Batch, Identity, Storage, Touched};
 
@@ -82,6 +83,12 @@ impl Local {
         self.model.apply(&delta);
         match &delta {
             Delta::Message { conversation, message, .. } => self.want_names(*conversation, message.users()),
+            Delta::Revised { conversation, revision: Revision::Current(message) } => {
+                self.want_names(*conversation, message.users())
+            }
+            Delta::Revised { conversation, revision: Revision::Edited { sender, mentions, .. } } => {
+                self.want_names(*conversation, mentions.iter().chain([sender]).copied().filter(|&user| user != 0));
+            }
             Delta::Typing { conversation, user, .. } => self.want_names(*conversation, [*user]),
             Delta::Conversation(summary) if summary.role.is_some() => self.want_names_in(summary.conversation),
             Delta::Room { conversation, change: RoomChange::Recounted(_) } => self.want_names_in(*conversation),
@@ -95,8 +102,13 @@ impl Local {
     /// Notes the unknown ones among users of a room. The summary of a direct conversation has all names.
     fn want_names(&mut self, conversation: u64, users: impl IntoIterator<Item = u64>) {
         if self.model.room(conversation).is_some() && !is_orphaned(conversation) {
-            self.unnamed.extend(users.into_iter().filter(|user| !self.model.people.contains_key(user)));
+            self.want_people(users);
         }
+    }
+
+    /// Notes users whose names are shown outside a conversation.
+    pub(super) fn want_people(&mut self, users: impl IntoIterator<Item = u64>) {
+        self.unnamed.extend(users.into_iter().filter(|user| !self.model.people.contains_key(user)));
     }
 
     fn want_names_in(&mut self, room: u64) {
@@ -114,21 +126,21 @@ impl Local {
         }
     }
 
-    /// Applies the changes in a reply about a room, unless the room was deleted while the request was in flight.
-    pub(super) fn change_room(&mut self, conversation: u64, deltas: Vec<Delta>) {
-        if self.model.room(conversation).is_some_and(|room| !room.is_deleted()) {
+    /// Applies the changes in a reply about a conversation, unless it is a room that was deleted meanwhile.
+    pub(super) fn change_existing(&mut self, conversation: u64, deltas: Vec<Delta>) {
+        let found = self.model.conversations.get(&conversation);
+        if found.is_some_and(|found| found.room.as_ref().is_none_or(|room| !room.is_deleted())) {
             self.change_all(deltas);
         }
     }
 
     /// Applies a reply to `history` with the upper bound `before`, or 0 for none.
     pub(super) fn add_page(&mut self, conversation: u64, before: u64, messages: &reply::Messages<'_>) {
-        // A room's `last_number` may have risen since the page was read. Only replies for rooms have a cursor.
-        if messages.cursor != 0 {
-            return self.change_room(conversation, of_history(conversation, before, 0, messages));
-        }
-        let newest = self.model.conversations.get(&conversation).map_or(0, |found| found.last_number);
-        self.change_all(of_history(conversation, before, newest, messages));
+        // A room's `last_number` may have risen since the page was read.
+        let direct = self.model.conversations.get(&conversation).filter(|found| found.room.is_none());
+        let deltas = of_history(conversation, before, direct.map_or(0, |found| found.last_number), messages);
+        // A page without a cursor is never that of a room.
+        if messages.cursor == 0 { self.change_all(deltas) } else { self.change_existing(conversation, deltas) }
     }
 
     pub(super) fn change_all(&mut self, deltas: Vec<Delta>) {
@@ -300,7 +312,8 @@ impl Local {
         let Some(found) = self.model.conversations.get(&conversation).filter(|_| !is_replaced) else {
             return Vec::new();
         };
-        let current = |message: Message| match touched.messages.contains(&(conversation, message.number)) {
+        let changed: BTreeSet<_> = touched.messages(&self.model).collect();
+        let current = |message: Message| match changed.contains(&(conversation, message.number)) {
             true => found.messages.get(&message.number).cloned().unwrap_or_else(|| message.tombstone()),
             false => message,
         };

@@ -12,7 +12,7 @@
 //!
 //! This file and [`requests`] dispatch each input to the components, which have their own state and do not depend on
 //! the engine: [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`]
-//! (idempotent writes), [`RoomFetcher`], [`InvitationLookup`] and [`Addresses`]. All of them change the model and
+//! (idempotent writes), [`Fetcher`], [`InvitationLookup`] and [`Addresses`]. All of them change the model and
 //! answer commands through [`Local`].
 
 mod addresses;
@@ -44,7 +44,7 @@ pub use self::local::Now;
 use self::login::{Login, LoginKind};
 use self::outbox::Outbox;
 use self::pending::{NO_ADMIN, PendingRequests, Purpose};
-use self::rooms::RoomFetcher;
+use self::rooms::Fetcher;
 use self::sync::SyncState;
 use self::wire::WITHOUT_LOGIN;
 pub(crate) use self::wire::Wire;
@@ -68,7 +68,7 @@ pub struct Engine {
     requests: PendingRequests,
     sync: SyncState,
     outbox: Outbox,
-    rooms: RoomFetcher,
+    rooms: Fetcher,
     lookup: InvitationLookup,
     /// Whether the node closed the connection because it is shutting down.
     is_node_stopping: bool,
@@ -119,7 +119,7 @@ impl Engine {
             requests: PendingRequests::default(),
             sync: SyncState::default(),
             outbox,
-            rooms: RoomFetcher::default(),
+            rooms: Fetcher::default(),
             lookup: InvitationLookup::default(),
         };
         if !engine.wants_connection() {
@@ -272,7 +272,7 @@ impl Engine {
             self.sync();
         }
         self.requests.pump(&mut self.wire, &mut self.local);
-        self.fetch_for_rooms();
+        self.fetch_missing();
         if !self.wire.is_ready() || !self.may_write() {
             return;
         }
@@ -281,6 +281,9 @@ impl Engine {
         }
         if self.local.model.link.lacks_admin {
             self.outbox.refuse_admin_writes(&mut self.local);
+        }
+        if self.local.model.link.lacks_revisions {
+            self.outbox.refuse_revisions(&mut self.local);
         }
         // A password change revokes this device, after which the outcome of its in-flight writes is unknowable.
         if !self.requests.is_changing_password() && !self.login.is_wanted() {
@@ -373,7 +376,7 @@ impl Engine {
         self.local.record_error(why, true);
         self.outbox.writes.handle_lost();
         self.sync.lost();
-        self.rooms = RoomFetcher::default();
+        self.rooms = Fetcher::default();
         self.lookup.deadline = None;
         self.login.lost();
         for (ticket, command) in commands.into_iter().rev() {
@@ -531,8 +534,11 @@ impl Engine {
         let (node, address) = (welcome.node.to_owned(), address.unwrap_or_default().to_owned());
         self.learn_pin(welcome.pin);
         let (lacks_rooms, lacks_admin) = (!welcome.rooms, !welcome.admin);
-        if lacks_rooms && rooms::are_needed(&self.local.model) && self.addresses.skip_node_without_rooms() {
-            return self.wire.hang_up(rooms::NO_ROOMS);
+        let model = &self.local.model;
+        let is_too_old = (lacks_rooms && rooms::are_needed(model))
+            || (!welcome.revisions && model.outbox.values().any(|outgoing| outgoing.write.needs_revisions()));
+        if is_too_old && self.addresses.skip_old_node() {
+            return self.wire.hang_up(if lacks_rooms { rooms::NO_ROOMS } else { pending::NO_REVISIONS });
         }
         self.addresses.candidates.succeeded(self.local.now());
         self.local.change(Delta::Link(Link {
@@ -540,6 +546,7 @@ impl Engine {
             address,
             lacks_rooms,
             lacks_admin,
+            lacks_revisions: !welcome.revisions,
             origin: welcome.url.parse().ok(),
             ..self.local.model.link.clone()
         }));

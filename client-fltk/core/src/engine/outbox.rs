@@ -139,6 +139,11 @@ impl Outbox {
         self.refuse_unsupported(local, Write::needs_admin_support, NO_ADMIN);
     }
 
+    /// Refuses replies, mentions, edits and reactions, for the same reasons.
+    pub(super) fn refuse_revisions(&mut self, local: &mut Local) {
+        self.refuse_unsupported(local, Write::needs_revisions, super::pending::NO_REVISIONS);
+    }
+
     fn refuse_unsupported(&mut self, local: &mut Local, is_unsupported: fn(&Write) -> bool, text: &str) {
         let void = history_dependent(&local.model).filter(|outgoing| is_unsupported(&outgoing.write));
         let void = void.map(|outgoing| (outgoing.key, outgoing.seq)).collect();
@@ -480,9 +485,8 @@ impl Outbox {
     /// sequence number is consumed. `seq` is that number, or 0 if there is none.
     fn refused(&mut self, local: &mut Local, key: u64, seq: u64, refusal: Refusal) {
         let is_send = local.model.outbox.get(&key).is_some_and(|outgoing| outgoing.write.is_send());
-        if is_send || seq != 0 {
-            local.change(Delta::WriteState { key, seq, state: WriteState::Refused(refusal.clone()) });
-        } else {
+        local.change(Delta::WriteState { key, seq, state: WriteState::Refused(refusal.clone()) });
+        if !is_send && seq == 0 {
             local.change(Delta::Dropped { key });
         }
         self.answer_write(local, key, Err(Failure::Refused(refusal)));
@@ -539,6 +543,7 @@ pub(super) fn history_dependent(model: &Model) -> impl Iterator<Item = &Outgoing
         matches!(outgoing.state, WriteState::Queued | WriteState::Sent)
             && match &outgoing.write {
                 Write::Request { request, .. } => request.depends_on_history(),
+                write if write.needs_revisions() => true,
                 Write::Send { to: Target::Conversation(id), .. } => model.room(*id).is_some(),
                 Write::Send { .. } => false,
             }
@@ -554,14 +559,14 @@ fn is_message(model: &Model, key: u64) -> bool {
 /// later does not get the message.
 fn addressed(model: &Model, write: Write) -> Write {
     match write {
-        Write::Send { to: Target::Username(username), text } => {
+        Write::Send { to: Target::Username(username), text, references } => {
             let own = model.account.as_ref().filter(|own| own.username == username).map(|own| own.user);
             let user = own.or_else(|| model.person_named(&username).map(|person| person.user));
             let to = match user {
                 Some(user) => Target::Account { user, username },
                 None => Target::Username(username),
             };
-            Write::Send { to, text }
+            Write::Send { to, text, references }
         }
         other => other,
     }
@@ -593,7 +598,7 @@ mod tests {
         local.change(Delta::Account(Account { user: 7, ..Account::default() }));
         let mut outbox = Outbox::restored(&mut local);
         outbox.logged_in(&mut local, &Session { user: 7, device: 70, ..Session::default() }, true);
-        let write = Write::Send { to: Target::Conversation(1), text: "hello".into() };
+        let write = Write::send(Target::Conversation(1), "hello".into());
         outbox.queue(&mut local, Ticket(1), write);
         (local, outbox)
     }
@@ -601,7 +606,7 @@ mod tests {
     /// Sends two messages, and refuses the first for lack of disk space.
     fn refused_for_a_full_disk() -> (Local, Outbox) {
         let (mut local, mut outbox) = queued();
-        outbox.queue(&mut local, Ticket(2), Write::Send { to: Target::Conversation(1), text: "later".into() });
+        outbox.queue(&mut local, Ticket(2), Write::send(Target::Conversation(1), "later".into()));
         outbox.number(&mut local);
         answer(&mut local, &mut outbox, &disk_full());
         (local, outbox)

@@ -11,13 +11,19 @@ use super::local::Local;
 use super::rooms::{Fetch, NO_ROOMS};
 use super::wire::Wire;
 use crate::admin::{Page, Query};
-use crate::command::{Answer, Command, Failure, ListedDevice, ListedMember, ListedRoom, Password, Ticket};
+use crate::command::{
+    Answer, Command, Failure, ListedDevice, ListedMember, ListedRoom, MessageSearch, Password, Ticket,
+};
 use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
 use crate::model::delta::{of_history, of_history_after, of_next, role_of};
 use crate::model::{Delta, LinkState, Message, Person, Receipts, Role, Summary, Target, Write};
 
 /// Error for requests that a node without `welcome.admin` does not know.
 pub(super) const NO_ADMIN: &str = "this server runs a release without administration: ask its operator to upgrade it";
+
+/// Error for the requests from `edit` on, if the node does not know them.
+pub(super) const NO_REVISIONS: &str =
+    "this server runs a release without replies, edits, reactions and search: ask its operator to upgrade it";
 
 /// Requests and commands that the node has not answered.
 #[derive(Debug, Default)]
@@ -154,6 +160,10 @@ impl PendingRequests {
                     local.reject(ticket, NO_ROOMS);
                     continue;
                 }
+                Command::Search(_) | Command::Locate { .. } if model.link.lacks_revisions => {
+                    local.reject(ticket, NO_REVISIONS);
+                    continue;
+                }
                 Command::Query(_) if model.link.lacks_admin => {
                     local.reject(ticket, NO_ADMIN);
                     continue;
@@ -162,8 +172,13 @@ impl PendingRequests {
                     let newest = model.conversations.get(&conversation).map_or(0, |found| found.last_number);
                     // On the wire, `after: 0` means no bound, so the first message is fetched by itself.
                     let before = if after == 0 { 2 } else { 0 };
-                    let request =
-                        Request::History(request::History { conversation, after, before, limit: 0, offset: 0 });
+                    let request = Request::History(request::History {
+                        conversation,
+                        after,
+                        before,
+                        limit: 0,
+                        ..Default::default()
+                    });
                     (request, Purpose::After { ticket, conversation, after, newest })
                 }
                 &Command::Next { conversation } => {
@@ -198,7 +213,7 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
     Some(match command {
         Command::LogOut => Request::Logout(request::Nothing {}),
         &Command::History { conversation, before, limit } => {
-            Request::History(request::History { conversation, after: 0, before, limit, offset: 0 })
+            Request::History(request::History { conversation, after: 0, before, limit, ..Default::default() })
         }
         &Command::Users { ref pattern, skip, limit } => Request::Users(request::Users { pattern, skip, limit }),
         &Command::Rooms { ref pattern, skip, limit } => {
@@ -207,7 +222,14 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
         Command::Query(query) => query.request(),
         &Command::Members { conversation, ref filter, after, limit } => {
             let (pattern, role, read) = (&*filter.pattern, filter.role.map_or(0, Role::number), filter.read);
-            Request::Members(request::Members { conversation, after, limit, pattern, role, read })
+            let (number, emoji) = filter.reaction.as_ref().map_or((0, ""), |(number, emoji)| (*number, emoji));
+            Request::Members(request::Members { conversation, after, limit, pattern, role, read, number, emoji })
+        }
+        &Command::Locate { conversation, time_ms } => {
+            Request::History(request::History { conversation, time_ms: time_ms.max(1), limit: 1, ..Default::default() })
+        }
+        &Command::Search(MessageSearch { ref pattern, conversation, sender, since_ms, until_ms, before }) => {
+            Request::Search(request::Search { pattern, conversation, sender, since_ms, until_ms, before, limit: 0 })
         }
         Command::People(users) => {
             Request::People(request::People { users: users.iter().copied().take(PEOPLE_PER_REPLY_MAX).collect() })
@@ -235,6 +257,12 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         (&Command::History { conversation, before, .. }, Some(Reply::Messages(messages))) => {
             local.add_page(conversation, before, messages);
             page(conversation, messages)
+        }
+        (&Command::Locate { conversation, .. }, Some(Reply::Messages(messages))) => page(conversation, messages),
+        (_, Some(Reply::Found(found))) => {
+            let hits: Vec<(u64, Message)> = found.messages.iter().map(|hit| (hit.conversation, hit.into())).collect();
+            local.want_people(hits.iter().map(|(_, message)| message.sender));
+            Answer::Found { hits, before: found.before, indexing: found.indexing, stale: found.stale }
         }
         (_, Some(Reply::Opened(opened))) => {
             local.change(Delta::Opened(Summary::from(opened)));
@@ -293,7 +321,7 @@ pub(super) fn after_of(
         0 => (of_history(conversation, 2, 0, messages), 1),
         _ => of_history_after(conversation, after, newest, messages),
     };
-    local.change_room(conversation, deltas);
+    local.change_existing(conversation, deltas);
     Answer::After { messages: messages.messages.iter().map(Message::from).collect(), upto }
 }
 
@@ -314,6 +342,7 @@ pub(super) fn has_long_field(command: &Command) -> bool {
         Command::Users { pattern, .. }
         | Command::Rooms { pattern, .. }
         | Command::Query(Query::Accounts { pattern, .. } | Query::Rooms { pattern, .. }) => [pattern, ""],
+        Command::Search(search) => [&search.pattern, ""],
         Command::Members { filter, .. } => [&filter.pattern, ""],
         _ => return false,
     };

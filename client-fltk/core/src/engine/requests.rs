@@ -22,7 +22,7 @@ impl Engine {
             return self.local.reject(ticket, format!("input too long: at most {FIELD_BYTES_MAX} bytes"));
         }
         match command {
-            Command::Send { to, text } => return self.outbox.queue(&mut self.local, ticket, Write::Send { to, text }),
+            Command::Send { to, text } => return self.outbox.queue(&mut self.local, ticket, Write::send(to, text)),
             Command::Write(write) => return self.outbox.queue(&mut self.local, ticket, write),
             Command::Discard { key } => return self.outbox.discard(&mut self.local, ticket, key),
             Command::RemoveRoom { conversation } => {
@@ -44,6 +44,7 @@ impl Engine {
             }
             Command::Next { conversation }
             | Command::After { conversation, .. }
+            | Command::Locate { conversation, .. }
             | Command::Members { conversation, .. }
                 if is_orphaned(conversation) =>
             {
@@ -234,15 +235,16 @@ impl Engine {
         for (conversation, number) in sync::missed(&self.local.model) {
             let purpose = Purpose::Echo { conversation, number };
             if !self.requests.is_open(&purpose) {
-                let wanted = request::History { conversation, after: 0, before: number + 1, limit: 1, offset: 0 };
+                let wanted =
+                    request::History { conversation, after: 0, before: number + 1, limit: 1, ..Default::default() };
                 // If there is no capacity, the next update or sync retries.
                 self.ask(&Request::History(wanted), purpose);
             }
         }
     }
 
-    /// Sends the background requests for rooms. They refer to ids and numbers, so they wait for a confirmed `sync`.
-    pub(super) fn fetch_for_rooms(&mut self) {
+    /// Sends the background requests. They refer to ids and numbers, so they wait for a confirmed `sync`.
+    pub(super) fn fetch_missing(&mut self) {
         let link = &self.local.model.link;
         if !self.sync.is_confirmed || self.sync.is_open || link.stale || link.lacks_rooms {
             return;

@@ -1,4 +1,4 @@
-//! Background requests for rooms: deletions, summaries, unread messages, cut texts and names.
+//! Background requests: revisions, and for rooms also summaries, unread messages, cut texts and names.
 //!
 //! What is missing follows from the model, so nothing here has to survive a reconnect or a restart.
 
@@ -11,8 +11,8 @@ use wire::v2::{Reply, Request, reply, request};
 use super::local::Local;
 use crate::model::delta::of_revisions;
 use crate::model::{
-    Conversation, Delta, Message, MessageSource, Model, Outgoing, Person, Role, Room, RoomChange, Summary, Target,
-    Write, WriteState,
+    Conversation, Delta, Message, MessageSource, Model, Outgoing, Person, Revision, Role, Room, RoomChange, Summary,
+    Target, Write, WriteState,
 };
 
 /// Error for requests that the connected node does not know.
@@ -64,7 +64,7 @@ impl Fetch {
                 Request::Conversations(request::Page { conversation, ..Default::default() })
             }
             Self::Page { conversation, before, limit } => {
-                Request::History(request::History { conversation, after: 0, before, limit, offset: 0 })
+                Request::History(request::History { conversation, after: 0, before, limit, ..Default::default() })
             }
             Self::People(ref users) => Request::People(request::People { users: users.clone() }),
         }
@@ -82,20 +82,20 @@ impl Fetch {
 
 /// Paces the background requests of one connection.
 #[derive(Debug, Default)]
-pub(super) struct RoomFetcher {
+pub(super) struct Fetcher {
     in_flight: Vec<Slot>,
     /// Time until which a slot is not used.
     paused: BTreeMap<Slot, Millis>,
 }
 
-impl RoomFetcher {
+impl Fetcher {
     /// Requests to send now, those for the conversation in `view` first.
     pub(super) fn due(&self, local: &Local, view: Option<u64>) -> Vec<Fetch> {
         let is_free = |slot| !self.in_flight.contains(&slot) && !self.paused.contains_key(&slot);
         let conversations = &local.model.conversations;
         let others = conversations.values().filter(|found| Some(found.id) != view);
         let rooms = view.and_then(|id| conversations.get(&id)).into_iter().chain(others);
-        let wanted = names(local).into_iter().chain(rooms.flat_map(|room| wanted(room, local.model.me(), view)));
+        let wanted = names(local).into_iter().chain(rooms.flat_map(|room| wanted(room, &local.model, view)));
         wanted.filter(|fetch| is_free(fetch.slot())).take(FETCHES_MAX.saturating_sub(self.in_flight.len())).collect()
     }
 
@@ -114,7 +114,7 @@ impl RoomFetcher {
         let mut pause_ms = REFETCH_MS;
         match (fetch, reply) {
             (&Fetch::Revisions { conversation, after }, Some(Reply::Revisions(revisions))) => {
-                local.change_room(conversation, of_revisions(conversation, after, revisions));
+                local.change_existing(conversation, of_revisions(conversation, after, revisions));
             }
             (&Fetch::Summary { conversation, .. }, Some(Reply::Conversations(list))) => {
                 if let Some(summary) = list.conversations.iter().find(|summary| summary.conversation == conversation)
@@ -142,7 +142,7 @@ impl RoomFetcher {
         }
     }
 
-    /// Time at which [`RoomFetcher::handle_timeout`] is due.
+    /// Time at which [`Fetcher::handle_timeout`] is due.
     pub(super) fn poll_timeout(&self) -> Option<Millis> {
         self.paused.values().copied().min()
     }
@@ -157,7 +157,7 @@ fn is_wanted(local: &Local, fetch: &Fetch, view: Option<u64>) -> bool {
     let (Slot::Revisions(id) | Slot::Summary(id) | Slot::Page(id)) = fetch.slot() else {
         return names(local).as_ref() == Some(fetch);
     };
-    local.model.conversations.get(&id).is_some_and(|room| wanted(room, local.model.me(), view).contains(fetch))
+    local.model.conversations.get(&id).is_some_and(|room| wanted(room, &local.model, view).contains(fetch))
 }
 
 fn names(local: &Local) -> Option<Fetch> {
@@ -165,13 +165,17 @@ fn names(local: &Local) -> Option<Fetch> {
     (!users.is_empty()).then_some(Fetch::People(users))
 }
 
-/// Requests for what a conversation lacks, if it is one of the user's rooms.
-fn wanted(found: &Conversation, me: u64, view: Option<u64>) -> Vec<Fetch> {
-    let Some(room) = found.room.as_ref().filter(|room| room.role.is_member()) else { return Vec::new() };
-    let conversation = found.id;
-    let revisions = room.lacks_revisions().then_some(Fetch::Revisions { conversation, after: room.known });
-    let summary =
-        room.outdated.then(|| Fetch::Summary { conversation, revised: room.revised, read: found.read_by(me) });
+/// Requests for what a conversation lacks.
+fn wanted(found: &Conversation, model: &Model, view: Option<u64>) -> Vec<Fetch> {
+    let (conversation, me, after) = (found.id, model.me(), found.revisions.known);
+    let revisions =
+        (found.lacks_revisions() && model.can_pull(found)).then_some(Fetch::Revisions { conversation, after });
+    let Some(room) = found.room.as_ref().filter(|room| room.role.is_member()) else { return Vec::from_iter(revisions) };
+    let summary = room.outdated.then(|| Fetch::Summary {
+        conversation,
+        revised: found.revisions.latest,
+        read: found.read_by(me),
+    });
     let page = unread_gap(found, me).or_else(|| view.filter(|&id| id == conversation).and_then(|_| cut_text(found)));
     let page = page.map(|(first, last)| Fetch::Page {
         conversation,
@@ -216,7 +220,7 @@ pub(super) fn add_listed(local: &mut Local, list: &reply::Conversations<'_>) {
 pub(super) fn release_stored_messages(local: &mut Local) {
     let (model, mut deltas) = (&local.model, Vec::new());
     for outgoing in model.outbox.values() {
-        let (&WriteState::Stored { conversation, number }, Write::Send { to: Target::Conversation(_), text }) =
+        let (&WriteState::Stored { conversation, number }, Write::Send { to: Target::Conversation(_), text, .. }) =
             (&outgoing.state, &outgoing.write)
         else {
             continue;
@@ -233,7 +237,7 @@ pub(super) fn release_stored_messages(local: &mut Local) {
                 let message = Message { number, sender, time_ms, text, ..Message::default() };
                 deltas.push(Delta::Message { conversation, message, source: MessageSource::Outbox });
                 // Any revision may concern it, which matters if the user joins again.
-                deltas.push(Delta::Room { conversation, change: RoomChange::ReadAt(0) });
+                deltas.push(Delta::Revised { conversation, revision: Revision::ReadAt(0) });
             }
             None if model.synced => {}
             Some(_) | None => continue,

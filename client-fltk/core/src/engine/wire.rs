@@ -184,7 +184,7 @@ impl Wire {
     pub(crate) fn pump(&mut self, now: Millis) {
         while let Some(mut frame) = self.client.poll_transmit(now) {
             if let Some(Request::Hello(hello)) = &mut frame.request {
-                (hello.rooms, hello.admin) = (true, true);
+                (hello.rooms, hello.admin, hello.revisions) = (true, true, true);
             }
             self.encode(&frame);
         }

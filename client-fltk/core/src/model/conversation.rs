@@ -7,12 +7,12 @@
 //! `unheld` is the number of additional unread messages in the node's last summary, and decreases as they arrive.
 //! [`super::room`] has the differences for rooms.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wire::limits::ROOM_UNREAD_MAX;
 
-use super::{Message, MessageSource, Receipts, Room, Spans, Summary};
+use super::{Message, MessageSource, Receipts, Revisions, Room, Spans, Summary};
 use crate::limits::{MEMORY_MESSAGES_MAX, TAIL_MESSAGES};
 
 /// Delivery status of a sent message. Messages in rooms do not get beyond `Stored`.
@@ -60,6 +60,12 @@ pub struct Conversation {
     pub announced: u64,
     /// Settings and role, if the conversation is a room.
     pub room: Option<Room>,
+    /// How current the cached messages are.
+    #[serde(default = "Revisions::skipped")]
+    pub revisions: Revisions,
+    /// Numbers of messages that mention the user, cached or not. It has the unread ones, and perhaps some others.
+    #[serde(default)]
+    pub mentions: BTreeSet<u64>,
 }
 
 impl Conversation {
@@ -170,18 +176,16 @@ impl Conversation {
         if new && unread && number <= self.announced {
             self.unheld = self.unheld.saturating_sub(1);
         }
-        // A deletion that came first is not undone by an older answer, and a whole text is not replaced by a part.
-        let is_better = |held: &Message| held.deleted || (message.is_cut() && !held.is_cut());
-        if !self.messages.get(&number).is_some_and(is_better) {
+        if source == MessageSource::Stream {
+            self.revisions.read_at(id.max(message.details().changed));
+        }
+        if !self.has_better(&message) {
             self.messages.insert(number, message);
         }
         self.last_number = self.last_number.max(number);
-        match (source, &mut self.room) {
+        match (source, &self.room) {
             // In a room, a skipped number is a gap and not a deletion.
-            (MessageSource::Stream, Some(room)) => {
-                room.read_at(id);
-                self.spans.add(number, number);
-            }
+            (MessageSource::Stream, Some(_)) => self.spans.add(number, number),
             (MessageSource::Stream, None) => {
                 let before = if (1..number).contains(&self.announced) { self.announced } else { number - 1 };
                 self.announced = self.announced.max(number);
@@ -218,6 +222,7 @@ impl Conversation {
 
     /// Removes the text of a deleted message from memory.
     pub(super) fn erase(&mut self, number: u64) {
+        self.mentions.remove(&number);
         if let Some(message) = self.messages.get_mut(&number) {
             *message = message.tombstone();
         }
@@ -249,6 +254,7 @@ impl Conversation {
         self.clear(summary.cleared);
         self.last_number = self.last_number.max(summary.last_number);
         self.announced = self.announced.max(summary.last_number);
+        self.summarize_revisions(summary);
         self.backlog = summary.backlog;
         self.preview.clone_from(&summary.newest);
         self.unheld = summary.unread.saturating_sub(self.held_unread(self.read_by(me), me));

@@ -3,11 +3,13 @@
 use serde::{Deserialize, Serialize};
 use wire::limits::TYPING_TTL_MS;
 use wire::v2::Event;
+use wire::v2::event::{Edited, Reacted};
 use wire::v2::room::Role;
 use wire::v2::{item, reply};
 
 use super::{
-    Account, Link, Message, Node, Outgoing, Person, Receipts, Record, RoomChange, RoomSettings, Text, WriteState,
+    Account, Link, Message, Node, Outgoing, Person, Receipts, Record, Revision, RoomChange, RoomSettings, Text,
+    WriteState,
 };
 
 /// How a message reached this device.
@@ -48,8 +50,10 @@ pub struct Summary {
     pub room: Option<RoomSettings>,
     /// The user's role; `None` in a direct conversation.
     pub role: Option<Role>,
-    /// Change number of the room's latest revision.
+    /// Change number of the latest revision.
     pub revised: u64,
+    /// Numbers of the first unread messages that mention the user.
+    pub mentions: Vec<u64>,
     /// True if the room was deleted.
     pub gone: bool,
 }
@@ -71,6 +75,7 @@ impl From<&item::Conversation<'_>> for Summary {
             room: summary.room.as_ref().map(RoomSettings::from),
             role: (summary.role != 0).then(|| role_of(summary.role)),
             revised: summary.revised,
+            mentions: summary.mentions.clone(),
             gone: summary.room.is_some_and(|room| room.gone),
         }
     }
@@ -153,6 +158,13 @@ pub enum Delta {
         conversation: u64,
         /// What has changed.
         change: RoomChange,
+    },
+    /// Edits a message, changes its reactions, or records how current the cached messages are.
+    Revised {
+        /// Id of the conversation.
+        conversation: u64,
+        /// What has happened.
+        revision: Revision,
     },
     /// Removes a room that the user is no longer in from this device, with its draft.
     RoomRemoved {
@@ -261,6 +273,10 @@ pub fn of_changes(changes: &reply::Changes<'_>) -> Vec<Delta> {
     deltas.extend(changes.deleted.iter().map(Delta::deleted));
     deltas.extend(changes.marks.iter().map(Delta::receipts));
     deltas.extend(others.into_iter().map(Delta::Conversation));
+    // An earlier reply may still bring a message back that is deleted here.
+    let deleted = changes.deleted.iter().map(|deleted| (deleted.conversation, deleted.id));
+    let revised = deleted.chain(changes.revisions.iter().map(|revised| (revised.conversation, revised.id)));
+    deltas.extend(revised.map(|(conversation, id)| Delta::Revised { conversation, revision: Revision::Missed(id) }));
     deltas.extend(changes.records.iter().map(|record| Delta::Record(record.into())));
     deltas.push(Delta::Cursor { cursor: changes.cursor, synced: !changes.more });
     deltas
@@ -273,8 +289,28 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
     match event {
         Event::Message(message) => vec![Delta::streamed(message), cursor(message.id)],
         Event::Deleted(deleted) => {
-            let revised = Delta::Room { conversation: deleted.conversation, change: RoomChange::Revised(deleted.id) };
+            let revised =
+                Delta::Revised { conversation: deleted.conversation, revision: Revision::Deleted(deleted.id) };
             vec![Delta::deleted(deleted), revised, cursor(deleted.id)]
+        }
+        &Event::Edited(Edited {
+            id,
+            conversation,
+            number,
+            sender,
+            text,
+            length,
+            ref mentions,
+            ref users,
+            edited_ms,
+        }) => {
+            let (text, mentions, added) = (text.into(), mentions.clone(), users.clone());
+            let revision = Revision::Edited { id, number, sender, text, length, mentions, added, edited_ms };
+            vec![Delta::Revised { conversation, revision }, cursor(id)]
+        }
+        &Event::Reacted(Reacted { id, conversation, number, user, emoji, on, count }) => {
+            let revision = Revision::Reacted { id, number, user, emoji: emoji.to_owned(), on, count };
+            vec![Delta::Revised { conversation, revision }, cursor(id)]
         }
         Event::Room(changed) if changed.room.gone => {
             let (conversation, role) = (changed.conversation, Some(Role::Out));
@@ -342,16 +378,17 @@ pub fn of_history_after(
 
 /// Converts a reply to `revisions` into changes. `after` is the change number in the request.
 #[must_use]
-pub fn of_revisions(conversation: u64, after: u64, revisions: &reply::Revisions) -> Vec<Delta> {
+pub fn of_revisions(conversation: u64, after: u64, revisions: &reply::Revisions<'_>) -> Vec<Delta> {
     let deleted = revisions.deleted.iter().map(|deleted| Delta::Deleted { conversation, number: deleted.number });
-    let change = RoomChange::Pulled { after, cursor: revisions.cursor };
-    deleted.chain([Delta::Room { conversation, change }]).collect()
+    let current = revisions.messages.iter().map(|message| Revision::Current(message.into()));
+    let ends = [Revision::Pulled { after, cursor: revisions.cursor }];
+    deleted.chain(current.chain(ends).map(|revision| Delta::Revised { conversation, revision })).collect()
 }
 
 fn of_messages(conversation: u64, messages: &reply::Messages<'_>, source: MessageSource) -> Vec<Delta> {
     let list = messages.messages.iter().map(|message| Delta::Message { conversation, message: message.into(), source });
-    // Only the replies for rooms have a cursor.
+    // A node without revisions gives only the pages of rooms a cursor.
     let has_cursor = messages.cursor != 0 && !messages.messages.is_empty();
-    list.chain(has_cursor.then_some(Delta::Room { conversation, change: RoomChange::ReadAt(messages.cursor) }))
+    list.chain(has_cursor.then_some(Delta::Revised { conversation, revision: Revision::ReadAt(messages.cursor) }))
         .collect()
 }

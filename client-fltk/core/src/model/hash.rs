@@ -3,7 +3,7 @@
 use sha2::{Digest, Sha256};
 use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
 
-use super::{Model, Notice, RoomSettings, is_orphaned};
+use super::{Details, Model, Notice, RoomSettings, is_orphaned};
 use crate::limits::TAIL_MESSAGES;
 
 /// Bytes of a text in a room that every device has. A push ends at a character boundary, up to 3 bytes before its limit.
@@ -69,6 +69,15 @@ impl Model {
                 hash.number(message.id);
                 hash.number(message.sender);
                 hash.number(message.time_ms);
+                let Details { references, changed, edited_ms, reactions } = message.details();
+                let counts = [references.mentions.len(), reactions.len()].map(|count| count as u64);
+                let numbers = [references.reply_to, *changed, *edited_ms].into_iter().chain(counts);
+                numbers.chain(references.mentions.iter().copied()).for_each(|number| hash.number(number));
+                for reaction in reactions {
+                    hash.text(&reaction.emoji);
+                    hash.number(reaction.count);
+                    hash.number(reaction.own.into());
+                }
                 if conversation.room.is_some() {
                     let Notice { act, by, user, count } = message.notice.unwrap_or_default();
                     let length = message.length.max(message.text.len() as u64);

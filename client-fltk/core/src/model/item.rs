@@ -4,6 +4,7 @@ use std::fmt;
 use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
+use wire::limits::REACTIONS_MAX;
 use wire::v2::{item, reply, room};
 
 /// User-written text. Debug output shows only its length, to keep it out of logs and test reports.
@@ -163,9 +164,67 @@ pub struct Message {
     pub notice: Option<Notice>,
     /// Bytes of the whole text if `text` is only its beginning, and otherwise 0.
     pub length: u64,
+    /// Reply, mentions, edit and reactions, which most messages do not have. [`Message::details`] reads them.
+    #[serde(default)]
+    pub details: Option<Box<Details>>,
+}
+
+/// What a message refers to beside its text.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct References {
+    /// Number of the message that it replies to; 0 for none.
+    pub reply_to: u64,
+    /// Ids of the users whom it mentions, and [`item::MENTION_ALL`].
+    pub mentions: Vec<u64>,
+}
+
+/// Whether mentions include `user`, by id or with everybody.
+#[must_use]
+pub fn includes(mentions: &[u64], user: u64) -> bool {
+    mentions.contains(&user) || mentions.contains(&item::MENTION_ALL)
+}
+
+/// See [`Message::details`].
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct Details {
+    /// Reply and mentions.
+    pub references: References,
+    /// Change number of the latest edit or reaction; 0 if there was none.
+    pub changed: u64,
+    /// Time of the latest edit, in Unix milliseconds; 0 if there was none.
+    pub edited_ms: u64,
+    /// Reactions, in the order in which each emoji was first used.
+    pub reactions: Vec<Reaction>,
+}
+
+impl Details {
+    /// The details as a [`Message`] holds them.
+    #[must_use]
+    pub fn boxed(self) -> Option<Box<Self>> {
+        (self != Self::default()).then(|| Box::new(self))
+    }
+}
+
+/// The reactions to a message that have the same emoji.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Reaction {
+    /// The emoji.
+    pub emoji: String,
+    /// Number of users who have reacted with it, at least 1.
+    pub count: u64,
+    /// Whether the user is one of them.
+    pub own: bool,
 }
 
 impl Message {
+    /// Reply, mentions, edit and reactions, as the cluster has reported them.
+    #[must_use]
+    pub fn details(&self) -> &Details {
+        const REFERENCES: References = References { reply_to: 0, mentions: Vec::new() };
+        static NONE: Details = Details { references: REFERENCES, changed: 0, edited_ms: 0, reactions: Vec::new() };
+        self.details.as_deref().unwrap_or(&NONE)
+    }
+
     /// Whether the rest of the text has yet to be fetched.
     #[must_use]
     pub fn is_cut(&self) -> bool {
@@ -173,14 +232,15 @@ impl Message {
     }
 
     /// Ids of the users whose names are shown with this message.
-    pub fn users(&self) -> impl Iterator<Item = u64> + use<> {
+    pub fn users(&self) -> impl Iterator<Item = u64> {
         let (by, user) = self.notice.map_or((0, 0), |notice| (notice.by, notice.user));
-        [self.sender, by, user].into_iter().filter(|&user| user != 0)
+        let mentions = self.details().references.mentions.iter().copied();
+        [self.sender, by, user].into_iter().chain(mentions).filter(|&user| user != 0)
     }
 
     /// What is left of the message once it is deleted.
     pub(crate) fn tombstone(&self) -> Self {
-        Self { text: Text::default(), deleted: true, notice: None, length: 0, ..*self }
+        Self { text: Text::default(), deleted: true, notice: None, length: 0, details: None, ..*self }
     }
 
     /// Whether this is something that a person wrote, and so neither a tombstone nor a notice.
@@ -191,6 +251,14 @@ impl Message {
 
 impl From<&item::Message<'_>> for Message {
     fn from(message: &item::Message<'_>) -> Self {
+        let reaction =
+            |one: &item::Reaction<'_>| Reaction { emoji: one.emoji.to_owned(), count: one.count, own: one.own };
+        let details = Details {
+            references: References { reply_to: message.reply_to, mentions: message.mentions.clone() },
+            changed: message.changed,
+            edited_ms: message.edited_ms,
+            reactions: message.reactions.iter().take(REACTIONS_MAX).map(reaction).collect(),
+        };
         Self {
             number: message.number,
             id: message.id,
@@ -202,6 +270,7 @@ impl From<&item::Message<'_>> for Message {
             seq: message.seq,
             notice: message.notice.map(|room::Notice { act, by, user, count }| Notice { act, by, user, count }),
             length: message.length,
+            details: details.boxed(),
         }
     }
 }

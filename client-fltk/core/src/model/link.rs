@@ -65,6 +65,8 @@ pub struct Link {
     pub lacks_rooms: bool,
     /// True if that node runs a release without administration.
     pub lacks_admin: bool,
+    /// True if that node runs a release without replies, mentions, edits, reactions and search.
+    pub lacks_revisions: bool,
     /// Pin of the cluster, for links that are passed on; `None` until a node has answered.
     pub pin: Option<Pin>,
     /// Where the cluster serves its page, for the same links. `None` for a node of an older release.

@@ -9,6 +9,7 @@
 //! * [`item`]: people, messages, receipts and records.
 //! * [`conversation`]: state of one conversation, with its [`spans`].
 //! * [`room`]: what rooms add to that, and `notice` for the wording of their notices.
+//! * [`revisions`]: edits, reactions and mentions.
 //! * [`orphaned`]: orphaned conversations, which the servers have lost.
 //! * [`outgoing`]: outbox entries, this device's pending writes.
 //! * [`records`]: small synced tables, with the pending writes to them. `admin` reads the blocks from them.
@@ -34,6 +35,7 @@ mod notice;
 pub mod orphaned;
 pub mod outgoing;
 pub mod records;
+pub mod revisions;
 pub mod room;
 pub mod spans;
 #[cfg(test)]
@@ -44,11 +46,14 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use admin::{BLOCKED_MESSAGE, reset_warning};
 pub use conversation::{Conversation, Delivery};
 pub use delta::{Delta, MessageSource, Summary};
-pub use item::{Account, Message, Node, Notice, Person, Receipts, Record, Text};
+pub use item::{
+    Account, Details, Message, Node, Notice, Person, Reaction, Receipts, Record, References, Text, includes,
+};
 pub use link::{Link, LinkState, Outage};
 pub use orphaned::is_orphaned;
 pub use outgoing::{EncodedRequest, Outgoing, Refusal, Target, Write, WriteState};
 pub use records::Records;
+pub use revisions::{Revision, Revisions};
 pub use room::{ReadOnly, Room, RoomChange, RoomSettings};
 pub use spans::Spans;
 pub use wire::v2::room::{Act, Role};
@@ -312,6 +317,7 @@ impl Model {
                 self.remove_confirmed(|(id, number)| id == *conversation && number <= *upto);
             }
             Delta::Room { conversation, change } => self.room_change(*conversation, change),
+            Delta::Revised { conversation, revision } => self.revision(*conversation, revision),
             Delta::RoomRemoved { conversation } => self.remove_room(*conversation),
             Delta::RoomsListed => self.rooms_skipped = false,
             Delta::Record(record) => self.records.set(record),
@@ -409,6 +415,9 @@ impl Model {
     fn message(&mut self, conversation: u64, message: &Message, source: MessageSource) {
         let me = self.me();
         let held = Message { seq: 0, ..message.clone() };
+        if !self.conversation(conversation).has_better(&held) {
+            self.note_mention(conversation, held.number, held.sender, &held.details().references.mentions);
+        }
         self.conversation(conversation).message(held, source, me);
         if let Some(previous) = self.typing.get_mut(&(conversation, message.sender))
             && source == MessageSource::Stream
@@ -427,7 +436,9 @@ impl Model {
                 {
                     false
                 }
-                Write::Send { text, .. } => message.deleted || *text == message.text,
+                Write::Send { text, .. } => {
+                    message.deleted || message.details().edited_ms != 0 || *text == message.text
+                }
                 _ => false,
             };
             if let Some(key) = self.outbox.values().find(|outgoing| sent(outgoing)).map(|outgoing| outgoing.key) {

@@ -97,7 +97,7 @@ impl Model {
     fn adopt_stored_messages(&mut self) {
         let (me, mut stored) = (self.me(), Vec::new());
         self.outbox.retain(|_, outgoing| {
-            let (&WriteState::Stored { conversation, number }, Write::Send { to, text }) =
+            let (&WriteState::Stored { conversation, number }, Write::Send { to, text, .. }) =
                 (&outgoing.state, &outgoing.write)
             else {
                 return true;

@@ -7,7 +7,7 @@ use wire::codec::Codec;
 use wire::samira2::table;
 use wire::v2::{Code, FromClient, Request, reply, request};
 
-use super::{Delivery, Model, Record, Text};
+use super::{Delivery, Model, Record, References, Text};
 
 /// Recipient of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,8 +27,9 @@ pub enum Target {
 }
 
 impl Target {
-    fn send<'a>(&'a self, text: &'a str) -> request::Send<'a> {
-        let send = request::Send { text, ..request::Send::default() };
+    fn send<'a>(&'a self, text: &'a str, references: &References) -> request::Send<'a> {
+        let References { reply_to, mentions } = references.clone();
+        let send = request::Send { text, reply_to, mentions, ..request::Send::default() };
         match self {
             Self::Conversation(conversation) => request::Send { conversation: *conversation, ..send },
             Self::Username(username) => request::Send { username, ..send },
@@ -46,6 +47,9 @@ pub enum Write {
         to: Target,
         /// Text of the message.
         text: Text,
+        /// Reply and mentions.
+        #[serde(default)]
+        references: References,
     },
     /// Any other idempotent write.
     Request {
@@ -104,6 +108,12 @@ impl fmt::Debug for EncodedRequest {
 }
 
 impl Write {
+    /// Makes a message that is no reply and mentions nobody.
+    #[must_use]
+    pub fn send(to: Target, text: Text) -> Self {
+        Self::Send { to, text, references: References::default() }
+    }
+
     /// Makes a write of a request, whose sequence number is ignored. A message carries no `record`.
     #[must_use]
     pub fn new(request: Request<'_>, record: Option<Record>) -> Self {
@@ -115,7 +125,11 @@ impl Write {
             (0, user) => Target::Account { user, username: send.username.to_owned() },
             (conversation, _) => Target::Conversation(conversation),
         };
-        Self::Send { to, text: send.text.into() }
+        Self::Send {
+            to,
+            text: send.text.into(),
+            references: References { reply_to: send.reply_to, mentions: send.mentions },
+        }
     }
 
     /// Reads a write from the result of [`Write::to_bytes`]; `None` if the bytes are malformed. An unknown request is
@@ -132,7 +146,7 @@ impl Write {
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         match self {
-            Self::Send { to, text } => EncodedRequest::new(Request::Send(to.send(text))).0,
+            Self::Send { to, text, references } => EncodedRequest::new(Request::Send(to.send(text, references))).0,
             Self::Request { request, .. } => request.0.clone(),
         }
     }
@@ -142,10 +156,10 @@ impl Write {
     pub fn request(&self, seq: u64) -> Option<Request<'_>> {
         let mut request = match self {
             // The name is left out, because a node that does not know ids would use it.
-            Self::Send { to: to @ Target::Account { .. }, text } => {
-                Request::Send(request::Send { username: "", ..to.send(text) })
+            Self::Send { to: to @ Target::Account { .. }, text, references } => {
+                Request::Send(request::Send { username: "", ..to.send(text, references) })
             }
-            Self::Send { to, text } => Request::Send(to.send(text)),
+            Self::Send { to, text, references } => Request::Send(to.send(text, references)),
             Self::Request { request, .. } => request.decode()?,
         };
         request.set_seq(seq);
@@ -182,6 +196,17 @@ impl Write {
         use Request::{Administer, Block, Bot, Invite, Report, SetPolicy};
         let Self::Request { request, .. } = self else { return false };
         matches!(request.decode(), Some(Block(_) | Report(_) | SetPolicy(_) | Administer(_) | Invite(_) | Bot(_)))
+    }
+
+    /// Whether only a node with `welcome.revisions` knows the write. Another one would drop a message's references.
+    #[must_use]
+    pub fn needs_revisions(&self) -> bool {
+        match self {
+            Self::Send { references, .. } => *references != References::default(),
+            Self::Request { request, .. } => {
+                matches!(request.decode(), Some(Request::Edit(_) | Request::React(_) | Request::Notify(_)))
+            }
+        }
     }
 
     /// Whether the write is a message. Messages stay visible until they are in their conversation, or were cancelled.
@@ -275,7 +300,7 @@ mod tests {
 
     #[test]
     fn recipient_name_is_stored_but_only_the_id_is_sent() {
-        let write = Write::Send { to: Target::Account { user: 9, username: "bo".into() }, text: "x".into() };
+        let write = Write::send(Target::Account { user: 9, username: "bo".into() }, "x".into());
         assert_eq!(Write::from_bytes(&write.to_bytes(), None).as_ref(), Some(&write));
         let sent = request::Send { user: 9, text: "x", seq: 4, ..request::Send::default() };
         assert_eq!(write.request(4), Some(Request::Send(sent)));

@@ -1,9 +1,4 @@
-//! Rooms: settings, the user's role, and the rules that keep a cache with gaps current (docs/adr/0048).
-//!
-//! # Revisions
-//!
-//! `sync` does not carry a room's deletions. The device pulls them while [`Room::known`] is below [`Room::revised`].
-//! Replies and events overtake each other, which the four numbered rules in this file allow for.
+//! Rooms: settings, the user's role, and unread counts in a cache with gaps (docs/adr/0048).
 //!
 //! # Unread
 //!
@@ -59,21 +54,17 @@ impl<'a> From<&'a RoomSettings> for room::Room<'a> {
 pub struct Room {
     /// Settings, as they were last reported while the user was a member.
     pub settings: RoomSettings,
-    /// The user's role. Without membership the cached messages stay, but receive no more deletions.
+    /// The user's role. Without membership the cached messages stay, but receive no more revisions.
     pub role: Role,
-    /// Change number of the latest revision that this device has heard of.
-    pub revised: u64,
-    /// Change number up to which all cached messages are current.
-    pub known: u64,
     /// Whether the unread count or the preview may be wrong until the summary is fetched again.
     pub outdated: bool,
 }
 
 impl Room {
-    /// Creates a room without revisions.
+    /// Creates a room whose summary is current.
     #[must_use]
     pub fn new(settings: RoomSettings, role: Role) -> Self {
-        Self { settings, role, revised: 0, known: 0, outdated: false }
+        Self { settings, role, outdated: false }
     }
 
     /// Placeholder for a deleted room, which has only its name. No server reports such settings, because a room has
@@ -87,47 +78,6 @@ impl Room {
     pub fn is_deleted(&self) -> bool {
         !self.role.is_member() && self.settings.size == 0 && self.settings.changed == 0
     }
-
-    /// Whether deletions have to be pulled.
-    #[must_use]
-    pub fn lacks_revisions(&self) -> bool {
-        self.role.is_member() && self.known < self.revised
-    }
-
-    /// Handles the `revised` of a summary.
-    fn summarized(&mut self, revised: u64, is_cache_empty: bool) {
-        // Rule 1: an empty cache lacks no revision.
-        self.revised = self.revised.max(revised);
-        if is_cache_empty {
-            self.known = self.revised;
-        }
-    }
-
-    /// Handles a pushed revision.
-    fn pushed(&mut self, id: u64) {
-        // Rule 2: pushes come in order, so a cache that was current stays current.
-        if self.known >= self.revised {
-            self.known = self.known.max(id);
-        }
-        self.revised = self.revised.max(id);
-    }
-
-    /// Handles messages that the node read at the change number `cursor`.
-    pub(super) fn read_at(&mut self, cursor: u64) {
-        if cursor < self.revised {
-            // Rule 3: they may lack a revision that was skipped while they were not cached.
-            self.known = self.known.min(cursor);
-        }
-    }
-
-    /// Handles a reply with the revisions from `after` to `cursor`.
-    fn pulled(&mut self, after: u64, cursor: u64) {
-        // Rule 4: if rule 3 has lowered `known` since the request, the reply does not reach back far enough.
-        if after <= self.known {
-            self.known = self.known.max(cursor);
-            self.revised = self.revised.max(cursor);
-        }
-    }
 }
 
 /// Change that only applies to rooms. Other conversations ignore it.
@@ -138,17 +88,6 @@ pub enum RoomChange {
     /// Takes the unread count and the preview from a summary that was fetched. A push may have overtaken it, so its
     /// role and settings are ignored.
     Recounted(Box<Summary>),
-    /// A revision with this change number was pushed.
-    Revised(u64),
-    /// The messages before this change were read at this change number.
-    ReadAt(u64),
-    /// The deletions before this change are all revisions in a range of change numbers.
-    Pulled {
-        /// Exclusive start of the range.
-        after: u64,
-        /// Inclusive end of the range.
-        cursor: u64,
-    },
 }
 
 /// Why the user cannot post in a conversation.
@@ -250,9 +189,8 @@ impl Conversation {
             exact => exact,
         };
         self.unheld = unread.saturating_sub(counted.count() as u64);
-        let is_cache_empty = self.messages.is_empty() && self.spans.is_empty();
+        self.summarize_revisions(summary);
         if let Some(room) = &mut self.room {
-            room.summarized(summary.revised, is_cache_empty);
             room.outdated = false;
         }
         self.settle_unread(me);
@@ -325,10 +263,20 @@ impl Model {
         }
     }
 
-    /// False while the engine has yet to pull the deletions of a room, or to fetch its summary again.
+    /// False while the engine has yet to pull the revisions of a conversation, or to fetch its summary again.
     #[must_use]
     pub fn is_settled(&self, conversation: u64) -> bool {
-        self.room(conversation).is_none_or(|room| !room.role.is_member() || !(room.lacks_revisions() || room.outdated))
+        let is_outdated = self.room(conversation).is_some_and(|room| room.role.is_member() && room.outdated);
+        !is_outdated
+            && !self
+                .conversations
+                .get(&conversation)
+                .is_some_and(|found| self.can_pull(found) && found.lacks_revisions())
+    }
+
+    /// Whether the node answers `revisions` for a conversation.
+    pub(crate) fn can_pull(&self, found: &Conversation) -> bool {
+        !if found.room.is_some() { self.link.lacks_rooms } else { self.link.lacks_revisions }
     }
 
     pub(super) fn room_summary(&mut self, summary: &Summary, role: Role) {
@@ -370,9 +318,6 @@ impl Model {
         match change {
             RoomChange::Settings(settings) => room.settings.clone_from(settings),
             RoomChange::Recounted(summary) => found.recount(summary, me),
-            RoomChange::Revised(id) => room.pushed(*id),
-            RoomChange::ReadAt(cursor) => room.read_at(*cursor),
-            RoomChange::Pulled { after, cursor } => room.pulled(*after, *cursor),
         }
     }
 }

@@ -62,7 +62,7 @@ fn with_bo() -> Model {
 
 /// Queues the message "x".
 fn queued(key: u64, seq: u64, to: Target, state: WriteState) -> Delta {
-    Delta::Queued(Outgoing { key, seq, write: Write::Send { to, text: "x".into() }, created_ms: 1, state })
+    Delta::Queued(Outgoing { key, seq, write: Write::send(to, "x".into()), created_ms: 1, state })
 }
 
 fn stored(key: u64, seq: u64, number: u64) -> Delta {

@@ -27,7 +27,7 @@ use crate::model::{Account, Conversation, Message, Model, Outgoing, Person, Reco
 
 /// Version of the rows. Raise it when an older build would misread them or lose a part, and convert older rows in
 /// [`load`].
-pub const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 2;
 
 const IDENTITY: &str = "identity";
 const ADDRESSES: &str = "addresses";
@@ -229,7 +229,7 @@ pub async fn write<T: Transaction>(to: &T, touched: &Touched, model: &Model) -> 
     for conversation in touched.conversations.iter().filter_map(|id| model.conversations.get(id)) {
         write_conversation(to, conversation, model.me())?;
     }
-    for &(id, number) in &touched.messages {
+    for (id, number) in touched.messages(model) {
         let key = message_key(id, number);
         if let Some(message) = model.conversations.get(&id).and_then(|found| found.messages.get(&number)) {
             put(to, key, message)?;
@@ -267,6 +267,7 @@ fn write_conversation<T: Transaction>(to: &T, conversation: &Conversation, me: u
         unheld,
         announced,
         room: conversation.room.clone(),
+        mentions: conversation.mentions.clone(),
         ..*conversation
     };
     if row.cleared != 0 {

@@ -13,8 +13,8 @@ use super::{Batch, Contents, Identity, Storage};
 use crate::limits::{MEMORY_MESSAGES_MAX, TAIL_MESSAGES};
 use crate::link::Pin;
 use crate::model::{
-    Account, Delta, Message, MessageSource, Model, Notice, Outgoing, Person, Receipts, Record, Refusal, Role,
-    RoomChange, RoomSettings, Summary, Target, Text, Write, WriteState,
+    Account, Delta, Message, MessageSource, Model, Notice, Outgoing, Person, Receipts, Record, Refusal, Revision, Role,
+    RoomSettings, Summary, Target, Text, Write, WriteState,
 };
 
 const ME: u64 = 1;
@@ -118,9 +118,9 @@ fn record(table: &str, key: u64, value: u64) -> Record {
 #[must_use]
 pub fn sample_outbox() -> Vec<Outgoing> {
     let writes = [
-        Write::Send { to: Target::Conversation(3), text: "m9".into() },
-        Write::Send { to: Target::Username("bo".into()), text: "m2".into() },
-        Write::Send { to: Target::Account { user: 9, username: "bo".into() }, text: "a\nb".into() },
+        Write::send(Target::Conversation(3), "m9".into()),
+        Write::send(Target::Username("bo".into()), "m2".into()),
+        Write::send(Target::Account { user: 9, username: "bo".into() }, "a\nb".into()),
         Write::new(Request::Delete(request::Delete { conversation: 3, numbers: vec![4, 5, 7], seq: 0 }), None),
         Write::new(Request::Clear(request::Clear { conversation: 3, upto: 9, seq: 0 }), None),
         Write::new(Request::Nickname(request::Nickname { nickname: "Bö", seq: 0 }), None),
@@ -196,7 +196,7 @@ async fn room_keeps_its_unread_count_and_preview_when_old_messages_leave_memory<
 
 async fn refused_message_stays_with_its_orphaned_room_after_a_restart<S: Subject>() {
     let mut db = Db::<S>::new().await;
-    let write = Write::Send { to: Target::Conversation(3), text: "x".into() };
+    let write = Write::send(Target::Conversation(3), "x".into());
     let state = WriteState::Refused(Refusal { code: Code::NotAllowed, text: "archived".into() });
     let refused = Delta::Queued(Outgoing { key: 1, seq: 0, write, created_ms: 5, state });
     db.commit(&[account(), Delta::Conversation(room(3, Role::Member, 0, 0)), refused]).await;
@@ -217,7 +217,7 @@ async fn deleted_room_leaves_nothing_on_disk<S: Subject>() {
 
 async fn deleted_room_keeps_its_unsent_message_until_it_is_removed<S: Subject>() {
     let mut db = Db::<S>::new().await;
-    let write = Write::Send { to: Target::Conversation(3), text: "x".into() };
+    let write = Write::send(Target::Conversation(3), "x".into());
     let queued = Delta::Queued(Outgoing { key: 1, seq: 0, write, created_ms: 5, state: WriteState::Queued });
     let draft = Delta::Draft { conversation: 3, text: "begun".into() };
     db.commit(&[account(), Delta::Conversation(room(3, Role::Owner, 0, 0)), message(3, 1, 2, 0), queued, draft]).await;
@@ -254,7 +254,7 @@ async fn previous_devices_sequence_number_matches_no_write<S: Subject>() {
     db.commit(&[account(), message(3, 1, ME, 1)]).await;
     // The next device of this profile counts from 1 again.
     db = db.reopen().await;
-    let write = Write::Send { to: Target::Conversation(3), text: "new".into() };
+    let write = Write::send(Target::Conversation(3), "new".into());
     let sent = Outgoing { key: 1, seq: 1, write, created_ms: 7, state: WriteState::Sent };
     db.commit(&[Delta::Queued(sent)]).await;
     for held in db.page(3, 0, 9).await {
@@ -265,7 +265,7 @@ async fn previous_devices_sequence_number_matches_no_write<S: Subject>() {
 
 async fn acked_message_leaves_the_stored_outbox_once_its_range_is_fetched<S: Subject>() {
     let mut db = Db::<S>::new().await;
-    let write = Write::Send { to: Target::Conversation(2), text: "x".into() };
+    let write = Write::send(Target::Conversation(2), "x".into());
     let queued = Outgoing { key: 2, seq: 0, write, created_ms: 7, state: WriteState::Queued };
     let state = WriteState::Stored { conversation: 2, number: 11 };
     db.commit(&[account(), Delta::Queued(queued), Delta::WriteState { key: 2, seq: 2, state }]).await;
@@ -346,8 +346,23 @@ fn random_delta(rng: &mut Rng) -> Delta {
         }
         15..17 => notice(in_room, number, rng.u64(0..4)),
         17 => {
-            let change = if flag { RoomChange::Revised } else { RoomChange::ReadAt };
-            Delta::Room { conversation: in_room, change: change(rng.u64(0..300)) }
+            let (id, mentions, text) = (rng.u64(0..300), vec![user], Text::from(format!("edit {unread}")));
+            let revision = match rng.u64(0..4) {
+                0 => Revision::Missed(id),
+                1 => Revision::ReadAt(id),
+                2 => Revision::Reacted { id, number, user, emoji: "👍".into(), on: flag, count: unread % 3 },
+                _ => Revision::Edited {
+                    id,
+                    number,
+                    sender: user,
+                    text,
+                    length: 0,
+                    added: Vec::new(),
+                    mentions,
+                    edited_ms: 7,
+                },
+            };
+            Delta::Revised { conversation: if flag { in_room } else { conversation }, revision }
         }
         18 => Delta::Cleared { conversation, upto: number },
         19..21 => Delta::ReadHere { conversation, upto: number },
@@ -362,7 +377,7 @@ fn random_delta(rng: &mut Rng) -> Delta {
         22 => Delta::Next { conversation, last: number, more: flag },
         23 => Delta::Covered { conversation, first: number / 2, last: number },
         24..26 => {
-            let write = Write::Send { to: Target::Conversation(conversation), text: "x".into() };
+            let write = Write::send(Target::Conversation(conversation), "x".into());
             Delta::Queued(Outgoing { key, seq: 0, write, created_ms: key, state: WriteState::Queued })
         }
         26..28 => Delta::WriteState { key, seq: key, state: WriteState::Stored { conversation, number } },

@@ -27,8 +27,10 @@ pub struct Touched {
     pub conversations: BTreeSet<u64>,
     /// Rooms that were deleted or removed. Their rows are removed before the conversations are written.
     pub gone: BTreeSet<u64>,
-    /// Conversation and number of each message. One that the model lacks was deleted.
-    pub messages: BTreeSet<(u64, u64)>,
+    /// Messages that came or were deleted.
+    messages: BTreeSet<(u64, u64)>,
+    /// Messages that were edited or reacted to, if they are in memory.
+    revised: BTreeSet<(u64, u64)>,
     /// Table and key of each record.
     pub records: BTreeSet<(String, u64)>,
     outbox: BTreeSet<u64>,
@@ -49,6 +51,14 @@ impl Touched {
         touched
     }
 
+    /// Conversation and number of each message to write. One that the model lacks was deleted.
+    pub fn messages<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = (u64, u64)> {
+        let is_held = |(id, number): &&(u64, u64)| {
+            model.conversations.get(id).is_some_and(|found| found.messages.contains_key(number))
+        };
+        self.messages.iter().chain(self.revised.difference(&self.messages).filter(is_held)).copied()
+    }
+
     /// Keys of the outbox entries to replace or delete. A history change gives all messages to rooms new recipients.
     pub fn outbox_keys<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = u64> {
         self.outbox.iter().chain(model.outbox.keys().filter(|_| self.orphan_history)).copied()
@@ -64,6 +74,7 @@ impl Touched {
                 self.people.clear();
                 self.conversations.clear();
                 self.gone.clear();
+                self.revised.clear();
                 self.messages_before.append(&mut self.messages);
                 self.cleared_before.append(&mut self.cleared);
             }
@@ -93,6 +104,10 @@ impl Touched {
                 self.conversations.insert(*conversation);
                 self.messages.insert((*conversation, *number));
                 self.prune_outbox = true;
+            }
+            Delta::Revised { conversation, revision } => {
+                self.conversations.insert(*conversation);
+                self.revised.extend(revision.number().map(|number| (*conversation, number)));
             }
             Delta::Cleared { conversation, upto } => {
                 self.conversations.insert(*conversation);

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use client_core::app::conversations::{in_order, is_pinned, pin};
 use client_core::command::{Answer, Command, ListedDevice};
+use client_core::format::mention_starts;
 use client_core::link::Link;
 use client_core::model::{
-    BLOCKED_MESSAGE, LinkState, Model, Role, Target, Write, WriteState, is_orphaned, reset_warning,
+    BLOCKED_MESSAGE, LinkState, Model, References, Role, Target, Write, WriteState, is_orphaned, reset_warning,
 };
 use client_core::sanitize::{for_line, for_terminal};
 use client_fltk::net::driver::Settings;
@@ -20,8 +21,8 @@ use crate::password::Source;
 use crate::show::{self, Screen, listed, local};
 use crate::who::{Who, room_hint};
 use crate::{
-    AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, admin, blocks, input, invited, json, room,
-    tail,
+    AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, admin, blocks, input, invited, json,
+    messaging, room, tail,
 };
 
 /// Time to wait for the echo of a stored message. If the connection breaks, the echo arrives on the next one.
@@ -95,16 +96,17 @@ pub(crate) fn run(
             }
             out.done("logged out; local data deleted");
         }
-        ChatCommand::Send { who, text, strip_controls, queue } => {
+        ChatCommand::Send { who, text, strip_controls, queue, reply_to } => {
             // Before the profile is opened, because the writer of the pipe may be another `chat`.
             let text = input::message(&text, strip_controls)?;
-            send(open()?, &who, text, queue, out)?;
+            send(open()?, &who, text, (queue, reply_to), out)?;
         }
         ChatCommand::Tail { who, keep_unread } => {
             let open = || Client::open(Settings { shares_profile: true, ..settings.clone() }, timeout);
             tail::run(open, who.as_deref(), keep_unread, out)?;
         }
         ChatCommand::History { who, number, before } => history(open()?, &who, number, before, out)?,
+        ChatCommand::Messaging(command) => messaging::run(connected()?, command, out)?,
         ChatCommand::Users { pattern } => {
             for person in connected()?.users(&pattern)? {
                 out.either(&json::person(&person), &listed(&person));
@@ -215,7 +217,7 @@ fn unsent(model: &Model) -> usize {
 fn outbox(client: &Client, out: &mut Output) {
     let model = &client.model;
     for outgoing in model.outbox.values() {
-        let Write::Send { to, text } = &outgoing.write else { continue };
+        let Write::Send { to, text, .. } = &outgoing.write else { continue };
         let to = match to {
             Target::Conversation(id) if model.room(*id).is_some() => format!("#{}", model.title(*id)),
             Target::Conversation(id) => model.title(*id),
@@ -284,7 +286,13 @@ fn refused(model: &Model, who: &str, why: String) -> CliError {
     })
 }
 
-fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Output) -> Result<(), CliError> {
+fn send(
+    mut client: Client,
+    who: &str,
+    text: String,
+    (queue, reply_to): (bool, Option<u64>),
+    out: &mut Output,
+) -> Result<(), CliError> {
     if client.model.account.is_none() {
         // This fails, and the error has the reason.
         client.connect()?;
@@ -296,8 +304,19 @@ fn send(mut client: Client, who: &str, text: String, queue: bool, out: &mut Outp
             client.connect_unless(is_known)?;
         }
     }
-    let to = client.target(who)?;
-    let ticket = client.send(Command::Send { to: to.clone(), text: text.into() })?;
+    if !queue && (reply_to.is_some() || mention_starts(&text).next().is_some()) {
+        client.connect_unless(true)?;
+    }
+    let (to, references) = match reply_to {
+        Some(reply_to) => {
+            (Target::Conversation(client.conversation(who)?.id), References { reply_to, mentions: Vec::new() })
+        }
+        None => (client.target(who)?, References::default()),
+    };
+    let conversation = client.conversation(who).ok().map(|found| found.id);
+    let mentions = conversation.map(|id| messaging::mentioned(&mut client, id, &text)).unwrap_or_default();
+    let references = References { mentions, ..references };
+    let ticket = client.send(Command::Write(Write::Send { to: to.clone(), text: text.into(), references }))?;
     if queue {
         let kept = client.wait(|client| Ok(client.has_answer(ticket) || client.key(ticket).is_some()))?;
         if client.has_answer(ticket) {
@@ -424,6 +443,7 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
         }
         let unread = match model.unread(id) {
             0 => String::new(),
+            _ if let count @ 1.. = model.mention_count(id) => format!(" ({} unread, @{count})", model.unread_label(id)),
             _ => format!(" ({} unread)", model.unread_label(id)),
         };
         let newest = found.newest().map_or_else(String::new, |newest| match found.room {

@@ -2,7 +2,11 @@
 
 use client_core::app::conversations::is_pinned;
 use client_core::command::{ListedDevice, ListedMember};
-use client_core::model::{Act, Conversation, Delivery, LinkState, Message, Model, Notice, Person, Role, RoomSettings};
+use client_core::model::item::includes;
+use client_core::model::{
+    Act, Conversation, Delivery, Details, LinkState, Message, Model, Notice, Person, Reaction, Revision, Role,
+    RoomSettings,
+};
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
 
@@ -36,6 +40,14 @@ pub(crate) fn message(model: &Model, conversation: u64, message: &Message) -> Va
     }
     if message.is_cut() {
         value["length"] = json!(message.length);
+    }
+    if let Some(Details { references, edited_ms, reactions, .. }) = message.details.as_deref() {
+        let reaction = |one: &Reaction| json!({"emoji": one.emoji, "count": one.count, "own": one.own});
+        value["reply_to"] = json!(references.reply_to);
+        value["mentions"] = json!(references.mentions);
+        value["mentions_me"] = json!(includes(&references.mentions, model.me()));
+        value["edited_ms"] = json!(edited_ms);
+        value["reactions"] = reactions.iter().map(reaction).collect();
     }
     value
 }
@@ -122,6 +134,22 @@ pub(crate) fn deleted(conversation: u64, number: u64) -> Value {
     json!({"type": "deleted", "conversation": conversation, "number": number})
 }
 
+/// The object for a pushed edit or reaction; `None` for anything else.
+pub(crate) fn revision(model: &Model, conversation: u64, revision: &Revision) -> Option<Value> {
+    match revision {
+        Revision::Edited { number, sender, text, length, mentions, edited_ms, .. } => Some(json!({
+            "type": "edited", "conversation": conversation, "number": number, "text": &**text, "mentions": mentions,
+            "sender": username(model, *sender), "sender_id": sender, "blocked": model.is_blocked(*sender),
+            "length": if *length == 0 { text.len() as u64 } else { *length }, "edited_ms": edited_ms,
+        })),
+        Revision::Reacted { number, user, emoji, on, count, .. } => Some(json!({
+            "type": "reacted", "conversation": conversation, "number": number, "user": username(model, *user),
+            "user_id": user, "emoji": emoji, "on": on, "count": count,
+        })),
+        _ => None,
+    }
+}
+
 pub(crate) fn mark(conversation: u64, user: u64, delivered: u64, read: u64) -> Value {
     json!({"type": "mark", "conversation": conversation, "user_id": user, "delivered": delivered, "read": read})
 }
@@ -168,6 +196,7 @@ pub(crate) fn conversation(model: &Model, conversation: &Conversation) -> Value 
         "members": members.collect::<Vec<_>>(),
         "pinned": is_pinned(model, conversation.id),
         "unread": model.unread(conversation.id),
+        "mentions": model.mention_count(conversation.id),
         "last_number": conversation.last_number,
         "behind": conversation.has_backlog(),
         "newest": conversation.newest().map(|newest| message(model, conversation.id, newest)),

@@ -16,6 +16,7 @@ mod confirm;
 mod input;
 mod invited;
 mod json;
+mod messaging;
 mod output;
 mod password;
 mod retention;
@@ -96,7 +97,7 @@ enum ChatCommand {
         #[arg(long)]
         discard: bool,
     },
-    /// Send a message and wait until the cluster has stored it
+    /// Send a message and wait until the cluster has stored it; @NAME and @all mention people
     Send {
         /// User name, room:NAME, or '#N' for conversation N
         who: String,
@@ -108,6 +109,9 @@ enum ChatCommand {
         /// Queue the message in the outbox and return; the next command sends it
         #[arg(long)]
         queue: bool,
+        /// Reply to the message with this number, as shown by history
+        #[arg(long, value_name = "NUMBER")]
+        reply_to: Option<u64>,
     },
     /// Print unread messages, then follow new ones
     Tail {
@@ -128,6 +132,8 @@ enum ChatCommand {
         #[arg(long, value_name = "NUMBER", default_value_t = 0)]
         before: u64,
     },
+    #[command(flatten)]
+    Messaging(messaging::MessagingCommand),
     /// List people; * and ? are wildcards
     Users {
         /// Part of a name, or a pattern with `*` and `?`

@@ -111,7 +111,15 @@ fn message_text(
     let cut = if message.is_cut() { format!(" [cut: {} bytes in all]", message.length) } else { String::new() };
     let delivery_icon =
         if own { format!(" {}", delivery_icon(model.delivery(conversation, message.number))) } else { String::new() };
-    wrap(&head, &format!("{}{cut}{delivery_icon}", for_terminal(&message.text)), width)
+    let details = message.details();
+    let reply = match details.references.reply_to {
+        0 => String::new(),
+        number => format!("[re #{number}] "),
+    };
+    let edited = if details.edited_ms == 0 { "" } else { " (edited)" };
+    let reactions: String =
+        details.reactions.iter().map(|one| format!(" [{} {}]", for_line(&one.emoji), one.count)).collect();
+    wrap(&head, &format!("{reply}{}{cut}{edited}{reactions}{delivery_icon}", for_terminal(&message.text)), width)
 }
 
 /// A name as printed before a colon. A name with a colon in it is quoted, or its owner could write lines that seem to

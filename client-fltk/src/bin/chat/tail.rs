@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Ticket};
-use client_core::model::{Conversation, Delta, Link, LinkState, Message, Room, is_orphaned};
+use client_core::model::{Conversation, Delta, Link, LinkState, Message, Revision, Room, is_orphaned};
 use client_core::sanitize::for_line;
 
 use crate::client::Client;
@@ -165,8 +165,8 @@ impl Tail<'_> {
             // The servers send nothing more, so this is all that there is.
             return Ok(Some((held.filter(|message| !message.deleted).cloned().collect(), found.last_number)));
         }
-        // Until the deletions have been pulled, the cache may hold deleted messages.
-        if !room.lacks_revisions() {
+        // Until the revisions have been pulled, the cache may hold deleted or outdated messages.
+        if !found.lacks_revisions() {
             let run =
                 held.zip(after + 1..).take_while(|(message, number)| message.number == *number && !message.is_cut());
             let run: Vec<_> = run.map(|(message, _)| message).collect();
@@ -266,6 +266,17 @@ impl Tail<'_> {
                 let (place, title) = (if is_room { "in" } else { "with" }, title(&client.model, *conversation));
                 let text = format!("      #{number} {place} {title} was deleted");
                 self.out.either(&json::deleted(*conversation, *number), &text);
+            }
+            Delta::Revised { conversation, revision } if self.is_followed(*conversation) => {
+                let (model, title) = (&client.model, title(&client.model, *conversation));
+                match (revision, json::revision(model, *conversation, revision)) {
+                    (_, Some(value)) if self.out.json => self.out.object(&value),
+                    (Revision::Edited { number, sender, text, length, .. }, _) if !model.is_blocked(*sender) => {
+                        let cut = if *length == 0 { "" } else { "…" };
+                        self.out.line(&format!("      #{number} in {title} was edited: {}{cut}", for_line(text)));
+                    }
+                    _ => {}
+                }
             }
             Delta::Receipts { conversation, user, receipts } if self.out.json && self.is_followed(*conversation) => {
                 self.out.object(&json::mark(*conversation, *user, receipts.delivered, receipts.read));

@@ -8,6 +8,7 @@
 
 mod frames;
 mod look;
+mod notify;
 mod view;
 
 use std::cell::{Cell, RefCell};
@@ -18,6 +19,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use clap::Parser;
+use client_core::app::notifications::Preferences;
 use client_core::app::{App, Cmd, Msg, Purpose, Theme, update};
 use client_core::command::{Event, Failure, Ticket};
 use client_core::link::Link;
@@ -82,6 +84,10 @@ fn main() -> ExitCode {
 /// Longest wait for a new driver's first event. Its thread sends that before it touches the disk or the network.
 const MODEL_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Files of the settings that belong to this device.
+const THEME: &str = "colours";
+const NOTIFICATIONS: &str = "notifications";
+
 /// Events that one turn takes. The window is drawn before more are taken.
 const EVENTS_PER_TURN: usize = 64;
 
@@ -105,6 +111,7 @@ struct Program {
     /// Time of the next [`Msg::Tick`], in Unix milliseconds, and its timer; `None` once the timer has fired.
     tick_at: Rc<Cell<Option<(u64, fltk::app::TimeoutHandle)>>>,
     frames: Frames,
+    notifier: notify::Notifier,
 }
 
 impl Program {
@@ -129,8 +136,12 @@ impl Program {
             clock,
             tick_at,
             frames,
+            notifier: notify::Notifier::new(),
         };
-        if let Some(kept) = program.theme_path().and_then(|path| std::fs::read_to_string(path).ok()) {
+        let saved = |name| std::fs::read_to_string(program.setting_path(name)?).ok();
+        program.app.borrow_mut().settings.notifications =
+            Preferences::from_words(&saved(NOTIFICATIONS).unwrap_or_default());
+        if let Some(kept) = saved(THEME) {
             program.app.borrow_mut().settings.theme = Theme::named(&kept);
         }
         let named = program.settings.link.as_ref().and_then(|link| link.addresses.first());
@@ -146,9 +157,9 @@ impl Program {
         }
     }
 
-    /// Path of the theme file in the profile's directory.
-    fn theme_path(&self) -> Option<PathBuf> {
-        self.settings.directory.as_ref().map(|directory| directory.join("colours"))
+    /// Path of the file in the profile's directory that holds a setting of this device.
+    fn setting_path(&self, name: &str) -> Option<PathBuf> {
+        self.settings.directory.as_ref().map(|directory| directory.join(name))
     }
 
     /// Starts the driver with the present settings.
@@ -209,6 +220,12 @@ impl Program {
         if changed {
             // There may be more events than one turn takes.
             fltk::app::awake();
+        }
+        // A notification may outlive its conversation.
+        if let Some(id) = self.notifier.poll_click().filter(|id| self.app.borrow().model.conversations.contains_key(id))
+        {
+            self.posted.borrow_mut().push_back(Msg::Open(id));
+            self.shell.window().clone().show();
         }
         changed |= self.take_posted();
         if !changed && self.shell.window().shown() {
@@ -290,7 +307,12 @@ impl Program {
                 Cmd::Copy(text) => look::toolkit::copy(&text),
                 Cmd::OpenUrl(address) => open_url(&address),
                 // Losing the choice of colours is no reason for an error. The next start is dark then.
-                Cmd::SaveTheme(theme) => drop(self.theme_path().map(|path| std::fs::write(path, theme.name()))),
+                Cmd::SaveTheme(theme) => drop(self.setting_path(THEME).map(|path| std::fs::write(path, theme.name()))),
+                Cmd::SaveNotifications(chosen) => {
+                    drop(self.setting_path(NOTIFICATIONS).map(|path| std::fs::write(path, chosen.to_words())))
+                }
+                Cmd::Notify(notification) => self.notifier.set(notification.conversation, Some(notification)),
+                Cmd::Withdraw(conversation) => self.notifier.set(conversation, None),
                 cmd => self.for_views.push(cmd),
             }
         }

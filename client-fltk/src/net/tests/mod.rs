@@ -327,7 +327,7 @@ fn shutdown_waits_for_missed_echoes() {
     let (me, mut model) = (al.model.me(), al.model.clone());
     drop(al);
     node.say(me, bo, "hello");
-    let write = Write::Send { to: Target::Username("bo".into()), text: "hello".into() };
+    let write = Write::send(Target::Username("bo".into()), "hello".into());
     let deltas = [
         Delta::Queued(Outgoing { key: 1, seq: 1, write, created_ms: 1, state: WriteState::Sent }),
         Delta::Conversation(Summary { conversation: 1, last_number: 1, ..Summary::default() }),
@@ -383,7 +383,7 @@ fn queued_message_to_a_name_expires_before_the_name_is_reusable() {
     drop(al);
     let now = Clock::start().unix_ms();
     let waits = |key, created_ms| {
-        let write = Write::Send { to: Target::Username("bo".into()), text: "hello".into() };
+        let write = Write::send(Target::Username("bo".into()), "hello".into());
         Delta::Queued(Outgoing { key, seq: 0, write, created_ms, state: WriteState::Queued })
     };
     let deltas = [waits(1, now - NAME_RESERVATION_MS - 1000), waits(2, now - NAME_RESERVATION_MS + 3_600_000)];

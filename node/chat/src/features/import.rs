@@ -305,7 +305,17 @@ impl<S: State> Importer<'_, S> {
                 let (id, number) = (change_number(self.state), self.state.last_number(conversation)? + 1);
                 // No device has written it, so none may take it for its own write.
                 let writer = Writer { device: 0, epoch: 0 };
-                self.write(&Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq: 0 })
+                self.write(&Change::MessageAdded {
+                    id,
+                    conversation,
+                    number,
+                    sender,
+                    time_ms,
+                    text,
+                    writer,
+                    references: &Default::default(),
+                    seq: 0,
+                })
             }
             Item::Notice { conversation, notice, time_ms, text } => {
                 let room = self.conversation_id(conversation)?;

@@ -10,14 +10,14 @@ use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::{Code, request};
 
-use super::audit;
 use super::conversations::{check_peer, check_peer_name, direct_with};
 use super::rooms::timeline;
+use super::{audit, revisions};
 use crate::admin::Subject;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::resolve::{Chat, Resolved, resolve};
 use crate::rule::{Context, Rejection, RuleResult, bounded, change_number, live};
-use crate::state::{Change, Lookup, Rows, State};
+use crate::state::{Change, Lookup, References, Rows, State};
 
 /// Destination of a message. For an account or a name, the direct conversation is created if there is none. The
 /// sender's own account selects their notes.
@@ -51,8 +51,11 @@ pub struct SendMessage<'a> {
 impl Prepare for request::Send<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
         let mut spare = String::new();
-        let text = wire::text::accept(self.text, &mut spare);
-        let text = text.map_err(|error| Invalid::new(Code::Malformed, error.to_string()))?;
+        let text = accept_text(self.text, &mut spare)?;
+        let references = References { reply_to: self.reply_to, mentions: revisions::accept_mentions(&self.mentions)? };
+        if self.reply_to != 0 && self.conversation == 0 {
+            return Err(Invalid::new(Code::Malformed, "a reply needs the id of its conversation"));
+        }
         check_peer_name(self.username)?;
         let (fold, skeleton);
         let to = match (self.conversation, self.user, self.username) {
@@ -67,8 +70,18 @@ impl Prepare for request::Send<'_> {
             (0, account, _) => Recipient::Account(account),
             (conversation, _, _) => Recipient::Chat(Chat::Id(conversation)),
         };
-        Ok(EncodedOp::new(&SendMessage { to, text }))
+        let message = SendMessage { to, text };
+        Ok(if references.is_empty() {
+            EncodedOp::new(&message)
+        } else {
+            EncodedOp::new(&PostMessage { message, references })
+        })
     }
+}
+
+/// Checks the text of a message. The result may be in `spare`, see [`wire::text::accept`].
+pub(super) fn accept_text<'t>(text: &'t str, spare: &'t mut String) -> Result<&'t str, Invalid> {
+    wire::text::accept(text, spare).map_err(|error| Invalid::new(Code::Malformed, error.to_string()))
 }
 
 impl Op for SendMessage<'_> {
@@ -92,30 +105,7 @@ impl Op for SendMessage<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (conversation, reach) = match self.to {
-            Recipient::Chat(Chat::Id(id)) if state.conversation(id)?.is_none() => {
-                (id, Some(timeline::check_post(state, id, at.user)?))
-            }
-            Recipient::Chat(_) | Recipient::Account(_) | Recipient::Name { .. } => {
-                (self.to.conversation(state, at)?, None)
-            }
-        };
-        let (id, number) = (state.next_ids().message, state.last_number(conversation)? + 1);
-        let Context { user: sender, time_ms, writer, seq, .. } = at;
-        state.write(&Change::MessageAdded {
-            id,
-            conversation,
-            number,
-            sender,
-            time_ms,
-            text: self.text,
-            writer,
-            seq,
-        })?;
-        Ok(match reach {
-            Some(reach) => Outcome::Posted { conversation, number, id, reach },
-            None => Outcome::Sent { conversation, number, id },
-        })
+        self.store(state, at, &References::default())
     }
 
     fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
@@ -127,6 +117,81 @@ impl Op for SendMessage<'_> {
             return Ok(false);
         }
         Ok(!rows.has_other_text(id, self.text)? && self.to.may_have_meant(rows, user, conversation)?)
+    }
+}
+
+impl SendMessage<'_> {
+    fn store<S: State>(&self, state: &mut S, at: Context, references: &References) -> RuleResult<S> {
+        let (conversation, reach) = match self.to {
+            Recipient::Chat(Chat::Id(id)) if state.conversation(id)?.is_none() => {
+                (id, Some(timeline::check_post(state, id, at.user)?))
+            }
+            Recipient::Chat(_) | Recipient::Account(_) | Recipient::Name { .. } => {
+                (self.to.conversation(state, at)?, None)
+            }
+        };
+        revisions::check_references(state, conversation, at.user, references)?;
+        let (id, number) = (state.next_ids().message, state.last_number(conversation)? + 1);
+        let Context { user: sender, time_ms, writer, seq, .. } = at;
+        state.write(&Change::MessageAdded {
+            id,
+            conversation,
+            number,
+            sender,
+            time_ms,
+            text: self.text,
+            writer,
+            seq,
+            references,
+        })?;
+        Ok(match reach {
+            Some(reach) => Outcome::Posted { conversation, number, id, reach },
+            None => Outcome::Sent { conversation, number, id },
+        })
+    }
+}
+
+/// Stores a message that is a reply or has mentions. Others remain a [`SendMessage`], which older releases know.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PostMessage<'a> {
+    /// Destination and text.
+    #[serde(borrow)]
+    pub message: SendMessage<'a>,
+    /// Reply and mentions. A reply needs [`Recipient::Chat`].
+    pub references: References,
+}
+
+impl PostMessage<'_> {
+    /// For a message that has mentions and is no reply, the op that stores only its text.
+    pub fn without_mentions(op: &EncodedOp) -> Option<EncodedOp> {
+        let post = op.decode::<PostMessage<'_>>().filter(|post| post.references.reply_to == 0)?;
+        Some(EncodedOp::new(&post.message))
+    }
+}
+
+impl Op for PostMessage<'_> {
+    fn cost(&self) -> Cost {
+        self.message.cost()
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. })
+    }
+
+    fn validate(&self) -> bool {
+        // Other recipients may create the conversation, after which the reply could no longer be refused.
+        let has_conversation = matches!(self.message.to, Recipient::Chat(Chat::Id(_)));
+        self.message.validate()
+            && revisions::are_valid_mentions(&self.references.mentions)
+            && (has_conversation || self.references.reply_to == 0)
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        self.message.store(state, at, &self.references)
+    }
+
+    fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
+        self.message.is_retry_of(rows, user, first)
     }
 }
 

@@ -14,9 +14,11 @@ pub mod import;
 pub(crate) mod join_codes;
 pub mod messages;
 pub(crate) mod nodes;
+pub mod notifications;
 pub mod pins;
 pub mod receipts;
 pub mod retention;
+pub mod revisions;
 pub mod rooms;
 pub(crate) mod sessions;
 pub mod settings;
@@ -43,10 +45,14 @@ crate::op::ops! {
     revoke: devices::RevokeDevice,
     import: import::Import<'a>,
     send: messages::SendMessage<'a>,
+    post: messages::PostMessage<'a>,
     delete: messages::DeleteMessages<'a>,
+    notify: notifications::SetNotify,
     pin: pins::SetPinned,
     mark: receipts::AdvanceReceipts,
     clear: receipts::ClearView,
+    edit: revisions::EditMessage<'a>,
+    react: revisions::React<'a>,
     create: rooms::CreateRoom<'a>,
     configure: rooms::ConfigureRoom<'a>,
     set_role: rooms::SetRole,

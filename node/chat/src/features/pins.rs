@@ -8,7 +8,7 @@ use wire::v2::request;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::records::Table;
 use crate::resolve::is_member;
-use crate::rule::{Context, Rejection, RuleResult};
+use crate::rule::{Context, Rejection, RuleResult, require};
 use crate::state::{Rows, State};
 
 /// Has the value 1 for the id of each conversation that a user has pinned.
@@ -43,11 +43,7 @@ impl Op for SetPinned {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        // This also bounds the table: a user has at most one row for each of their conversations and former rooms.
-        if !is_member(&**state, self.conversation, at.user)? && state.membership(self.conversation, at.user)?.is_none()
-        {
-            return Err(Rejection::Refused(Refusal::NoSuchConversation));
-        }
+        check_own_conversation(state, self.conversation, at.user)?;
         PINS.put(state, at.user, self.conversation, self.pinned.into())?;
         Ok(Outcome::Done)
     }
@@ -56,4 +52,9 @@ impl Op for SetPinned {
         // The table proves nothing, because another device may have changed the pin since.
         Ok(*first == Outcome::Done)
     }
+}
+
+/// Refuses anything but the user's conversations and former rooms. That bounds a table whose keys are conversations.
+pub(super) fn check_own_conversation<S: State>(state: &S, id: u64, user: u64) -> Result<(), Rejection<S::Error>> {
+    require(is_member(&**state, id, user)? || state.membership(id, user)?.is_some(), Refusal::NoSuchConversation)
 }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{CaStage, Outcome};
+use wire::v2::item::MENTION_ALL;
 
 use crate::admin::Flags;
 
@@ -65,6 +66,51 @@ pub struct MessageLocation {
     pub sender: u64,
     /// Time at which it was stored, in milliseconds since 1970, by the leader's clock.
     pub time_ms: u64,
+}
+
+/// What a message refers to beside its text.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct References {
+    /// Number of the message that it replies to; 0 for none.
+    pub reply_to: u64,
+    /// Ids of the users whom it mentions, ascending, and [`MENTION_ALL`].
+    pub mentions: Vec<u64>,
+}
+
+impl References {
+    /// Whether the message is neither a reply nor mentions anybody.
+    pub fn is_empty(&self) -> bool {
+        self.reply_to == 0 && self.mentions.is_empty()
+    }
+
+    /// Whether the message mentions `user`, by id or with everybody.
+    pub fn mention(&self, user: u64) -> bool {
+        self.mentions.contains(&user) || self.mentions.contains(&MENTION_ALL)
+    }
+}
+
+/// What few messages have: references, an edit or reactions.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Details {
+    /// Reply and mentions.
+    pub references: References,
+    /// Change number of the latest edit or reaction; 0 if there was none.
+    pub changed: u64,
+    /// Time of the latest edit in milliseconds since 1970; 0 if there was none.
+    pub edited_ms: u64,
+    /// Reactions, in the order in which each emoji was first used.
+    pub reactions: Vec<Reaction>,
+}
+
+/// The reactions to a message that have the same emoji.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Reaction {
+    /// The emoji in its fully qualified form.
+    pub emoji: String,
+    /// Number of users who have reacted with it, at least 1.
+    pub count: u64,
+    /// Whether the user for whom the message was read is one of them.
+    pub own: bool,
 }
 
 /// A member's delivery and read receipts in a conversation, and how far their view is cleared.

@@ -29,8 +29,9 @@ pub(super) async fn stream_events(
     request: pb::EventsRequest,
     to: mpsc::Sender<Result<pb::Event, Status>>,
 ) -> Result<(), Status> {
-    // `rooms` and `all` are options of the call.
-    let pb::EventsRequest { cursor, behind, watch, stores_behind, seen, watch_room, rooms: _, all: _ } = request;
+    // `rooms`, `all` and `revisions` are options of the call.
+    let pb::EventsRequest { cursor, behind, watch, stores_behind, seen, watch_room, rooms: _, all: _, revisions: _ } =
+        request;
     let mut watch = Some(Watch { users: watch, conversation: watch_room }).filter(|watch| *watch != Watch::default());
     let limit = CHANGES_PER_EVENT;
     call.send(FIRST, "sync", &Sync { cursor, limit, behind, stores_behind, seen })?;
@@ -83,6 +84,8 @@ fn event(frame: FromService<'_>) -> Option<Event> {
         FromService { presence: Some(presence), .. } => Some(Event::Presence(presence)),
         FromService { nodes: Some(nodes), .. } => Some(Event::Nodes(nodes)),
         FromService { room: Some(room), .. } => Some(Event::Room(room)),
+        FromService { edited: Some(edited), .. } => Some(Event::Edited(edited)),
+        FromService { reacted: Some(reacted), .. } => Some(Event::Reacted(reacted)),
         _ => None,
     }
 }

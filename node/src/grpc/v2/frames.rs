@@ -54,6 +54,7 @@ pub(super) struct FromService<'a> {
     pub(super) reports: Option<pb::Reports>,
     pub(super) audit: Option<pb::AuditLog>,
     pub(super) health: Option<pb::Health>,
+    pub(super) found: Option<pb::Found>,
     pub(super) message: Option<pb::Message>,
     pub(super) deleted: Option<pb::Deleted>,
     pub(super) mark: Option<pb::Moved>,
@@ -62,6 +63,8 @@ pub(super) struct FromService<'a> {
     pub(super) presence: Option<pb::Presence>,
     pub(super) nodes: Option<pb::Nodes>,
     pub(super) room: Option<pb::RoomChanged>,
+    pub(super) edited: Option<pb::Edited>,
+    pub(super) reacted: Option<pb::Reacted>,
     #[serde(borrow)]
     pub(super) bye: Option<Bye<'a>>,
 }

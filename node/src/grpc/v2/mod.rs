@@ -178,11 +178,17 @@ impl pb::chat_server::Chat for Service {
     }
 
     async fn next_unread(&self, request: Request<pb::NextUnreadRequest>) -> Answer<pb::Messages> {
-        self.ask("next", request, |reply| reply.messages).await
+        self.ask_with(CallOptions { revisions: true, ..CallOptions::default() }, "next", request, |reply| {
+            reply.messages
+        })
+        .await
     }
 
     async fn get_history(&self, request: Request<pb::GetHistoryRequest>) -> Answer<pb::Messages> {
-        self.ask("history", request, |reply| reply.messages).await
+        self.ask_with(CallOptions { revisions: true, ..CallOptions::default() }, "history", request, |reply| {
+            reply.messages
+        })
+        .await
     }
 
     async fn send(&self, request: Request<pb::SendRequest>) -> Answer<pb::Sent> {
@@ -199,6 +205,22 @@ impl pb::chat_server::Chat for Service {
 
     async fn set_pinned(&self, request: Request<pb::SetPinnedRequest>) -> Answer<pb::Done> {
         self.ask("pin", request, |reply| reply.done).await
+    }
+
+    async fn edit_message(&self, request: Request<pb::EditMessageRequest>) -> Answer<pb::Done> {
+        self.ask("edit", request, |reply| reply.done).await
+    }
+
+    async fn react(&self, request: Request<pb::ReactRequest>) -> Answer<pb::Done> {
+        self.ask("react", request, |reply| reply.done).await
+    }
+
+    async fn set_notify(&self, request: Request<pb::SetNotifyRequest>) -> Answer<pb::Done> {
+        self.ask("notify", request, |reply| reply.done).await
+    }
+
+    async fn search_messages(&self, request: Request<pb::SearchMessagesRequest>) -> Answer<pb::Found> {
+        self.ask("search", request, |reply| reply.found).await
     }
 
     async fn set_marks(&self, request: Request<pb::SetMarksRequest>) -> Answer<pb::Done> {
@@ -302,8 +324,9 @@ impl pb::chat_server::Chat for Service {
     // ---- changes, presence and streams ----
 
     async fn sync(&self, request: Request<pb::SyncRequest>) -> Answer<pb::Changes> {
-        let &pb::SyncRequest { rooms, all, .. } = request.get_ref();
-        self.ask_with(CallOptions { rooms, all, listens: false }, "sync", request, |reply| reply.changes).await
+        let &pb::SyncRequest { rooms, all, revisions, .. } = request.get_ref();
+        self.ask_with(CallOptions { rooms, all, revisions, listens: false }, "sync", request, |reply| reply.changes)
+            .await
     }
 
     type EventsStream = ReceiverStream<Result<pb::Event, Status>>;
@@ -311,7 +334,8 @@ impl pb::chat_server::Chat for Service {
     async fn events(&self, request: Request<pb::EventsRequest>) -> Answer<Self::EventsStream> {
         let (caller, request) = Caller::of(request)?;
         let who = self.calls.identify(&caller).await?;
-        let options = CallOptions { rooms: request.rooms, all: request.all, listens: true };
+        let options =
+            CallOptions { rooms: request.rooms, all: request.all, revisions: request.revisions, listens: true };
         let (call, permit) = self.calls.listen(&caller, who, options)?;
         let calls = self.calls.clone();
         self.stream(permit, EVENTS_AHEAD, |to| events::stream_events(calls, caller, call, request, to))

@@ -93,6 +93,7 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
         | Refusal::Superseded
         | Refusal::PasswordChanged
         | Refusal::Room(_)
+        | Refusal::Message(_)
         | Refusal::DeviceSequenceGap => text::REFUSED.into(),
     }
 }

@@ -176,7 +176,8 @@ impl<C: Cluster> Backend<C> {
             }
             LegacyJob::Users(search) => {
                 let search = Search { count: search.count.min(form.names_max()), ..search };
-                let Read { value: Search { people, .. }, stale } = self.search(who.identity(), search).await?;
+                let Read { value: (people, _), stale } =
+                    self.read(who.identity(), move |reader, _| reader.search(&search)).await?;
                 let read = Read { value: people.into_iter().map(|person| person.username).collect(), stale };
                 Ok(answered(Answer::Names(read)))
             }

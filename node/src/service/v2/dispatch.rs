@@ -18,7 +18,7 @@ use super::rooms::{RoomJob, at_most, pattern};
 #[derive(Debug)]
 pub(super) enum Plan<'r> {
     /// Reply with the greeting, which holds limits, names and nodes.
-    Welcome { frame_max: u64, all: bool, lean: bool, rooms: bool, admin: bool },
+    Welcome { frame_max: u64, all: bool, lean: bool, rooms: bool, admin: bool, revisions: bool },
     /// Reply that the request is done, without further work.
     Done,
     /// Propose a write under the device's own sequence number.
@@ -85,8 +85,8 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
     let room = |job| Ok(Plan::Job(V2Job::Room(job)));
     let admin = |job| Ok(Plan::Job(V2Job::Admin(job)));
     match request {
-        &Request::Hello(request::Hello { frame_max, all, lean, rooms, admin, .. }) => {
-            Ok(Plan::Welcome { frame_max, all, lean, rooms, admin })
+        &Request::Hello(request::Hello { frame_max, all, lean, rooms, admin, revisions, .. }) => {
+            Ok(Plan::Welcome { frame_max, all, lean, rooms, admin, revisions })
         }
         Request::Ping(_) => Ok(Plan::Done),
         Request::Signup(signup) => enter(Authenticate::SignUp {
@@ -155,6 +155,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
             room(RoomJob::People(people.users.clone()))
         }
         Request::Revisions(revisions) => room(RoomJob::Revisions(revisions.clone())),
+        Request::Search(search) => room(RoomJob::search(search)?),
         Request::Account(_) => account(AccountJob::Show),
         Request::Password(password) => {
             account(AccountJob::Password { old: password.password.to_owned(), new: password.new_password.to_owned() })

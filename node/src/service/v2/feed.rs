@@ -333,13 +333,17 @@ impl Feed {
     fn applied_in_room(&self, kind: &EffectKind, room: u64) -> PushAction {
         let Some(floor) = self.floor(room) else { return PushAction::Nothing };
         match *kind {
-            EffectKind::Message { number, .. } | EffectKind::Deleted { number, .. } if number <= floor => {
+            EffectKind::Message { number, .. }
+            | EffectKind::Deleted { number, .. }
+            | EffectKind::Revised { number, .. }
+                if number <= floor =>
+            {
                 PushAction::Nothing
             }
             EffectKind::Message { .. } => PushAction::Event,
             // Only the summary has the new floor.
             EffectKind::RoomFloor { .. } => PushAction::Read,
-            // An update has no place for the deletions or settings of a room, except in its summary.
+            // An update has no place for the revisions or settings of a room, except in its summary.
             _ if self.backlogs().withheld.is_empty() => PushAction::Event,
             _ => PushAction::Read,
         }
@@ -351,12 +355,19 @@ impl Feed {
         let Backlogs { newest, summaries, .. } = self.backlogs.as_deref_mut().unwrap_or(&mut none);
         let has_backlog = |conversation| newest.contains_key(&conversation);
         match *kind {
-            EffectKind::Message { conversation, number, sender, .. } if has_backlog(conversation) => {
-                let Some(summary) = summaries.get_mut(&conversation) else { return PushAction::Read };
+            EffectKind::Message { conversation, number, sender, ref references, .. } if has_backlog(conversation) => {
+                let is_mentioned = references.as_ref().is_some_and(|references| references.mention(own));
+                let Some(summary) = summaries.get_mut(&conversation).filter(|_| !is_mentioned) else {
+                    return PushAction::Read;
+                };
                 (summary.last_number, summary.unread) = (number, summary.unread + u64::from(sender != own));
                 PushAction::Summary(conversation)
             }
-            EffectKind::Deleted { conversation, .. } if has_backlog(conversation) => PushAction::Read,
+            EffectKind::Deleted { conversation, .. } | EffectKind::Revised { conversation, .. }
+                if has_backlog(conversation) =>
+            {
+                PushAction::Read
+            }
             EffectKind::Receipts { conversation, user, .. } if has_backlog(conversation) && user == own => {
                 PushAction::Read
             }
@@ -374,7 +385,10 @@ impl Feed {
                     .for_each(|member| member.person.clone_from(person));
                 PushAction::Event
             }
-            EffectKind::Message { .. } | EffectKind::Deleted { .. } | EffectKind::RoomRead { .. } => PushAction::Event,
+            EffectKind::Message { .. }
+            | EffectKind::Deleted { .. }
+            | EffectKind::Revised { .. }
+            | EffectKind::RoomRead { .. } => PushAction::Event,
             _ => PushAction::Read,
         }
     }

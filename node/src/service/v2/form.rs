@@ -63,6 +63,9 @@ impl Form {
             leave_out_topics(&mut message);
         }
         if !self.fits(&cut(&message, max / TEXT_SHARE)) {
+            leave_out_reactions_and_mentions(&mut message);
+        }
+        if !self.fits(&cut(&message, max / TEXT_SHARE)) {
             leave_out_names(&mut message);
         }
         // The nodes of `health` cannot be asked for again, so its text is cut first.
@@ -122,6 +125,11 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
         reply!(Reply::Invitations(page)) => halve(&mut page.invitations, 1, &mut page.more),
         reply!(Reply::Reports(page)) => halve(&mut page.reports, 1, &mut page.more),
         reply!(Reply::Audit(page)) => halve(&mut page.audit, 1, &mut page.more),
+        reply!(Reply::Found(found)) => {
+            let is_halved = halve(&mut found.messages, 1, &mut false);
+            found.before = found.messages.last().filter(|_| is_halved).map_or(found.before, |last| last.id);
+            is_halved
+        }
         reply!(Reply::Users(page)) => halve(&mut page.people, 1, &mut false),
         reply!(Reply::Welcome(Welcome { nodes, url, .. })) => {
             !std::mem::take(url).is_empty() || halve(nodes, 0, &mut false)
@@ -138,6 +146,26 @@ fn summaries<'m, 'a>(message: &'m mut FromNode<'a>) -> &'m mut [Conversation<'a>
         reply!(Reply::Conversations(page)) => &mut page.conversations,
         reply!(Reply::Opened(opened)) => std::slice::from_mut(opened),
         _ => &mut [],
+    }
+}
+
+/// The chat messages in a message.
+fn messages<'m, 'a>(message: &'m mut FromNode<'a>) -> &'m mut [Message<'a>] {
+    match message {
+        reply!(Reply::Changes(changes)) | FromNode::Event(Some(Event::Update(changes))) => &mut changes.messages,
+        reply!(Reply::Messages(page)) => &mut page.messages,
+        reply!(Reply::Revisions(page)) => &mut page.messages,
+        reply!(Reply::Found(page)) => &mut page.messages,
+        FromNode::Event(Some(Event::Message(pushed))) => std::slice::from_mut(pushed),
+        _ => &mut [],
+    }
+}
+
+fn leave_out_reactions_and_mentions(message: &mut FromNode<'_>) {
+    messages(message).iter_mut().for_each(|one| (one.reactions, one.mentions) = Default::default());
+    summaries(message).iter_mut().for_each(|summary| summary.mentions.clear());
+    if let FromNode::Event(Some(Event::Edited(edited))) = message {
+        (edited.mentions, edited.users) = Default::default();
     }
 }
 
@@ -195,20 +223,17 @@ fn leave_out_names(message: &mut FromNode<'_>) {
 /// Copy of a message whose texts have `bytes_max` bytes at most.
 fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
     let text = |text: &mut &'a str| *text = &text[..text.floor_char_boundary(bytes_max)];
-    let item = |item: &mut Message<'a>| {
-        if item.text.len() > bytes_max {
+    let with_length = |whole: &mut &'a str, length: &mut u64| {
+        if whole.len() > bytes_max {
             // A text that begins at an offset has its full length already.
-            item.length = item.length.max(item.text.len() as u64);
-            text(&mut item.text);
+            *length = (*length).max(whole.len() as u64);
+            text(whole);
         }
     };
     let mut message = message.clone();
+    messages(&mut message).iter_mut().for_each(|one| with_length(&mut one.text, &mut one.length));
     match &mut message {
-        reply!(Reply::Changes(changes)) | FromNode::Event(Some(Event::Update(changes))) => {
-            changes.messages.iter_mut().for_each(item);
-        }
-        reply!(Reply::Messages(page)) => page.messages.iter_mut().for_each(item),
-        FromNode::Event(Some(Event::Message(pushed))) => item(pushed),
+        FromNode::Event(Some(Event::Edited(edited))) => with_length(&mut edited.text, &mut edited.length),
         reply!(Reply::Reports(page)) => {
             page.reports.iter_mut().flat_map(|report| [&mut report.content, &mut report.text]).for_each(text);
         }
@@ -224,8 +249,8 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
 mod tests {
     use wire::limits::{FRAME_BYTES_MIN, TOPIC_BYTES_MAX};
     use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, NodeHealth, Report};
-    use wire::v2::item::{Member, Node, Record};
-    use wire::v2::reply::{Accounts, Audit, Changes, Health, Invitations, Reports};
+    use wire::v2::item::{Member, Node, Reaction, Record};
+    use wire::v2::reply::{Accounts, Audit, Changes, Found, Health, Invitations, Reports, Revisions};
     use wire::v2::room::{Notice, Room};
 
     use super::*;
@@ -244,6 +269,11 @@ mod tests {
             seq: big,
             length: 0,
             notice: None,
+            reply_to: big,
+            mentions: vec![big; wire::limits::MENTIONS_MAX],
+            changed: big,
+            edited_ms: 1000 * big,
+            reactions: vec![Reaction { emoji: &name[..40], count: 5000, own: true }; wire::limits::REACTIONS_MAX],
         };
         let summary = Conversation {
             conversation: big,
@@ -251,7 +281,8 @@ mod tests {
             last_number: big,
             unread: big,
             cleared: big,
-            newest: Some(Message { text: name, ..message }),
+            newest: Some(Message { text: name, ..message.clone() }),
+            mentions: vec![big; wire::limits::UNREAD_MENTIONS_MAX],
             ..Conversation::default()
         };
         let settings = Room {
@@ -273,8 +304,15 @@ mod tests {
             revised: big,
             ..summary.clone()
         };
-        let notice =
-            Message { notice: Some(Notice { act: 13, by: big, user: big, count: 128 }), sender: 0, seq: 0, ..message };
+        let notice = Message {
+            notice: Some(Notice { act: 13, by: big, user: big, count: 128 }),
+            id: big,
+            conversation: big,
+            number: big,
+            time_ms: big,
+            text,
+            ..Message::default()
+        };
         let account =
             Account { user: big, username: name, nickname: name, view_limit: 100_000, stale: false, admin: true };
         let first = Changes { account: Some(account.clone()), cursor: big, more: true, ..Changes::default() };
@@ -301,6 +339,8 @@ mod tests {
                 more: true,
                 ..Changes::default()
             }),
+            Reply::Found(Found { messages: vec![message.clone(); 3], before: big, indexing: 99, stale }),
+            Reply::Revisions(Revisions { messages: vec![message.clone()], cursor: big, more, ..Revisions::default() }),
             Reply::Changes(Changes { messages: vec![message], ..first }),
             Reply::Opened(summary),
             Reply::Profile(account),

@@ -92,7 +92,11 @@ impl V2Job {
     /// counted once the answer exists.
     pub(super) fn answer_bytes(&self) -> usize {
         match self {
-            V2Job::Sync { .. } | V2Job::Next(_) | V2Job::History(_) | V2Job::Admin(_) => {
+            V2Job::Sync { .. }
+            | V2Job::Next(_)
+            | V2Job::History(_)
+            | V2Job::Admin(_)
+            | V2Job::Room(RoomJob::Revisions(_) | RoomJob::Search(_)) => {
                 REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX
             }
             V2Job::Conversations(_) | V2Job::Users { .. } | V2Job::Room(_) => {
@@ -177,7 +181,17 @@ async fn sync<C: Cluster>(
             Some(left) => left,
             None => view_limit(reader, who)?,
         };
-        let from = SyncFrom { cursor, first, since, unread_left, backlogs, withheld, seen, rooms };
+        let from = SyncFrom {
+            cursor,
+            first,
+            since,
+            unread_left,
+            backlogs,
+            withheld,
+            seen,
+            rooms,
+            revisions: requester.has_revisions,
+        };
         let read_chunk = |limit| {
             let mut chunk = reader.sync(who.user, &from, limit, stale)?;
             if stores_behind {
@@ -304,7 +318,7 @@ async fn next<C: Cluster>(backend: &Backend<C>, requester: Requester, next: requ
             |page| {
                 Some(Reply::Messages(reply::Messages {
                     more: true,
-                    ..render::page(page.as_ref()?, 0, who.device, stale)
+                    ..render::page(page.as_ref()?, 0, requester, stale)
                 }))
             },
         )
@@ -312,7 +326,7 @@ async fn next<C: Cluster>(backend: &Backend<C>, requester: Requester, next: requ
     let Read { value: handed, stale } = read.await?;
     let handed = handed.ok_or_else(|| Rejection::no_such_conversation(stale))?;
     let (change, left) = (handed.change, handed.unread);
-    let cursor = if handed.is_room { change } else { 0 };
+    let cursor = render::cursor(&handed, requester);
     let shown = render::MessageRows { messages: handed.messages, cursor, device: who.device, stale };
     // A stale node cannot know that it has the newest message.
     let more = handed.more || stale;
@@ -324,24 +338,27 @@ async fn history<C: Cluster>(
     requester: Requester,
     wanted: request::History,
 ) -> Result<Done, Rejection> {
-    let request::History { conversation, after, before, limit, offset } = wanted;
-    let span = match (after, before) {
-        (0, 0) => Span::Before(u64::MAX),
-        (0, before) => Span::Before(before),
-        (after, _) => Span::After(after),
-    };
+    let request::History { conversation, after, before, limit, offset, time_ms } = wanted;
     let (who, count) = (requester.who, at_most(limit, MESSAGES_PER_REPLY_MAX));
     let read = backend.read(who, move |reader, stale| {
+        let span = match (time_ms, after, before) {
+            (0, 0, 0) => Span::Before(u64::MAX),
+            (0, 0, before) => Span::Before(before),
+            (0, after, _) => Span::After(after),
+            _ => Span::After(reader.number_before(who.user, conversation, time_ms)?),
+        };
         let page = requester.form.most_that_fit(
             count,
             |count| {
                 let page = reader.history(who.user, conversation, span, count, view_limit(reader, who)?)?;
                 // A stale node cannot know that it has the newest message.
-                Ok::<_, QueryError>(page.map(|page| HistoryPage { more: page.more || stale && after != 0, ..page }))
+                Ok::<_, QueryError>(
+                    page.map(|page| HistoryPage { more: page.more || stale && matches!(span, Span::After(_)), ..page }),
+                )
             },
-            |page| Some(Reply::Messages(render::page(page.as_ref()?, offset, who.device, stale))),
+            |page| Some(Reply::Messages(render::page(page.as_ref()?, offset, requester, stale))),
         )?;
-        Ok(page.map(|page| requester.reply(Reply::Messages(render::page(&page, offset, who.device, stale)))))
+        Ok(page.map(|page| requester.reply(Reply::Messages(render::page(&page, offset, requester, stale)))))
     });
     let Read { value: done, stale } = read.await?;
     done.ok_or_else(|| Rejection::no_such_conversation(stale))
@@ -355,7 +372,8 @@ async fn users<C: Cluster>(
 ) -> Result<Done, Rejection> {
     let count = at_most(limit, PEOPLE_PER_REPLY_MAX);
     let search = Search { counted_after: PEOPLE_COUNTED_MAX, ..Search::new(pattern, skip, count) };
-    let Read { value: Search { people, total, .. }, stale } = backend.search(requester.who, search).await?;
+    let Read { value: (people, total), stale } =
+        backend.read(requester.who, move |reader, _| reader.search(&search)).await?;
     Ok(requester.reply(Reply::Users(render::people(&people, total, stale))))
 }
 

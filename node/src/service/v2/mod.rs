@@ -101,10 +101,10 @@ impl<C: Cluster> V2<C> {
         client: Client,
         secure: bool,
         who: Option<Identity>,
-        CallOptions { listens, rooms, all }: CallOptions,
+        CallOptions { listens, rooms, all, revisions }: CallOptions,
     ) -> V2Session {
         let mut session = V2Session::new(client, secure, self.work.now());
-        (session.has_rooms, session.takes_all) = (rooms, all);
+        (session.has_rooms, session.takes_all, session.has_revisions) = (rooms, all, revisions);
         // Without TLS a call may send passwords, like a connection, but receives no token.
         session.machine = Server::for_call(true, who);
         if let Some(who) = who.filter(|_| listens) {

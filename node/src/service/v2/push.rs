@@ -4,15 +4,16 @@
 
 use std::sync::Arc;
 
-use chat_state::effect::{Applied, Effect, EffectKind, Scope};
+use chat_state::effect::{Applied, Effect, EffectKind, Revision, Scope};
 use chat_state::room::RoomState;
+use chat_state::state::References;
 use wire::codec::Codec;
 use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 use wire::v2::Event;
-use wire::v2::event::{self, RoomChanged};
-use wire::v2::item::{Deleted, Mark, Message};
+use wire::v2::event::{self, Edited, Reacted, RoomChanged};
+use wire::v2::item::{Deleted, Mark, Message, Revised};
 use wire::v2::reply::Changes;
 
 use super::feed::PushAction;
@@ -131,7 +132,7 @@ impl<C: Cluster> V2<C> {
 
     /// Pushes an effect to a session, if it is for that session. With `frames` it shares its frame with others.
     fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>) {
-        let Some(who) = session.who().filter(|who| is_receiver(effect, who.user, session.has_rooms)) else { return };
+        let Some(who) = session.who().filter(|who| is_receiver(effect, who.user, session)) else { return };
         let (conn, form) = (session.client.conn, session.form);
         let is_own = matches!(effect.kind, EffectKind::Message { device, .. } if device == who.device && device != 0);
         let is_whole = is_own || session.takes_all || !matches!(effect.scope, Scope::Room(_));
@@ -200,9 +201,11 @@ impl<C: Cluster> V2<C> {
 }
 
 /// Whether an effect may be for a session of `user`. The feed knows which rooms the session follows.
-fn is_receiver(effect: &Effect, user: u64, has_rooms: bool) -> bool {
+fn is_receiver(effect: &Effect, user: u64, session: &V2Session) -> bool {
+    let has_rooms = session.has_rooms;
     let is_in_audience = || effect.audience.binary_search(&user).is_ok();
     match (effect.scope, &effect.kind) {
+        (_, EffectKind::Revised { .. }) if !session.has_revisions => false,
         (Scope::Audience, EffectKind::Membership { .. } | EffectKind::RoomRead { .. }) => has_rooms && is_in_audience(),
         (Scope::Audience, _) => is_in_audience(),
         (Scope::Room(_), _) => has_rooms,
@@ -214,13 +217,45 @@ fn is_receiver(effect: &Effect, user: u64, has_rooms: bool) -> bool {
 fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
     let id = effect.id;
     match effect.kind {
-        EffectKind::Message { conversation, number, sender, time_ms, ref text, device, seq, notice } => {
-            let end = if is_whole { text.len() } else { text.floor_char_boundary(ROOM_PUSH_TEXT_BYTES_MAX) };
-            let length = if end < text.len() { text.len() as u64 } else { 0 };
-            let (text, seq, notice) =
-                (&text[..end], if device == who.device { seq } else { 0 }, notice.map(render::notice));
-            Event::Message(Message { id, conversation, number, sender, time_ms, text, seq, length, notice })
+        EffectKind::Message {
+            conversation,
+            number,
+            sender,
+            time_ms,
+            ref text,
+            device,
+            seq,
+            notice,
+            ref references,
+        } => {
+            let (text, length) = pushed_text(text, is_whole);
+            let (seq, notice) = (if device == who.device { seq } else { 0 }, notice.map(render::notice));
+            let References { reply_to, mentions } = references.as_deref().cloned().unwrap_or_default();
+            let unrevised = Message::default();
+            Event::Message(Message {
+                id,
+                conversation,
+                number,
+                sender,
+                time_ms,
+                text,
+                seq,
+                length,
+                notice,
+                reply_to,
+                mentions,
+                ..unrevised
+            })
         }
+        EffectKind::Revised { conversation, number, ref revision } => match **revision {
+            Revision::Edit { sender, ref text, ref mentions, ref added, time_ms: edited_ms } => {
+                let ((text, length), mentions, users) = (pushed_text(text, is_whole), mentions.clone(), added.clone());
+                Event::Edited(Edited { id, conversation, number, sender, text, length, mentions, users, edited_ms })
+            }
+            Revision::Reaction { user, ref emoji, on, count } => {
+                Event::Reacted(Reacted { id, conversation, number, user, emoji, on, count })
+            }
+        },
         EffectKind::Deleted { conversation, number } => Event::Deleted(Deleted { id, conversation, number }),
         EffectKind::Receipts { conversation, user, delivered, read } => {
             Event::Mark(event::Moved { id, mark: Mark { conversation, user, delivered, read } })
@@ -247,12 +282,21 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
     }
 }
 
+/// The keys `text` and `length` of a push.
+fn pushed_text(text: &str, is_whole: bool) -> (&str, u64) {
+    let end = if is_whole { text.len() } else { text.floor_char_boundary(ROOM_PUSH_TEXT_BYTES_MAX) };
+    (&text[..end], if end < text.len() { text.len() as u64 } else { 0 })
+}
+
 /// An event as an update with this cursor, for a client whose cursor must not advance to the event's id.
 fn as_update(event: Event<'_>, cursor: u64) -> Event<'_> {
     let none = Changes { cursor, ..Changes::default() };
     Event::Update(match event {
         Event::Message(message) => Changes { messages: vec![message], ..none },
         Event::Deleted(deleted) => Changes { deleted: vec![deleted], ..none },
+        Event::Edited(Edited { id, conversation, .. }) | Event::Reacted(Reacted { id, conversation, .. }) => {
+            Changes { revisions: vec![Revised { id, conversation }], ..none }
+        }
         Event::Mark(moved) => Changes { marks: vec![moved.mark], ..none },
         Event::Update(changes) => Changes { cursor, ..changes },
         // The feed has a room's settings read instead, and no effect becomes one of the others.

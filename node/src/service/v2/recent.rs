@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use chat_state::effect::{Effect, EffectKind, Scope};
+use chat_state::effect::{Effect, EffectKind, Revision, Scope};
 
 /// Effects in the buffer: at 1,000 changes a second, more than a read takes. A full buffer holds about 350 KB.
 const EFFECTS_MAX: usize = 1024;
@@ -44,7 +44,11 @@ impl RecentEffects {
 }
 
 fn text_bytes(effect: &Effect) -> usize {
-    if let EffectKind::Message { text, .. } = &effect.kind { text.len() } else { 0 }
+    match &effect.kind {
+        EffectKind::Message { text, .. } => text.len(),
+        EffectKind::Revised { revision, .. } if let Revision::Edit { text, .. } = &**revision => text.len(),
+        _ => 0,
+    }
 }
 
 #[cfg(test)]
@@ -53,8 +57,17 @@ mod tests {
 
     fn message(id: u64, scope: Scope, text: &str) -> Effect {
         let (text, notice) = (text.into(), None);
-        let kind =
-            EffectKind::Message { conversation: 1, number: id, sender: 1, time_ms: 0, text, device: 1, seq: 1, notice };
+        let kind = EffectKind::Message {
+            conversation: 1,
+            number: id,
+            sender: 1,
+            time_ms: 0,
+            text,
+            device: 1,
+            seq: 1,
+            notice,
+            references: None,
+        };
         Effect { id, audience: [].into(), scope, kind }
     }
 

@@ -6,10 +6,10 @@ use std::time::Duration;
 use chat_state::op::Invalid;
 use chat_state::state::Revocation;
 use wire::limits::{
-    BLOCKS_PER_USER_MAX, DEVICES_PER_USER_MAX, INVITATIONS_MAX, REPORTS_MAX, REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX,
-    ROOMS_PER_USER_MAX,
+    BLOCKS_PER_USER_MAX, DEVICES_PER_USER_MAX, INVITATIONS_MAX, REACTIONS_MAX, REACTIONS_PER_USER_MAX, REPORTS_MAX,
+    REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX,
 };
-use wire::replication::command::{AdminRefusal, Refusal, RoomRefusal};
+use wire::replication::command::{AdminRefusal, MessageRefusal, Refusal, RoomRefusal};
 use wire::v2::reply::Error;
 use wire::v2::{Code, Reply};
 
@@ -132,6 +132,7 @@ impl From<&Refusal> for Rejection {
             Refusal::UnknownName { name } => return Rejection::nobody(name),
             Refusal::Room(refusal) => return refusal.into(),
             Refusal::Admin(refusal) => return refusal.into(),
+            Refusal::Message(refusal) => return refusal.into(),
             Refusal::NotYours => {
                 (Code::NotYours, "you can delete only your own messages, or as a moderator those of lower roles".into())
             }
@@ -202,6 +203,30 @@ impl From<&RoomRefusal> for Rejection {
                 (Code::RoomFull, format!("{name} is in {ROOMS_PER_USER_MAX} rooms, and must leave one first"))
             }
             RoomRefusal::UnknownUser(user) => (Code::NoSuchUser, format!("no account has the user id {user}")),
+        };
+        Rejection::new(code, text)
+    }
+}
+
+impl From<&MessageRefusal> for Rejection {
+    fn from(refusal: &MessageRefusal) -> Rejection {
+        let (code, text) = match refusal {
+            MessageRefusal::NoSuchMessage => {
+                (Code::NoSuchMessage, "that message was deleted, or you cannot see it".into())
+            }
+            MessageRefusal::NotSender => (Code::NotYours, "you can edit only your own messages".into()),
+            MessageRefusal::MentionsAll => (
+                Code::NotAllowed,
+                format!("in a room of more than {SMALL_ROOM_MEMBERS_MAX} members only moderators can mention @all"),
+            ),
+            MessageRefusal::TooManyReactions => (
+                Code::LimitReached,
+                format!("a message has at most {REACTIONS_MAX} different reactions: choose one of them"),
+            ),
+            MessageRefusal::TooManyOwnReactions => (
+                Code::LimitReached,
+                format!("you can add {REACTIONS_PER_USER_MAX} reactions to a message: remove one first"),
+            ),
         };
         Rejection::new(code, text)
     }

@@ -1,18 +1,22 @@
 //! Conversion of rows into messages of the protocol, which borrow their texts from the rows.
 
 use chat_state::room::RoomState;
+use chat_state::state::Details;
 use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, Report};
-use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Person, Record};
-use wire::v2::reply::{Account, Changes, Conversations, Devices, Members, Messages, Revisions, Users};
+use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Person, Reaction, Record, Revised};
+use wire::v2::reply::{Account, Changes, Conversations, Devices, Found, Members, Messages, Revisions, Users};
 use wire::v2::room::{Notice, Role, Room};
 
+use super::requester::Requester;
 use crate::storage::query::admin::{ListedAccount, ListedAuditRow, ListedInvitation, ListedReport};
 use crate::storage::query::conversations::Summary;
 use crate::storage::query::devices::DeviceInfo;
 use crate::storage::query::people::{self, Profile};
-use crate::storage::query::rooms::{self, ListedRoom, MemberPage};
+use crate::storage::query::revisions;
+use crate::storage::query::rooms::{ListedRoom, MemberPage};
 use crate::storage::query::sync::{ChangedReceipts, Deletion, SyncChunk, client_cursor};
 use crate::storage::query::timeline::{HistoryPage, StoredMessage};
+use crate::storage::search;
 
 /// Converts a conversation. `has_backlog` is set if it has unread messages that were not sent yet.
 pub(super) fn summary(summary: &Summary, has_backlog: bool, device: u64) -> Conversation<'_> {
@@ -38,6 +42,7 @@ pub(super) fn summary(summary: &Summary, has_backlog: bool, device: u64) -> Conv
         room: summary.room.as_ref().map(room),
         role: summary.role.map_or(0, Role::number),
         revised: summary.revised,
+        mentions: summary.mentions.clone(),
     }
 }
 
@@ -79,8 +84,18 @@ pub(super) fn members(page: &MemberPage, stale: bool) -> Members<'_> {
     Members { members: members.collect(), total: page.total, more: page.more, stale }
 }
 
-pub(super) fn revisions(found: &rooms::Revisions, stale: bool) -> Revisions {
-    Revisions { deleted: found.deleted.iter().map(deleted).collect(), cursor: found.cursor, more: found.more, stale }
+pub(super) fn revisions(found: &revisions::Revisions, device: u64, stale: bool) -> Revisions<'_> {
+    let (deleted, messages) = (found.deleted.iter().map(deleted).collect(), messages(&found.messages, device));
+    Revisions { deleted, messages, cursor: found.cursor, more: found.more, stale }
+}
+
+pub(super) fn found(found: &search::Found, device: u64, stale: bool) -> Found<'_> {
+    Found {
+        messages: messages(&found.messages, device),
+        before: found.before.unwrap_or(0),
+        indexing: found.indexing,
+        stale,
+    }
 }
 
 fn deleted(&Deletion { id, conversation, number }: &Deletion) -> Deleted {
@@ -99,7 +114,7 @@ pub(super) fn changes(chunk: &SyncChunk, device: u64, stale: bool) -> Changes<'_
     let backlog = |conversation| chunk.next.backlogs.contains(&conversation);
     Changes {
         conversations: chunk.conversations.iter().map(|one| summary(one, backlog(one.conversation), device)).collect(),
-        messages: chunk.messages.iter().map(|one| message(one, device)).collect(),
+        messages: messages(&chunk.messages, device),
         deleted: chunk.deleted.iter().map(deleted).collect(),
         marks: chunk
             .receipts
@@ -115,6 +130,7 @@ pub(super) fn changes(chunk: &SyncChunk, device: u64, stale: bool) -> Changes<'_
         // The whole reply has its own `stale` flag.
         account: chunk.account.as_ref().map(|profile| account(profile, false)),
         records: chunk.records.iter().map(|one| Record { table: &one.table, key: one.key, value: one.value }).collect(),
+        revisions: chunk.revised.iter().map(|&(conversation, id)| Revised { id, conversation }).collect(),
         cursor: client_cursor(chunk.next.cursor, &chunk.next.withheld),
         more: chunk.more,
         resync: chunk.resync,
@@ -203,7 +219,12 @@ pub(super) fn devices(devices: &[DeviceInfo], own: u64, stale: bool) -> Devices<
     Devices { devices: devices.collect(), more: false, stale }
 }
 
+fn messages(messages: &[StoredMessage], device: u64) -> Vec<Message<'_>> {
+    messages.iter().map(|one| message(one, device)).collect()
+}
+
 fn message(message: &StoredMessage, device: u64) -> Message<'_> {
+    let Details { references, changed, edited_ms, reactions } = &message.details;
     Message {
         id: message.id,
         conversation: message.conversation,
@@ -214,30 +235,34 @@ fn message(message: &StoredMessage, device: u64) -> Message<'_> {
         seq: message.seq_for(device),
         length: 0,
         notice: message.notice.map(notice),
+        reply_to: references.reply_to,
+        mentions: references.mentions.clone(),
+        changed: *changed,
+        edited_ms: *edited_ms,
+        reactions: reactions.iter().map(|one| Reaction { emoji: &one.emoji, count: one.count, own: one.own }).collect(),
     }
 }
 
 /// Converts a page of messages. The first text begins at the character that holds the byte `offset`.
-pub(super) fn page(page: &HistoryPage, offset: u64, device: u64, stale: bool) -> Messages<'_> {
-    let mut messages: Vec<_> = page.messages.iter().map(|one| message(one, device)).collect();
+pub(super) fn page(page: &HistoryPage, offset: u64, requester: Requester, stale: bool) -> Messages<'_> {
+    let mut messages = messages(&page.messages, requester.who.device);
     if let Some(first) = messages.first_mut().filter(|_| offset > 0) {
         first.length = first.text.len() as u64;
         first.text = &first.text[first.text.floor_char_boundary(offset.min(first.length) as usize)..];
     }
-    Messages {
-        messages,
-        more: page.more,
-        unread: page.unread,
-        stale,
-        cursor: if page.is_room { page.change } else { 0 },
-    }
+    Messages { messages, more: page.more, unread: page.unread, stale, cursor: cursor(page, requester) }
+}
+
+/// The `cursor` of a page. Clients from before edits take a page that has one for that of a room.
+pub(super) fn cursor(page: &HistoryPage, requester: Requester) -> u64 {
+    if page.is_room || requester.has_revisions { page.change } else { 0 }
 }
 
 /// Messages for the reply to `next`.
 #[derive(Debug)]
 pub(super) struct MessageRows {
     pub(super) messages: Vec<StoredMessage>,
-    /// Change number at which the messages of a room were read; 0 for a direct conversation.
+    /// Result of [`cursor`].
     pub(super) cursor: u64,
     /// Device that receives the reply. Only messages that it wrote show their sequence number.
     pub(super) device: u64,
@@ -246,7 +271,7 @@ pub(super) struct MessageRows {
 
 impl MessageRows {
     pub(super) fn reply(&self, more: bool, unread: u64) -> Messages<'_> {
-        let messages = self.messages.iter().map(|one| message(one, self.device)).collect();
+        let messages = messages(&self.messages, self.device);
         Messages { messages, more, unread, stale: self.stale, cursor: self.cursor }
     }
 }

@@ -25,6 +25,8 @@ pub(super) struct Requester {
     pub(super) form: Form,
     /// Whether lists include rooms.
     pub(super) has_rooms: bool,
+    /// Whether the client has asked for edits and reactions.
+    pub(super) has_revisions: bool,
     /// Id of the request; `None` for work of the session itself, which has no reply.
     pub(super) id: Option<u64>,
     /// Account and device that are logged in, or [`ANONYMOUS`].

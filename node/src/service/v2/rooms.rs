@@ -1,10 +1,13 @@
-//! The reads that only rooms need: the directory, members, names of senders, and revisions.
+//! The reads that came with rooms: the directory, members, names of senders, revisions and message search.
 
 use wire::limits::{
-    CONVERSATIONS_PER_REPLY_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_PATTERN_BYTES_MAX,
+    CONVERSATIONS_PER_REPLY_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX,
+    SEARCH_PATTERN_BYTES_MAX,
 };
 use wire::names::Pattern;
 use wire::replication::command::RoomRefusal;
+use wire::search::Query;
+use wire::session::server::Identity;
 use wire::v2::room::Role;
 use wire::v2::{Code, Reply, request};
 
@@ -14,6 +17,7 @@ use super::requester::{Done, Requester};
 use crate::service::backend::{Backend, Cluster, Read};
 use crate::storage::query::QueryError;
 use crate::storage::query::rooms::{MemberFilter, NotListed};
+use crate::storage::search::MessageSearch;
 
 /// A read about rooms, with its arguments checked.
 #[derive(Debug)]
@@ -22,6 +26,7 @@ pub(super) enum RoomJob {
     Members { room: u64, filter: MemberFilter },
     People(Vec<u64>),
     Revisions(request::Revisions),
+    Search(MessageSearch),
 }
 
 /// Number of items to return when a client requests `asked`, where 0 means `max`.
@@ -34,24 +39,41 @@ pub(super) fn at_most(asked: u64, max: usize) -> usize {
 
 /// Parses the search pattern of a request.
 pub(super) fn pattern(text: &str) -> Result<Pattern, Rejection> {
-    if text.len() > SEARCH_PATTERN_BYTES_MAX {
+    bounded(text).map(Pattern::parse)
+}
+
+fn bounded(pattern: &str) -> Result<&str, Rejection> {
+    if pattern.len() > SEARCH_PATTERN_BYTES_MAX {
         return Err(Rejection::new(Code::Malformed, "this pattern is too long"));
     }
-    Ok(Pattern::parse(text))
+    Ok(pattern)
 }
 
 impl RoomJob {
+    pub(super) fn search(request: &request::Search<'_>) -> Result<RoomJob, Rejection> {
+        let given = |value: u64| (value != 0).then_some(value);
+        Ok(RoomJob::Search(MessageSearch {
+            query: Query::parse(bounded(request.pattern)?),
+            conversation: given(request.conversation),
+            sender: given(request.sender),
+            times_ms: request.since_ms..given(request.until_ms).unwrap_or(u64::MAX),
+            before: given(request.before).unwrap_or(u64::MAX),
+            count: at_most(request.limit, SEARCH_HITS_MAX),
+        }))
+    }
+
     pub(super) fn members(request: &request::Members<'_>) -> Result<RoomJob, Rejection> {
-        let &request::Members { conversation: room, after, limit, role, read, .. } = request;
+        let &request::Members { conversation: room, after, limit, role, read, number, emoji, .. } = request;
         let role = match Role::from_number(role) {
             Some(role) if role != Role::Out => Some(role),
             None if role == 0 => None,
             _ => return Err(Rejection::new(Code::Malformed, "role is 1, 3, 4 or 5, or left out")),
         };
         let (read, count) = ((read != 0).then_some(read), at_most(limit, PEOPLE_PER_REPLY_MAX));
+        let reaction = if number == 0 { None } else { Some((number, bounded(emoji)?.to_owned())) };
         Ok(RoomJob::Members {
             room,
-            filter: MemberFilter { pattern: pattern(request.pattern)?, role, read, after, count },
+            filter: MemberFilter { pattern: pattern(request.pattern)?, role, read, reaction, after, count },
         })
     }
 }
@@ -61,7 +83,7 @@ pub(super) async fn run<C: Cluster>(
     job: RoomJob,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let user = requester.who.user;
+    let Identity { user, device, .. } = requester.who;
     let read = backend.read(requester.who, move |reader, stale| {
         Ok(match job {
             RoomJob::Directory { pattern, skip, limit } => {
@@ -82,10 +104,15 @@ pub(super) async fn run<C: Cluster>(
                 let found = requester.form.most_that_fit(
                     at_most(limit, MESSAGES_PER_REPLY_MAX),
                     |count| reader.revisions(user, conversation, after, count),
-                    |found| Some(Reply::Revisions(render::revisions(found.as_ref()?, stale))),
+                    |found| Some(Reply::Revisions(render::revisions(found.as_ref()?, device, stale))),
                 )?;
-                let done = found.map(|found| requester.reply(Reply::Revisions(render::revisions(&found, stale))));
+                let done =
+                    found.map(|found| requester.reply(Reply::Revisions(render::revisions(&found, device, stale))));
                 done.ok_or(NotListed::NoSuchRoom)
+            }
+            RoomJob::Search(search) => {
+                let found = reader.search_messages(user, &search)?;
+                Ok(requester.reply(Reply::Found(render::found(&found, device, stale))))
             }
         })
     });

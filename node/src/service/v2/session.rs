@@ -28,6 +28,8 @@ pub(in crate::service) struct V2Session {
     pub(super) is_lean: bool,
     /// Whether the hello has asked for rooms.
     pub(super) has_rooms: bool,
+    /// Whether the hello has asked for edits and reactions.
+    pub(super) has_revisions: bool,
     /// Device whose key has opened this serial link; `None` on other connections.
     pub(super) serial_device: Option<u64>,
     /// Protocol state, which decides which requests are permitted now.
@@ -69,6 +71,7 @@ impl V2Session {
             takes_all: false,
             is_lean: false,
             has_rooms: false,
+            has_revisions: false,
             serial_device: None,
             client,
             secure,
@@ -112,6 +115,7 @@ impl V2Session {
             conn: self.client.conn,
             form: self.form,
             has_rooms: self.has_rooms,
+            has_revisions: self.has_revisions,
             id,
             who: self.who().unwrap_or(ANONYMOUS),
         }

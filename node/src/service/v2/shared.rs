@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use chat_state::effect::Audience;
 use chat_state::features::AdvanceReceipts;
+use chat_state::features::PostMessage;
 use chat_state::op::{Cost, EncodedOp};
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION};
 use wire::replication::op::Auth;
@@ -101,9 +102,10 @@ impl<C: Cluster> V2<C> {
 
     pub(super) fn execute(&mut self, session: &mut V2Session, id: u64, plan: Plan<'_>) {
         match plan {
-            Plan::Welcome { frame_max, all, lean, rooms, admin } => {
+            Plan::Welcome { frame_max, all, lean, rooms, admin, revisions } => {
                 session.form.frame_max = usize::try_from(frame_max).ok().filter(|max| *max > 0);
                 (session.takes_all, session.is_lean, session.has_rooms) = (all, lean, rooms);
+                session.has_revisions = revisions;
                 let (url, pin) = match (lean, admin) {
                     (true, _) => Default::default(),
                     (false, true) => self.work.backend.cluster.link_parts(),
@@ -122,6 +124,7 @@ impl<C: Cluster> V2<C> {
                     rooms,
                     admin,
                     url: &url,
+                    revisions,
                 });
                 let reply =
                     session.reply(id, welcome).with_idle_timeout(Duration::from_millis(tunables().silence_ms_max));
@@ -229,14 +232,19 @@ impl<C: Cluster> V2<C> {
             }
             admitted => admitted,
         };
-        let mut submit = |IdempotentWrite { op, wrong, .. }| {
+        let mut submit = |op: &EncodedOp, wrong| {
             let waiting = Write::Request { conn: session.client.conn, id, who, seq, cost: op.cost(), wrong };
             self.work.submit(&op.command(Auth::Sequenced { device, seq }), waiting)
         };
-        Ok(match admitted.and_then(|()| submit(write)) {
+        Ok(match admitted.and_then(|()| submit(&write.op, write.wrong)) {
+            // A name in a text must not keep it from being sent during a rolling upgrade.
+            Err(ProposeError::NotYet) if let Some(plain) = PostMessage::without_mentions(&write.op) => {
+                submit(&plain, None)
+            }
             // A retry would not help, and later writes, such as a deletion that frees space, must not wait behind it.
             Err(error @ (ProposeError::DiskFull | ProposeError::QuotaReached | ProposeError::NotYet)) => {
-                submit(IdempotentWrite::refused(seq, error.into()))
+                let void = IdempotentWrite::refused(seq, error.into());
+                submit(&void.op, void.wrong)
             }
             submitted => submitted,
         }?)

@@ -5,13 +5,15 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 use chat_state::admin::{ImportProgress, Invitation, Report};
+use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::room::{self, Notice, Room};
 use chat_state::state::{
-    Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NameKeys,
-    NextIds, Person, Position, Rows, Token, User,
+    Change, Conversation, Details, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation,
+    NameKeys, NextIds, Person, Position, Rows, Token, User,
 };
 use rusqlite::{Connection, params};
 use wire::v2::admin::Setting;
@@ -22,7 +24,7 @@ use crate::tables::new_messages::NewMessages;
 use crate::tables::rows::{Prepared as _, capped, sql};
 use crate::tables::usage::Changes;
 use crate::tables::writers::{KeptOutcomes, Writers};
-use crate::tables::{admin, device_rows, expiry, imports, name_keys, records, rooms, roster, rows};
+use crate::tables::{admin, details, device_rows, expiry, imports, name_keys, records, rooms, roster, rows};
 use node_base::tunables::tunables;
 
 /// A conversation in the cache of a transaction.
@@ -224,8 +226,13 @@ impl Rows for Tx<'_> {
     }
 
     fn has_other_text(&self, id: u64, text: &str) -> rusqlite::Result<bool> {
-        let query = "SELECT 1 FROM messages WHERE id = ?1 AND deleted = 0 AND text != ?2";
+        let query = "SELECT 1 FROM messages LEFT JOIN details USING (conversation, number)
+                     WHERE id = ?1 AND deleted = 0 AND text != ?2 AND ifnull(edited, 0) = 0";
         Ok(self.messages()?.find_one(query, params![sql(id), text], |_| Ok(()))?.is_some())
+    }
+
+    fn details(&self, conversation: u64, number: u64, user: u64) -> rusqlite::Result<Details> {
+        details::read(self.connection, (conversation, number), user)
     }
 
     fn member_receipts(&self, conversation: u64, user: u64) -> rusqlite::Result<MemberReceipts> {
@@ -415,11 +422,27 @@ impl Rows for Tx<'_> {
             Change::ConversationAdded { id, legacy_id, members, time_ms, changed } => {
                 self.add_conversation(id, legacy_id, members, time_ms, changed)?
             }
-            Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq } => {
+            Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq, references } => {
                 let numbers = [id, conversation, number, sender, time_ms, writer.device, writer.epoch, seq];
                 self.new_messages.get_mut().push(db, numbers.map(sql), text)?;
                 *self.texts.entry(sender).or_default() += text.len() as i64;
                 self.message_added(id, conversation, number)?;
+                if !references.is_empty() {
+                    details::add(db, (conversation, number), references)?;
+                }
+            }
+            Change::MessageEdited { conversation, number, sender, text, mentions, time_ms, changed, added: _ } => {
+                self.take_text(conversation, number)?;
+                *self.texts.entry(sender).or_default() += text.len() as i64;
+                let statement = "UPDATE messages SET text = ?3 WHERE conversation = ?1 AND number = ?2 AND deleted = 0";
+                db.write(statement, params![sql(conversation), sql(number), text])?;
+                details::edit(db, (conversation, number), mentions, time_ms, changed)?;
+                self.revised(conversation, changed)?;
+            }
+            Change::ReactionSet { conversation, number, user, emoji, on, count, changed } => {
+                details::set_reaction(db, (conversation, number), (emoji, user, on), count, changed)?;
+                *self.texts.entry(user).or_default() += REACTION_QUOTA_BYTES as i64 * if on { 1 } else { -1 };
+                self.revised(conversation, changed)?;
             }
             Change::NoticeAdded { id, room, number, time_ms, notice, text } => {
                 self.add_notice([id, room, number, time_ms], notice, text)?
@@ -680,8 +703,11 @@ impl Tx<'_> {
     fn remove_messages(&mut self, conversation: u64, upto: u64, count_max: u32) -> rusqlite::Result<usize> {
         self.deleted = true;
         let removed = expiry::remove(self.messages()?, conversation, upto, count_max)?;
-        for &(sender, bytes) in &removed {
+        for &(sender, bytes, _) in &removed {
             self.free_text(sender, bytes);
+        }
+        if let Some(last) = removed.iter().filter_map(|&(.., number)| number).max() {
+            self.remove_details(conversation, 0..=last)?;
         }
         Ok(removed.len())
     }
@@ -700,11 +726,17 @@ impl Tx<'_> {
         }
     }
 
-    /// Replaces a message with a tombstone: the row stays, without its text, so that sync can report the deletion.
-    fn delete_message(&mut self, conversation: u64, number: u64, changed: u64) -> rusqlite::Result<()> {
+    fn remove_details(&mut self, conversation: u64, numbers: RangeInclusive<u64>) -> rusqlite::Result<()> {
+        for user in details::remove(self.connection, conversation, numbers)? {
+            self.free_text(user, REACTION_QUOTA_BYTES as i64);
+        }
+        Ok(())
+    }
+
+    /// Prepares to overwrite the text of a message: credits it to the quota, and schedules its secure erase.
+    fn take_text(&mut self, conversation: u64, number: u64) -> rusqlite::Result<()> {
         self.deleted = true;
-        let db = self.messages()?;
-        let stored = db.find_one(
+        let stored = self.messages()?.find_one(
             "SELECT sender, octet_length(text) FROM messages
                  WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
             params![sql(conversation), sql(number)],
@@ -713,12 +745,26 @@ impl Tx<'_> {
         if let Some((sender, bytes)) = stored {
             self.free_text(sender, bytes);
         }
-        db.write(
+        Ok(())
+    }
+
+    /// Replaces a message with a tombstone: the row stays, without its text, so that sync can report the deletion.
+    fn delete_message(&mut self, conversation: u64, number: u64, changed: u64) -> rusqlite::Result<()> {
+        self.take_text(conversation, number)?;
+        self.connection.write(
             "UPDATE messages SET text = '', deleted = 1, changed = ?3
                  WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
             params![sql(conversation), sql(number), sql(changed)],
         )?;
+        self.remove_details(conversation, number..=number)?;
+        self.revised(conversation, changed)
+    }
+
+    /// Records that the change number `changed` is a revision. Only a room has counters for that.
+    fn revised(&mut self, conversation: u64, changed: u64) -> rusqlite::Result<()> {
         self.number(changed);
-        self.rooms.get_mut().count(db, conversation, |room| (room.touched, room.revised) = (changed, changed))
+        self.rooms
+            .get_mut()
+            .count(self.connection, conversation, |room| (room.touched, room.revised) = (changed, changed))
     }
 }

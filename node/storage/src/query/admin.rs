@@ -123,7 +123,7 @@ impl StateReader {
     /// all matches, counted up to [`PEOPLE_COUNTED_MAX`] beyond these.
     pub fn accounts(&self, pattern: Pattern, skip: u64, count: usize) -> Result<(Vec<ListedAccount>, u64), QueryError> {
         let search = Search { counted_after: PEOPLE_COUNTED_MAX, ..Search::new(pattern, skip, count) };
-        let Search { people, total, .. } = self.search(search, usize::MAX)?;
+        let (people, total) = self.search(&search)?;
         let accounts = people.iter().filter_map(|person| self.listed_account(person.user).transpose());
         Ok((accounts.collect::<Result<_, _>>()?, total))
     }

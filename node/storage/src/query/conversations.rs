@@ -7,7 +7,7 @@ use wire::v2::room::Role;
 
 use super::people::Person;
 use super::rooms::{Joined, SCANNED_MAX};
-use super::timeline::{COLUMNS, StoredMessage, message_at};
+use super::timeline::{COLUMNS, StoredMessage};
 use super::{QueryError, StateReader};
 use crate::tables::rows::{self, Prepared as _, person_at, sql, u64_at};
 
@@ -30,8 +30,10 @@ pub struct Summary {
     pub role: Option<Role>,
     /// Settings of a room, unless the requester has left it.
     pub room: Option<Room>,
-    /// Change number of a room's latest revision.
+    /// Change number of the latest revision.
     pub revised: u64,
+    /// Numbers of the first unread messages that mention the requester.
+    pub mentions: Vec<u64>,
 }
 
 /// A member of a conversation, with delivery and read receipts.
@@ -51,13 +53,16 @@ impl StateReader {
         let Some(own) = rows::member_receipts(&self.connection, conversation, user)? else {
             return self.room_summary(user, conversation);
         };
+        let last_number = self.last_number(conversation)?;
         Ok(Some(Summary {
             conversation,
             members: self.participants(conversation)?,
-            last_number: self.last_number(conversation)?,
+            last_number,
             unread: self.unread_above(user, conversation, own.read)?,
             cleared: own.cleared,
-            newest: self.preview(conversation, own.cleared)?,
+            newest: self.preview(user, conversation, own.cleared)?,
+            revised: self.last_revision(conversation)?,
+            mentions: self.mentions(user, conversation, own.read.max(own.cleared), last_number)?,
             ..Summary::default()
         }))
     }
@@ -71,25 +76,31 @@ impl StateReader {
             last_number: counters.last_number,
             unread: self.unread_in_room(user, conversation, own.read)?,
             cleared: own.floor,
-            newest: self.preview(conversation, own.floor.max(counters.last_number.saturating_sub(SCANNED_MAX)))?,
+            newest: self.preview(
+                user,
+                conversation,
+                own.floor.max(counters.last_number.saturating_sub(SCANNED_MAX)),
+            )?,
             role: Some(own.role),
             room: Some(room),
             revised: counters.revised,
+            mentions: self.mentions(user, conversation, own.read, counters.last_number)?,
         }))
     }
 
-    /// The newest message above `floor` that is no notice, with its text cut to [`PREVIEW_BYTES_MAX`].
-    fn preview(&self, conversation: u64, floor: u64) -> Result<Option<StoredMessage>, QueryError> {
+    /// The newest message above `floor` that is no notice, with its text cut to [`PREVIEW_BYTES_MAX`] and no details.
+    fn preview(&self, user: u64, conversation: u64, floor: u64) -> Result<Option<StoredMessage>, QueryError> {
         let mut newest = self.find_one(
             &format!(
                 "SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0 AND sender <> 0
                  ORDER BY number DESC LIMIT 1"
             ),
             params![sql(conversation), sql(floor)],
-            message_at,
+            |row| self.message_at(row, user),
         )?;
         if let Some(newest) = &mut newest {
             newest.text.truncate(newest.text.floor_char_boundary(PREVIEW_BYTES_MAX));
+            newest.details = Default::default();
         }
         Ok(newest)
     }

@@ -1,12 +1,13 @@
 //! Queries of accounts, and user search.
 
 use chat_state::state::Lookup;
+use memchr::memmem::Finder;
 use rusqlite::Row;
 use wire::limits::NAME_CHARS_MAX;
 use wire::names::{Pattern, found_by, looks_like};
 
 use super::{QueryError, StateReader};
-use crate::tables::rows::{self, Prepared as _, person_at, sql, u64_at};
+use crate::tables::rows::{self, Prepared as _, person_at, sql};
 
 pub use chat_state::state::Person;
 
@@ -25,8 +26,7 @@ pub struct Profile {
     pub admin: bool,
 }
 
-/// A search for live accounts by user name or nickname, with its progress. It goes through the user names in byte
-/// order.
+/// A search for live accounts by user name or nickname, in the byte order of user names.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Search {
     /// Pattern that the names have to match.
@@ -39,30 +39,12 @@ pub struct Search {
     pub count: usize,
     /// Number of further matches that are only counted.
     pub counted_after: usize,
-    /// Matches to return, as far as they are found.
-    pub people: Vec<Person>,
-    /// Number of matches so far, including the skipped ones.
-    pub total: u64,
-    /// Whether the search is over, because nobody is left or enough people were found.
-    pub is_over: bool,
-    /// User name after which the next query begins.
-    pub after: String,
 }
 
 impl Search {
-    /// Creates a search that begins with the first user name.
+    /// Creates a search that excludes nobody, and counts no further matches.
     pub fn new(pattern: Pattern, skip: u64, count: usize) -> Search {
-        Search {
-            pattern,
-            exclude: String::new(),
-            skip,
-            count,
-            counted_after: 0,
-            people: Vec::new(),
-            total: 0,
-            is_over: false,
-            after: String::new(),
-        }
+        Search { pattern, exclude: String::new(), skip, count, counted_after: 0 }
     }
 }
 
@@ -94,30 +76,38 @@ impl StateReader {
         Ok(rows::user(&self.connection, user)?.map(|account| (user, account.name)))
     }
 
-    /// Continues a search among the next `scanned_max` people.
-    pub fn search(&self, mut search: Search, scanned_max: usize) -> Result<Search, QueryError> {
+    /// The people who match a search, and the number of all matches that were skipped, returned or counted.
+    pub fn search(&self, search: &Search) -> Result<(Vec<Person>, u64), QueryError> {
+        let mut directory = self.directory.borrow_mut();
+        directory.refresh(&self.connection)?;
         let typed = search.pattern.text();
-        let colliding = self.users_colliding(typed, (&found_by(typed), &looks_like(typed)), u64::MAX)?;
-        let mut statement = self.connection.prepare_cached(SEARCHED)?;
-        let mut rows = statement.query([&search.after])?;
-        for _ in 0..scanned_max {
-            let counted_max = search.skip.saturating_add(search.count.saturating_add(search.counted_after) as u64);
-            let wanted = search.total < counted_max;
-            let Some(row) = rows.next()?.filter(|_| wanted) else {
-                search.is_over = true;
-                return Ok(search);
-            };
-            let name = row.get_ref(1)?.as_str().map_err(rusqlite::Error::from)?;
-            name.clone_into(&mut search.after);
-            if name == search.exclude || !(fits(&search.pattern, row)? || colliding.contains(&u64_at(row, 0)?)) {
-                continue;
-            }
-            if search.total >= search.skip && search.people.len() < search.count {
-                search.people.push(person_at(row, 0)?);
-            }
-            search.total += 1;
+        let mut colliding = Vec::new();
+        for user in self.users_colliding(typed, (&found_by(typed), &looks_like(typed)), u64::MAX)? {
+            colliding.extend(self.user(user)?.map(|user| directory.find(&user.name)).filter(|entry| !entry.is_empty()));
         }
-        Ok(search)
+        let literal = search.pattern.longest_literal();
+        let literal = Finder::new(&literal);
+        let counted_max = search.skip.saturating_add(search.count.saturating_add(search.counted_after) as u64);
+        let (mut people, mut total, mut from) = (Vec::new(), 0, 0);
+        while total < counted_max {
+            let candidates = colliding.iter().filter(|entry| entry.start >= from).cloned();
+            let Some(entry) = candidates.chain(directory.next_with(&literal, from)).min_by_key(|entry| entry.start)
+            else {
+                break;
+            };
+            from = entry.end;
+            let mut fields = directory.fields(entry.clone());
+            let name = fields.next().unwrap_or_default();
+            if name != search.exclude
+                && (fields.any(|key| search.pattern.matches_key(key)) || colliding.contains(&entry))
+            {
+                if total >= search.skip && people.len() < search.count {
+                    people.extend(self.person_named(name)?);
+                }
+                total += 1;
+            }
+        }
+        Ok((people, total))
     }
 
     /// A live account as its owner sees it.
@@ -138,11 +128,7 @@ impl StateReader {
     }
 }
 
-/// Query for all live accounts after a user name, in order. The index alone answers it.
-pub(crate) const SEARCHED: &str = "SELECT id, name, nickname, 1, bot, search, nickname_search FROM users
-    INDEXED BY users_searched WHERE deleted_ms IS NULL AND name > ?1 ORDER BY name";
-
-/// Whether a row with the columns of [`SEARCHED`] matches the pattern.
+/// Whether a row with the two search keys in columns 5 and 6 matches the pattern.
 pub(super) fn fits(pattern: &Pattern, row: &Row<'_>) -> rusqlite::Result<bool> {
     Ok(pattern.matches_key(row.get_ref(5)?.as_str()?) || pattern.matches_key(row.get_ref(6)?.as_str()?))
 }

@@ -1,4 +1,4 @@
-//! Queries of rooms: summaries, the directory, members and revisions (docs/adr/0048).
+//! Queries of rooms: summaries, the directory and members (docs/adr/0048).
 //!
 //! Every query about the content of a room begins with [`StateReader::joined`], and reads only above the user's floor.
 
@@ -45,6 +45,8 @@ pub struct MemberFilter {
     pub role: Option<Role>,
     /// Number of a message that the members must have read.
     pub read: Option<u64>,
+    /// Number of a message, and an emoji with which the members must have reacted to it.
+    pub reaction: Option<(u64, String)>,
     /// The page begins above this user id.
     pub after: u64,
     /// Most members on the page.
@@ -71,28 +73,6 @@ pub enum NotListed {
     NeedsModerator,
     /// Only its sender may ask who has read a message.
     NotOwnMessage,
-}
-
-/// Tombstone of a deleted message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Deletion {
-    /// Number of the change.
-    pub id: u64,
-    /// Id of the conversation.
-    pub conversation: u64,
-    /// Number of the message in its conversation.
-    pub number: u64,
-}
-
-/// Changes to the earlier messages of a room.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Revisions {
-    /// Tombstones by ascending change number.
-    pub deleted: Vec<Deletion>,
-    /// Change number up to which the list is complete.
-    pub cursor: u64,
-    /// Whether there may be more.
-    pub more: bool,
 }
 
 impl StateReader {
@@ -204,12 +184,24 @@ impl StateReader {
             "SELECT id, name, nickname, 1, bot, search, nickname_search, role
              FROM room_members JOIN users ON id = user
              WHERE room = ?1 AND role BETWEEN ?2 AND ?3 AND read_mark >= ?4 AND joined < ?5 AND user <> ?6
-                AND deleted_ms IS NULL
+                AND deleted_ms IS NULL AND (?7 IS NULL OR user IN
+                    (SELECT user FROM reactions WHERE conversation = ?1 AND number = ?7 AND emoji = ?8 AND number > ?9))
              ORDER BY user",
         )?;
         let [lowest, highest] = [Role::Member, Role::Owner].map(|any| sql(filter.role.unwrap_or(any).number()));
         let (read, left_out) = filter.read.map_or((0, 0), |number| (number, user));
-        let mut rows = statement.query([sql(id), lowest, highest, sql(read), sent, sql(left_out)])?;
+        let (number, emoji) = filter.reaction.as_ref().map(|(number, emoji)| (sql(*number), emoji)).unzip();
+        let mut rows = statement.query(params![
+            sql(id),
+            lowest,
+            highest,
+            sql(read),
+            sent,
+            sql(left_out),
+            number,
+            emoji,
+            sql(own.floor)
+        ])?;
         let mut page = MemberPage::default();
         while let Some(row) = rows.next()? {
             if !fits(&filter.pattern, row)? {
@@ -237,31 +229,5 @@ impl StateReader {
             }
         }
         Ok(members)
-    }
-
-    /// The visible ones among the next `count` revisions of a room above change number `after`; `None` if `user` is not
-    /// a member.
-    pub fn revisions(&self, user: u64, id: u64, after: u64, count: usize) -> Result<Option<Revisions>, QueryError> {
-        let Some(Joined { own, .. }) = self.joined(user, id)? else { return Ok(None) };
-        // The floor is applied afterwards, so that hidden revisions cannot make the query long.
-        let mut deleted = self.deletions(id, after.min(i64::MAX as u64), count as i64 + 1)?;
-        let more = deleted.len() > count;
-        deleted.truncate(count);
-        let cursor = match deleted.last() {
-            Some(last) if more => last.id,
-            _ => self.last_change()?,
-        };
-        deleted.retain(|deletion| deletion.number > own.floor);
-        Ok(Some(Revisions { deleted, cursor, more }))
-    }
-
-    /// The first `count` tombstones of a conversation or room above change number `after`.
-    pub(super) fn deletions(&self, conversation: u64, after: u64, count: i64) -> Result<Vec<Deletion>, QueryError> {
-        Ok(self.find_all(
-            "SELECT changed, number FROM messages WHERE conversation = ?1 AND deleted = 1 AND changed > ?2
-             ORDER BY changed LIMIT ?3",
-            params![sql(conversation), sql(after), count],
-            |row| Ok(Deletion { id: u64_at(row, 0)?, conversation, number: u64_at(row, 1)? }),
-        )?)
     }
 }

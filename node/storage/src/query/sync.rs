@@ -26,8 +26,8 @@ use wire::v2::room::Role;
 
 use super::conversations::Summary;
 use super::people::{Person, Profile};
-pub use super::rooms::Deletion;
-use super::timeline::{COLUMNS, StoredMessage, message_at};
+pub use super::revisions::Deletion;
+use super::timeline::StoredMessage;
 use super::{QueryError, StateReader};
 use crate::tables::records::{self, Record};
 use crate::tables::rooms::{MEMBERSHIP, membership_at};
@@ -54,6 +54,8 @@ pub struct SyncFrom {
     pub seen: u64,
     /// What the sync contains of rooms.
     pub rooms: RoomSync,
+    /// Whether the sync reports edits and reactions in direct conversations.
+    pub revisions: bool,
 }
 
 /// What a sync contains of the user's rooms.
@@ -89,6 +91,7 @@ impl SyncFrom {
             withheld,
             seen: 0,
             rooms: RoomSync::Off,
+            revisions: false,
         }
     }
 }
@@ -119,6 +122,8 @@ pub struct SyncChunk {
     pub messages: Vec<StoredMessage>,
     /// Tombstones by ascending change number, including those of messages that the device never received.
     pub deleted: Vec<Deletion>,
+    /// Direct conversations with new edits or reactions, each with the change number of the latest.
+    pub revised: Vec<(u64, u64)>,
     /// Receipts that have advanced.
     pub receipts: Vec<ChangedReceipts>,
     /// Other people with a new nickname or a deleted account.
@@ -166,6 +171,8 @@ enum Item {
         conversation: u64,
         number: u64,
     },
+    /// The latest edit or reaction in a direct conversation.
+    Revised(u64),
     Receipts(ChangedReceipts),
     Person(u64),
     Account,
@@ -197,7 +204,7 @@ impl StateReader {
             return Ok(SyncChunk { is_undecided: true, ..SyncChunk::new(from.clone(), false) });
         }
         let mut next = if resync {
-            SyncFrom { rooms: from.rooms, ..SyncFrom::cursor(0, from.unread_left) }
+            SyncFrom { rooms: from.rooms, revisions: from.revisions, ..SyncFrom::cursor(0, from.unread_left) }
         } else {
             SyncFrom { seen: 0, ..from.clone() }
         };
@@ -262,9 +269,14 @@ impl StateReader {
             }
             let deleted = self.deletions(conversation, known, enough)?;
             items.extend(deleted.iter().map(|one| (one.id, Item::Deleted { conversation, number: one.number })));
+            let revised = if from.revisions { self.last_edit_or_reaction(conversation)? } else { 0 };
+            if revised > known {
+                items.push((revised, Item::Revised(conversation)));
+            }
             if from.backlogs.contains(&conversation) {
-                // Its messages are withheld, but the device gets a new summary when their number changes.
-                if let Some(change) = self.last_change_of(user, &own, from.cursor)? {
+                // Its messages are withheld, but the device gets a new summary when their number or mentions change.
+                let change = self.last_change_of(user, &own)?.max(revised);
+                if change > from.cursor {
                     items.push((change, Item::Conversation(conversation)));
                 }
             } else {
@@ -350,10 +362,9 @@ impl StateReader {
         )?)
     }
 
-    /// Number of the last change above `cursor` that the summary of a conversation shows: a message, a deletion, or the
-    /// read receipt of `user`.
-    fn last_change_of(&self, user: u64, own: &Own, cursor: u64) -> Result<Option<u64>, QueryError> {
-        let last = self
+    /// Number of the last message, deletion or read receipt of `user` in a conversation.
+    fn last_change_of(&self, user: u64, own: &Own) -> Result<u64, QueryError> {
+        Ok(self
             .connection
             .prepare_cached(
                 "SELECT max(
@@ -362,8 +373,7 @@ impl StateReader {
                     ifnull((SELECT max(changed) FROM messages WHERE conversation = ?1 AND deleted = 1), 0),
                     ifnull((SELECT changed FROM members WHERE conversation = ?1 AND user = ?2), 0))",
             )?
-            .query_row(params![sql(own.conversation), sql(user)], |row| u64_at(row, 0))?;
-        Ok(Some(last).filter(|last| *last > cursor))
+            .query_row(params![sql(own.conversation), sql(user)], |row| u64_at(row, 0))?)
     }
 
     fn own_rows(&self, user: u64) -> Result<Vec<Own>, QueryError> {
@@ -478,6 +488,7 @@ impl SyncChunk {
             conversations: Vec::new(),
             messages: Vec::new(),
             deleted: Vec::new(),
+            revised: Vec::new(),
             receipts: Vec::new(),
             people: Vec::new(),
             account: None,
@@ -536,6 +547,7 @@ impl Chunk {
             Item::Deleted { conversation, number } => {
                 self.out.deleted.push(Deletion { id: change, conversation, number });
             }
+            Item::Revised(conversation) => self.out.revised.push((conversation, change)),
             Item::Receipts(receipts) => self.out.receipts.push(receipts),
             Item::Person(user) => {
                 if let Some(person) = reader.person(user)? {
@@ -555,11 +567,9 @@ impl Chunk {
     }
 
     fn take_message(&mut self, reader: &StateReader, conversation: u64, number: u64) -> Result<(), QueryError> {
-        let query = format!("SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0");
-        let message =
-            reader.connection.prepare_cached(&query)?.query_row([conversation, number].map(sql), message_at)?;
+        let message = reader.message(self.user, conversation, number)?;
         self.items += 1;
-        self.content += ITEM_BYTES + message.text.len();
+        self.content += ITEM_BYTES + message.content_bytes();
         self.out.messages.push(message);
         Ok(())
     }
@@ -602,7 +612,7 @@ impl Chunk {
                 .map(|member| ITEM_BYTES + member.person.username.len() + member.person.nickname.len());
             let preview = summary.newest.as_ref().map_or(0, |newest| newest.text.len());
             let settings = summary.room.as_ref().map_or(0, |room| ITEM_BYTES + room.name.len() + room.topic.len());
-            self.content += ITEM_BYTES + preview + settings + names.sum::<usize>();
+            self.content += ITEM_BYTES + preview + settings + 21 * summary.mentions.len() + names.sum::<usize>();
             self.items += 1;
             self.out.conversations.push(summary);
         }

@@ -4,13 +4,14 @@
 use std::fmt;
 
 use chat_state::room::Notice;
-use chat_state::state::MemberReceipts;
+use chat_state::state::{Details, MemberReceipts};
 use rusqlite::{Row, params};
 use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX};
 
 use super::rooms::Joined;
 use super::{QueryError, StateReader};
-use crate::tables::rows::{self, sql, u64_at};
+use crate::tables::details;
+use crate::tables::rows::{self, Prepared as _, capped, sql, u64_at};
 
 /// A message that is not deleted.
 #[derive(Clone, PartialEq, Eq)]
@@ -33,12 +34,19 @@ pub struct StoredMessage {
     pub seq: u64,
     /// What the message reports, if it is a notice. Its sender is then 0.
     pub notice: Option<Notice>,
+    /// Reply, mentions, edit and reactions, as the user who has asked sees them.
+    pub details: Details,
 }
 
 impl StoredMessage {
     /// The sequence number of the write if `device` wrote the message, and 0 otherwise.
     pub fn seq_for(&self, device: u64) -> u64 {
         if self.device == device { self.seq } else { 0 }
+    }
+
+    /// Upper bound of the bytes that the text, the mentions and the reactions take in a reply.
+    pub(crate) fn content_bytes(&self) -> usize {
+        self.text.len() + 21 * self.details.references.mentions.len() + 96 * self.details.reactions.len()
     }
 }
 
@@ -150,8 +158,8 @@ impl StateReader {
                 break;
             }
             unread += u32::from(is_unread);
-            let message = message_at(row)?;
-            bytes += message.text.len();
+            let message = self.message_at(row, user)?;
+            bytes += message.content_bytes();
             messages.push(message);
         }
         let (all_unread, last_number) = match room {
@@ -169,6 +177,48 @@ impl StateReader {
         }))
     }
 
+    /// Number of the last message before the first one whose time is at least `time_ms`, for [`Span::After`]. Times are
+    /// taken to rise with numbers. Messages that are hidden from `user` make no difference.
+    pub fn number_before(&self, user: u64, conversation: u64, time_ms: u64) -> Result<u64, QueryError> {
+        let Some(summary) = self.summary(user, conversation)? else { return Ok(0) };
+        let query = "SELECT number, time_ms < ?3 FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0
+                     ORDER BY number LIMIT 1";
+        let (mut low, mut high) = (summary.cleared, summary.last_number);
+        while low < high {
+            let middle = low.midpoint(high);
+            let bounds = [sql(conversation), sql(middle), capped(time_ms)];
+            match self.find_one(query, bounds, |row| Ok((u64_at(row, 0)?, row.get(1)?)))? {
+                Some((number, true)) => low = number,
+                Some((_, false)) | None => high = middle,
+            }
+        }
+        Ok(low)
+    }
+
+    /// The message with this number, which must exist and not be deleted.
+    pub(crate) fn message(&self, user: u64, conversation: u64, number: u64) -> Result<StoredMessage, QueryError> {
+        let query = format!("SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0");
+        let mut statement = self.connection.prepare_cached(&query)?;
+        Ok(statement.query_row([conversation, number].map(sql), |row| self.message_at(row, user))?)
+    }
+
+    /// Reads the columns [`COLUMNS`], and the details as `user` sees them.
+    pub(super) fn message_at(&self, row: &Row<'_>, user: u64) -> rusqlite::Result<StoredMessage> {
+        let (conversation, number, sender) = (u64_at(row, 1)?, u64_at(row, 2)?, u64_at(row, 3)?);
+        Ok(StoredMessage {
+            id: u64_at(row, 0)?,
+            conversation,
+            number,
+            sender,
+            time_ms: u64_at(row, 4)?,
+            text: row.get(5)?,
+            device: u64_at(row, 6)?,
+            seq: u64_at(row, 7)?,
+            notice: (sender == 0).then(|| rows::postcard_at(row, 8)).transpose()?,
+            details: details::read(&self.connection, (conversation, number), user)?,
+        })
+    }
+
     /// The last change number of this state.
     pub fn last_change(&self) -> Result<u64, QueryError> {
         let next =
@@ -177,20 +227,5 @@ impl StateReader {
     }
 }
 
-/// Columns that [`message_at`] reads.
+/// Columns that [`StateReader::message_at`] reads.
 pub(super) const COLUMNS: &str = "id, conversation, number, sender, time_ms, text, device, seq, notice";
-
-pub(super) fn message_at(row: &Row<'_>) -> rusqlite::Result<StoredMessage> {
-    let is_notice = u64_at(row, 3)? == 0;
-    Ok(StoredMessage {
-        id: u64_at(row, 0)?,
-        conversation: u64_at(row, 1)?,
-        number: u64_at(row, 2)?,
-        sender: u64_at(row, 3)?,
-        time_ms: u64_at(row, 4)?,
-        text: row.get(5)?,
-        device: u64_at(row, 6)?,
-        seq: u64_at(row, 7)?,
-        notice: is_notice.then(|| rows::postcard_at(row, 8)).transpose()?,
-    })
-}

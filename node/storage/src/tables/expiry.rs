@@ -37,13 +37,13 @@ pub(crate) fn expired_upto(
 }
 
 /// Removes the oldest `count_max` messages up to number `upto`, and as many tombstones. Returns the sender and the bytes
-/// of text of each removed row.
+/// of text of each removed row, with its number unless it was a tombstone.
 pub(crate) fn remove(
     connection: &Connection,
     conversation: u64,
     upto: u64,
     count_max: u32,
-) -> rusqlite::Result<Vec<(u64, i64)>> {
+) -> rusqlite::Result<Vec<(u64, i64, Option<u64>)>> {
     connection.find_all(
         "DELETE FROM messages WHERE id IN (
             SELECT * FROM (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 0 AND number <= ?2
@@ -51,8 +51,8 @@ pub(crate) fn remove(
             UNION ALL
             SELECT * FROM (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 1 AND number <= ?2
                            ORDER BY changed LIMIT ?3))
-         RETURNING sender, octet_length(text)",
+         RETURNING sender, octet_length(text), iif(deleted, NULL, number)",
         params![sql(conversation), capped(upto), count_max],
-        |row| Ok((u64_at(row, 0)?, row.get(1)?)),
+        |row| Ok((u64_at(row, 0)?, row.get(1)?, row.get::<_, Option<i64>>(2)?.map(i64::cast_unsigned))),
     )
 }

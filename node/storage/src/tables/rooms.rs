@@ -23,7 +23,7 @@ pub(crate) struct Counters {
     pub(crate) last_number: u64,
     /// Number of the last change that members see.
     pub(crate) touched: u64,
-    /// Number of the last deletion of a message.
+    /// Number of the last edit, reaction or deletion.
     pub(crate) revised: u64,
 }
 

@@ -10,8 +10,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
+use chat_state::features::PostMessage;
 use chat_state::features::accounts::password_digest;
-use chat_state::op::EncodedOp;
+use chat_state::op::{EncodedOp, Tagged as _};
 use node_base::env::{Clock, Entropy};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, RUN_COMMANDS_MAX};
 use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
@@ -177,7 +178,7 @@ impl Machine {
     /// idempotent write.
     pub fn write(&mut self, user: u64, op: EncodedOp) -> Outcome {
         let row = REQUESTS.iter().find(|row| row.log.is_some_and(|log| log.tag == op.raw().tag));
-        if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite) {
+        if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite) && op.raw().tag != PostMessage::TAG {
             return self.apply(as_device(user, op));
         }
         let seq = *self.last_seqs.entry(user).and_modify(|seq| *seq += 1).or_insert(1);

@@ -1,5 +1,5 @@
-//! Short constructors for the ops of tests. Except for those of rooms they check nothing, so that the rules see invalid
-//! values too.
+//! Short constructors for the ops of tests. Except for those of rooms and revisions they check nothing, so that the
+//! rules see invalid values too.
 
 use chat_state::features::messages::Recipient;
 use chat_state::features::receipts::ReceiptUpdate;
@@ -45,6 +45,18 @@ pub fn send_to(name: &str, text: &str) -> EncodedOp {
 
 pub fn send_to_account(account: u64, text: &str) -> EncodedOp {
     EncodedOp::new(&SendMessage { to: Recipient::Account(account), text })
+}
+
+pub fn post(conversation: u64, text: &str, reply_to: u64, mentions: &[u64]) -> EncodedOp {
+    request::Send { conversation, text, reply_to, mentions: mentions.to_vec(), ..Default::default() }.prepare().unwrap()
+}
+
+pub fn edit(conversation: u64, number: u64, text: &str, mentions: &[u64]) -> EncodedOp {
+    request::Edit { conversation, number, text, mentions: mentions.to_vec(), seq: 0 }.prepare().unwrap()
+}
+
+pub fn react(conversation: u64, number: u64, emoji: &str, on: bool) -> EncodedOp {
+    request::React { conversation, number, emoji, on, seq: 0 }.prepare().unwrap()
 }
 
 pub fn delete(chat: Chat<'_>, numbers: Vec<u64>) -> EncodedOp {

@@ -1,10 +1,11 @@
-//! System notifications and a sound for messages that arrive while the page has no focus.
+//! System notifications and their sound. The view model decides when.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client_core::app::{App, Msg, Page};
-use js_sys::Reflect;
+use client_core::app::{Cmd, Msg, notifications};
+use js_sys::{Array, Reflect};
 use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
@@ -45,7 +46,6 @@ impl Permission {
 pub(crate) struct Alerts {
     permission: RwSignal<Permission>,
     notifies: RwSignal<bool>,
-    sounds: RwSignal<bool>,
 }
 
 impl Alerts {
@@ -54,7 +54,6 @@ impl Alerts {
         let alerts = Self {
             permission: RwSignal::new(Permission::now()),
             notifies: RwSignal::new(preferences::is_on(preferences::NOTIFICATIONS)),
-            sounds: RwSignal::new(preferences::is_on(preferences::SOUND)),
         };
         // The user may have changed it in the browser's settings.
         listen(&window(), "focus", move |_| alerts.permission.set(Permission::now()));
@@ -66,20 +65,19 @@ impl Alerts {
                 }
             });
         }
-        let unread = ui.memo(unread_counts);
-        let pending = StoredValue::new(Vec::new());
-        Effect::new(move |before: Option<Option<BTreeMap<u64, u64>>>| {
-            let now = unread.get();
-            // What was unread at the start is not new.
-            if let (Some(Some(before)), Some(now)) = (before, &now) {
-                let was_idle = pending.read_value().is_empty();
-                let grown = now.iter().filter(|(id, count)| before.get(id).is_none_or(|before| before < *count));
-                pending.write_value().extend(grown.map(|(&id, _)| id));
-                if was_idle && !pending.read_value().is_empty() {
+        let pending = StoredValue::new(BTreeMap::new());
+        ui.on_command(move |cmd| match cmd {
+            Cmd::Notify(notification) => {
+                if pending.read_value().is_empty() {
                     set_timeout(move || alerts.raise(ui, std::mem::take(&mut *pending.write_value())), DELAY);
                 }
+                pending.write_value().insert(notification.conversation, notification.clone());
             }
-            now
+            &Cmd::Withdraw(conversation) => {
+                pending.write_value().remove(&conversation);
+                spawn_local(async move { _ = withdraw(conversation).await });
+            }
+            _ => {}
         });
         alerts
     }
@@ -112,43 +110,35 @@ impl Alerts {
         }
     }
 
-    pub(crate) fn sounds(self) -> bool {
-        self.sounds.get()
-    }
-
-    /// Turns the sound off, or turns it on and plays it.
-    pub(crate) fn set_sounds(self, is_on: bool) {
-        self.sounds.set(is_on);
-        preferences::set_on(preferences::SOUND, is_on);
-        if is_on {
+    fn raise(self, ui: Ui, pending: BTreeMap<u64, notifications::Notification>) {
+        if pending.values().any(|notification| notification.has_sound) {
             _ = chime();
         }
-    }
-
-    fn raise(self, ui: Ui, mut conversations: Vec<u64>) {
-        conversations.sort_unstable();
-        conversations.dedup();
-        let texts: Vec<_> = ui.with(|app| conversations.into_iter().filter_map(|id| alert_text(app, id)).collect());
-        if !texts.is_empty() && self.sounds() {
-            _ = chime();
-        }
-        for (id, title, body) in texts.into_iter().filter(|_| self.notifies()) {
-            spawn_local(async move { _ = notify(ui, id, &title, &body).await });
+        for (id, notification) in pending.into_iter().filter(|_| self.notifies()) {
+            spawn_local(async move { _ = notify(ui, id, &notification.title, &notification.body).await });
         }
     }
 }
 
-/// Number of unread messages in each conversation that has any; `None` while nobody is logged in.
-fn unread_counts(app: &App) -> Option<BTreeMap<u64, u64>> {
-    let counts = app.model.conversations.keys().map(|&id| (id, app.model.unread(id)));
-    (app.page() == Page::Main).then(|| counts.filter(|&(_, count)| count > 0).collect())
+thread_local! {
+    /// Notifications that were shown without a service worker, by conversation.
+    static SHOWN: RefCell<BTreeMap<u64, Notification>> = RefCell::default();
 }
 
-/// Id, title and body of the alert for a conversation; `None` if it needs none.
-fn alert_text(app: &App, id: u64) -> Option<(u64, String, String)> {
-    let newest = app.model.conversations.get(&id)?.newest()?;
-    let is_news = app.model.unread(id) > 0 && newest.sender != app.model.me() && !app.model.is_blocked(newest.sender);
-    (is_news && !app.has_focus).then(|| (id, app.model.title(id), app.preview(id, Some(newest.sender), &newest.text)))
+/// The service worker that controls the page, if there is one.
+async fn registration() -> Option<ServiceWorkerRegistration> {
+    let ready = service_workers().filter(|workers| workers.controller().is_some())?.ready().ok()?;
+    Some(JsFuture::from(ready).await.ok()?.unchecked_into())
+}
+
+async fn withdraw(conversation: u64) -> Result<(), JsValue> {
+    SHOWN.with_borrow_mut(|shown| shown.remove(&conversation)).inspect(Notification::close);
+    if let Some(registration) = registration().await {
+        let all: Array = JsFuture::from(registration.get_notifications()?).await?.unchecked_into();
+        let all = all.iter().map(Notification::unchecked_from_js);
+        all.filter(|one| one.tag() == Some(conversation.to_string())).for_each(|one| one.close());
+    }
+    Ok(())
 }
 
 fn open(ui: Ui, conversation: u64) {
@@ -169,8 +159,7 @@ async fn notify(ui: Ui, conversation: u64, title: &str, body: &str) -> Result<()
         options.set_icon(&icon);
     }
     // Phones show notifications only through a service worker, which an untrusted certificate rules out.
-    if let Some(workers) = service_workers().filter(|workers| workers.controller().is_some()) {
-        let registration: ServiceWorkerRegistration = JsFuture::from(workers.ready()?).await?.unchecked_into();
+    if let Some(registration) = registration().await {
         return registration.show_notification_with_options(title, &options).map(drop);
     }
     let notification = Notification::new_with_options(title, &options)?;
@@ -178,6 +167,7 @@ async fn notify(ui: Ui, conversation: u64, title: &str, body: &str) -> Result<()
         _ = window().focus();
         open(ui, conversation);
     });
+    SHOWN.with_borrow_mut(|shown| shown.insert(conversation, notification));
     Ok(())
 }
 

@@ -5,7 +5,7 @@ use leptos::prelude::window;
 /// Read by `main.js` too, before the WebAssembly module has loaded.
 pub(crate) const THEME: &str = "theme";
 pub(crate) const NOTIFICATIONS: &str = "notifications";
-pub(crate) const SOUND: &str = "sound";
+pub(crate) const NOTIFICATION_STYLE: &str = "notification-style";
 pub(crate) const CERTIFICATE_NOTICE: &str = "certificate-notice";
 
 /// Value of a preference that is turned off.

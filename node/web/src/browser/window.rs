@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client_core::app::{App, Msg, Page, Theme};
+use client_core::app::{App, Msg, Page, Theme, conversations};
 use js_sys::{Function, Reflect};
 use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
@@ -76,6 +76,14 @@ fn key(ui: Ui, event: &KeyboardEvent) {
         "Escape" => vec![Msg::Escape],
         "ArrowUp" if event.alt_key() => vec![Msg::Step(-1)],
         "ArrowDown" if event.alt_key() => vec![Msg::Step(1)],
+        // The browser's own search would see only the few messages that are in the page.
+        "f" | "F" if event.ctrl_key() || event.meta_key() => {
+            let here = ui
+                .with(conversations::actions)
+                .into_iter()
+                .find(|action| action.shortcut == Some('f') && !event.shift_key());
+            vec![here.map_or(Msg::SearchMessages(None), |action| action.msg)]
+        }
         "k" if event.ctrl_key() || event.meta_key() => {
             (!widgets::is_wide()).then_some(Msg::Uncover).into_iter().chain([Msg::Find]).collect()
         }

@@ -1,7 +1,7 @@
 //! The field for writing messages, and its button.
 
 use client_core::app::sending::FIELD_BYTES_MAX;
-use client_core::app::{Cmd, Msg, Tab, composer};
+use client_core::app::{Cmd, Msg, Tab, completion, composer};
 use leptos::prelude::*;
 use leptos::{ev, html};
 use web_sys::KeyboardEvent;
@@ -42,7 +42,15 @@ impl Composer {
             Cmd::Write { conversation, text } => {
                 self.recipient.set_value(*conversation);
                 self.set_text(text);
+                // A reply or an edit is a wish to type, also on a phone.
+                if ui.with(|app| composer::context(app).is_some()) {
+                    self.field.get_untracked().inspect(|field| _ = field.focus());
+                }
                 self.focus();
+            }
+            &Cmd::Caret(at) => {
+                let at = self.text().get(..at).map_or(0, |before| before.encode_utf16().count()) as u32;
+                self.field.get_untracked().inspect(|field| _ = field.set_selection_range(at, at));
             }
             Cmd::FocusFirst if ui.with(|app| app.panel.screen().is_none() && app.tab != Tab::Settings) => self.focus(),
             _ => {}
@@ -125,14 +133,24 @@ impl Composer {
     }
 
     fn handle_key(self, event: &KeyboardEvent) {
+        if event.shift_key() && event.key() == "Tab" && self.log.focus_visible_message() {
+            return event.prevent_default();
+        }
         // Safari ends the composition before it reports the Enter that confirms it, so only the key code tells.
         if event.is_composing() || event.key_code() == KEY_CODE_IME || event.alt_key() || event.shift_key() {
             return;
         }
+        let is_completing = self.ui.with(|app| completion::shown(app).is_some());
         match event.key().as_str() {
+            "Enter" | "Tab" if is_completing => self.ui.post(Msg::Complete(None)),
+            "ArrowUp" if is_completing => self.ui.post(Msg::StepCompletion(-1)),
+            "ArrowDown" if is_completing => self.ui.post(Msg::StepCompletion(1)),
             // A phone's keyboard has no other way to begin a line.
             "Enter" if !is_touch() || event.ctrl_key() || event.meta_key() => self.send(),
-            "ArrowUp" if self.text().is_empty() => self.log.focus_visible_message(),
+            "ArrowUp" if self.text().is_empty() => match self.ui.with(composer::edit_last) {
+                Some(edit) => self.ui.post(edit),
+                None => _ = self.log.focus_visible_message(),
+            },
             "PageUp" => self.log.scroll_pages(-1.0),
             "PageDown" => self.log.scroll_pages(1.0),
             _ => return,

@@ -1,14 +1,14 @@
 //! The bar below the messages. It holds the composer, which a confirmation replaces, and so does the reason why the user
 //! cannot post.
 
-use client_core::app::{Confirmation, Msg, composer, rooms};
-use leptos::html;
+use client_core::app::{Confirmation, Msg, completion, composer, rooms};
 use leptos::prelude::*;
+use leptos::{ev, html};
 
 use super::composer::Composer;
 use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::{self, Style, button};
+use crate::widgets::{self, Icon, Style, block, button, icon_button, show_some, text};
 
 pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
     let notice = ui.memo(composer::notice);
@@ -28,7 +28,41 @@ pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
         false,
     );
     let notice = html::p().class("footer-notice").attr("role", "alert").child(move || notice.get());
-    html::div().class("footer").child([notice.into_any(), replacement.into_any(), field.view(is_replaced)]).into_any()
+    let parts = [notice.into_any(), replacement.into_any(), people(ui), context(ui), field.view(is_replaced)];
+    html::div().class("footer").child(parts).into_any()
+}
+
+/// The list of people to mention. Focus stays in the composer, so the selected one is announced.
+fn people(ui: Ui) -> AnyView {
+    show_some(ui.memo(|app| completion::shown(app).cloned()), move |list| {
+        let row = |(at, one): (usize, &completion::Candidate)| {
+            let button = html::button()
+                .attr("type", "button")
+                .attr("tabindex", "-1")
+                .attr("aria-current", widgets::aria(at == list.selected));
+            let button = button
+                .on(ev::mousedown, |event| event.prevent_default())
+                .on(ev::click, move |_| ui.post(Msg::Complete(Some(at))));
+            button.child(vec![text("bold", &one.mention), text("detail", &one.detail)]).into_any()
+        };
+        let mut rows: Vec<_> = list.candidates.iter().enumerate().map(row).collect();
+        let selected = list.candidates.get(list.selected).map(|one| one.mention.clone());
+        rows.push(html::span().class("sr-only").attr("role", "alert").child(selected).into_any());
+        html::div()
+            .class("completion")
+            .attr("role", "group")
+            .attr("aria-label", strings::MENTION_LIST)
+            .child(rows)
+            .into_any()
+    })
+}
+
+/// The message that is answered or edited.
+fn context(ui: Ui) -> AnyView {
+    show_some(ui.memo(composer::context), move |(title, quoted)| {
+        let close = icon_button(Icon::Close, strings::CANCEL, move |_| ui.post(Msg::CancelComposing));
+        block("composing", vec![block("quoted", vec![text("who", title), text("", quoted)]), close])
+    })
 }
 
 fn confirmation(ui: Ui, prompt: &Confirmation) -> AnyView {
@@ -37,7 +71,7 @@ fn confirmation(ui: Ui, prompt: &Confirmation) -> AnyView {
     let confirm = NodeRef::<html::Button>::new();
     confirm.on_load(|confirm| _ = confirm.focus());
     let confirm = html::button().attr("type", "button").class(style.class()).node_ref(confirm);
-    let confirm = confirm.on(leptos::ev::click, move |_| ui.post(Msg::Confirm)).child(verb).into_any();
+    let confirm = confirm.on(ev::click, move |_| ui.post(Msg::Confirm)).child(verb).into_any();
     let cancel = button(Style::Plain, strings::CANCEL, move || ui.post(Msg::Back));
     let bar = html::div().class("footer-bar").attr("role", "alertdialog").attr("aria-label", question.clone());
     bar.child([widgets::text("question", question), cancel, confirm]).into_any()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::mem;
 use std::ops::Range;
 
+use client_core::app::App;
 use client_core::app::chat::RowId;
 use leptos::prelude::*;
 use wasm_bindgen::JsCast;
@@ -18,9 +19,9 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    fn build(row: Row) -> Option<Self> {
+    fn build(app: &App, row: Row) -> Option<Self> {
         // A row is static, so Leptos's state for updating it is not needed.
-        let element = row.view().build().elements().pop()?.unchecked_into();
+        let element = row.view(app).build().elements().pop()?.unchecked_into();
         Some(Self { row, element })
     }
 
@@ -42,14 +43,14 @@ pub(super) struct List {
 impl List {
     /// Makes `rows` the children of `parent`. Unchanged rows keep their elements, and with them any selected text. Focus
     /// moves to the new element of a changed row, or to `fallback` if the row is gone.
-    pub(super) fn update(&mut self, parent: &Element, rows: Vec<Row>, fallback: &HtmlElement) {
+    pub(super) fn update(&mut self, app: &App, parent: &Element, rows: Vec<Row>, fallback: &HtmlElement) {
         let focused = document().active_element();
         let focused_row = focused.as_ref().and_then(|focused| self.containing(focused)).map(Entry::id);
         let mut old: BTreeMap<_, _> = mem::take(&mut self.entries).into_iter().map(|one| (one.id(), one)).collect();
         for row in rows.into_iter().rev() {
             if old.get(&row.id).is_some_and(|entry| entry.row == row) {
                 self.entries.extend(old.remove(&row.id));
-            } else if let Some(entry) = Entry::build(row) {
+            } else if let Some(entry) = Entry::build(app, row) {
                 _ = parent.insert_before(&entry.element, self.entries.last().map(|next| next.element.as_ref()));
                 self.entries.push(entry);
             }

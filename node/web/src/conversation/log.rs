@@ -3,7 +3,8 @@
 use std::mem;
 
 use client_core::app::chat::RowId;
-use client_core::app::{App, Cmd, Msg, blocks, timeline};
+use client_core::app::panel::{Input, Screen};
+use client_core::app::{App, Cmd, Msg, blocks, messages, timeline};
 use leptos::prelude::*;
 use leptos::{ev, html};
 use wasm_bindgen::JsCast;
@@ -12,7 +13,7 @@ use web_sys::{Element, Event, HtmlElement, KeyboardEvent, MouseEvent, ResizeObse
 use web_sys::{ScrollIntoViewOptions, ScrollLogicalPosition};
 
 use super::list::{Entry, focus_in_place};
-use super::row::{OPEN_MENU, SHOW_NEWEST, SHOW_NEXT};
+use super::row::{COPY_CODE, OPEN_MENU, REACT, SHOW_NEWEST, SHOW_NEXT, SHOW_QUOTED};
 use super::scroller::{Anchor, Scroller};
 use crate::strings;
 use crate::ui::Ui;
@@ -81,6 +82,8 @@ impl Log {
         ui.on_command(move |cmd| match cmd {
             Cmd::ShowNewest => self.jump(Anchor::Newest),
             Cmd::ShowChat | Cmd::ShowNew => self.jump(ui.with(Anchor::first_new)),
+            &Cmd::Reveal(number) if self.is_visible(number) => {}
+            &Cmd::ShowMessage(number) | &Cmd::Reveal(number) => self.jump(Anchor::Number(number)),
             _ => {}
         });
         let is_selecting = ui.memo(App::is_selecting);
@@ -121,9 +124,19 @@ impl Log {
         };
         let first_new =
             move || offers.get().first_new.then(|| jump("jump up", strings::JUMP_TO_FIRST_NEW, || Msg::FirstNew));
+        let badge = ui.memo(|app| messages::first_mention(app).map(|(badge, _)| badge));
+        let mention = move || {
+            let jump = move |_| ui.with(messages::first_mention).into_iter().for_each(|(_, msg)| ui.post(msg));
+            let button = html::button()
+                .class("jump to-mention")
+                .attr("aria-label", strings::JUMP_TO_MENTION)
+                .on(ev::click, jump);
+            badge.get().filter(|_| offers.get().newest).map(|badge| button.child(badge))
+        };
         let why_empty = move || why_empty.get().map(|why| widgets::text("no-messages", why));
         let typing = move || typing.get().map(|who| widgets::text("typing", who));
-        [why_empty.into_any(), typing.into_any(), first_new.into_any(), newest.into_any()].into_any()
+        [why_empty.into_any(), typing.into_any(), first_new.into_any(), mention.into_any(), newest.into_any()]
+            .into_any()
     }
 
     /// Runs `act` on the scroller. `None`: the view is not mounted.
@@ -159,13 +172,20 @@ impl Log {
         self.sync(false);
     }
 
+    fn is_visible(self, number: u64) -> bool {
+        let has = |scroller: &mut Scroller, _: &App| {
+            scroller.list.entries[scroller.visible()].iter().any(|entry| entry.id().number() == Some(number))
+        };
+        self.with(has).unwrap_or(false)
+    }
+
     pub(super) fn focus(self) {
         self.with(|scroller, _| focus_in_place(&scroller.viewport));
     }
 
-    /// Focuses the last message in view.
-    pub(super) fn focus_visible_message(self) {
-        self.with(|scroller, _| scroller.list.entries[scroller.visible()].last().map(reveal));
+    /// Focuses the last message in view, and returns whether there is one.
+    pub(super) fn focus_visible_message(self) -> bool {
+        self.with(|scroller, _| scroller.list.entries[scroller.visible()].last().map(reveal)).flatten().is_some()
     }
 
     pub(super) fn scroll_pages(self, pages: f64) {
@@ -179,6 +199,11 @@ impl Log {
         let target: Element = event.target()?.dyn_into().ok()?;
         let id = self.with(|scroller, _| scroller.list.containing(&target).map(Entry::id))??;
         Some((target, id))
+    }
+
+    /// Posts the input for an action on a row, if it is possible.
+    fn post_for(self, id: RowId, action: fn(&App, RowId) -> Option<Msg>) {
+        self.ui.with(|app| action(app, id)).into_iter().for_each(|msg| self.ui.post(msg));
     }
 
     fn open_menu(self, id: RowId, at: (f64, f64)) {
@@ -202,6 +227,15 @@ impl Log {
                 event.prevent_default();
                 ui.post(Msg::Toggle(number));
             }
+            (Some(SHOW_QUOTED), _) => self.post_for(id, jump_to_quoted),
+            (Some(COPY_CODE), _) => {
+                let code = button.and_then(|button| button.previous_element_sibling()?.text_content());
+                ui.post(Msg::Copy(code.unwrap_or_default()));
+            }
+            (Some(REACT), RowId::Message(number)) if let Some(emoji) = emoji_at(&target) => {
+                let may_react = ui.with(|app| messages::react(app, id).is_some());
+                ui.post(if may_react { Msg::React { number, emoji } } else { reactors(number, emoji) });
+            }
             _ if let Some(expand) = ui.with(|app| blocks::expand(app, id)) => ui.post(expand),
             // A tap is the one gesture that all phones report: iOS has no event for a long press.
             _ if is_on_bubble && (is_touch() || is_refused) => self.open_menu(id, pointer(event)),
@@ -211,6 +245,10 @@ impl Log {
 
     fn handle_context_menu(self, event: &MouseEvent) {
         let Some((target, id)) = self.target(event) else { return };
+        if let Some((number, emoji)) = id.number().zip(emoji_at(&target)) {
+            event.prevent_default();
+            return self.ui.post(reactors(number, emoji));
+        }
         let has_selected_text = window().get_selection().ok().flatten().is_some_and(|text| !text.is_collapsed());
         // The browser's own menu is better for links and for parts of a text.
         if closest(&target, "a").is_none() && !has_selected_text {
@@ -242,6 +280,9 @@ impl Log {
             ("Enter" | "ContextMenu", Some((row, id))) => {
                 self.open_menu(id, bottom_left(&row.query_selector(".bubble").ok().flatten().unwrap_or(row)));
             }
+            ("r", Some((_, id))) if !is_command => self.post_for(id, messages::reply),
+            ("e", Some((_, id))) if !is_command => self.post_for(id, messages::edit),
+            ("a", Some((_, id))) if !is_command => self.post_for(id, messages::react),
             ("c", _) if is_command && let Some(copy) = self.copy(id) => ui.post(copy),
             _ => return,
         }
@@ -259,7 +300,10 @@ impl Log {
 
     /// Moves focus by `rows` from the row `from`.
     fn step(self, from: Option<RowId>, rows: isize) {
-        let Some(from) = from else { return self.focus_visible_message() };
+        let Some(from) = from else {
+            self.focus_visible_message();
+            return;
+        };
         self.with(|Scroller { list, .. }, _| {
             let at = list.ids().position(|id| id == from)?;
             list.entries.get(at.checked_add_signed(rows)?).map(reveal)
@@ -273,6 +317,19 @@ fn reveal(entry: &Entry) {
     let options = ScrollIntoViewOptions::new();
     options.set_block(ScrollLogicalPosition::Nearest);
     entry.element.scroll_into_view_with_scroll_into_view_options(&options);
+}
+
+fn jump_to_quoted(app: &App, id: RowId) -> Option<Msg> {
+    Some(Msg::Jump { conversation: app.chat.as_ref()?.id, number: messages::quote(app, id)?.number })
+}
+
+fn reactors(number: u64, emoji: String) -> Msg {
+    Msg::Panel(Input::Show(Screen::Reactors(number, emoji)))
+}
+
+/// Emoji of the reaction that contains an element.
+fn emoji_at(element: &Element) -> Option<String> {
+    closest(element, ".chip")?.first_element_child()?.text_content()
 }
 
 fn closest(element: &Element, selector: &str) -> Option<Element> {

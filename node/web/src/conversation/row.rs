@@ -3,12 +3,16 @@
 //! Rows have no listeners and no signals. Their buttons carry a `data-action`, which [`super::log`] handles.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::rc::Rc;
 
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::timeline::{self, Heading};
-use client_core::app::{App, Avatar, Chat, Confirmation, blocks};
-use client_core::model::Delivery;
+use client_core::app::{App, Avatar, Chat, Confirmation, blocks, messages};
+use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style};
+use client_core::mentions;
+use client_core::model::item::includes;
+use client_core::model::{Delivery, Reaction};
 use client_core::sanitize;
 use leptos::html;
 use leptos::prelude::*;
@@ -20,6 +24,9 @@ use crate::widgets::{self, Icon, icon, text};
 pub(super) const OPEN_MENU: &str = "menu";
 pub(super) const SHOW_NEXT: &str = "next";
 pub(super) const SHOW_NEWEST: &str = "newest";
+pub(super) const SHOW_QUOTED: &str = "quoted";
+pub(super) const COPY_CODE: &str = "code";
+pub(super) const REACT: &str = "react";
 
 /// Bidirectional overrides, which would let a text read differently from what is copied. The desktop ignores them too.
 const OVERRIDES: [char; 2] = ['\u{202d}', '\u{202e}'];
@@ -33,14 +40,14 @@ pub(super) struct Row {
     is_continued: bool,
     /// `None` outside selection mode, and for a row that cannot be selected.
     is_selected: Option<bool>,
-    /// Whether a prompt asks to delete it.
-    is_prompted: bool,
+    /// Whether a prompt asks to delete it, or see [`messages::is_marked`].
+    is_marked: bool,
     content: Content,
 }
 
 #[derive(PartialEq)]
 enum Content {
-    Bubble(Bubble),
+    Bubble(Box<Bubble>),
     Notice(String),
     /// Message of a blocked person, which a click expands.
     Collapsed(String),
@@ -51,6 +58,11 @@ enum Content {
 #[derive(PartialEq)]
 struct Bubble {
     text: String,
+    /// Ids of those whom it mentions, and how many of their names are known.
+    mentions: (Vec<u64>, usize),
+    quote: Option<messages::Quote>,
+    reactions: Vec<Reaction>,
+    edit_label: Option<&'static str>,
     time_ms: u64,
     author: Author,
 }
@@ -103,7 +115,17 @@ pub(super) fn describe(app: &App, chat: &Chat, ids: &[RowId]) -> Vec<Row> {
                         is_refused: shown.is_refused(),
                     },
                 };
-                Content::Bubble(Bubble { text: body.text.to_owned(), time_ms: body.time_ms, author })
+                let mentions = messages::mentions(app, id);
+                let named = mentions::named(&app.model, &mentions);
+                Content::Bubble(Box::new(Bubble {
+                    text: body.text.to_owned(),
+                    mentions: (mentions, named),
+                    quote: messages::quote(app, id),
+                    reactions: messages::reactions(app, id),
+                    edit_label: messages::edit_label(app, id),
+                    time_ms: body.time_ms,
+                    author,
+                }))
             }
         };
         let row = Row {
@@ -112,7 +134,8 @@ pub(super) fn describe(app: &App, chat: &Chat, ids: &[RowId]) -> Vec<Row> {
             unread_line: heading.has_unread_line.then(|| timeline::unread_line(app, chat)),
             is_continued: heading.is_continued,
             is_selected: id.number().filter(|_| chat.selecting).map(|number| chat.selected.contains(&number)),
-            is_prompted: matches!((&app.prompt, id.number()), (Some(Confirmation::Delete(all)), Some(one)) if all.contains(&one)),
+            is_marked: messages::is_marked(app, id)
+                || matches!((&app.prompt, id.number()), (Some(Confirmation::Delete(all)), Some(one)) if all.contains(&one)),
             content,
         };
         above = Some(shown);
@@ -124,9 +147,9 @@ pub(super) fn describe(app: &App, chat: &Chat, ids: &[RowId]) -> Vec<Row> {
 impl Row {
     /// Builds the row as a single element. Whatever depends on the row above is at its top, so its bottom edge is a
     /// fixed point when history is inserted.
-    pub(super) fn view(&self) -> AnyView {
+    pub(super) fn view(&self, app: &App) -> AnyView {
         let (kind, mut line) = match &self.content {
-            Content::Bubble(bubble) => (bubble.class(), bubble.view()),
+            Content::Bubble(bubble) => (bubble.class(), bubble.view(app)),
             Content::Notice(notice) => ("event", vec![text("caption", displayed(notice))]),
             Content::Collapsed(notice) => ("event collapsed", vec![text("caption", notice)]),
             Content::Gap(why) => ("gap", vec![text("caption", *why)]),
@@ -148,7 +171,7 @@ impl Row {
         let mut parts: Vec<_> = day.chain(self.unread_line.iter().map(|count| text("unread-line", count))).collect();
         parts.push(html::div().class("line").child(line).into_any());
         let continued = if self.is_continued { " continued" } else { "" };
-        let selected = if self.is_selected.unwrap_or(self.is_prompted) { " selected" } else { "" };
+        let selected = if self.is_selected.unwrap_or(self.is_marked) { " selected" } else { "" };
         let class = format!("entry {kind}{continued}{selected}");
         match is_bubble {
             true => html::article().class(class).attr("tabindex", "-1").child(parts).into_any(),
@@ -167,9 +190,10 @@ impl Bubble {
         }
     }
 
-    fn view(&self) -> Vec<AnyView> {
+    fn view(&self, app: &App) -> Vec<AnyView> {
         let mut parts = Vec::new();
-        let mut meta = vec![html::time().child(strings::clock(self.time_ms)).into_any()];
+        let mut meta = Vec::from_iter(self.edit_label.map(|label| text("edited", label)));
+        meta.push(html::time().child(strings::clock(self.time_ms)).into_any());
         let mut tooltip = strings::exact(self.time_ms);
         match &self.author {
             &Author::Own { delivery, label, is_refused } => {
@@ -186,9 +210,27 @@ impl Bubble {
                 parts.extend(is_in_room.then(|| widgets::avatar(&sender.avatar)));
             }
         }
-        let text = html::span().class("text").child(with_links(&self.text));
+        let quote = self.quote.as_ref().map(|quote| {
+            let lines = [quote.sender.as_ref().map(|name| text("who", name)), Some(text("", displayed(&quote.text)))];
+            action(SHOW_QUOTED, "quoted", lines.into_iter().flatten().collect())
+        });
+        let body = html::div()
+            .class("text")
+            .child(formatted(&mentions::formatted(&app.model, &self.text, &self.mentions.0), app.model.me()));
         let meta = html::span().class("meta").attr("dir", "ltr").attr("title", tooltip).child(meta);
-        parts.push(html::div().class("bubble").attr("dir", "auto").child(text).child(meta).into_any());
+        parts.push(html::div().class("bubble").attr("dir", "auto").child(quote).child(body).child(meta).into_any());
+        if !self.reactions.is_empty() {
+            let chip = |Reaction { emoji, count, own }: &Reaction| {
+                let (pressed, content) = (widgets::aria(*own), vec![text("", emoji), text("count", count.to_string())]);
+                let chip = html::button()
+                    .class("chip")
+                    .attr("type", "button")
+                    .attr("tabindex", "-1")
+                    .attr("data-action", REACT);
+                chip.attr("aria-pressed", pressed).child(content).into_any()
+            };
+            parts.push(widgets::block("reactions", self.reactions.iter().map(chip).collect()));
+        }
         parts
     }
 }
@@ -209,16 +251,49 @@ fn displayed(text: &str) -> String {
     sanitize::plain(text).replace(OVERRIDES, "")
 }
 
-/// Turns a message into text nodes and links.
-fn with_links(message: &str) -> Vec<AnyView> {
-    let (mut parts, mut done) = (Vec::new(), 0);
-    for link in timeline::links(message) {
-        let url = &message[link.clone()];
-        let anchor = html::a().attr("href", url.to_owned()).attr("target", "_blank").attr("rel", "noopener noreferrer");
-        parts.push(displayed(&message[done..link.start]).into_any());
-        parts.push(anchor.attr("dir", "ltr").child(url.to_owned()).into_any());
-        done = link.end;
-    }
-    parts.push(displayed(&message[done..]).into_any());
-    parts
+/// A button inside a message. Like the menu, Tab skips it: the keyboard has the row's menu.
+fn action(name: &'static str, class: &'static str, content: Vec<AnyView>) -> AnyView {
+    html::button()
+        .class(class)
+        .attr("type", "button")
+        .attr("tabindex", "-1")
+        .attr("data-action", name)
+        .child(content)
+        .into_any()
+}
+
+/// Turns a message into elements. `me` is the user's own id.
+fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
+    let part = |(range, style, _): (Range<usize>, Style, _)| {
+        let shown = displayed(&message.text[range]);
+        let mut view = match style.kind {
+            SpanKind::Text => shown.into_any(),
+            SpanKind::Code => html::code().child(shown).into_any(),
+            SpanKind::Mention(user) => text(if includes(&[user], me) { "mention me" } else { "mention" }, shown),
+            SpanKind::Link => {
+                let anchor =
+                    html::a().attr("href", shown.clone()).attr("target", "_blank").attr("rel", "noopener noreferrer");
+                anchor.attr("dir", "ltr").child(shown).into_any()
+            }
+        };
+        for (is_on, class) in [(style.is_italic, "italic"), (style.is_bold, "bold")] {
+            if is_on {
+                view = html::span().class(class).child(vec![view]).into_any();
+            }
+        }
+        view
+    };
+    let block = |block: &Block| {
+        let mut parts: Vec<_> = message.parts(block.range.clone()).map(part).collect();
+        match block.kind {
+            BlockKind::Text => parts.into_any(),
+            BlockKind::Quote => widgets::block("blockquote", parts),
+            BlockKind::Code => {
+                parts =
+                    vec![widgets::block("code", parts), action(COPY_CODE, "copy", vec![text("", strings::COPY_CODE)])];
+                widgets::block("codeblock", parts)
+            }
+        }
+    };
+    message.blocks.iter().map(block).collect()
 }

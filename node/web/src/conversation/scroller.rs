@@ -102,7 +102,7 @@ impl Scroller {
     pub(super) fn sync(&mut self, app: &App, has_changed: bool) -> bool {
         let conversation = app.chat.as_ref().map(|chat| chat.id);
         if self.conversation != conversation {
-            self.list.update(&self.content, Vec::new(), &self.viewport);
+            self.list.update(app, &self.content, Vec::new(), &self.viewport);
             *self = Self { conversation, ..Self::new(self.viewport.clone(), self.content.clone()) };
             self.jump(Anchor::first_new(app));
         }
@@ -121,7 +121,7 @@ impl Scroller {
         let ids = self.wanted_rows(app, chat, if has_changed { STEP_ROWS } else { MARGIN_ROWS });
         let has_moved = !self.list.ids().eq(ids.iter().copied());
         if has_changed || has_moved {
-            self.list.update(&self.content, row::describe(app, chat, &ids), &self.viewport);
+            self.list.update(app, &self.content, row::describe(app, chat, &ids), &self.viewport);
             let last = chat.last(&app.model);
             self.has_end = ids.last() == last.as_ref() && !last.is_some_and(is_placeholder);
         }

@@ -17,7 +17,9 @@ use serde_json::{Value, json};
 use tests::bench::closed_loop::{self, Plan};
 use tests::bench::codec::{self, Effort};
 use tests::bench::failover::{self, Fault};
-use tests::bench::{Protocol, TEXT_BYTES, backup, client, connections, growth, grpc_loop, latency, links, rolling};
+use tests::bench::{
+    Protocol, TEXT_BYTES, backup, client, connections, growth, grpc_loop, latency, links, rolling, search,
+};
 use tests::cluster::Cluster;
 use tests::faults::disk::cluster_on_bad_disks;
 use tests::people;
@@ -111,6 +113,18 @@ enum Bench {
         #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(..=400_000))]
         accounts: u32,
     },
+    /// Latency of searches for messages and people, and the size and cost of the index
+    Search {
+        /// Messages in the state
+        #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(5000..))]
+        messages: u32,
+        /// Accounts in the state
+        #[arg(long, default_value_t = 100_000, value_parser = clap::value_parser!(u32).range(..=400_000))]
+        accounts: u32,
+        /// Length of each throughput measurement in seconds
+        #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..))]
+        seconds: u64,
+    },
     /// Writes and follower catch-up over slow, narrow and lossy links between the nodes
     Links {
         /// Length of each measurement in seconds
@@ -178,6 +192,7 @@ fn main() -> Result<()> {
         Bench::Rolling { rounds, from } => ("rolling", rolling(rounds.into(), from.as_deref())?),
         Bench::Backup { messages, seconds } => ("backup", backup(messages, secs(seconds))?),
         Bench::Growth { messages, accounts } => ("growth", growth(&messages, accounts as usize)?),
+        Bench::Search { messages, accounts, seconds } => ("search", search(messages, accounts, secs(seconds))?),
         Bench::Links { seconds } => ("links", links(secs(seconds))?),
         Bench::Client { idle } => ("client", client(secs(idle))?),
         Bench::Web(args) => ("web", web::run(&args)?),
@@ -292,6 +307,23 @@ fn growth(sizes: &[u64], accounts: usize) -> Result<Value> {
     }
     cluster.stop();
     Ok(json!({ "accounts_from_second_row": accounts, "rows": rows }))
+}
+
+fn search(messages: u32, accounts: u32, measure: Duration) -> Result<Value> {
+    println!("1 node, {messages} messages in 16 rooms, {accounts} accounts");
+    let found = search::run(messages as usize, accounts as usize, measure)?;
+    for (kind, ms) in &found.p99_ms {
+        goal_row(&format!("p99 for {kind}"), format!("{ms:.1} ms"), "50 ms");
+    }
+    goal_row("search for people, slowest pattern", format!("{:.1} ms", found.people_ms), "5 ms");
+    goal_row(
+        &format!("index for a message of {:.0} bytes", found.text_bytes),
+        format!("{:.0} bytes", found.index_bytes),
+        "70 bytes",
+    );
+    goal_row("index complete after the last message", format!("{:.0} s", found.catch_up_s), "-");
+    goal_row("throughput during a rebuild, 64 in flight", format!("{:.0} %", 100.0 * found.throughput_ratio), "90 %");
+    Ok(json!(found))
 }
 
 fn links(measure: Duration) -> Result<Value> {

@@ -88,7 +88,7 @@ impl AdminScreen {
     }
 
     /// Whether the screen belongs to the open room.
-    pub(super) fn is_of_room(&self) -> bool {
+    pub(super) fn is_of_chat(&self) -> bool {
         matches!(self, Self::Period(Period::Room) | Self::Confirm(Action::SetPeriod(Period::Room, _)))
     }
 }

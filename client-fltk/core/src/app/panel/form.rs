@@ -3,10 +3,12 @@
 mod accounts;
 mod admin;
 mod invitations;
+mod messaging;
 mod policy;
 mod reports;
 
 use std::cmp::Reverse;
+use std::ops::Range;
 
 use admin::Question;
 
@@ -27,7 +29,7 @@ pub struct Form {
     pub id: u64,
     /// Text of the header.
     pub title: String,
-    /// Name of the room that the screen belongs to, for a view in which the panel covers that room.
+    /// Name of the conversation that the screen belongs to, for a view in which the panel covers it.
     pub room: Option<String>,
     /// True if [`Input::Back`] leads to another screen.
     pub is_nested: bool,
@@ -96,6 +98,10 @@ pub enum RowKind {
     Quote(Text),
     /// QR code, which is always dark on white.
     Qr(QrCode),
+    /// Cell of a grid with this emoji, whose label is its name. Consecutive cells share their lines.
+    Emoji(String),
+    /// Message that a search has found: a part of its text, and the bytes of that which match. The label is above it.
+    Hit { text: Text, matches: Vec<Range<usize>> },
 }
 
 impl Row {
@@ -159,6 +165,14 @@ pub fn title(app: &App) -> Option<String> {
         Screen::Readers(_) => strings::READ_BY.to_owned(),
         Screen::Settings => strings::ROOM_SETTINGS.to_owned(),
         Screen::Confirm(change) => confirmation(change, "").title,
+        Screen::React(_, group) => {
+            group.and_then(|at| strings::EMOJI_GROUPS.get(at)).unwrap_or(&strings::REACT).to_string()
+        }
+        Screen::Reactors(..) => strings::WHO_REACTED.to_owned(),
+        Screen::Search { is_here: true } => strings::SEARCH_HERE.to_owned(),
+        Screen::Search { is_here: false } => strings::SEARCH_MESSAGES.to_owned(),
+        Screen::Date => strings::JUMP_TO_DATE.to_owned(),
+        Screen::Notify | Screen::NotificationSettings => strings::NOTIFICATIONS.to_owned(),
     })
 }
 
@@ -171,6 +185,14 @@ pub fn form(app: &App) -> Option<Form> {
         (Screen::Create, _) if !rooms::may_create(app) => (Vec::new(), vec![Row::text(strings::ADMINS_CREATE)]),
         (Screen::Create, _) => create(page),
         (Screen::Admin(screen), _) => admin::describe(app, page, screen),
+        (&Screen::React(number, group), _) => {
+            (search(strings::SEARCH_EMOJI), messaging::picker(app, page, number, group))
+        }
+        (Screen::Reactors(number, emoji), _) => (Vec::new(), messaging::reactors(app, page, *number, emoji)),
+        (&Screen::Search { is_here }, _) => (search(strings::SEARCH_HINT), messaging::hits(app, page, is_here)),
+        (Screen::Date, _) => messaging::date(app, page),
+        (Screen::Notify, _) => (Vec::new(), messaging::notify(app)),
+        (Screen::NotificationSettings, _) => (Vec::new(), messaging::notification_settings(app)),
         (_, None) => return None,
         (Screen::Members, Some(room)) => (search(strings::SEARCH_MEMBERS), members(model, page, room)),
         (Screen::Member(person, role), Some(room)) => (Vec::new(), member(app, room, person, *role)),
@@ -193,10 +215,11 @@ pub fn form(app: &App) -> Option<Form> {
     Some(Form {
         id: page.id,
         title: title(app)?,
-        room: rooms::open(app).filter(|_| page.screen.is_of_room()).map(|room| room.settings.name.clone()),
+        room: app.chat.as_ref().filter(|_| page.screen.is_of_chat()).map(|chat| model.title(chat.id)),
         is_nested: app.panel.pages.len() > 1,
         fields,
-        submits: matches!(page.screen, Screen::Create | Screen::Settings | Screen::Add)
+        submits: matches!(page.screen, Screen::Create | Screen::Settings | Screen::Add | Screen::Date)
+            || (matches!(page.screen, Screen::React(..)) && !page.filter.trim().is_empty())
             || matches!(&page.screen, Screen::Admin(screen) if admin::submits(screen)),
         status: page.status.clone().or(waiting),
         rows,

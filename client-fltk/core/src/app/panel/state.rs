@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use super::admin::{Action, AdminScreen, Fetched};
 use crate::admin::Invitation;
+use crate::app::{App, rooms};
 use crate::command::{ListedMember, ListedRoom};
-use crate::model::{Person, Role, RoomSettings};
+use crate::model::{Message, Person, Role, RoomSettings};
 use crate::secret::Secret;
 
 /// Content of the panel.
@@ -31,6 +32,21 @@ pub enum Screen {
     Confirm(Change),
     /// Administration, or blocks and reports.
     Admin(AdminScreen),
+    /// Emoji picker for the message with this number: its first page, or the group of emoji with this index.
+    React(u64, Option<usize>),
+    /// People who have reacted to the message with this number, with this emoji.
+    Reactors(u64, String),
+    /// Search for messages.
+    Search {
+        /// Whether only the open conversation is searched.
+        is_here: bool,
+    },
+    /// Jump to a date in the open conversation.
+    Date,
+    /// When the open conversation notifies.
+    Notify,
+    /// How this device notifies.
+    NotificationSettings,
 }
 
 impl From<AdminScreen> for Screen {
@@ -40,12 +56,17 @@ impl From<AdminScreen> for Screen {
 }
 
 impl Screen {
-    /// Whether the screen belongs to the open room, so that it may be shown beside its messages.
-    pub fn is_of_room(&self) -> bool {
+    /// Whether the screen belongs to the open conversation, so that it may be shown beside its messages.
+    pub fn is_of_chat(&self) -> bool {
         match self {
-            Self::Admin(screen) => screen.is_of_room(),
-            Self::Directory | Self::Create => false,
-            Self::Members
+            Self::Admin(screen) => screen.is_of_chat(),
+            Self::Search { is_here } => *is_here,
+            Self::Directory | Self::Create | Self::NotificationSettings => false,
+            Self::React(..)
+            | Self::Reactors(..)
+            | Self::Date
+            | Self::Notify
+            | Self::Members
             | Self::Member(..)
             | Self::Add
             | Self::Banned
@@ -53,6 +74,14 @@ impl Screen {
             | Self::Settings
             | Self::Confirm(_) => true,
         }
+    }
+
+    /// Whether the screen can be shown: its conversation is open, and the user is a member if it is about a room.
+    pub(super) fn is_possible(&self, app: &App) -> bool {
+        let is_direct = app.chat.as_ref().is_some_and(|chat| app.model.room(chat.id).is_none());
+        let fits_direct =
+            matches!(self, Self::React(..) | Self::Reactors(..) | Self::Search { .. } | Self::Date | Self::Notify);
+        !self.is_of_chat() || rooms::open(app).is_some() || (is_direct && fits_direct)
     }
 }
 
@@ -94,6 +123,8 @@ pub enum Field {
     Days,
     /// Reason for a report.
     Reason,
+    /// Day to jump to.
+    Date,
 }
 
 /// Setting of a room that is on or off.
@@ -138,6 +169,8 @@ pub enum Input {
     ShowLink(Box<Invitation>),
     /// Copies the link or token on the screen.
     Copy,
+    /// Jumps to the first message from this time on, in Unix milliseconds.
+    JumpTo(u64),
 }
 
 /// Result of the last action.
@@ -203,6 +236,11 @@ pub(super) struct Listing {
     /// In the order of the replies, which is by user id.
     pub(super) members: Vec<ListedMember>,
     pub(super) admin: Fetched,
+    /// Messages that a search has found, with their conversations.
+    pub(super) hits: Vec<(u64, Message)>,
+    /// Where that search continues, and how much of the node's index is missing; see [`crate::command::Answer::Found`].
+    pub(super) before: u64,
+    pub(super) indexing: u64,
     /// Number of members on all pages.
     pub(super) total: u64,
     pub(super) more: bool,
@@ -233,6 +271,8 @@ pub struct Panel {
     pub(super) pages: Vec<Page>,
     /// Codes of the links that were created here since the start, the newest first.
     pub(in crate::app) codes: Vec<Secret>,
+    /// Text of the last search for messages, with which the next one opens.
+    pub(in crate::app) searched: String,
     /// Last number that was given to a page or a request.
     serial: u64,
 }

@@ -225,7 +225,7 @@ fn removed_user_sees_the_reason_and_keeps_the_draft_and_the_refused_message() {
     assert_eq!(rooms::why_read_only(&app), None);
     set_room(&mut app, Role::Out, lab());
     let state = WriteState::Refused(Refusal { code: Code::NotAllowed, text: "you were removed".into() });
-    let write = Write::Send { to: Target::Conversation(CHAT), text: "late".into() };
+    let write = Write::send(Target::Conversation(CHAT), "late".into());
     receive(&mut app, vec![Delta::Queued(Outgoing { key: 1, seq: 1, write, created_ms: 1, state })]);
     assert_eq!(app.panel.screen(), None);
     assert_eq!(rooms::why_read_only(&app), Some("You are no longer a member of this room."));
@@ -261,7 +261,7 @@ fn deleted_room_is_closed_with_a_notice() {
 #[test]
 fn deleted_room_stays_open_with_its_unsent_message() {
     let mut app = in_room(Role::Member);
-    let write = Write::Send { to: Target::Conversation(CHAT), text: "late".into() };
+    let write = Write::send(Target::Conversation(CHAT), "late".into());
     let queued = Delta::Queued(Outgoing { key: 1, seq: 0, write, created_ms: 1, state: WriteState::Queued });
     receive(&mut app, vec![streamed(1, BO), queued]);
     receive(&mut app, vec![Delta::Conversation(Summary { gone: true, ..room(Role::Out, lab()) })]);

@@ -1,15 +1,17 @@
 //! Inputs of the panel, its requests, and their answers.
 
 pub(in crate::app) mod admin;
+pub(in crate::app) mod search;
 
-use wire::limits::{NAME_CHARS_MAX, PEOPLE_PER_REPLY_MAX, TOPIC_BYTES_MAX};
+use wire::limits::{NAME_CHARS_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX, TOPIC_BYTES_MAX};
 use wire::names::found_by;
 use wire::v2::Code;
 
 use super::admin::AdminScreen;
 use super::state::{Change, Field, Input, Listing, Screen, Status, Switch};
-use crate::app::{App, Chat, Cmd, Purpose, Tab, rooms, strings};
+use crate::app::{App, Chat, Cmd, Purpose, Tab, messages, rooms, strings};
 use crate::command::{Answer, Command, Failure, MemberFilter};
+use crate::emoji;
 use crate::model::{Role, RoomSettings};
 
 /// Rooms or people on one page of a list.
@@ -50,6 +52,7 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
                 Field::Uses => page.edits.uses = Some(text),
                 Field::Days => page.edits.days = Some(text),
                 Field::Reason => page.edits.reason = text,
+                Field::Date => page.filter = text,
                 Field::Filter => {
                     page.filter = text;
                     return load(app, false);
@@ -70,6 +73,16 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
             Some(Screen::Create) => apply(app, Change::Create),
             Some(Screen::Settings) => apply(app, Change::Save),
             Some(Screen::Add) => add_typed(app),
+            Some(Screen::Date) => search::jump_to_typed(app),
+            Some(&Screen::React(number, _)) => {
+                let typed = app.panel.pages.last().map_or("", |page| page.filter.trim());
+                let first = emoji::search(typed).into_iter().next().filter(|_| !typed.is_empty());
+                let Some(react) = first.and_then(|emoji| messages::toggle_reaction(app, number, emoji)) else {
+                    return Vec::new();
+                };
+                app.panel.close();
+                vec![react, Cmd::FocusFirst]
+            }
             Some(Screen::Admin(_)) => admin::submit(app),
             _ => Vec::new(),
         },
@@ -83,22 +96,26 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
         }
         Input::ShowLink(invitation) => admin::show_link(app, &invitation),
         Input::Copy => admin::copy(app),
+        Input::JumpTo(time_ms) => search::jump_to(app, time_ms),
     }
 }
 
 fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
-    if screen.is_of_room() && rooms::open(app).is_none() {
+    if !screen.is_possible(app) {
         return Vec::new();
     }
     // The panel may cover these, and Escape would then leave something that the user does not see.
     (app.prompt, app.notice) = (None, None);
     app.chat.iter_mut().for_each(Chat::end_selection);
-    // The list of blocked people is a part of the settings, and returns there.
-    if app.tab == Tab::Settings && screen != AdminScreen::Blocked.into() && app.panel.screen().is_none() {
+    // These are a part of the settings, and return there.
+    let is_setting = matches!(screen, Screen::NotificationSettings | Screen::Admin(AdminScreen::Blocked));
+    if app.tab == Tab::Settings && !is_setting && app.panel.screen().is_none() {
         app.tab = Tab::Chats;
     }
     app.prompted_ms = app.now_ms;
+    let searched = matches!(screen, Screen::Search { .. }).then(|| app.panel.searched.clone());
     app.panel.push(screen);
+    app.panel.pages.last_mut().into_iter().zip(searched).for_each(|(page, searched)| page.filter = searched);
     focus_and_load(app)
 }
 
@@ -112,6 +129,10 @@ fn focus_and_load(app: &mut App) -> Vec<Cmd> {
 /// Requests the first or the next page of the list on top. The old rows stay until the answer, so nothing flickers.
 fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
     let (conversation, serial) = (app.chat.as_ref().map_or(0, |chat| chat.id), app.panel.next_serial());
+    let search = match app.panel.screen() {
+        Some(&Screen::Search { is_here }) => search::request(app, is_here, is_next),
+        _ => None,
+    };
     let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
     let (listing, pattern) = (&mut page.listing, strings::pattern(&page.filter));
     if is_next && listing.is_loading {
@@ -120,7 +141,7 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
     let skip = |held: usize| if is_next { held as u64 } else { 0 };
     let after = listing.members.last().filter(|_| is_next).map_or(0, |member| member.person.user);
     let members = |role, read| {
-        let filter = MemberFilter { pattern: pattern.clone(), role, read };
+        let filter = MemberFilter { pattern: pattern.clone(), role, read, reaction: None };
         Command::Members { conversation, filter, after, limit: MEMBERS_PAGE }
     };
     let users = Command::Users { pattern: pattern.clone(), skip: skip(listing.people.len()), limit: PAGE };
@@ -135,7 +156,21 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
             Some(command) => vec![command],
             None => return Vec::new(),
         },
-        Screen::Create | Screen::Member(..) | Screen::Settings | Screen::Confirm(_) => return Vec::new(),
+        Screen::Reactors(number, ref emoji) if app.model.room(conversation).is_some() => {
+            let filter = MemberFilter { reaction: Some((number, emoji.clone())), ..MemberFilter::default() };
+            vec![Command::Members { conversation, filter, after, limit: MEMBERS_PAGE }]
+        }
+        Screen::Search { .. } if let Some(search) = search => vec![search],
+        Screen::Create
+        | Screen::Member(..)
+        | Screen::Settings
+        | Screen::Confirm(_)
+        | Screen::React(..)
+        | Screen::Reactors(..)
+        | Screen::Search { .. }
+        | Screen::Date
+        | Screen::Notify
+        | Screen::NotificationSettings => return Vec::new(),
     };
     (listing.serial, listing.is_loading, listing.failure) = (serial, true, None);
     commands.into_iter().map(|command| Cmd::Ask(command, Purpose::Listing { serial, is_next })).collect()
@@ -156,6 +191,14 @@ pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome:
         Ok(Answer::Members { members, total, more, .. }) => {
             store(&mut listing.members, members, is_next);
             (listing.total, listing.more) = (total, more);
+        }
+        Ok(Answer::Found { hits, before, indexing, .. }) => {
+            // The node has stopped to let others in, and not because the page is full.
+            let goes_on = before != 0 && hits.len() < SEARCH_HITS_MAX / 5;
+            store(&mut listing.hits, hits, is_next);
+            (listing.before, listing.indexing, listing.more, listing.is_loading) =
+                (before, indexing, before != 0, false);
+            return if goes_on && listing.hits.len() < SEARCH_HITS_MAX { load(app, true) } else { Vec::new() };
         }
         Ok(Answer::Rooms { rooms, more, .. }) => {
             store(&mut listing.rooms, rooms, is_next);
@@ -318,8 +361,10 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
 /// Follows a change of the model. `is_outdated`: the members may have changed, or the connection is back.
 pub(in crate::app) fn changed(app: &mut App, is_outdated: bool) -> Vec<Cmd> {
     match app.panel.screen() {
-        Some(screen) if screen.is_of_room() && rooms::open(app).is_none() => input(app, Input::Close),
+        Some(screen) if !screen.is_possible(app) => input(app, Input::Close),
         Some(_) if app.panel.is_administration() && !app.model.is_admin() => input(app, Input::Close),
+        // A search would lose its later pages.
+        Some(Screen::Search { .. }) => Vec::new(),
         Some(_) if is_outdated => load(app, false),
         _ => Vec::new(),
     }

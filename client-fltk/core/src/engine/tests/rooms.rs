@@ -522,7 +522,7 @@ fn removal_keeps_stored_and_refused_messages_readable() {
     client.answer("send", "error", json!({"code": Code::NotAllowed.number(), "text": "not a member"}));
     assert_eq!(&*client.room().messages[&1].text, "stored");
     let pending: Vec<_> = client.model.outgoing(ROOM).map(|it| (it.write.clone(), it.state.clone())).collect();
-    let write = model::Write::Send { to: Target::Conversation(ROOM), text: "refused".into() };
+    let write = model::Write::send(Target::Conversation(ROOM), "refused".into());
     assert_eq!(
         pending,
         [(write, WriteState::Refused(Refusal { code: Code::NotAllowed, text: "not a member".into() }))]
@@ -560,7 +560,7 @@ fn deleted_room_keeps_only_its_name_and_the_unsent_messages() {
     let model = &client.model;
     assert_eq!((&*model.title(ROOM), model.may_post(ROOM)), ("Lab", Err(ReadOnly::Deleted)));
     assert_eq!((client.shown(), model.unread(ROOM)), (vec![], 0));
-    let write = model::Write::Send { to: Target::Conversation(ROOM), text: "refused".into() };
+    let write = model::Write::send(Target::Conversation(ROOM), "refused".into());
     assert_eq!(Vec::from_iter(model.outgoing(ROOM).map(|it| &it.write)), [&write]);
 }
 

@@ -42,7 +42,8 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
         }
         RoomCommand::Members { room: RoomArg { room }, pattern, role, banned, read } => {
             let role = if banned { Some(Role::Banned) } else { role.map(Role::from) };
-            let filter = MemberFilter { pattern: pattern.unwrap_or_default(), role, read: read.unwrap_or(0) };
+            let filter =
+                MemberFilter { pattern: pattern.unwrap_or_default(), role, read: read.unwrap_or(0), reaction: None };
             members(client, &room, &filter, out)
         }
         RoomCommand::Set { name: None, days: None, settings, .. } if settings == SettingsArgs::default() => {

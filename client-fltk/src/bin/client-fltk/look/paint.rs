@@ -2,6 +2,7 @@
 
 use client_core::app::Avatar;
 use client_core::app::strings::{initial, name_and_tag};
+use client_core::format::{SpanKind, Style};
 use client_core::model::Delivery;
 use fltk::draw;
 use fltk::enums::{Color, Font};
@@ -130,14 +131,27 @@ pub(crate) fn text(text: &str, x: i32, baseline: i32, face: Face, rgb: Rgb) {
 }
 
 /// Draws a run of a message, in the same font as [`PLAIN`] text.
-pub(crate) fn run(shown: &str, is_rtl: bool, x: i32, baseline: i32, rgb: Rgb) {
-    if is_rtl {
-        PLAIN.set();
-        color(rgb);
-        toolkit::draw_rtl(shown, x, baseline);
-    } else {
-        text(shown, x, baseline, PLAIN, rgb);
-    }
+pub(crate) fn run(shown: &str, style: Style, is_rtl: bool, x: i32, baseline: i32, rgb: Rgb) {
+    set_style(style);
+    color(rgb);
+    if is_rtl { toolkit::draw_rtl(shown, x, baseline) } else { toolkit::draw(shown, x, baseline) }
+}
+
+/// Width in pixels that [`run`] needs.
+pub(crate) fn run_width(style: Style, shown: &str) -> f64 {
+    set_style(style);
+    toolkit::width(shown)
+}
+
+fn set_style(style: Style) {
+    let is_bold = style.is_bold || matches!(style.kind, SpanKind::Mention(_));
+    // FLTK numbers the bold and the italic variant after each font.
+    let (family, size) =
+        if style.kind == SpanKind::Code { (Font::Courier, sizes::TEXT - 1) } else { (Font::Helvetica, sizes::TEXT) };
+    draw::set_font(
+        Font::by_index(family.bits() as usize + usize::from(is_bold) + 2 * usize::from(style.is_italic)),
+        size,
+    );
 }
 
 /// Draws one line in the vertical middle of `rect`, shortened to its width. Returns the width of the text.
@@ -240,13 +254,13 @@ pub(crate) fn picture(picture: &Avatar, (x, y): (i32, i32), ground: Option<Rgb>,
     }
 }
 
-/// Draws a count on a badge that ends at `right`. Returns the left edge of the badge.
-pub(crate) fn badge(count: &str, right: i32, y: i32, palette: &Palette) -> i32 {
+/// Draws a count on a badge that ends at `right`, in these colours. Returns the left edge of the badge.
+pub(crate) fn badge((ground, text): (Rgb, Rgb), count: &str, right: i32, y: i32) -> i32 {
     let shown = if count.len() > 4 { "9999+" } else { count };
     let width = (SMALL_BOLD.width(shown).ceil() as i32 + 12).max(20);
     let rect = Rect::new(right - width, y, width, 18);
-    rounded(rect, 9, palette.accent_fill);
-    centered(shown, rect, SMALL_BOLD, palette.on_fill);
+    rounded(rect, 9, ground);
+    centered(shown, rect, SMALL_BOLD, text);
     rect.x
 }
 

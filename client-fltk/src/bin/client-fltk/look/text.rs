@@ -8,7 +8,7 @@
 
 use std::ops::Range;
 
-use client_core::app::timeline::links;
+use client_core::format::{BlockKind, Formatted, SpanKind, Style};
 use client_core::sanitize::is_direction;
 use textwrap::WordSeparator;
 use unicode_bidi::{BidiClass, BidiDataSource, HardcodedBidiData, Level, ParagraphBidiInfo};
@@ -21,6 +21,7 @@ pub(crate) struct Run {
     pub(crate) bytes: Range<usize>,
     /// Range of the whole URL, if the run is part of one.
     pub(crate) link: Option<Range<usize>>,
+    pub(crate) style: Style,
     /// True if the letters go from right to left.
     pub(crate) is_rtl: bool,
 }
@@ -36,32 +37,51 @@ pub(crate) struct TextLine {
     pub(crate) width: f64,
     /// True if the paragraph is read from right to left.
     pub(crate) is_rtl: bool,
+    /// Kind and bytes of the block that the line is in.
+    pub(crate) block: (BlockKind, Range<usize>),
+    /// True for the empty line on top of a code block, which holds its button.
+    pub(crate) is_header: bool,
 }
 
+/// Space before the lines of a quote, and on both sides of those of a code block.
+pub(crate) const INSET: f64 = 10.0;
+
+/// Width of a line of a code block, at least.
+const CODE_WIDTH_MIN: f64 = 80.0;
+
 impl TextLine {
+    /// Distance from the edge of the text to this line.
+    pub(crate) fn inset(&self) -> f64 {
+        if self.block.0 == BlockKind::Text { 0.0 } else { INSET }
+    }
+
     /// Returns the runs from left to right, each with its left edge and its width.
-    pub(crate) fn placed(&self, text: &str, measure: impl Fn(&str) -> f64) -> impl Iterator<Item = (&Run, f64, f64)> {
+    pub(crate) fn placed(
+        &self,
+        text: &str,
+        measure: impl Fn(Style, &str) -> f64,
+    ) -> impl Iterator<Item = (&Run, f64, f64)> {
         self.runs.iter().scan(0.0, move |right, run| {
-            let width = if self.runs.len() > 1 { measure(&text[run.bytes.clone()]) } else { self.width };
+            let width = if self.runs.len() > 1 { measure(run.style, &text[run.bytes.clone()]) } else { self.width };
             *right += width;
             Some((run, *right - width, width))
         })
     }
 
     /// Finds the run at a distance from the line's left edge.
-    pub(crate) fn run_at(&self, text: &str, x: f64, measure: impl Fn(&str) -> f64) -> Option<&Run> {
+    pub(crate) fn run_at(&self, text: &str, x: f64, measure: impl Fn(Style, &str) -> f64) -> Option<&Run> {
         self.placed(text, measure).find(|&(_, left, width)| (left..left + width).contains(&x)).map(|(run, ..)| run)
     }
 
     /// Finds the position between two letters that is nearest to a distance from the line's left edge.
-    pub(crate) fn caret(&self, text: &str, x: f64, measure: impl Fn(&str) -> f64) -> usize {
+    pub(crate) fn caret(&self, text: &str, x: f64, measure: impl Fn(Style, &str) -> f64) -> usize {
         let mut nearest = self.bytes.start;
         for (run, left, width) in self.placed(text, &measure) {
             let (piece, along) = (&text[run.bytes.clone()], if run.is_rtl { left + width - x } else { x - left });
             let ends: Vec<_> = piece.grapheme_indices(true).map(|(at, _)| at).chain([piece.len()]).collect();
-            let before = ends.partition_point(|&end| measure(&piece[..end]) <= along);
+            let before = ends.partition_point(|&end| measure(run.style, &piece[..end]) <= along);
             let (before, after) = (ends[before.saturating_sub(1)], ends[before.min(ends.len() - 1)]);
-            let is_after = along - measure(&piece[..before]) > measure(&piece[..after]) - along;
+            let is_after = along - measure(run.style, &piece[..before]) > measure(run.style, &piece[..after]) - along;
             nearest = run.bytes.start + if is_after { after } else { before };
             if x < left + width {
                 break;
@@ -71,13 +91,19 @@ impl TextLine {
     }
 
     /// Left edges and widths of a part of the text on this line.
-    pub(crate) fn stripes(&self, text: &str, part: &Range<usize>, measure: impl Fn(&str) -> f64) -> Vec<(f64, f64)> {
+    pub(crate) fn stripes(
+        &self,
+        text: &str,
+        part: &Range<usize>,
+        measure: impl Fn(Style, &str) -> f64,
+    ) -> Vec<(f64, f64)> {
         let stripe = |(run, left, width): (&Run, f64, f64)| {
             let (start, end) = (part.start.max(run.bytes.start), part.end.min(run.bytes.end));
             if start >= end {
                 return None;
             }
-            let upto = |end: usize| if end == run.bytes.end { width } else { measure(&text[run.bytes.start..end]) };
+            let upto =
+                |end: usize| if end == run.bytes.end { width } else { measure(run.style, &text[run.bytes.start..end]) };
             let (from, to) = (upto(start), upto(end));
             Some((left + if run.is_rtl { width - to } else { from }, to - from))
         };
@@ -93,28 +119,60 @@ pub(crate) struct Block {
     pub(crate) width: f64,
 }
 
-/// Breaks a message into lines of at most `max` pixels. `measure` returns the width of a text.
+/// Breaks a plain text into lines of at most `max` pixels. `measure` returns the width of a text.
 pub(crate) fn lay_out(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Block {
-    let links = links(text);
-    let mut block = Block::default();
-    let mut start = 0;
-    for paragraph in text.split('\n') {
-        let end = start + paragraph.len();
-        let shown = paragraph.trim_end();
-        let order = Order::of(shown);
-        for range in wrap_paragraph(shown, max, &measure) {
-            let bytes = start + range.start..start + range.end;
-            let mut runs = Vec::new();
-            for (run, is_rtl) in order.runs(range) {
-                linked(start + run.start..start + run.end, is_rtl, &links, &mut runs);
-            }
-            let width = runs.iter().map(|run| measure(&text[run.bytes.clone()])).sum();
-            block.width = block.width.max(width);
-            block.lines.push(TextLine { bytes, runs, width, is_rtl: order.has_rtl_direction() });
+    lay_out_formatted(&Formatted::plain(text), max, |_, text| measure(text))
+}
+
+/// Like [`lay_out`], for a message with styles.
+pub(crate) fn lay_out_formatted(message: &Formatted, max: f64, measure: impl Fn(Style, &str) -> f64) -> Block {
+    let (text, mut laid_out) = (&message.text, Block::default());
+    let width_of = |range: Range<usize>| message.parts(range).map(|(part, style, _)| measure(style, &text[part])).sum();
+    for block in &message.blocks {
+        let (mut start, of) = (block.range.start, (block.kind, block.range.clone()));
+        let insets = match block.kind {
+            BlockKind::Text => 0.0,
+            BlockKind::Quote => INSET,
+            BlockKind::Code => 2.0 * INSET,
+        };
+        if block.kind == BlockKind::Code {
+            let (bytes, block) = (start..start, of.clone());
+            laid_out.lines.push(TextLine {
+                bytes,
+                runs: Vec::new(),
+                width: 0.0,
+                is_rtl: false,
+                block,
+                is_header: true,
+            });
+            laid_out.width = laid_out.width.max(CODE_WIDTH_MIN.min(max));
         }
-        start = end + 1;
+        for paragraph in text[block.range.clone()].split('\n') {
+            let (shown, in_text) = (paragraph.trim_end(), |range: Range<usize>| start + range.start..start + range.end);
+            let order = Order::of(shown);
+            for range in wrap_paragraph(shown, max - insets, |range| width_of(in_text(range))) {
+                let mut runs = Vec::new();
+                for (run, is_rtl) in order.runs(range.clone()) {
+                    let first = runs.len();
+                    runs.extend(message.parts(in_text(run)).map(|(bytes, style, whole)| Run {
+                        bytes,
+                        link: (style.kind == SpanKind::Link).then_some(whole),
+                        style,
+                        is_rtl,
+                    }));
+                    if is_rtl {
+                        runs[first..].reverse();
+                    }
+                }
+                let width = runs.iter().map(|run| measure(run.style, &text[run.bytes.clone()])).sum();
+                laid_out.width = laid_out.width.max(width + insets);
+                let (bytes, is_rtl) = (in_text(range), order.has_rtl_direction());
+                laid_out.lines.push(TextLine { bytes, runs, width, is_rtl, block: of.clone(), is_header: false });
+            }
+            start += paragraph.len() + 1;
+        }
     }
-    block
+    laid_out
 }
 
 /// Visual order of a paragraph's runs.
@@ -169,19 +227,18 @@ fn has_rtl_direction(c: char) -> bool {
     !c.is_ascii() && matches!(HardcodedBidiData.bidi_class(c), BidiClass::R | BidiClass::AL)
 }
 
-/// Breaks a paragraph into lines.
-fn wrap_paragraph(paragraph: &str, max: f64, measure: impl Fn(&str) -> f64) -> Vec<Range<usize>> {
+/// Breaks a paragraph into lines. `measure` returns the width of a range of it.
+fn wrap_paragraph(paragraph: &str, max: f64, measure: impl Fn(Range<usize>) -> f64) -> Vec<Range<usize>> {
     // Most paragraphs fit into one line. Longer ones than this are not measured as a whole.
     const AT_ONCE: usize = 400;
-    if paragraph.len() <= AT_ONCE && measure(paragraph) <= max {
+    if paragraph.len() <= AT_ONCE && measure(0..paragraph.len()) <= max {
         return std::iter::once(0..paragraph.len()).collect();
     }
     let mut lines = Vec::new();
     let (mut start, mut end, mut width) = (0, 0, 0.0);
-    let space = measure(" ");
     for word in WordSeparator::UnicodeBreakProperties.find_words(paragraph) {
-        let (begin, length) = (end_of_space(paragraph, end), measure(word.word));
-        let gap = if begin > end { space * (begin - end) as f64 } else { 0.0 };
+        let begin = end_of_space(paragraph, end);
+        let (gap, length) = (measure(end..begin), measure(begin..begin + word.word.len()));
         if width > 0.0 && width + gap + length > max {
             lines.push(start..end);
             (start, width) = (begin, 0.0);
@@ -193,7 +250,7 @@ fn wrap_paragraph(paragraph: &str, max: f64, measure: impl Fn(&str) -> f64) -> V
             // No line is wide enough, so the word is broken between letters.
             let mut piece = begin;
             for (at, letter) in word.word.grapheme_indices(true) {
-                let wide = measure(letter);
+                let wide = measure(begin + at..begin + at + letter.len());
                 if width > 0.0 && width + wide > max {
                     lines.push(start.min(piece)..begin + at);
                     (start, piece, width) = (begin + at, begin + at, 0.0);
@@ -212,25 +269,6 @@ fn wrap_paragraph(paragraph: &str, max: f64, measure: impl Fn(&str) -> f64) -> V
 /// End of the spaces that begin at `from`.
 fn end_of_space(text: &str, from: usize) -> usize {
     from + text[from..].len() - text[from..].trim_start_matches(' ').len()
-}
-
-/// Adds a run, divided where a part of it is a link.
-fn linked(bytes: Range<usize>, is_rtl: bool, links: &[Range<usize>], runs: &mut Vec<Run>) {
-    let (first, mut at) = (runs.len(), bytes.start);
-    for link in links.iter().filter(|link| link.start < bytes.end && bytes.start < link.end) {
-        let (start, end) = (link.start.max(bytes.start), link.end.min(bytes.end));
-        if at < start {
-            runs.push(Run { bytes: at..start, link: None, is_rtl });
-        }
-        runs.push(Run { bytes: start..end, link: Some(link.clone()), is_rtl });
-        at = end;
-    }
-    if at < bytes.end {
-        runs.push(Run { bytes: at..bytes.end, link: None, is_rtl });
-    }
-    if is_rtl {
-        runs[first..].reverse();
-    }
 }
 
 /// Finds the word, or the characters between two words, at a position of a text.
@@ -263,7 +301,13 @@ pub(crate) fn fitted_name(name: &str, max: f64, measure: impl Fn(&str) -> f64) -
 
 #[cfg(test)]
 mod tests {
+    use client_core::format::links;
+
     use super::*;
+
+    fn styled_ten(_: Style, text: &str) -> f64 {
+        ten(text)
+    }
 
     /// Measures every letter as ten pixels.
     fn ten(text: &str) -> f64 {
@@ -313,12 +357,12 @@ mod tests {
         assert_eq!(found("see https://a.b/c?d=e, (http://x.y). https:// http"), ["https://a.b/c?d=e", "http://x.y"]);
         assert_eq!(found("https://en.org/a_(b) \"http://q.r\""), ["https://en.org/a_(b)", "http://q.r"]);
         let text = "go https://a.b/c now";
-        let block = lay_out(text, 1000.0, ten);
+        let block = lay_out_formatted(&Formatted::parse(text), 1000.0, styled_ten);
         let pieces: Vec<_> =
             block.lines[0].runs.iter().map(|run| (&text[run.bytes.clone()], run.link.is_some())).collect();
         assert_eq!(pieces, [("go ", false), ("https://a.b/c", true), (" now", false)]);
         // Each piece of an address that is broken over lines has the whole address.
-        let block = lay_out("https://a.b/cdefgh", 70.0, ten);
+        let block = lay_out_formatted(&Formatted::parse("https://a.b/cdefgh"), 70.0, styled_ten);
         assert!(block.lines.len() > 1);
         assert!(block.lines.iter().flat_map(|line| &line.runs).all(|run| run.link == Some(0..18)));
     }
@@ -337,7 +381,7 @@ mod tests {
 
     /// Returns the runs of a text on one line, as they are seen, and the links among them.
     fn seen(text: &str) -> (Vec<&str>, Vec<&str>) {
-        let block = lay_out(text, 10_000.0, ten);
+        let block = lay_out_formatted(&Formatted::parse(text), 10_000.0, styled_ten);
         let line = &block.lines[0];
         let of = |run: &Run| &text[run.bytes.clone()];
         let links = line.runs.iter().filter(|run| run.link.is_some()).map(of).collect();
@@ -378,10 +422,10 @@ mod tests {
     fn hit_testing_follows_visual_order() {
         // On the screen, the link comes first, then a space, then three letters that are read from the right.
         let text = "https://a.b שלו";
-        let block = lay_out(text, 1000.0, ten);
+        let block = lay_out_formatted(&Formatted::parse(text), 1000.0, styled_ten);
         let line = &block.lines[0];
-        assert_eq!(line.run_at(text, 5.0, ten).unwrap().bytes, 0..11);
-        let check = |x: f64, expected: &str| assert_eq!(&text[line.caret(text, x, ten)..], expected, "{x}");
+        assert_eq!(line.run_at(text, 5.0, styled_ten).unwrap().bytes, 0..11);
+        let check = |x: f64, expected: &str| assert_eq!(&text[line.caret(text, x, styled_ten)..], expected, "{x}");
         check(-3.0, "https://a.b שלו");
         check(14.0, "ttps://a.b שלו");
         check(119.0, "שלו");
@@ -389,16 +433,16 @@ mod tests {
         check(126.0, "ו");
         check(121.0, "");
         let part = text.find("ש").unwrap()..text.find("ו").unwrap();
-        assert_eq!(line.stripes(text, &part, ten), [(130.0, 20.0)]);
-        assert_eq!(line.stripes(text, &(6..12), ten), [(60.0, 50.0), (110.0, 10.0)]);
-        assert_eq!(line.stripes(text, &(3..3), ten), []);
+        assert_eq!(line.stripes(text, &part, styled_ten), [(130.0, 20.0)]);
+        assert_eq!(line.stripes(text, &(6..12), styled_ten), [(60.0, 50.0), (110.0, 10.0)]);
+        assert_eq!(line.stripes(text, &(3..3), styled_ten), []);
         // In a text that is read from the right, a link is to the left of the words before it.
         let text = "של https://a.b";
-        let line = &lay_out(text, 1000.0, ten).lines[0];
-        assert!(line.run_at(text, 5.0, ten).unwrap().link.is_some());
-        assert!(line.run_at(text, 125.0, ten).unwrap().link.is_none());
-        assert!(lay_out("", 10.0, ten).lines[0].run_at("", 0.0, ten).is_none());
-        assert_eq!(lay_out("", 10.0, ten).lines[0].caret("", 5.0, ten), 0);
+        let line = &lay_out_formatted(&Formatted::parse(text), 1000.0, styled_ten).lines[0];
+        assert!(line.run_at(text, 5.0, styled_ten).unwrap().link.is_some());
+        assert!(line.run_at(text, 125.0, styled_ten).unwrap().link.is_none());
+        assert!(lay_out("", 10.0, ten).lines[0].run_at("", 0.0, styled_ten).is_none());
+        assert_eq!(lay_out("", 10.0, ten).lines[0].caret("", 5.0, styled_ten), 0);
     }
 
     #[test]
@@ -406,5 +450,14 @@ mod tests {
         let word = |at| &"so, well-known שלום."[word_at("so, well-known שלום.", at)];
         assert_eq!([word(0), word(1), word(2), word(5), word(16), word(100)], ["so", "so", ",", "well", "שלום", "."]);
         assert_eq!(word_at("", 0), 0..0);
+    }
+
+    #[test]
+    fn styles_have_their_own_widths_and_code_has_a_header() {
+        let message = Formatted::parse("aa **bb** cc\n```\nx\n```");
+        let block = lay_out_formatted(&message, 80.0, |style, text| ten(text) * if style.is_bold { 2.0 } else { 1.0 });
+        let lines: Vec<_> =
+            block.lines.iter().map(|line| (&message.text[line.bytes.clone()], line.width, line.is_header)).collect();
+        assert_eq!(lines, [("aa bb", 70.0, false), ("cc", 20.0, false), ("", 0.0, true), ("x", 10.0, false)]);
     }
 }

@@ -5,11 +5,11 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::Role;
-use client_core::app::composer::{notice, placeholder, why_disabled};
+use client_core::app::composer::{edit_last, notice, placeholder, why_disabled};
 use client_core::app::conversations::{self, Action};
 use client_core::app::panel::{Input, Screen};
 use client_core::app::timeline::{selection_title, subtitle};
-use client_core::app::{App, Avatar, Msg, rooms, strings};
+use client_core::app::{App, Avatar, Msg, completion, messages, rooms, strings};
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::menu::MenuButton;
@@ -21,7 +21,7 @@ use super::button::{Button, Style};
 use super::composer::Composer;
 use super::keys::{self, InComposer};
 use super::timeline::Timeline;
-use super::{Ui, canvas, head_left, show};
+use super::{Ui, above_composer, canvas, head_left, show};
 use crate::frames::Frames;
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::sizes;
@@ -69,7 +69,9 @@ pub(super) struct Chat {
     pub(super) timeline: Timeline,
     to_new: Button,
     to_newest: Button,
+    to_mention: Button,
     typing: Widget,
+    above_composer: Widget,
     foot: Widget,
     pub(super) composer: Composer,
     /// Conversation that the text in the composer is for.
@@ -115,8 +117,12 @@ impl Chat {
         let timeline = Timeline::new(ui, frames);
         let to_new = Button::new(ui, Style::Plain, "↑ First new", || Msg::FirstNew);
         let to_newest = Button::new(ui, Style::Plain, "↓ Newest", || Msg::Newest);
+        let to_mention = Button::with_state(ui, Style::Primary, "", |app| {
+            messages::first_mention(app).map_or(Msg::Tick, |(_, msg)| msg)
+        });
         let typing = canvas(ui, draw_typing);
         AccessibleText::add(ui, &typing, Role::Status, true, notice);
+        let above_composer = above_composer::new(ui);
         let foot = canvas(ui, draw_foot);
         AccessibleText::add(ui, &foot, Role::Alert, true, |app| app.prompt.as_ref().map(|prompt| prompt.texts().0));
         AccessibleText::add(ui, &foot, Role::Status, true, |app| rooms::why_read_only(app).map(str::to_owned));
@@ -143,9 +149,13 @@ impl Chat {
                 if event != Event::KeyDown {
                     return false;
                 }
-                match keys::in_composer(is_empty) {
+                let (is_completing, edit) = (completion::shown(&ui.app()).is_some(), edit_last(&ui.app()));
+                match keys::in_composer(is_empty, is_completing) {
                     Some(InComposer::Send) => ui.post(sent()),
-                    Some(InComposer::Messages) => timeline.clone().focus(),
+                    Some(InComposer::Up) => edit.map_or_else(|| timeline.clone().focus(), |edit| ui.post(edit)),
+                    Some(InComposer::Leave) => timeline.clone().focus_message(&ui.app()),
+                    Some(InComposer::Complete) => ui.post(Msg::Complete(None)),
+                    Some(InComposer::Select(rows)) => ui.post(Msg::StepCompletion(rows)),
                     Some(InComposer::Page(pages)) => timeline.clone().scroll_pages(pages),
                     None => return false,
                 }
@@ -188,7 +198,9 @@ impl Chat {
             timeline,
             to_new,
             to_newest,
+            to_mention,
             typing,
+            above_composer,
             foot,
             composer,
             recipient,
@@ -208,7 +220,7 @@ impl Chat {
         self.composer.sync(ui);
         super::paint_menu(&mut self.menu, ui.palette());
         self.arrange(&ui.app());
-        for canvas in [&mut self.head, &mut self.banner, &mut self.typing, &mut self.foot] {
+        for canvas in [&mut self.head, &mut self.banner, &mut self.typing, &mut self.above_composer, &mut self.foot] {
             canvas.redraw();
         }
         let msgs = self.timeline.sync(ui);
@@ -220,6 +232,9 @@ impl Chat {
             _ => format!("↓ {} new", app.model.unread_label(id)),
         });
         show(&mut *self.to_newest, newest);
+        let mention = messages::first_mention(&app).filter(|_| newest);
+        mention.iter().for_each(|(badge, _)| self.to_mention.set_text(&format!("↓ {badge}")));
+        show(&mut *self.to_mention, mention.is_some());
         let above = self.timeline.new_is_above(&app);
         // Only one of the two is shown where they would overlap.
         let overlap = self.to_newest.y() < self.to_new.y() + self.to_new.h();
@@ -291,10 +306,15 @@ impl Chat {
         // An error takes as many lines as it needs.
         let notice = notice(app).map_or(0, |notice| paint::height_of_lines(&notice, w - 40, SMALL) + 4);
         let typing = if is_open { notice.max(TYPING) } else { 0 };
-        self.typing.resize(x, y + h - foot - typing, w, typing);
-        self.timeline.place(x, top, w, (y + h - foot - typing - top).max(0));
+        let strip = if has_prompt || is_read_only { 0 } else { above_composer::height(app) };
+        let bottom = y + h - foot - strip;
+        self.above_composer.resize(x, bottom, w, strip);
+        show(&mut self.above_composer, strip > 0);
+        self.typing.resize(x, bottom - typing, w, typing);
+        self.timeline.place(x, top, w, (bottom - typing - top).max(0));
         let pill = 110;
-        self.to_newest.resize(x + w - pill - 24, y + h - foot - typing.max(TYPING) - 40, pill, 32);
+        self.to_newest.resize(x + w - pill - 24, bottom - typing.max(TYPING) - 40, pill, 32);
+        self.to_mention.resize(x + w - pill - 24, self.to_newest.y() - 40, pill, 32);
         self.to_new.resize(x + (w - pill) / 2, top + 10, pill, 32);
         self.composer.place(x + 20, y + h - foot + 13, field, foot - 26);
         self.send.resize(x + w - 20 - send, y + h - 13 - 46, send, 46);

@@ -162,6 +162,12 @@ impl Composer {
         }
     }
 
+    /// Moves the caret to a byte of the text.
+    pub(super) fn set_caret(&mut self, at: usize) {
+        self.editor.set_insert_position(i32::try_from(at).unwrap_or(i32::MAX).min(self.buffer.length()));
+        self.editor.show_insert_position();
+    }
+
     /// Takes the text out of the field to send it. Spaces alone stay in the field, and an empty text is returned.
     /// `None`: the text is too long for one message, and stays too.
     ///

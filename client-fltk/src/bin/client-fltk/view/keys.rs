@@ -9,6 +9,9 @@ use fltk::enums::Key;
 const SPACE: Key = Key::from_char(' ');
 const C: Key = Key::from_char('c');
 const K: Key = Key::from_char('k');
+const E: Key = Key::from_char('e');
+const F: Key = Key::from_char('f');
+const A: Key = Key::from_char('a');
 const N: Key = Key::from_char('n');
 const Q: Key = Key::from_char('q');
 const R: Key = Key::from_char('r');
@@ -55,8 +58,14 @@ pub(super) enum InList {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum InComposer {
     Send,
-    /// Go into the messages.
-    Messages,
+    /// Edit the last message, or else go into the messages.
+    Up,
+    /// Go to the lowest message in view.
+    Leave,
+    /// Insert the selected person from the list for `@`.
+    Complete,
+    /// Move the selection in that list by so many rows.
+    Select(i32),
     /// Scroll the messages by so many windows.
     Page(i32),
 }
@@ -77,6 +86,9 @@ pub(super) enum InMessages {
     Select,
     Copy,
     Delete,
+    Reply,
+    Edit,
+    React,
     /// Show further actions.
     Menu,
 }
@@ -89,6 +101,7 @@ pub(super) fn in_window() -> Option<InWindow> {
         Key::Down if alt => InWindow::Step(1),
         Q if ctrl => InWindow::Quit,
         K if ctrl => InWindow::Find,
+        F if ctrl => InWindow::Show(Screen::Search { is_here: false }),
         N if ctrl => InWindow::Show(Screen::Create),
         R if ctrl => InWindow::Show(Screen::Directory),
         ONE if ctrl => InWindow::Open(Tab::Chats),
@@ -101,7 +114,8 @@ pub(super) fn in_window() -> Option<InWindow> {
 
 /// Message of the action on the open conversation whose shortcut was pressed.
 pub(super) fn in_conversation(state: &App) -> Option<Msg> {
-    let is_pressed = |letter| app::is_event_ctrl() && app::event_key() == Key::from_char(letter);
+    let is_pressed =
+        |letter| app::is_event_ctrl() && !app::is_event_shift() && app::event_key() == Key::from_char(letter);
     let mut actions = conversations::actions(state).into_iter();
     actions.find(|action| action.shortcut.is_some_and(is_pressed)).map(|action| action.msg)
 }
@@ -138,10 +152,14 @@ pub(super) fn in_form() -> Option<InList> {
 }
 
 /// `is_empty` tells whether the field has no text, in which the arrow could move.
-pub(super) fn in_composer(is_empty: bool) -> Option<InComposer> {
+pub(super) fn in_composer(is_empty: bool, is_completing: bool) -> Option<InComposer> {
     match app::event_key() {
+        key if is_completing && (is_enter() || key == Key::Tab) && !app::is_event_shift() => Some(InComposer::Complete),
+        Key::Up if is_completing => Some(InComposer::Select(-1)),
+        Key::Down if is_completing => Some(InComposer::Select(1)),
         _ if is_enter() && !app::is_event_shift() => Some(InComposer::Send),
-        Key::Up if is_empty && !app::is_event_alt() => Some(InComposer::Messages),
+        Key::Up if is_empty && !app::is_event_alt() => Some(InComposer::Up),
+        Key::Tab if app::is_event_shift() => Some(InComposer::Leave),
         Key::PageUp => Some(InComposer::Page(-1)),
         Key::PageDown => Some(InComposer::Page(1)),
         _ => None,
@@ -166,6 +184,10 @@ pub(super) fn in_messages() -> Option<InMessages> {
         Key::F10 if app::is_event_shift() => InMessages::Menu,
         SPACE => InMessages::Select,
         C if app::is_event_ctrl() => InMessages::Copy,
+        _ if app::is_event_ctrl() => return None,
+        R => InMessages::Reply,
+        E => InMessages::Edit,
+        A => InMessages::React,
         _ => return None,
     })
 }

@@ -43,7 +43,7 @@ struct ListState {
 fn height(listed: Listed<'_>) -> i32 {
     match listed {
         Listed::Heading(_) => HEADING,
-        Listed::More(_) => 44,
+        Listed::More(_) | Listed::Messages(_) => 44,
         _ => sizes::ROW,
     }
 }
@@ -133,6 +133,7 @@ fn number(listed: Listed<'_>) -> Option<u64> {
         Listed::Conversation(id) => Some(id << 2),
         Listed::Person(person) => Some(person.user << 2 | 1),
         Listed::More(_) => Some(2),
+        Listed::Messages(_) => Some(3),
         Listed::Heading(_) => None,
     }
 }
@@ -290,6 +291,10 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
             Listed::More(more) => {
                 paint::centered(&strings::show_more(more), rect, PLAIN, palette.accent);
             }
+            Listed::Messages(text) => {
+                let rect = Rect { x: rect.x + sizes::PAD, w: rect.w - 2 * sizes::PAD, ..rect };
+                paint::line(&strings::search_messages_for(&text), rect, PLAIN, palette.accent);
+            }
             Listed::Conversation(id) => conversation(&app, id, rect, palette),
             Listed::Person(person) => {
                 let at = (rect.x + sizes::PAD, rect.y + 11);
@@ -322,7 +327,12 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
         right = pushpin(right, rect.y + 33, palette) - 8;
     }
     if let Some(unread) = &entry.unread {
-        right = paint::badge(unread, right, rect.y + 30, palette) - 8;
+        let colours =
+            if entry.is_muted { (palette.line, palette.text) } else { (palette.accent_fill, palette.on_fill) };
+        right = paint::badge(colours, unread, right, rect.y + 30) - 8;
+    }
+    if let Some(mentions) = &entry.mentions {
+        right = paint::badge((palette.danger_fill, palette.on_fill), mentions, right + 4, rect.y + 30) - 8;
     }
     if let Some(delivery) = entry.delivery {
         if entry.is_refused {

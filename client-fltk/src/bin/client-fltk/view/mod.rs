@@ -5,6 +5,7 @@
 //! [`settings`] are its parts, made of [`button`] and [`field`]. [`timeline`] and [`list`] draw their own rows. [`keys`]
 //! says what each key does, and [`accessibility`] describes everything to screen readers.
 
+mod above_composer;
 mod accessibility;
 mod attention;
 mod button;

@@ -1,7 +1,7 @@
 //! Page for the settings.
 
 use accesskit::Role;
-use client_core::app::panel::{AdminScreen, Input};
+use client_core::app::panel::{AdminScreen, Input, Screen};
 use client_core::app::{App, Confirmation, Msg, Setting, Theme, strings};
 use fltk::enums::FrameType;
 use fltk::group::{Group, Scroll, ScrollType};
@@ -47,6 +47,7 @@ pub(super) struct Settings {
     open_link: Button,
     revoke: Vec<Button>,
     blocked: Button,
+    notifications: Button,
     themes: [(Theme, Button); 3],
     log_out: Button,
     stay: Button,
@@ -64,6 +65,7 @@ struct Tops {
     reset: i32,
     devices: i32,
     blocked: i32,
+    notifications: i32,
     theme: i32,
     log_out: i32,
     log_out_button: i32,
@@ -85,7 +87,8 @@ impl Tops {
         top.reset = top.password + SECTION_HEAD + 4 * (FIELD + 8) + under(Setting::Password) + SPACE;
         top.devices = top.reset + SECTION_HEAD + FIELD + SPACE + 8;
         top.blocked = top.devices + SECTION_HEAD + 48 * app.settings.devices.len().clamp(1, DEVICES_MAX) as i32 + SPACE;
-        top.theme = top.blocked + SECTION_HEAD + FIELD + SPACE + 8;
+        top.notifications = top.blocked + SECTION_HEAD + FIELD + SPACE + 8;
+        top.theme = top.notifications + SECTION_HEAD + FIELD + SPACE + 8;
         top.log_out = top.theme + 32 + FIELD + SPACE + 8;
         top.log_out_button = top.log_out + SECTION_HEAD - sizes::LINE + lines(&leaving(app));
         top.account = top.log_out_button + FIELD + SPACE;
@@ -137,6 +140,8 @@ impl Settings {
         let revoke = (0..DEVICES_MAX).map(revoke).collect();
         let blocked = || Msg::Panel(Input::Show(AdminScreen::Blocked.into()));
         let blocked = Button::new(ui, Style::Plain, "Blocked people", blocked);
+        let notifications = || Msg::Panel(Input::Show(Screen::NotificationSettings));
+        let notifications = Button::new(ui, Style::Plain, strings::NOTIFICATIONS_ITEM, notifications);
         let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
         let themes = [theme(Theme::Dark, "Dark"), theme(Theme::Light, "Light"), theme(Theme::Contrast, "Contrast")];
         let log_out = Button::with_state(ui, Style::Plain, "Log out", |app| match app.prompt {
@@ -166,6 +171,7 @@ impl Settings {
             open_link,
             revoke,
             blocked,
+            notifications,
             themes,
             log_out,
             stay,
@@ -248,6 +254,7 @@ impl Settings {
             one.resize(left + width - 80, field(tops.devices) + 48 * at as i32 + 4, 80, 32);
         }
         self.blocked.resize(left, field(tops.blocked), 170.min(width), FIELD);
+        self.notifications.resize(left, field(tops.notifications), 170.min(width), FIELD);
         let third = 90.min((width - 20) / 3);
         for (at, (_, theme)) in self.themes.iter_mut().enumerate() {
             theme.resize(left + at as i32 * (third + 10), origin + tops.theme + 32, third, FIELD);
@@ -306,6 +313,12 @@ fn draw(page: &Widget, ui: &Ui) {
     section(tops.devices, "Devices", "Where this account is logged in.");
     devices(&app, Rect::new(left, rect.y + tops.devices + SECTION_HEAD, width, 0), palette);
     section(tops.blocked, "Blocking", &strings::blocked(&app.model));
+    let state = if app.settings.notifications.do_not_disturb {
+        "Do not disturb is on."
+    } else {
+        "Sound, text and do not disturb."
+    };
+    section(tops.notifications, strings::NOTIFICATIONS, state);
     paint::line("Theme", Rect::new(left, rect.y + tops.theme, width, 22), BOLD, palette.text);
     section(tops.log_out, "Log out", &leaving(&app));
     section(tops.account, "Delete account", "Enter your password to confirm.");

@@ -177,8 +177,18 @@ impl Shell {
             Cmd::Attention(wanted) => self.attention.want(self.window.os_id(), *wanted),
             Cmd::ShowChat | Cmd::ShowNew => self.chat.timeline.show_first_new(&self.ui.app()),
             Cmd::ShowNewest => self.chat.timeline.show_newest(),
-            Cmd::Ask(..) | Cmd::Connect(_) | Cmd::NewSecret(_) | Cmd::Copy(_) | Cmd::OpenUrl(_) | Cmd::SaveTheme(_) => {
-            }
+            Cmd::ShowMessage(number) => self.chat.timeline.show_message(*number),
+            Cmd::Reveal(number) => self.chat.timeline.reveal(*number),
+            Cmd::Caret(at) => self.chat.composer.set_caret(*at),
+            Cmd::Ask(..)
+            | Cmd::Connect(_)
+            | Cmd::NewSecret(_)
+            | Cmd::Copy(_)
+            | Cmd::OpenUrl(_)
+            | Cmd::SaveTheme(_)
+            | Cmd::SaveNotifications(_)
+            | Cmd::Notify(_)
+            | Cmd::Withdraw(_) => {}
         }
     }
 
@@ -233,10 +243,10 @@ impl Shell {
         let (is_open, tab) = (self.ui.app().chat.is_some(), self.ui.app().tab);
         let is_narrow = is_narrow(w);
         let is_main = page == Page::Main;
-        let is_of_room = self.ui.app().panel.screen().map(Screen::is_of_room);
-        let has_panel = is_main && is_of_room.is_some();
+        let is_of_chat = self.ui.app().panel.screen().map(Screen::is_of_chat);
+        let has_panel = is_main && is_of_chat.is_some();
         let settings = is_main && tab == Tab::Settings && !has_panel;
-        let is_beside = is_of_room == Some(true) && w >= sizes::WIDE_WITH_PANEL;
+        let is_beside = is_of_chat == Some(true) && w >= sizes::WIDE_WITH_PANEL;
         let is_covered = settings || (has_panel && !is_beside);
         let sidebar = is_main && (!is_narrow || !(is_open || is_covered));
         let chat = is_main && is_open && !is_covered;

@@ -47,8 +47,8 @@ enum Anchor {
     Newest,
     /// The top of this row is so many pixels below the top of the window.
     At(RowId, i32),
-    /// The message of that number is at the top, or whatever is in its place.
-    Number(u64),
+    /// The message of that number is so many pixels below the top, or whatever is in its place.
+    Number(u64, i32),
 }
 
 /// Widget, with its menu and its state.
@@ -99,9 +99,9 @@ impl TextSelection {
         self.from.min(self.to)..self.from.max(self.to)
     }
 
-    /// The selected text, if its message still exists.
-    fn text(&self, app: &App) -> Option<String> {
-        let text = app.shown(self.row_id)?.body()?.text.get(self.range())?;
+    /// The selected text, as it is shown.
+    fn text(&self, cache: &Cache) -> Option<String> {
+        let text = cache.laid_out(self.row_id)?.0.get(self.range())?;
         (!text.is_empty()).then(|| text.to_owned())
     }
 }
@@ -135,13 +135,29 @@ impl Timeline {
         let is_missing = |number| app.chat.as_ref().is_some_and(|chat| chat.needed_for(&app.model, number).is_some());
         state.anchor = match app.chat.as_ref().and_then(|chat| chat.new_from) {
             // A room may have more unread messages than this device holds.
-            Some(number) if is_missing(number) && app.model.link.state == LinkState::Online => Anchor::Number(number),
+            Some(number) if is_missing(number) && app.model.link.state == LinkState::Online => {
+                Anchor::Number(number, 0)
+            }
             Some(number) if is_missing(number) => Anchor::Newest,
             // Leave space above it for the new-messages divider and a few older messages.
             Some(number) => Anchor::At(RowId::Message(number), 140),
             None => Anchor::Newest,
         };
         self.widget.redraw();
+    }
+
+    /// Scrolls to a message, with some of what came before it.
+    pub(super) fn show_message(&mut self, number: u64) {
+        self.state.borrow_mut().anchor = Anchor::Number(number, self.widget.h() / 3);
+        self.widget.redraw();
+    }
+
+    /// Scrolls to a message unless it is in view.
+    pub(super) fn reveal(&mut self, number: u64) {
+        let is_it = |row: &Row| row.number() == Some(number) && row.top + row.h > 0 && row.top < self.widget.h();
+        if !self.state.borrow().rows.iter().any(is_it) {
+            self.show_message(number);
+        }
     }
 
     pub(super) fn show_newest(&mut self) {
@@ -151,6 +167,12 @@ impl Timeline {
 
     pub(super) fn focus(&mut self) {
         let _ = self.widget.take_focus();
+    }
+
+    /// Moves the keyboard to the lowest message in view.
+    pub(super) fn focus_message(&mut self, app: &App) {
+        self.focus();
+        self.state.borrow_mut().step(app, false, self.widget.h());
     }
 
     /// Scrolls by a number of windows.
@@ -173,6 +195,7 @@ impl Timeline {
             state.text_selection = None;
             state.pressed = None;
         }
+        state.text_selection.take_if(|selection| app.shown(selection.row_id).is_none());
         let frames = state.frames.clone();
         frames.measure("layout", || state.lay_out(&app, self.widget.w(), self.widget.h()));
         self.widget.redraw();
@@ -203,7 +226,7 @@ impl TimelineState {
             return;
         }
         self.cache.for_width(w);
-        if let Anchor::Number(number) = self.anchor {
+        if let Anchor::Number(number, top) = self.anchor {
             if chat.needed_for(&app.model, number).is_some()
                 && let Some(gap) = chat.at(&app.model, number)
             {
@@ -212,7 +235,7 @@ impl TimelineState {
                 self.fits = false;
                 return;
             }
-            self.anchor = chat.at(&app.model, number).map_or(Anchor::Newest, |row_id| Anchor::At(row_id, 0));
+            self.anchor = chat.at(&app.model, number).map_or(Anchor::Newest, |row_id| Anchor::At(row_id, top));
         }
         // The row may not exist any more, because a gap was filled, or a message was stored or deleted.
         if let Anchor::At(row_id, top) = self.anchor
@@ -310,7 +333,7 @@ impl TimelineState {
     fn wants(&self, app: &App, h: i32) -> Vec<Msg> {
         let Some(chat) = &app.chat else { return Vec::new() };
         let mut wants = Vec::new();
-        if let Anchor::Number(number) = self.anchor {
+        if let Anchor::Number(number, _) = self.anchor {
             let before = chat.needed_for(&app.model, number).filter(|_| chat.can_fetch());
             return before.map(|before| Msg::Need { before }).into_iter().collect();
         }
@@ -359,7 +382,7 @@ impl TimelineState {
         let visible = |row: &&Row| row.top + row.h > 0 && row.top < h;
         let numbers: Vec<_> = self.rows.iter().filter(visible).filter_map(Row::number).collect();
         let (first, last) = match (numbers.first(), numbers.last()) {
-            _ if let Anchor::Number(number) = self.anchor => (number, number),
+            _ if let Anchor::Number(number, _) = self.anchor => (number, number),
             (Some(first), Some(last)) => (*first, *last),
             _ => match self.rows.iter().find(|row| row.top + row.h > 0)?.id {
                 RowId::Gap { after, before } | RowId::Backlog { after, before } => (after, before),
@@ -385,7 +408,7 @@ impl TimelineState {
             return;
         }
         let total = (found.last_number - found.cleared) as f64;
-        self.anchor = Anchor::Number(found.cleared + 1 + (total * share) as u64);
+        self.anchor = Anchor::Number(found.cleared + 1 + (total * share) as u64, 0);
     }
 
     /// Row at a position of the window, and whether the position is on its bubble.

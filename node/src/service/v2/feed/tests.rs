@@ -6,8 +6,17 @@ const USER: u64 = 2;
 
 fn message(id: u64, conversation: u64) -> Effect {
     let (text, number) = ("x".into(), id);
-    let kind =
-        EffectKind::Message { conversation, number, sender: 1, time_ms: 0, text, device: 1, seq: 1, notice: None };
+    let kind = EffectKind::Message {
+        conversation,
+        number,
+        sender: 1,
+        time_ms: 0,
+        text,
+        device: 1,
+        seq: 1,
+        notice: None,
+        references: None,
+    };
     Effect { id, audience: vec![1].into(), scope: Scope::Audience, kind }
 }
 

@@ -221,7 +221,7 @@ fn queries_use_indexes() {
         "SELECT changed, number FROM messages WHERE conversation = 1 AND deleted = 1 AND changed > 3 ORDER BY changed",
     );
     assert!(deleted.len() == 1 && deleted[0].contains("INDEX messages_deleted"), "{deleted:?}");
-    let names = plan(&crate::query::people::SEARCHED.replace("?1", "'x'"));
+    let names = plan(crate::query::directory::ALL_ENTRIES);
     assert!(names.len() == 1 && names[0].contains("COVERING INDEX users_searched"), "{names:?}");
     for (column, index) in [("fold", "users_by_fold"), ("skeleton", "users_by_skeleton")] {
         let held =

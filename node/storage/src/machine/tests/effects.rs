@@ -50,6 +50,7 @@ fn every_change_is_reported_to_its_audience() {
     let text = |text: &str, number, seq, time_ms| EffectKind::Message {
         conversation: 1,
         number,
+        references: None,
         sender: ALICE,
         time_ms,
         text: text.into(),

@@ -10,6 +10,7 @@ mod names;
 mod pins;
 mod receipts;
 mod replicas;
+mod revisions;
 mod rooms;
 mod rules;
 mod sessions;

@@ -143,6 +143,7 @@ impl DeviceData {
                 let changed = records::changed(&reader.connection, ME, effect.id - 1, 1).unwrap();
                 self.record(&changed[0].1);
             }
+            EffectKind::Revised { .. } => panic!("no step edits or reacts"),
             EffectKind::Room { .. } | EffectKind::Membership { .. } | EffectKind::RoomRead { .. } => {
                 panic!("no step creates a room")
             }

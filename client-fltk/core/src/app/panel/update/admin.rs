@@ -43,7 +43,13 @@ pub(super) fn prefetch(app: &App) -> Vec<Cmd> {
             unknown.chunks(PEOPLE_PER_REPLY_MAX).map(ask).collect()
         }
         Screen::Admin(screen) => Vec::from_iter(screen.needs_policy().then(ask_policy)),
-        Screen::Members
+        Screen::React(..)
+        | Screen::Reactors(..)
+        | Screen::Search { .. }
+        | Screen::Date
+        | Screen::Notify
+        | Screen::NotificationSettings
+        | Screen::Members
         | Screen::Member(..)
         | Screen::Add
         | Screen::Banned
@@ -113,6 +119,7 @@ pub(super) fn store(listing: &mut Listing, answer: Answer, is_next: bool) {
         Answer::Policy(policy) => held.policy = Some(policy),
         Answer::Done
         | Answer::Stored { .. }
+        | Answer::Found { .. }
         | Answer::Count(_)
         | Answer::Opened(_)
         | Answer::Messages { .. }

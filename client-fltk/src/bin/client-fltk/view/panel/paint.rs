@@ -3,6 +3,7 @@
 use client_core::app::panel::{Row, RowKind};
 
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
+use crate::look::text::lay_out;
 use crate::look::{Palette, sizes};
 
 /// Distance between the edge of a row and its content.
@@ -52,6 +53,9 @@ fn beside_switch(width: i32) -> i32 {
     width - 2 * MARGIN - SWITCH.0 - 12
 }
 
+/// Width and height of an emoji in the picker.
+pub(super) const CELL: i32 = 44;
+
 /// Height of a row of this width.
 pub(super) fn height(row: &Row, width: i32) -> i32 {
     let boxed = |text: &str| paint::height_of_lines(text, width - 2 * (MARGIN + BOX_PAD), PLAIN) + 2 * BOX_PAD + 8;
@@ -66,6 +70,8 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
             height_of_texts(row, face, width) + 16
         }
         RowKind::Choice(_) => height_of_texts(row, BOLD, width - 2 * MARGIN - RADIO.1) + 16,
+        RowKind::Emoji(_) => CELL,
+        RowKind::Hit { text, .. } => sizes::LINE + paint::height_of_lines(text, width - 2 * MARGIN, PLAIN) + 16,
         RowKind::Warning => boxed(&row.label),
         RowKind::Quote(text) => boxed(text),
         RowKind::Qr(code) => code.0.len() as i32 * qr_scale(code.0.len(), width) + 16,
@@ -75,7 +81,8 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
 /// Draws a row. `is_hovered`: the mouse is over it; `has_cursor`: it has keyboard focus.
 pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, palette: &Palette) {
     let inner = Rect::new(rect.x + MARGIN, rect.y + 8, rect.w - 2 * MARGIN, rect.h - 16);
-    let outline = Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h);
+    let outline =
+        if let RowKind::Emoji(_) = row.kind { rect } else { Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h) };
     let boxed = |text: &str, fill, rgb| {
         let frame = Rect { y: rect.y + 4, h: rect.h - 8, ..inner };
         paint::rounded(frame, sizes::FIELD_RADIUS, fill);
@@ -150,6 +157,19 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, pal
                 paint::circle(x + 5, y + 5, side - 10, palette.accent);
             }
             texts(row, BOLD, (inner.x + RADIO.1, inner.y), inner.w - RADIO.1, palette);
+        }
+        RowKind::Emoji(emoji) => paint::centered(emoji, rect, Face { bold: false, size: 22 }, palette.text),
+        RowKind::Hit { text, matches } => {
+            paint::line(&row.label, Rect { h: sizes::LINE, ..inner }, SMALL, palette.text_dim);
+            let lines = lay_out(text, f64::from(inner.w), |text| PLAIN.width(text)).lines;
+            for (line, y) in lines.iter().zip((1..).map(|at| inner.y + at * sizes::LINE)) {
+                for (left, width) in matches.iter().flat_map(|found| line.stripes(text, found, paint::run_width)) {
+                    let mark = Rect::new(inner.x + left as i32 - 1, y + 1, width.ceil() as i32 + 2, sizes::LINE - 1);
+                    paint::rounded(mark, 3, palette.warning);
+                    paint::horizontal(mark.x, mark.y + mark.h - 1, mark.w, palette.warning_text);
+                }
+            }
+            paint::lines(text, (inner.x, inner.y + sizes::LINE), inner.w, PLAIN, palette.text);
         }
         RowKind::Warning => boxed(&row.label, palette.warning, palette.warning_text),
         RowKind::Quote(text) => boxed(text, palette.raised, palette.text),

@@ -8,7 +8,7 @@ use client_core::app::panel::{Row, RowKind};
 use client_core::app::{App, Msg};
 use fltk::app;
 use fltk::draw;
-use fltk::enums::{Cursor, Event};
+use fltk::enums::{Cursor, Event, Key};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -40,8 +40,8 @@ struct State {
     /// Id of the form.
     id: u64,
     rows: Vec<Row>,
-    /// Distance of each row from the top of the first, and then that of the end.
-    tops: Vec<i32>,
+    /// Place of each row, from the top left corner of the first.
+    places: Vec<Rect>,
     offset: i32,
     /// Row that has focus while the widget has it.
     cursor: Option<usize>,
@@ -84,12 +84,7 @@ impl Rows {
             old.zip(rows.get(*at)).is_some_and(|(old, new)| (&old.label, &old.detail) == (&new.label, &new.detail))
         };
         let same = state.cursor.into_iter().chain(0..rows.len()).find(is_same);
-        state.tops = vec![0];
-        let mut top = 0;
-        for row in &rows {
-            top += paint::height(row, rect.w);
-            state.tops.push(top);
-        }
+        state.places = places(&rows, rect.w);
         state.rows = rows;
         let in_place =
             state.cursor.filter(|&at| state.rows.get(at).is_some_and(|row| row.kind != RowKind::Choice(false)));
@@ -103,9 +98,40 @@ impl Rows {
     }
 }
 
+/// Puts rows below each other, and consecutive emoji beside each other.
+fn places(rows: &[Row], width: i32) -> Vec<Rect> {
+    const LEFT: i32 = 14;
+    let (mut last, mut was_cell) = (Rect::default(), false);
+    let place = |row: &Row| {
+        let (is_cell, below) = (matches!(row.kind, RowKind::Emoji(_)), last.y + last.h);
+        last = match is_cell {
+            true if was_cell && last.x + 2 * paint::CELL <= width - LEFT => Rect { x: last.x + paint::CELL, ..last },
+            true => Rect::new(LEFT, below, paint::CELL, paint::CELL),
+            false => Rect::new(0, below, width, paint::height(row, width)),
+        };
+        was_cell = is_cell;
+        last
+    };
+    rows.iter().map(place).collect()
+}
+
 impl State {
+    /// The row to which an arrow key leads from the emoji `from`.
+    fn in_grid(&self, from: usize, key: Key) -> Option<usize> {
+        let Rect { x, y, .. } = self.places[from];
+        let is_column = |&at: &usize| {
+            self.can_choose(at) && self.places[at].y != y && self.places[at].contains(x, self.places[at].y)
+        };
+        match key {
+            Key::Left | Key::Right => self.step(Some(from), key == Key::Right),
+            Key::Up => (0..from).rfind(is_column),
+            Key::Down => (from..self.rows.len()).find(is_column),
+            _ => None,
+        }
+    }
+
     fn total(&self) -> i32 {
-        self.tops.last().copied().unwrap_or(0)
+        self.places.last().map_or(0, |last| last.y + last.h)
     }
 
     fn scroll(&mut self, by: i32, h: i32) {
@@ -133,8 +159,8 @@ impl State {
     /// Moves the cursor to a row, and scrolls it into view. The first row brings the texts above it along.
     fn move_to(&mut self, at: usize, h: i32) {
         self.cursor = Some(at);
-        let top = if self.step(Some(at), false).is_none() { 0 } else { self.tops[at] };
-        self.offset = self.offset.min(top).max(self.tops[at + 1] - h);
+        let top = if self.step(Some(at), false).is_none() { 0 } else { self.places[at].y };
+        self.offset = self.offset.min(top).max(self.places[at].y + self.places[at].h - h);
     }
 
     /// Posts the message of a row. The next sync brings a new one.
@@ -145,15 +171,15 @@ impl State {
     }
 
     /// Row at a distance from the top of the widget, if it can be chosen.
-    fn at(&self, y: i32) -> Option<usize> {
-        self.tops.partition_point(|&top| top <= y + self.offset).checked_sub(1).filter(|&at| self.can_choose(at))
+    fn at(&self, x: i32, y: i32) -> Option<usize> {
+        self.places.iter().position(|place| place.contains(x, y + self.offset)).filter(|&at| self.can_choose(at))
     }
 
     /// Rows that are visible or have the cursor, with their places in the window.
     fn shown(&self, window: Rect) -> impl Iterator<Item = (usize, &Row, Rect)> {
         let placed = self.rows.iter().enumerate().map(move |(at, row)| {
-            let (top, h) = (self.tops[at], self.tops[at + 1] - self.tops[at]);
-            (at, row, Rect::new(window.x, window.y + top - self.offset, window.w, h))
+            let place = self.places[at];
+            (at, row, Rect { x: window.x + place.x, y: window.y + place.y - self.offset, ..place })
         });
         placed.filter(move |&(at, _, rect)| {
             self.cursor == Some(at) || (rect.y + rect.h > window.y && rect.y < window.y + window.h)
@@ -161,7 +187,7 @@ impl State {
     }
 
     fn handle(&mut self, widget: &mut Widget, event: Event, ui: &Ui) -> bool {
-        let (y, h) = (app::event_y() - widget.y(), widget.h());
+        let (x, y, h) = (app::event_x() - widget.x(), app::event_y() - widget.y(), widget.h());
         if event == Event::Push {
             self.is_dragging = self.total() > h && app::event_x() >= widget.x() + widget.w() - BAR_REACH;
         }
@@ -177,13 +203,13 @@ impl State {
             Event::Push => {
                 // The second click of a double click would hit a row of the next screen.
                 let is_repeated = app::event_clicks() && self.hover.is_none();
-                if let Some(at) = self.at(y).filter(|_| !is_repeated) {
+                if let Some(at) = self.at(x, y).filter(|_| !is_repeated) {
                     (self.cursor, self.hover) = (Some(at), Some(at));
                     self.choose(at, ui);
                 }
             }
             Event::Enter | Event::Move | Event::Leave => {
-                let hover = self.at(y).filter(|&at| event != Event::Leave && self.rows[at].msg.is_some());
+                let hover = self.at(x, y).filter(|&at| event != Event::Leave && self.rows[at].msg.is_some());
                 draw::set_cursor(if hover.is_some() { Cursor::Hand } else { Cursor::Default });
                 if std::mem::replace(&mut self.hover, hover) == hover {
                     return true;
@@ -192,7 +218,9 @@ impl State {
             Event::Focus => {}
             Event::Unfocus => self.cursor = self.first_cursor(),
             Event::KeyDown => {
+                let cell = self.cursor.filter(|&at| matches!(self.rows[at].kind, RowKind::Emoji(_)));
                 let to = match keys::in_form() {
+                    _ if let Some(to) = cell.and_then(|at| self.in_grid(at, app::event_key())) => Some(to),
                     None => None,
                     Some(InList::Open) => self.cursor.inspect(|&at| self.choose(at, ui)),
                     Some(InList::Up) => self.step(self.cursor, false),
@@ -242,6 +270,8 @@ impl Accessible for Rows {
                 RowKind::Heading => (Role::Heading, row.label.clone()),
                 RowKind::Text { .. } | RowKind::Warning => (Role::Paragraph, row.label.clone()),
                 RowKind::Quote(text) => (Role::Paragraph, format!("{}: {}", row.label, &**text)),
+                RowKind::Emoji(_) => (Role::Button, row.label.clone()),
+                RowKind::Hit { text, .. } => (Role::Button, format!("{}: {}", row.label, &**text)),
                 RowKind::Qr(_) => (Role::Image, row.label.clone()),
                 RowKind::Choice(_) => (Role::RadioButton, row.label.clone()),
                 RowKind::Item { tag, .. } if tag.is_empty() => (item, row.label.clone()),

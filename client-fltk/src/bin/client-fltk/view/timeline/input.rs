@@ -4,7 +4,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use client_core::app::chat::{RowContent, RowId};
-use client_core::app::{App, Msg, blocks, rooms, strings, timeline};
+use client_core::app::panel::{Input, Screen};
+use client_core::app::{Msg, blocks, messages, rooms, strings, timeline};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -14,6 +15,7 @@ use fltk::widget::Widget;
 
 use super::super::keys::{self, InMessages};
 use super::super::{Ui, add_to_menu, wheel};
+use super::layout::Cache;
 use super::{ARROW, Anchor, BAR_REACH, Pressed, TextSelection, TimelineState, WHEEL};
 use crate::look::text::word_at;
 use crate::look::toolkit;
@@ -56,7 +58,7 @@ pub(super) fn handle(
                 state.borrow_mut().drag_to(&ui.app(), y - grip, h);
                 ui.post(Msg::Tick);
             } else if let Some(pressed) = pressed {
-                extend_selection(&mut state.borrow_mut(), &ui.app(), pressed, (x, y), h);
+                extend_selection(&mut state.borrow_mut(), pressed, (x, y), h);
                 ui.post(Msg::Tick);
             }
         }
@@ -89,7 +91,7 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
     let is_collapsed = over.is_some_and(|row_id| blocks::expand(&app, row_id).is_some());
     let is_link = state
         .at(x, y)
-        .is_some_and(|(row, _)| row.backlog(x, y).is_some() || state.cache.link(&app, row, x, y).is_some());
+        .is_some_and(|(row, _)| row.backlog(x, y).is_some() || state.cache.click(&app, row, x, y).is_some());
     draw::set_cursor(match over {
         _ if is_link || is_collapsed => Cursor::Hand,
         Some(_) if !app.is_selecting() => Cursor::Insert,
@@ -116,7 +118,13 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
         let state = state.borrow();
         let app = ui.app();
         let Some((row, on)) = state.at(x, y) else { return };
-        (on.then_some(row.id), state.cache.caret(&app, row, x, y), row.backlog(x, y))
+        if let Some((reaction, number)) = row.reaction(&app, x, y).zip(row.number()).filter(|_| !app.is_selecting()) {
+            let who = || Msg::Panel(Input::Show(Screen::Reactors(number, reaction.emoji)));
+            let toggle =
+                state.cache.click(&app, row, x, y).filter(|_| app::event_mouse_button() != app::MouseButton::Right);
+            return ui.post(toggle.unwrap_or_else(who));
+        }
+        (on.then_some(row.id), state.cache.caret(row, x, y), row.backlog(x, y))
     };
     match backlog {
         Some(true) => return ui.post(Msg::Next),
@@ -133,7 +141,8 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
     if app::event_mouse_button() == app::MouseButton::Right {
         state.borrow_mut().cursor = Some(row_id);
         let text_selection = text_selection.filter(|selection| selection.row_id == row_id);
-        return show_menu(ui, menu, row_id, text_selection.and_then(|selection| selection.text(&ui.app())));
+        let text = text_selection.and_then(|selection| selection.text(&state.borrow().cache));
+        return show_menu(ui, menu, row_id, text);
     }
     match row_id {
         RowId::Message(number) if is_selecting => ui.post(Msg::Toggle(number)),
@@ -149,9 +158,8 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
                 state.pressed = Some(Pressed { row_id, at });
                 return;
             }
-            let app = ui.app();
-            state.text_selection = word(&app, row_id, at);
-            if let Some(text) = state.text_selection.and_then(|selection| selection.text(&app)) {
+            state.text_selection = word(&state.cache, row_id, at);
+            if let Some(text) = state.text_selection.and_then(|selection| selection.text(&state.cache)) {
                 toolkit::select(&text);
             }
         }
@@ -159,36 +167,35 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
 }
 
 /// Finds the word at a position of a message.
-fn word(app: &App, row_id: RowId, at: usize) -> Option<TextSelection> {
-    let text = app.shown(row_id)?.body()?.text;
-    let word = word_at(text, at);
+fn word(cache: &Cache, row_id: RowId, at: usize) -> Option<TextSelection> {
+    let word = word_at(cache.laid_out(row_id)?.0, at);
     Some(TextSelection { row_id, from: word.start, to: word.end })
 }
 
 /// Selects the text between the mouse-down position and the current one, within one message.
-fn extend_selection(state: &mut TimelineState, app: &App, Pressed { row_id, at }: Pressed, (x, y): (i32, i32), h: i32) {
+fn extend_selection(state: &mut TimelineState, Pressed { row_id, at }: Pressed, (x, y): (i32, i32), h: i32) {
     if !(0..h).contains(&y) {
         state.scroll(if y < 0 { -DRAG } else { DRAG });
     }
     let row = state.rows.iter().find(|row| row.id == row_id);
-    if let Some(to) = row.and_then(|row| state.cache.caret(app, row, x, y)) {
+    if let Some(to) = row.and_then(|row| state.cache.caret(row, x, y)) {
         // Ignore small mouse jitter.
         let is_begun = state.text_selection.is_some() || to != at;
         state.text_selection = is_begun.then_some(TextSelection { row_id, from: at, to });
     }
 }
 
-/// Handles a mouse release. Selected text becomes the primary selection; without any, a link under the mouse is opened.
+/// Handles a mouse release. Selected text becomes the primary selection; without any, whatever is under the mouse is clicked.
 fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
     let Some(pressed) = state.borrow_mut().pressed.take() else { return };
     let text_selection = state.borrow().text_selection;
-    if let Some(text) = text_selection.and_then(|selection| selection.text(&ui.app())) {
+    if let Some(text) = text_selection.and_then(|selection| selection.text(&state.borrow().cache)) {
         return toolkit::select(&text);
     }
     let state = state.borrow();
     let link = state.at(x, y).filter(|(row, on)| *on && row.id == pressed.row_id);
-    if let Some(address) = link.and_then(|(row, _)| state.cache.link(&ui.app(), row, x, y)) {
-        ui.post(Msg::OpenUrl(address));
+    if let Some(msg) = link.and_then(|(row, _)| state.cache.click(&ui.app(), row, x, y)) {
+        ui.post(msg);
     }
 }
 
@@ -227,7 +234,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
             }
             state.borrow_mut().step(&app, true, h);
         }
-        InMessages::First => state.borrow_mut().anchor = Anchor::Number(1),
+        InMessages::First => state.borrow_mut().anchor = Anchor::Number(1, 0),
         InMessages::Newest => ui.post(Msg::Newest),
         InMessages::Delete => match number {
             Some(number) if !is_selecting => ui.post(Msg::DeleteOne(number)),
@@ -242,11 +249,25 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
             match cursor.and_then(|row_id| app.shown(row_id)) {
                 Some(RowContent::Backlog(_)) => ui.post(Msg::Next),
                 _ if let Some(msg) = cursor.and_then(|row_id| blocks::expand(&app, row_id)) => ui.post(msg),
-                Some(RowContent::Message(message, _)) if let Some(msg) = rooms::show_readers(&app, message) => {
+                _ if let Some((quote, chat)) =
+                    cursor.and_then(|row_id| messages::quote(&app, row_id)).zip(app.chat.as_ref()) =>
+                {
+                    ui.post(Msg::Jump { conversation: chat.id, number: quote.number });
+                }
+                Some(RowContent::Message(message, ..)) if let Some(msg) = rooms::show_readers(&app, message) => {
                     ui.post(msg)
                 }
                 _ => return false,
             }
+        }
+        InMessages::Reply | InMessages::Edit | InMessages::React => {
+            let action = match key {
+                InMessages::Reply => messages::reply,
+                InMessages::Edit => messages::edit,
+                _ => messages::react,
+            };
+            let Some(msg) = cursor.and_then(|row_id| action(&ui.app(), row_id)) else { return false };
+            ui.post(msg);
         }
         InMessages::Select => match number {
             Some(number) => ui.post(Msg::Toggle(number)),
@@ -255,7 +276,8 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
         InMessages::Copy => {
             let app = ui.app();
             let text = cursor.and_then(|row_id| app.shown(row_id)?.text());
-            let text_selection = state.borrow().text_selection.and_then(|selection| selection.text(&app));
+            let text_selection =
+                state.borrow().text_selection.and_then(|selection| selection.text(&state.borrow().cache));
             match text_selection.or(text) {
                 _ if is_selecting => ui.post(Msg::CopySelected),
                 Some(text) => ui.post(Msg::Copy(text)),

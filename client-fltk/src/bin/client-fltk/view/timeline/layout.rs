@@ -1,14 +1,18 @@
 //! Height of each row, and the positions of its parts.
 
 use std::collections::HashMap;
+use std::hash::BuildHasher as _;
 
 use client_core::app::chat::{MessageBody, RowContent, RowId};
 use client_core::app::timeline::{Heading, delivery_label};
-use client_core::app::{App, strings};
+use client_core::app::{App, Msg, messages, strings};
+use client_core::format::{BlockKind, Formatted};
+use client_core::mentions;
+use client_core::model::Reaction;
 
-use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL, height_of_lines};
+use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL, SMALL_BOLD, height_of_lines, run_width};
 use crate::look::sizes;
-use crate::look::text::{Block, TextLine, lay_out};
+use crate::look::text::{Block, TextLine, lay_out_formatted};
 
 /// Maximum number of cached message layouts.
 const CACHED_MAX: usize = 2_000;
@@ -25,6 +29,14 @@ pub(super) const DAY: i32 = 36;
 pub(super) const NEW: i32 = 36;
 pub(super) const NAME: i32 = 20;
 pub(super) const GAP: i32 = 56;
+
+/// Height of the quote at the top of a reply, and the width that it asks for at most.
+pub(super) const QUOTE: i32 = 40;
+const QUOTE_WIDTH_MAX: i32 = 280;
+
+/// Height of a reaction below a bubble, and the space around it.
+const CHIP: i32 = 24;
+const CHIP_GAP: i32 = 4;
 
 /// Distance between the edge of the window and a bubble.
 pub(super) const MARGIN: i32 = 20;
@@ -50,6 +62,10 @@ pub(super) struct Row {
     pub(super) name: bool,
     /// Place of the bubble; empty for a gap.
     pub(super) bubble: Rect,
+    /// Distance from the top of the bubble to its text, which is below the quote.
+    pub(super) text_top: i32,
+    /// True if the bubble is on the right.
+    pub(super) is_own: bool,
     /// Place of the time in the bubble, as its left edge and the top of its line.
     pub(super) meta: (i32, i32),
     /// Width of the whole row.
@@ -78,12 +94,44 @@ impl Row {
     /// Left edge of a line of text, from the left edge of the window.
     pub(super) fn text_left(&self, line: &TextLine) -> f64 {
         let left = f64::from(self.bubble.x + BUBBLE_X);
-        if line.is_rtl { left + f64::from(self.bubble.w - 2 * BUBBLE_X) - line.width } else { left }
+        if line.is_rtl {
+            left + f64::from(self.bubble.w - 2 * BUBBLE_X) - line.width - line.inset()
+        } else {
+            left + line.inset()
+        }
+    }
+
+    /// Places of the reactions, in lines below the bubble.
+    pub(super) fn chips(&self, reactions: &[Reaction]) -> Vec<Rect> {
+        let edge = if self.is_own { self.bubble.x + self.bubble.w } else { self.bubble.x };
+        let space = (if self.is_own { edge } else { self.w - edge } - MARGIN).min(sizes::BUBBLE);
+        let (mut used, mut y) = (0, self.bubble.y + self.bubble.h + CHIP_GAP);
+        let place = |reaction: &Reaction| {
+            let w = (PLAIN.width(&reaction.emoji) + SMALL_BOLD.width(&reaction.count.to_string())).ceil() as i32 + 20;
+            if used > 0 && used + w > space {
+                (used, y) = (0, y + CHIP + CHIP_GAP);
+            }
+            used += w + CHIP_GAP;
+            Rect::new(edge + used - w - CHIP_GAP, y, w, CHIP)
+        };
+        let mut chips: Vec<_> = reactions.iter().map(place).collect();
+        for line in chips.chunk_by_mut(|one, next| one.y == next.y).filter(|_| self.is_own) {
+            let excess = line.last().map_or(0, |last| last.x + last.w - edge);
+            line.iter_mut().for_each(|chip| chip.x -= excess);
+        }
+        chips
+    }
+
+    /// The reaction at a position.
+    pub(super) fn reaction(&self, app: &App, x: i32, y: i32) -> Option<Reaction> {
+        let reactions = messages::reactions(app, self.id);
+        let at = self.chips(&reactions).iter().position(|chip| chip.contains(x, y - self.top))?;
+        reactions.into_iter().nth(at)
     }
 
     /// Index of the line of text at a height, negative above the first. `None` if there is no text.
     fn text_line(&self, y: i32, block: &Block) -> Option<i32> {
-        (!block.lines.is_empty()).then(|| (y - self.top - self.bubble.y - BUBBLE_Y).div_euclid(sizes::LINE))
+        (!block.lines.is_empty()).then(|| (y - self.top - self.bubble.y - self.text_top).div_euclid(sizes::LINE))
     }
 
     /// Positions of the two buttons of a backlog row.
@@ -98,7 +146,8 @@ impl Row {
 #[derive(Default)]
 pub(super) struct Cache {
     width: i32,
-    blocks: HashMap<RowId, (usize, Block)>,
+    /// With a hash of what each was made from.
+    blocks: HashMap<RowId, (u64, Formatted, Block)>,
 }
 
 impl Cache {
@@ -113,9 +162,9 @@ impl Cache {
         }
     }
 
-    /// Lines of a message, if it was laid out.
-    pub(super) fn block(&self, row_id: RowId) -> Option<&Block> {
-        self.blocks.get(&row_id).map(|(_, block)| block)
+    /// Text and lines of a message, if it was laid out.
+    pub(super) fn laid_out(&self, row_id: RowId) -> Option<(&str, &Block)> {
+        self.blocks.get(&row_id).map(|(_, formatted, block)| (&*formatted.text, block))
     }
 
     /// Lays out one row. `above` is the row before it.
@@ -130,6 +179,8 @@ impl Cache {
             name: false,
             bubble: Rect::default(),
             meta: (0, 0),
+            text_top: BUBBLE_Y,
+            is_own: false,
             w: self.width,
         };
         let Some(found) = app.shown(row_id) else { return row };
@@ -155,17 +206,24 @@ impl Cache {
         if self.blocks.len() >= CACHED_MAX {
             self.clear();
         }
-        let fresh = self.blocks.get(&row_id).is_some_and(|(length, _)| *length == body.text.len());
-        if !fresh {
-            let block = lay_out(body.text, f64::from(inner), |text| PLAIN.width(text));
-            self.blocks.insert(row_id, (body.text.len(), block));
+        let mentions = messages::mentions(app, row_id);
+        let source = self.blocks.hasher().hash_one((body.text, &mentions, mentions::named(&app.model, &mentions)));
+        if self.blocks.get(&row_id).is_none_or(|(known, ..)| *known != source) {
+            let formatted = mentions::formatted(&app.model, body.text, &mentions);
+            let block = lay_out_formatted(&formatted, f64::from(inner), run_width);
+            self.blocks.insert(row_id, (source, formatted, block));
         }
-        let block = &self.blocks[&row_id].1;
-        let meta = meta_width(&found, body, is_room);
-        let last = block.lines.last().map_or(0.0, |line| line.width).ceil() as i32;
-        let is_rtl = block.lines.last().is_some_and(|line| line.is_rtl);
-        let beside = last + META_GAP + meta <= inner && !is_rtl;
-        let widest = block.width.ceil() as i32;
+        let block = &self.blocks[&row_id].2;
+        let meta = meta_width(&found, &time_label(app, row_id, body), body, is_room);
+        let quote = messages::quote(app, row_id);
+        let last = block.lines.last().map_or(0.0, |line| line.inset() + line.width).ceil() as i32;
+        let is_filled = block.lines.last().is_some_and(|line| line.is_rtl || line.block.0 == BlockKind::Code);
+        let beside = last + META_GAP + meta <= inner && !is_filled;
+        let quoted = quote.as_ref().map_or(0.0, |quote| {
+            SMALL.width(&quote.text).max(SMALL_BOLD.width(quote.sender.as_deref().unwrap_or(""))) + 12.0
+        });
+        let widest = (block.width.ceil() as i32).max((quoted.ceil() as i32).min(QUOTE_WIDTH_MAX).min(inner));
+        (row.text_top, row.is_own) = (BUBBLE_Y + quote.map_or(0, |_| QUOTE), own);
         let width = if beside { widest.max(last + META_GAP + meta) } else { widest.max(meta) };
         let lines = block.lines.len() as i32 + i32::from(!beside);
         let mut y = match () {
@@ -174,46 +232,55 @@ impl Cache {
             () => 12,
         };
         y += dividers + if row.name { NAME } else { 0 };
-        let (w, h) = (width + 2 * BUBBLE_X, lines * sizes::LINE + 2 * BUBBLE_Y);
+        let (w, h) = (width + 2 * BUBBLE_X, row.text_top + lines * sizes::LINE + BUBBLE_Y);
         let x = if own { self.width - MARGIN - w } else { MARGIN + if is_room { AVATARS } else { 0 } };
         row.bubble = Rect::new(x, y, w, h);
-        row.meta = (w - BUBBLE_X - meta, BUBBLE_Y + (lines - 1) * sizes::LINE);
-        row.h = y + h;
+        row.meta = (w - BUBBLE_X - meta, row.text_top + (lines - 1) * sizes::LINE);
+        row.h = row.chips(&messages::reactions(app, row_id)).last().map_or(y + h, |last| last.y + last.h + CHIP_GAP);
         row
     }
 
-    /// URL at a position, if there is one.
-    pub(super) fn link(&self, app: &App, row: &Row, x: i32, y: i32) -> Option<String> {
-        let (text, block) = self.laid_out(app, row)?;
-        let at = row.text_line(y, block).filter(|&at| at >= 0)?;
-        let line = block.lines.get(usize::try_from(at).ok()?)?;
-        let run = line.run_at(text, f64::from(x) - row.text_left(line), |text| PLAIN.width(text))?;
-        run.link.clone().map(|link| text[link].to_owned())
+    /// Input for a click at a position that is on a reaction, a quote, the button of a code block or a URL.
+    pub(super) fn click(&self, app: &App, row: &Row, x: i32, y: i32) -> Option<Msg> {
+        if let Some(Reaction { emoji, .. }) = row.reaction(app, x, y) {
+            return messages::react(app, row.id).and(row.number()).map(|number| Msg::React { number, emoji });
+        }
+        let (text, block) = self.laid_out(row.id).filter(|_| row.bubble.contains(x, y - row.top))?;
+        let Ok(at) = usize::try_from(row.text_line(y, block)?) else {
+            return Some(Msg::Jump {
+                conversation: app.chat.as_ref()?.id,
+                number: messages::quote(app, row.id)?.number,
+            });
+        };
+        let line = block.lines.get(at)?;
+        if line.is_header {
+            return Some(Msg::Copy(text[line.block.1.clone()].to_owned()));
+        }
+        let run = line.run_at(text, f64::from(x) - row.text_left(line), run_width)?;
+        run.link.clone().map(|link| Msg::OpenUrl(text[link].to_owned()))
     }
 
     /// Position in the text that is nearest to the mouse.
-    pub(super) fn caret(&self, app: &App, row: &Row, x: i32, y: i32) -> Option<usize> {
-        let (text, block) = self.laid_out(app, row)?;
+    pub(super) fn caret(&self, row: &Row, x: i32, y: i32) -> Option<usize> {
+        let (text, block) = self.laid_out(row.id)?;
         match row.text_line(y, block)? {
             ..0 => Some(0),
             at => match block.lines.get(usize::try_from(at).ok()?) {
-                Some(line) => Some(line.caret(text, f64::from(x) - row.text_left(line), |text| PLAIN.width(text))),
+                Some(line) => Some(line.caret(text, f64::from(x) - row.text_left(line), run_width)),
                 None => Some(block.lines.last()?.bytes.end),
             },
         }
     }
+}
 
-    fn laid_out<'a>(&'a self, app: &'a App, row: &Row) -> Option<(&'a str, &'a Block)> {
-        let (length, block) = self.blocks.get(&row.id)?;
-        let text = app.shown(row.id)?.body()?.text;
-        // The text may have changed since it was laid out.
-        (text.len() == *length).then_some((text, block))
-    }
+/// Time of a message, after the word for an edit.
+pub(super) fn time_label(app: &App, row_id: RowId, body: MessageBody<'_>) -> String {
+    strings::dotted([messages::edit_label(app, row_id).unwrap_or(""), &strings::clock(body.time_ms)])
 }
 
 /// Width of a message's time, delivery icon and label.
-fn meta_width(found: &RowContent<'_>, body: MessageBody<'_>, is_room: bool) -> i32 {
-    let mut width = SMALL.width(&strings::clock(body.time_ms)).ceil() as i32;
+fn meta_width(found: &RowContent<'_>, time: &str, body: MessageBody<'_>, is_room: bool) -> i32 {
+    let mut width = SMALL.width(time).ceil() as i32;
     if body.delivery.is_some() {
         width += 4 + DELIVERY_WIDTH;
         let word = delivery_label(found, is_room);

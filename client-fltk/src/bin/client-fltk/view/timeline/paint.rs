@@ -1,12 +1,14 @@
 //! Drawing of the rows in view.
 
 use client_core::app::chat::{RowContent, RowId};
-use client_core::app::{App, Avatar, strings, timeline};
+use client_core::app::{App, Avatar, messages, strings, timeline};
+use client_core::format::{BlockKind, SpanKind};
+use client_core::model::item::includes;
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
-use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, MARGIN, NAME, Row};
+use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, MARGIN, NAME, QUOTE, Row, time_label};
 use super::{BAR, BAR_REACH, TimelineState, Ui};
 use crate::look::paint::{self, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::text::TextLine;
@@ -66,7 +68,7 @@ impl TimelineState {
         }
         let bubble = Rect::new(window.x + row.bubble.x, window.y + row.top + row.bubble.y, row.bubble.w, row.bubble.h);
         let is_chosen = matches!(row.id, RowId::Message(number) if chat.selected.contains(&number));
-        let is_outlined = is_chosen || (has_focus && self.cursor == Some(row.id));
+        let is_outlined = is_chosen || messages::is_marked(app, row.id) || (has_focus && self.cursor == Some(row.id));
         if let RowContent::Notice(_, text) = &found {
             paint::paragraph(text, bubble, SMALL, palette.text_dim);
             if is_outlined {
@@ -94,50 +96,114 @@ impl TimelineState {
         if is_outlined {
             paint::rounded_line(bubble, sizes::BUBBLE_RADIUS, 2, palette.accent);
         }
-        if let Some(block) = self.cache.block(row.id) {
+        let inner = Rect::new(bubble.x + BUBBLE_X, bubble.y + BUBBLE_Y, bubble.w - 2 * BUBBLE_X, QUOTE - 6);
+        if let Some(messages::Quote { sender, text, .. }) = messages::quote(app, row.id) {
+            paint::fill(Rect { w: 3, ..inner }, link);
+            let line = Rect { x: inner.x + 10, w: inner.w - 10, ..inner };
+            let half = Rect { h: inner.h / 2, ..line };
+            sender.iter().for_each(|sender| _ = paint::line(sender, half, SMALL_BOLD, link));
+            paint::line(&text, if sender.is_some() { Rect { y: half.y + half.h, ..half } } else { line }, SMALL, dim);
+        }
+        reactions(row, app, window, palette);
+        if let Some((text, block)) = self.cache.laid_out(row.id) {
             let baseline = PLAIN.baseline(sizes::LINE);
             let selection = self.text_selection.filter(|selection| selection.row_id == row.id);
             let selected = selection.map_or(0..0, |selection| selection.range());
-            let lines = block.lines.iter().zip((0..).map(|at| bubble.y + BUBBLE_Y + at * sizes::LINE));
+            let lines = block.lines.iter().zip((0..).map(|at| bubble.y + row.text_top + at * sizes::LINE));
             // Most lines of a long message are outside the window.
             for (line, top) in lines.filter(|&(_, top)| top + sizes::LINE > window.y && top < window.y + window.h) {
                 let left = f64::from(window.x) + row.text_left(line);
-                text_line(body.text, line, (left, top + baseline), (palette.text, link));
+                let strip = Rect { y: top, h: sizes::LINE, ..inner };
+                match line.block.0 {
+                    BlockKind::Text => {}
+                    BlockKind::Quote => paint::fill(Rect { w: 3, ..strip }, dim),
+                    // The gap sets the block off from the line above.
+                    BlockKind::Code if line.is_header => paint::fill(Rect { y: top + 4, ..strip }, palette.surface),
+                    BlockKind::Code => paint::fill(Rect { h: strip.h + 2, ..strip }, palette.surface),
+                }
+                if line.is_header {
+                    let w = SMALL.width(strings::COPY_CODE).ceil() as i32 + 8;
+                    paint::line(
+                        strings::COPY_CODE,
+                        Rect { x: strip.x + strip.w - w, y: top + 3, w, ..strip },
+                        SMALL,
+                        palette.accent,
+                    );
+                }
+                for (run, from, width) in line.placed(text, paint::run_width) {
+                    let ground = match run.style.kind {
+                        SpanKind::Code if line.block.0 != BlockKind::Code => palette.surface,
+                        SpanKind::Mention(user) if body.by.is_some() && includes(&[user], app.model.me()) => {
+                            palette.warning
+                        }
+                        _ => continue,
+                    };
+                    paint::rounded(
+                        Rect::new((left + from) as i32 - 1, top + 1, width.ceil() as i32 + 3, sizes::LINE - 1),
+                        4,
+                        ground,
+                    );
+                }
+                text_line(text, line, (left, top + baseline), (palette.text, link));
                 if selected.is_empty() {
                     continue;
                 }
-                for (from, width) in line.stripes(body.text, &selected, |text| PLAIN.width(text)) {
+                for (from, width) in line.stripes(text, &selected, paint::run_width) {
                     let (from, to) = ((left + from).round() as i32, (left + from + width).round() as i32);
                     draw::push_clip(from, top, to - from, sizes::LINE);
                     paint::fill(Rect::new(from, top, to - from, sizes::LINE), palette.accent_fill);
-                    text_line(body.text, line, (left, top + baseline), (palette.on_fill, palette.on_fill));
+                    text_line(text, line, (left, top + baseline), (palette.on_fill, palette.on_fill));
                     draw::pop_clip();
                 }
             }
         }
-        meta(row, &found, timeline::delivery_label(&found, is_room), bubble, dim, palette);
+        meta(
+            row,
+            &found,
+            (&time_label(app, row.id, body), timeline::delivery_label(&found, is_room)),
+            bubble,
+            dim,
+            palette,
+        );
     }
 }
 
-/// Draws one line of a message from its left edge on, in the colours for text and for links.
+/// Draws one line of a message from its left edge on, in the colours for text and for links and mentions.
 fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), (plain, link): (Rgb, Rgb)) {
-    for (run, from, width) in line.placed(text, |text| PLAIN.width(text)) {
-        let (x, rgb) = ((left + from).round() as i32, if run.link.is_some() { link } else { plain });
-        paint::run(&text[run.bytes.clone()], run.is_rtl, x, baseline, rgb);
+    for (run, from, width) in line.placed(text, paint::run_width) {
+        let (x, rgb) = (
+            (left + from).round() as i32,
+            if matches!(run.style.kind, SpanKind::Link | SpanKind::Mention(_)) { link } else { plain },
+        );
+        paint::run(&text[run.bytes.clone()], run.style, run.is_rtl, x, baseline, rgb);
         if run.link.is_some() {
             paint::horizontal(x, baseline + 2, width.round() as i32, rgb);
         }
     }
 }
 
+fn reactions(row: &Row, app: &App, window: Rect, palette: &Palette) {
+    let reactions = messages::reactions(app, row.id);
+    for (reaction, chip) in reactions.iter().zip(row.chips(&reactions)) {
+        let chip = Rect { x: window.x + chip.x, y: window.y + row.top + chip.y, ..chip };
+        paint::rounded(chip, chip.h / 2, if reaction.own { palette.selected } else { palette.raised });
+        paint::rounded_line(chip, chip.h / 2, 1, if reaction.own { palette.accent } else { palette.line });
+        paint::text(&reaction.emoji, chip.x + 8, chip.y + PLAIN.baseline(chip.h), PLAIN, palette.text);
+        let (x, rgb) = (
+            chip.x + 12 + PLAIN.width(&reaction.emoji) as i32,
+            if reaction.own { palette.accent } else { palette.text_dim },
+        );
+        paint::text(&reaction.count.to_string(), x, chip.y + SMALL_BOLD.baseline(chip.h), SMALL_BOLD, rgb);
+    }
+}
+
 /// Draws the time of a message, and its delivery status with this `word`.
-fn meta(row: &Row, found: &RowContent<'_>, word: &str, bubble: Rect, dim: Rgb, palette: &Palette) {
+fn meta(row: &Row, found: &RowContent<'_>, (clock, word): (&str, &str), bubble: Rect, dim: Rgb, palette: &Palette) {
     let Some(body) = found.body() else { return };
     let (mut x, y) = (bubble.x + row.meta.0, bubble.y + row.meta.1 + 1);
-    let clock = strings::clock(body.time_ms);
     let baseline = y + SMALL.baseline(sizes::LINE);
-    paint::text(&clock, x, baseline, SMALL, dim);
-    x += SMALL.width(&clock).ceil() as i32 + 4;
+    paint::text(clock, x, baseline, SMALL, dim);
+    x += SMALL.width(clock).ceil() as i32 + 4;
     let Some(delivery) = body.delivery else { return };
     let middle = y + sizes::LINE / 2;
     let rgb = if found.is_refused() { palette.danger_text_out } else { dim };

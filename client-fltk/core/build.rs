@@ -1,0 +1,23 @@
+//! Writes the list of the emoji picker. The tables of the `emojis` crate would add 100 KB to the browser client.
+
+use std::fmt::Write as _;
+use std::path::Path;
+
+use emojis::{Group, UnicodeVersion};
+
+fn main() -> std::io::Result<()> {
+    println!("cargo::rerun-if-changed=build.rs");
+    let groups = Group::iter().map(|group| {
+        // Fonts lack newer emoji for years. The variants of people by gender and hair would bury everything else.
+        let offered = group.emojis().filter(|emoji| {
+            emoji.unicode_version() <= UnicodeVersion::new(15, 0)
+                && !(group == Group::PeopleAndBody && emoji.as_str().contains('\u{200d}'))
+        });
+        offered.fold(String::new(), |mut lines, emoji| {
+            _ = writeln!(lines, "{emoji} {}", emoji.name());
+            lines
+        })
+    });
+    let directory = std::env::var_os("OUT_DIR").ok_or(std::io::ErrorKind::NotFound)?;
+    std::fs::write(Path::new(&directory).join("emoji.txt"), groups.collect::<Vec<_>>().join("\n"))
+}

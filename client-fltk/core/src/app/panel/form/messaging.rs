@@ -1,0 +1,189 @@
+//! The screens for reactions, search and notifications.
+
+use std::borrow::Cow;
+
+use wire::search::Query;
+use wire::v2::request::NotifyLevel;
+
+use super::super::state::{Field, Input, Page, Screen};
+use super::super::update::search;
+use super::{FormField, Row, RowKind, with_state};
+use crate::app::chat::RowId;
+use crate::app::{App, Msg, messages, notifications, strings};
+use crate::command::Command;
+use crate::emoji;
+use crate::format::Formatted;
+use crate::model::{Conversation, Message};
+
+const HOUR_MS: u64 = 60 * 60 * 1000;
+const DAY_MS: u64 = 24 * HOUR_MS;
+
+/// Emoji that a search shows.
+const FOUND_EMOJI_MAX: usize = 98;
+
+/// Bytes of a hit that are shown before its first match, and in all.
+const LEAD_BYTES: usize = 40;
+const SNIPPET_BYTES: usize = 160;
+
+/// Longest hit that is parsed, which happens for each frame.
+const PARSED_BYTES_MAX: usize = 1024;
+
+/// Rows of the emoji picker for the message `number`.
+pub(super) fn picker(app: &App, page: &Page, number: u64, group: Option<usize>) -> Vec<Row> {
+    let cell = |emoji: &str, name: &str| Row {
+        msg: Some(Msg::React { number, emoji: emoji.to_owned() }),
+        ..Row::new(RowKind::Emoji(emoji.to_owned()), name)
+    };
+    let named = |one| cell(one, emoji::name(one));
+    if !page.filter.trim().is_empty() {
+        let found: Vec<_> = emoji::search(&page.filter).into_iter().take(FOUND_EMOJI_MAX).map(named).collect();
+        return if found.is_empty() { vec![Row::text(strings::NO_SUCH_EMOJI)] } else { found };
+    }
+    if let Some(group) = group.and_then(|group| emoji::groups().nth(group)) {
+        return group.map(|(emoji, name)| cell(emoji, name)).collect();
+    }
+    let mut rows = vec![Row::new(RowKind::Heading, strings::RECENT_EMOJI)];
+    rows.extend(emoji::recent(&app.model).into_iter().map(named));
+    rows.push(Row::new(RowKind::Heading, strings::ALL_EMOJI));
+    let groups = strings::EMOJI_GROUPS.into_iter().enumerate();
+    rows.extend(groups.map(|(group, name)| Row::link(name, Input::Push(Screen::React(number, Some(group))))));
+    rows
+}
+
+/// Rows about who has reacted to the message `number` with `emoji`.
+pub(super) fn reactors(app: &App, page: &Page, number: u64, emoji: &str) -> Vec<Row> {
+    let (model, reactions) = (&app.model, messages::reactions(app, RowId::Message(number)));
+    let choices = reactions.iter().map(|one| {
+        let label = format!("{}  {}", one.emoji, one.count);
+        let choice =
+            Row { detail: emoji::name(&one.emoji).to_owned(), ..Row::new(RowKind::Choice(one.emoji == emoji), label) };
+        choice.on(Input::Show(Screen::Reactors(number, one.emoji.clone())))
+    });
+    let mut people: Vec<_> = page.listing.members.iter().map(|member| &member.person).collect();
+    // In a direct conversation the count tells who it was.
+    if let Some(chat) = app.chat.as_ref().filter(|chat| model.room(chat.id).is_none())
+        && let Some(chosen) = reactions.iter().find(|one| one.emoji == emoji)
+    {
+        people.extend(model.people.get(&model.me()).filter(|_| chosen.own));
+        people.extend(app.peer(chat.id).filter(|_| chosen.count > u64::from(chosen.own)));
+    }
+    let people = people.into_iter().map(|person| Row::person(model, person, "", false)).collect();
+    choices.chain(with_state(people, &page.listing, strings::NO_REACTIONS)).collect()
+}
+
+/// Rows of the search for messages.
+pub(super) fn hits(app: &App, page: &Page, is_here: bool) -> Vec<Row> {
+    let everywhere = is_here.then(|| Row::msg_link(strings::SEARCH_EVERYWHERE, Msg::SearchMessages(None)));
+    let Some(search) = search::parse(&app.model, &page.filter).ok().filter(|search| *search != Default::default())
+    else {
+        return [Row::text(strings::SEARCH_ABOUT)].into_iter().chain(everywhere).collect();
+    };
+    let (model, query, listing) = (&app.model, Query::parse(&search.pattern), &page.listing);
+    let is_visible = |(id, hit): &&(u64, Message)| {
+        let is_deleted = |found: &Conversation| found.messages.get(&hit.number).is_some_and(|held| held.deleted);
+        model
+            .conversations
+            .get(id)
+            .is_some_and(|found| hit.number > found.cleared && !found.is_left() && !is_deleted(found))
+            && !model.is_collapsed(*id, hit)
+    };
+    let entries = listing.hits.iter().filter(is_visible).map(|&(conversation, ref hit)| {
+        let sender = model.name(hit.sender);
+        let place = Some(model.title(conversation)).filter(|title| !is_here && *title != sender).unwrap_or_default();
+        let (text, label) = (
+            snippet(&query, &without_markup(&query, &hit.text)),
+            strings::dotted([&*sender, &place, &strings::day_and_time(hit.time_ms)]),
+        );
+        let kind = RowKind::Hit { matches: query.hits(&text), text: text.into() };
+        Row { msg: Some(Msg::Jump { conversation, number: hit.number }), ..Row::new(kind, label) }
+    });
+    let progress = (listing.indexing > 0).then(|| Row::text(strings::indexing(&listing.indexing)));
+    progress
+        .into_iter()
+        .chain(with_state(entries.collect(), listing, strings::NO_MESSAGES_FOUND))
+        .chain(everywhere)
+        .collect()
+}
+
+/// A short text as the conversation shows it, unless the match is in its markup.
+fn without_markup<'t>(query: &Query, text: &'t str) -> Cow<'t, str> {
+    let shown = (text.len() <= PARSED_BYTES_MAX).then(|| Formatted::parse(text).text);
+    shown.filter(|shown| query.matches(shown)).map_or(text.into(), Cow::Owned)
+}
+
+/// The part of a text around its first match, on one line.
+fn snippet(query: &Query, text: &str) -> String {
+    // This runs for each frame, and finding positions is slower than matching. So a long text is searched in pieces.
+    let bound = |at: usize| text.floor_char_boundary(at);
+    let piece = |start: usize| (bound(start), &text[bound(start)..bound(start + 3 * SNIPPET_BYTES)]);
+    let mut pieces =
+        (0..text.len()).step_by(2 * SNIPPET_BYTES).map(piece).filter(|(_, piece)| query.has_any_term(piece));
+    let first = pieces.find_map(|(start, piece)| Some(start + query.hits(piece).first()?.start)).unwrap_or(0);
+    let lead = bound(first.saturating_sub(LEAD_BYTES));
+    let start = if lead == 0 { 0 } else { text[lead..first].find(' ').map_or(lead, |space| lead + space + 1) };
+    let end = bound(start + SNIPPET_BYTES);
+    let dots = |is_cut| if is_cut { "…" } else { "" };
+    format!("{}{}{}", dots(start > 0), strings::one_line(&text[start..end]), dots(end < text.len()))
+}
+
+pub(super) fn date(app: &App, page: &Page) -> (Vec<FormField>, Vec<Row>) {
+    let field = FormField { field: Field::Date, label: strings::DATE, hint: "2026-01-31", value: page.filter.clone() };
+    let days_ago = |days: u64| {
+        Input::JumpTo((app.now_ms + strings::until_midnight(app.now_ms)).saturating_sub((days + 1) * DAY_MS))
+    };
+    let rows = vec![
+        Row::button(strings::JUMP, Input::Submit),
+        Row::link(strings::A_WEEK_AGO, days_ago(7)),
+        Row::link(strings::A_MONTH_AGO, days_ago(30)),
+        Row::link(strings::THE_BEGINNING, Input::JumpTo(0)),
+    ];
+    (vec![field], rows)
+}
+
+/// Rows for when the open conversation notifies.
+pub(super) fn notify(app: &App) -> Vec<Row> {
+    let id = app.chat.as_ref().map_or(0, |chat| chat.id);
+    let (chosen, until_ms) = notifications::choice(&app.model, id);
+    let set = |level, until_ms| Msg::Command(Command::notify(id, level, until_ms));
+    let levels = [
+        (NotifyLevel::All, strings::NOTIFY_ALL),
+        (NotifyLevel::Mentions, strings::NOTIFY_MENTIONS),
+        (NotifyLevel::Nothing, strings::NOTIFY_NOTHING),
+    ];
+    let mut rows = vec![Row::new(RowKind::Heading, strings::NOTIFY_ABOUT)];
+    rows.extend(levels.map(|(level, label)| Row {
+        msg: Some(set(level, until_ms)),
+        ..Row::new(RowKind::Choice(level == chosen), label)
+    }));
+    rows.push(Row::new(RowKind::Heading, strings::MUTE));
+    if app.now_ms < until_ms {
+        let until = strings::muted_until(&strings::day_and_time(until_ms));
+        rows.extend([Row::new(RowKind::Text { is_dim: false }, until), Row::msg_link(strings::UNMUTE, set(chosen, 0))]);
+    } else {
+        let times = [
+            (strings::FOR_AN_HOUR, 1),
+            (strings::FOR_EIGHT_HOURS, 8),
+            (strings::FOR_A_DAY, 24),
+            (strings::FOR_A_WEEK, 168),
+        ];
+        rows.extend(times.map(|(label, hours)| Row::msg_link(label, set(chosen, app.now_ms + hours * HOUR_MS))));
+    }
+    rows.push(Row::text(strings::NOTIFY_IS_SYNCED));
+    rows
+}
+
+/// Rows for how this device notifies.
+pub(super) fn notification_settings(app: &App) -> Vec<Row> {
+    let switch = |(label, detail, is_on, msg): (&str, &str, _, _)| Row {
+        detail: detail.to_owned(),
+        msg: Some(msg),
+        ..Row::new(RowKind::Switch(is_on), label)
+    };
+    app.settings
+        .notifications
+        .switches()
+        .map(switch)
+        .into_iter()
+        .chain([Row::text(strings::NOTIFICATIONS_ABOUT)])
+        .collect()
+}

@@ -1,0 +1,103 @@
+//! Strings of replies, edits, reactions, mentions, search and notifications.
+#![expect(missing_docs, reason = "each text describes itself")]
+
+use std::fmt::Display;
+
+pub const REPLY: &str = "Reply";
+pub const EDIT_MESSAGE: &str = "Edit";
+pub const REACT_ITEM: &str = "React…";
+pub const REACT: &str = "Add a reaction";
+pub const WHO_REACTED: &str = "Who reacted";
+pub const NO_REACTIONS: &str = "Nobody has this reaction.";
+pub const EDITED: &str = "edited";
+pub const EDIT_QUEUED: &str = "edit queued";
+pub const EDITING: &str = "Editing your message";
+pub const EDIT_TOO_LONG: &str = "This is too long for one message.";
+pub const QUOTE_DELETED: &str = "This message was deleted.";
+pub const QUOTE_HIDDEN: &str = "An earlier message that you cannot see.";
+pub const QUOTE_OFFLINE: &str = "This message is not on this device.";
+pub const COPY_CODE: &str = "Copy";
+pub const COPY_CODE_ITEM: &str = "Copy code";
+pub const EVERYBODY: &str = "Everybody in this room";
+pub const MENTION_LIST: &str = "People to mention";
+pub const JUMP_TO_MENTION: &str = "Jump to the first mention";
+pub const SEARCH_EMOJI: &str = "Search emoji";
+pub const RECENT_EMOJI: &str = "Recent and common";
+pub const ALL_EMOJI: &str = "All emoji";
+pub const NO_SUCH_EMOJI: &str = "No emoji has this name.";
+pub const SEARCH_MESSAGES: &str = "Search messages";
+pub const SEARCH_HERE: &str = "Search this conversation";
+pub const SEARCH_EVERYWHERE: &str = "Search all conversations";
+pub const SEARCH_HINT: &str = "Words to find";
+pub const SEARCH_ABOUT: &str = "Finds words, parts of words and \"exact phrases\". Narrow it down with from:name, in:room, before:2026-01-31, after:2026-01-31 or on:2026-01-31.";
+pub const NO_MESSAGES_FOUND: &str = "No messages found.";
+pub const JUMP_TO_DATE: &str = "Jump to date";
+pub const JUMP_TO_DATE_ITEM: &str = "Jump to date…";
+pub const DATE: &str = "Date";
+pub const DATE_FORMAT: &str = "Write the date as year-month-day, such as 2026-01-31.";
+pub const JUMP: &str = "Jump";
+pub const A_WEEK_AGO: &str = "A week ago";
+pub const A_MONTH_AGO: &str = "A month ago";
+pub const THE_BEGINNING: &str = "The beginning";
+pub const NOTIFICATIONS: &str = "Notifications";
+pub const NOTIFICATIONS_ITEM: &str = "Notifications…";
+pub const NOTIFY_ABOUT: &str = "Notify me about";
+pub const NOTIFY_ALL: &str = "All messages";
+pub const NOTIFY_MENTIONS: &str = "Mentions only";
+pub const NOTIFY_NOTHING: &str = "Nothing";
+pub const MUTE: &str = "Mute";
+pub const UNMUTE: &str = "Unmute";
+pub const MUTED_LOWER: &str = "muted";
+pub const NOTIFY_IS_SYNCED: &str = "These choices apply to all your devices.";
+pub const FOR_AN_HOUR: &str = "For 1 hour";
+pub const FOR_EIGHT_HOURS: &str = "For 8 hours";
+pub const FOR_A_DAY: &str = "For 1 day";
+pub const FOR_A_WEEK: &str = "For 1 week";
+pub const DO_NOT_DISTURB: &str = "Do not disturb";
+pub const DO_NOT_DISTURB_ABOUT: &str = "No notifications or sounds on this device.";
+pub const PLAY_SOUND: &str = "Play a sound";
+pub const SOUND_ABOUT: &str = "With each notification.";
+pub const SHOW_TEXT: &str = "Show the text";
+pub const SHOW_TEXT_ABOUT: &str = "Otherwise a notification names only the conversation.";
+pub const NOTIFICATIONS_ABOUT: &str = "Each conversation has its own choices, in its menu.";
+pub const NEW_MESSAGE: &str = "New message";
+pub const NEW_MENTION: &str = "You were mentioned";
+pub const EMOJI_GROUPS: [&str; 9] = [
+    "Smileys",
+    "People",
+    "Animals and nature",
+    "Food and drink",
+    "Travel and places",
+    "Activities",
+    "Objects",
+    "Symbols",
+    "Flags",
+];
+
+pub fn replying_to(name: &dyn Display) -> String {
+    format!("Replying to {name}")
+}
+
+pub fn mention_count(count: &dyn Display) -> String {
+    format!("mentions: {count}")
+}
+
+pub fn search_messages_for(text: &dyn Display) -> String {
+    format!("Search messages for “{text}”")
+}
+
+pub fn unknown_sender(name: &dyn Display) -> String {
+    format!("Nobody called {name} is known here. Use the user name.")
+}
+
+pub fn unknown_conversation(name: &dyn Display) -> String {
+    format!("You have no conversation called {name}.")
+}
+
+pub fn indexing(percent: &dyn Display) -> String {
+    format!("The server is building its search index ({percent}% left), so this takes longer.")
+}
+
+pub fn muted_until(time: &dyn Display) -> String {
+    format!("Muted until {time}.")
+}

@@ -1,0 +1,51 @@
+//! Finds whom a text mentions. Nodes never read the text: the ids travel beside it.
+
+use wire::limits::MENTIONS_MAX;
+use wire::v2::item::MENTION_ALL;
+
+use crate::format::Formatted;
+use crate::model::{Model, is_orphaned};
+
+/// What follows the `@` that mentions everybody in a room.
+pub const ALL: &str = "all";
+
+/// The user name that follows `@`, or [`ALL`], for each of `users` whom this device knows.
+fn names(model: &Model, users: impl IntoIterator<Item = u64>) -> Vec<(u64, &str)> {
+    let name = |user| if user == MENTION_ALL { Some(ALL) } else { Some(&*model.people.get(&user)?.username) };
+    users.into_iter().filter_map(|user| Some((user, name(user)?))).collect()
+}
+
+/// The ids to send with a text. Those who were `chosen` from a list come first, so that a longer name of somebody else
+/// cannot take their place. Then come all whom this device knows, or in a direct conversation its members.
+#[must_use]
+pub fn find(model: &Model, conversation: u64, text: &str, chosen: &[u64]) -> Vec<u64> {
+    let Some(found) = model.conversations.get(&conversation) else { return Vec::new() };
+    if model.link.lacks_revisions || !text.contains('@') {
+        return Vec::new();
+    }
+    let people = model.people.values().filter(|person| !person.gone && !is_orphaned(person.user));
+    let known = match found.room {
+        Some(_) => names(model, [MENTION_ALL].into_iter().chain(people.map(|person| person.user))),
+        None => names(model, found.members.keys().copied()),
+    };
+    let mut formatted = Formatted::parse(text);
+    let mut mentions = formatted.mark_mentions(&names(model, chosen.iter().copied()));
+    let typed = formatted.mark_mentions(&known).into_iter().filter(|user| !mentions.contains(user));
+    mentions.extend(typed.collect::<Vec<_>>());
+    mentions.truncate(MENTIONS_MAX);
+    mentions
+}
+
+/// A message as it is shown, with its `mentions` marked.
+#[must_use]
+pub fn formatted(model: &Model, text: &str, mentions: &[u64]) -> Formatted {
+    let mut formatted = Formatted::parse(text);
+    formatted.mark_mentions(&names(model, mentions.iter().copied()));
+    formatted
+}
+
+/// Number of `mentions` that [`formatted`] can mark. It rises as names are fetched.
+#[must_use]
+pub fn named(model: &Model, mentions: &[u64]) -> usize {
+    names(model, mentions.iter().copied()).len()
+}

@@ -1,0 +1,179 @@
+//! `chat edit`, `chat react`, `chat search` and `chat notify`, and the mentions of `chat send`.
+
+use clap::{Args, Subcommand, ValueEnum};
+use client_core::app::{notifications, strings};
+use client_core::command::{Answer, Command, MemberFilter, MessageSearch};
+use client_core::format::mention_starts;
+use client_core::model::{LinkState, Message};
+use client_core::{emoji, mentions};
+use serde_json::json;
+use wire::limits::{MENTIONS_MAX, NAME_CHARS_MAX};
+use wire::v2::request::NotifyLevel;
+
+use crate::client::{Client, unexpected_answer};
+use crate::output::{Output, warn};
+use crate::show::{self, Screen};
+use crate::{CliError, input, room};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum MessagingCommand {
+    /// Replace the text of one of your messages
+    Edit {
+        /// User name, room:NAME, or '#N' for conversation N
+        who: String,
+        /// Message number, as shown by history
+        number: u64,
+        /// The new text. With - or no text, read standard input
+        text: Vec<String>,
+    },
+    /// React to a message with an emoji
+    React {
+        /// User name, room:NAME, or '#N' for conversation N
+        who: String,
+        /// Message number, as shown by history
+        number: u64,
+        /// The emoji, or its name, such as 'thumbs up'
+        emoji: String,
+        /// Remove your reaction instead
+        #[arg(long)]
+        remove: bool,
+    },
+    /// Search the messages that you may see, the newest first
+    Search(Search),
+    /// Show or choose when a conversation notifies, on all your devices
+    Notify {
+        /// User name, room:NAME, or '#N' for conversation N
+        who: String,
+        /// Which messages notify
+        level: Option<Level>,
+        /// Mute it for so many minutes; 0 unmutes
+        #[arg(long, value_name = "MINUTES")]
+        mute: Option<u32>,
+    },
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Search {
+    /// Words or parts of words that must all occur. An argument with spaces is an exact phrase
+    words: Vec<String>,
+    /// Only this conversation: a user name, room:NAME, or '#N'
+    #[arg(long = "in", value_name = "WHO")]
+    who: Option<String>,
+    /// Only messages from this user
+    #[arg(long, value_name = "NAME")]
+    from: Option<String>,
+    /// Only messages from this day on, such as 2026-01-31
+    #[arg(long, value_name = "DATE", value_parser = |text: &str| day(text, 0))]
+    since: Option<u64>,
+    /// Only messages up to the end of this day
+    #[arg(long, value_name = "DATE", value_parser = |text: &str| day(text, 1))]
+    until: Option<u64>,
+    /// Maximum number of messages
+    #[arg(short, long, value_name = "N", default_value_t = 20)]
+    number: usize,
+}
+
+#[derive(Debug, Clone, Copy, ValueEnum)]
+pub(crate) enum Level {
+    All,
+    Mentions,
+    Nothing,
+}
+
+fn day(text: &str, later_days: u64) -> Result<u64, &'static str> {
+    strings::parse_day(text, later_days).ok_or("expected year-month-day, such as 2026-01-31")
+}
+
+pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Output) -> Result<(), CliError> {
+    match command {
+        MessagingCommand::Edit { who, number, text } => {
+            let (id, text) = (client.conversation(&who)?.id, input::message(&text, false)?);
+            let mentions = mentioned(&mut client, id, &text);
+            client.write(Command::edit(id, number, &text, mentions))?;
+            out.done(&format!("edited #{number}"));
+        }
+        MessagingCommand::React { who, number, emoji, remove } => {
+            let unknown = || CliError::Usage(format!("no emoji is called {emoji:?}: give the emoji itself"));
+            let emoji = *emoji::search(&emoji).first().filter(|_| !emoji.trim().is_empty()).ok_or_else(unknown)?;
+            client.write(Command::react(client.conversation(&who)?.id, number, emoji, !remove))?;
+            out.done(&format!("{} {emoji}", if remove { "removed" } else { "added" }));
+        }
+        MessagingCommand::Search(wanted) => search(client, &wanted, out)?,
+        MessagingCommand::Notify { who, level, mute } => notify(client, &who, level, mute, out)?,
+    }
+    Ok(())
+}
+
+/// Ids of those whom a text mentions. While connected, the members of a room are looked up first.
+pub(crate) fn mentioned(client: &mut Client, conversation: u64, text: &str) -> Vec<u64> {
+    if client.model.room(conversation).is_some() && client.model.link.state == LinkState::Online {
+        for start in mention_starts(text).take(MENTIONS_MAX) {
+            let pattern: String =
+                text[start + 1..].chars().take_while(|c| c.is_alphanumeric()).take(NAME_CHARS_MAX).collect();
+            let filter = MemberFilter { pattern: pattern + "*", ..MemberFilter::default() };
+            // The answer adds them to the model. Without it, only those who are known already are found.
+            _ = client.ask(Command::Members { conversation, filter, after: 0, limit: 0 });
+        }
+    }
+    mentions::find(&client.model, conversation, text, &[])
+}
+
+fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), CliError> {
+    let term =
+        |word: &String| if word.contains(' ') && !word.contains('"') { format!("\"{word}\"") } else { word.clone() };
+    let mut search = MessageSearch {
+        pattern: wanted.words.iter().map(term).collect::<Vec<_>>().join(" ").into(),
+        conversation: wanted.who.as_ref().map_or(Ok(0), |who| client.conversation(who).map(|found| found.id))?,
+        sender: wanted.from.as_ref().map_or(Ok(0), |name| room::person(&mut client, name).map(|person| person.user))?,
+        since_ms: wanted.since.unwrap_or(0),
+        until_ms: wanted.until.unwrap_or(0),
+        before: 0,
+    };
+    let (mut screen, mut left, mut has_warned) = (Screen::new(), wanted.number, false);
+    while left > 0 {
+        let Answer::Found { mut hits, before, indexing, .. } = client.ask(Command::Search(search.clone()))? else {
+            return Err(unexpected_answer());
+        };
+        if indexing > 0 && !std::mem::replace(&mut has_warned, true) {
+            warn(strings::indexing(&indexing));
+        }
+        hits.truncate(left);
+        client.fetch_names(&hits.iter().map(|(_, hit)| hit.clone()).collect::<Vec<Message>>());
+        hits.iter().for_each(|(conversation, hit)| screen.print(out, &client.model, *conversation, hit, true));
+        (search.before, left) = (before, left - hits.len());
+        if before == 0 {
+            break;
+        }
+    }
+    if left == wanted.number && !out.json {
+        warn("no messages found");
+    }
+    Ok(())
+}
+
+fn notify(
+    mut client: Client,
+    who: &str,
+    level: Option<Level>,
+    mute: Option<u32>,
+    out: &mut Output,
+) -> Result<(), CliError> {
+    let id = client.conversation(who)?.id;
+    let now_ms = client_fltk::env::Clock::start().unix_ms();
+    let (mut chosen, mut until_ms) = notifications::choice(&client.model, id);
+    chosen = level.map_or(chosen, |level| match level {
+        Level::All => NotifyLevel::All,
+        Level::Mentions => NotifyLevel::Mentions,
+        Level::Nothing => NotifyLevel::Nothing,
+    });
+    until_ms = mute.map_or(until_ms, |minutes| now_ms + 60_000 * u64::from(minutes));
+    until_ms = if until_ms > now_ms { until_ms } else { 0 };
+    if level.is_some() || mute.is_some() {
+        client.write(Command::notify(id, chosen, until_ms))?;
+    }
+    let word = ["all", "mentions", "nothing"][chosen.number() as usize];
+    let muted = if until_ms == 0 { String::new() } else { format!(", muted until {}", show::date_and_time(until_ms)) };
+    let value = json!({"type": "notify", "conversation": id, "notify": word, "muted_until_ms": until_ms});
+    out.either(&value, &format!("{}: {word}{muted}", show::title(&client.model, id)));
+    Ok(())
+}

@@ -1,0 +1,57 @@
+//! A user's choice of when a conversation notifies. Only their clients interpret it.
+
+use serde::{Deserialize, Serialize};
+use wire::replication::command::Outcome;
+use wire::replication::op::Auth;
+use wire::v2::Code;
+use wire::v2::request::{Notify, NotifyLevel};
+
+use super::pins::check_own_conversation;
+use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
+use crate::records::Table;
+use crate::rule::{Context, RuleResult};
+use crate::state::{Rows, State};
+
+const CHOICES: Table = Table::new(Notify::TABLE);
+
+/// Sets the notification level and the mute time of one of the user's conversations.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetNotify {
+    /// Id of the conversation.
+    pub conversation: u64,
+    /// Result of [`Notify::value`].
+    pub value: u64,
+}
+
+impl Prepare for Notify {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        if NotifyLevel::from_number(self.notify).is_none() || self.until_ms > Notify::UNTIL_MS_MAX {
+            return Err(Invalid::new(Code::Malformed, "notify is 0, 1 or 2, and until_ms is at most 2^48"));
+        }
+        Ok(EncodedOp::new(&SetNotify { conversation: self.conversation, value: self.value() }))
+    }
+}
+
+impl Op for SetNotify {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. })
+    }
+
+    fn validate(&self) -> bool {
+        true
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        check_own_conversation(state, self.conversation, at.user)?;
+        CHOICES.put(state, at.user, self.conversation, self.value)?;
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        Ok(*first == Outcome::Done)
+    }
+}

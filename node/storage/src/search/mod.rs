@@ -1,0 +1,203 @@
+//! Message search (docs/adr/0054). [`wire::search`] defines what matches.
+//!
+//! `search.db` is an FTS5 index that each node derives from its `state.db`, off the write path ([`Indexer`]). It may be
+//! deleted at any time.
+//!
+//! # Invariants
+//!
+//! * The index only yields candidates. Each is checked in `state.db`, so a stale index never reveals a message.
+//! * Messages that the index lacks are scanned, so a missing, outdated or damaged index never hides one.
+
+mod index;
+mod indexer;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use rusqlite::Row;
+use wire::limits::REPLY_CONTENT_BYTES_MAX;
+use wire::search::{Query, fold};
+
+use self::index::Index;
+pub use self::indexer::{Indexer, start_indexer};
+use crate::query::timeline::StoredMessage;
+use crate::query::{QueryError, StateReader};
+use crate::tables::rows::{Prepared as _, capped, sql, u64_at};
+
+/// Work of one request, in messages that are looked at. It takes some tens of milliseconds.
+const CANDIDATES_MAX: usize = if cfg!(test) { 7 } else { 8192 };
+
+/// Bytes of folded text that count as one more candidate. ASCII is folded much faster than other text.
+const ASCII_CANDIDATE_BYTES: usize = 128;
+const CANDIDATE_BYTES: usize = 16;
+
+/// Columns that [`Hits::check`] reads.
+const COLUMNS: &str = "id, conversation, number, sender, time_ms, text";
+
+/// A search for messages. A message must pass all filters.
+#[derive(Clone)]
+pub struct MessageSearch {
+    /// What the text must contain.
+    pub query: Query,
+    /// The only conversation to search.
+    pub conversation: Option<u64>,
+    /// The only sender to find.
+    pub sender: Option<u64>,
+    /// Times of the messages, in milliseconds since 1970.
+    pub times_ms: Range<u64>,
+    /// Only messages with lower ids are found.
+    pub before: u64,
+    /// Most messages that are returned, at least 1.
+    pub count: usize,
+}
+
+/// Leaves out the query, which may repeat the text of a message.
+impl std::fmt::Debug for MessageSearch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("MessageSearch").field("before", &self.before).finish_non_exhaustive()
+    }
+}
+
+/// A part of the result of a search.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Found {
+    /// Messages by descending id.
+    pub messages: Vec<StoredMessage>,
+    /// [`MessageSearch::before`] for the next part; `None` if this is the last.
+    pub before: Option<u64>,
+    /// If the search has stopped among unindexed messages, the percentage that the index lacks. Otherwise 0.
+    pub indexing: u64,
+}
+
+/// Collects the hits among candidates that come by descending id.
+struct Hits<'a> {
+    state: &'a StateReader,
+    user: u64,
+    search: &'a MessageSearch,
+    /// Floor of each conversation that is searched.
+    floors: BTreeMap<u64, u64>,
+    found: Found,
+    work: usize,
+    bytes: usize,
+}
+
+impl Hits<'_> {
+    fn check(&mut self, row: &Row<'_>) -> Result<(), QueryError> {
+        let (conversation, number, sender) = (u64_at(row, 1)?, u64_at(row, 2)?, u64_at(row, 3)?);
+        if self.floors.get(&conversation).is_some_and(|&floor| number > floor)
+            && self.search.sender.is_none_or(|wanted| wanted == sender)
+            && self.search.times_ms.contains(&u64_at(row, 4)?)
+        {
+            let text = row.get_ref(5)?.as_str().map_err(rusqlite::Error::from)?;
+            // Folding can make a text eleven times as long, or empty.
+            let folded = fold(text);
+            self.work +=
+                folded.len().max(text.len()) / if text.is_ascii() { ASCII_CANDIDATE_BYTES } else { CANDIDATE_BYTES };
+            if self.search.query.matches_folded(&folded) {
+                let message = self.state.message(self.user, conversation, number)?;
+                self.bytes += message.content_bytes();
+                self.found.messages.push(message);
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the candidate `id`, and returns whether the reply ends with it.
+    fn ends_at(&mut self, id: u64) -> bool {
+        self.work += 1;
+        let is_full = self.found.messages.len() >= self.search.count || self.bytes >= REPLY_CONTENT_BYTES_MAX;
+        self.found.before = (is_full || self.work >= CANDIDATES_MAX).then_some(id);
+        self.found.before.is_some()
+    }
+
+    /// Checks all messages with these ids.
+    fn scan(&mut self, ids: Range<u64>) -> Result<(), QueryError> {
+        let query = format!(
+            "SELECT {COLUMNS}, deleted OR sender = 0 FROM messages WHERE id >= ?1 AND id < ?2 ORDER BY id DESC"
+        );
+        let mut statement = self.state.connection().prepare_cached(&query)?;
+        let mut rows = statement.query([ids.start, ids.end].map(capped))?;
+        while let Some(row) = rows.next()? {
+            if !row.get::<_, bool>(6)? {
+                self.check(row)?;
+            }
+            if self.ends_at(u64_at(row, 0)?) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the message `id`, and returns whether the reply ends with it.
+    fn look_up(&mut self, id: u64) -> Result<bool, QueryError> {
+        let query = format!("SELECT {COLUMNS} FROM messages WHERE id = ?1 AND deleted = 0 AND sender <> 0");
+        if let Some(row) = self.state.connection().prepare_cached(&query)?.query([sql(id)])?.next()? {
+            self.check(row)?;
+        }
+        Ok(self.ends_at(id))
+    }
+
+    /// Checks the candidates below `before` that the index yields, and the messages that were edited since it has read
+    /// them. If the index fails, the reply ends, and the next request scans.
+    fn look_up_all(&mut self, index: &Index, mut before: u64) -> Result<(), QueryError> {
+        let mut edited = self.state.find_all(
+            "SELECT id FROM details INDEXED BY details_by_edit JOIN messages USING (conversation, number)
+             WHERE edited > 0 AND edited > ?1 AND deleted = 0 AND id < ?2 ORDER BY id",
+            [index.progress.edit, before].map(sql),
+            |row| u64_at(row, 0),
+        )?;
+        let Some(filter) = index::filter(self.search, self.floors.keys().copied()) else { return self.scan(0..before) };
+        // Most searches fill their reply from the first candidates, so few are read at first.
+        let mut count = 2 * self.search.count;
+        loop {
+            let Some(mut ids) = index.candidates(&filter, before, count) else {
+                self.found.before = Some(before);
+                return Ok(());
+            };
+            before = if ids.len() < count { 0 } else { ids[count - 1] };
+            ids.extend(edited.drain(edited.partition_point(|&id| id < before)..));
+            ids.sort_unstable();
+            ids.dedup();
+            for id in ids.into_iter().rev() {
+                if self.look_up(id)? {
+                    return Ok(());
+                }
+            }
+            if before == 0 {
+                return Ok(());
+            }
+            count *= 4;
+        }
+    }
+}
+
+impl StateReader {
+    /// The newest messages that match a search and that `user` may see. Notices are never found.
+    pub fn search_messages(&self, user: u64, search: &MessageSearch) -> Result<Found, QueryError> {
+        let floors = self.find_all(
+            "SELECT * FROM (SELECT conversation AS id, cleared FROM members WHERE user = ?1
+                UNION ALL SELECT room, max(floor, expired) FROM room_members JOIN rooms ON id = room
+                WHERE user = ?1 AND role >= 3 AND state <> 2) WHERE ?2 IS NULL OR id = ?2",
+            [Some(sql(user)), search.conversation.map(sql)],
+            |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)),
+        )?;
+        if floors.is_empty() {
+            return Ok(Found::default());
+        }
+        let floors = floors.into_iter().collect();
+        let mut hits = Hits { state: self, user, search, floors, found: Found::default(), work: 0, bytes: 0 };
+        let index = Index::open_if_valid(self)?;
+        let unindexed = index.as_ref().map_or(0, |index| index.progress.message + 1);
+        hits.scan(unindexed..search.before)?;
+        match index {
+            _ if hits.work >= CANDIDATES_MAX => {
+                hits.found.indexing = (100 - 100 * unindexed / (self.last_change()? + 1)).max(1)
+            }
+            Some(index) if hits.found.before.is_none() => hits.look_up_all(&index, search.before.min(unindexed))?,
+            _ => {}
+        }
+        Ok(hits.found)
+    }
+}

@@ -1,0 +1,84 @@
+//! Notifications on a real session bus, and replies, edits, reactions, mentions and search in the desktop client.
+
+use client_core::model::Message;
+use data_encoding::HEXLOWER;
+use sha2::{Digest, Sha256};
+use tests::cluster::Cluster;
+use tests::device::link;
+use tests::gui::accessibility::Reader;
+use tests::gui::desktop::{Screen, Starting, command, held};
+use tests::gui::notifications::Notifications;
+use tests::v2_client::{Client, login};
+use tests::{expect_reply, wait_until};
+use wire::codec::Codec;
+use wire::v2::Request;
+use wire::v2::item::Mark;
+use wire::v2::request::Receipts;
+
+use crate::desktop::{say, sign_up};
+use crate::desktop_rooms::{screenshot, wait_shown};
+
+#[test]
+fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_searches() {
+    let Some(reader) = Reader::for_test() else { return };
+    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let (notifications, cluster) = (Notifications::serve(&reader.address), Cluster::start(1));
+    let (profile, node) = (cluster.profile("ann"), &cluster.nodes[0]);
+    let mut client = command(screen, &profile, &["--connect", &link(node).to_string()]);
+    let ann = Starting::new(screen, &profile, client.env("DBUS_SESSION_BUS_ADDRESS", &reader.address)).window();
+    ann.focus();
+    wait_until("the login page", || ann.picture().colours() > 16);
+    sign_up(&ann, "ann", "Ann");
+    let hear = |name: &str| wait_until(name, || reader.elements().iter().any(|element| element.name.contains(name)));
+    let [mut bob, mut anns_phone] = [(); 2].map(|()| Client::connect(node.address(), Codec::Samira2).unwrap());
+    bob.sign_up("bob").unwrap();
+    anns_phone.authenticate(login("ann", &HEXLOWER.encode(&Sha256::digest("ann")))).unwrap().unwrap();
+    let conversation = bob.open("ann").unwrap();
+    let message =
+        |number| held(&profile).conversations[&conversation].messages.get(&number).cloned().unwrap_or_default();
+    let wait_message = |number, has: &dyn Fn(Message) -> bool| wait_until("the message", || has(message(number)));
+
+    let read = bob.send_text(conversation, "Is the **freezer** <b>open</b>?").unwrap();
+    wait_until("a notification", || notifications.open() == ["bob: Is the freezer &lt;b&gt;open&lt;/b&gt;?"]);
+    let marks = vec![Mark { conversation, read, ..Mark::default() }];
+    anns_phone.ask(Request::Mark(Receipts { marks }), expect_reply!(Done(_) => ())).unwrap();
+    wait_until("it to be withdrawn", || notifications.open().is_empty());
+    bob.send_text(conversation, "Run this:\n```\nfreezer --status\n```\n> see [the manual](https://example.org)")
+        .unwrap();
+    wait_until("a click to open the conversation", || {
+        notifications.click();
+        ann.title().ends_with("bob – Samira")
+    });
+    wait_until("it to be withdrawn", || notifications.open().is_empty());
+
+    // Shift+Tab selects the newest message.
+    ann.focus();
+    ann.press("shift+Tab");
+    ann.press("r");
+    hear("Replying to bob");
+    ann.write("It is colsed, @b");
+    hear("@bob");
+    screenshot(&ann, "reply");
+    ann.press("Tab");
+    ann.press("Return");
+    wait_message(3, &|it| it.details().references.reply_to == 2 && it.details().references.mentions.len() == 1);
+    ann.press("Up");
+    hear("Editing your message");
+    ann.press("ctrl+a");
+    say(&ann, "It is *closed*, @bob");
+    wait_message(3, &|it| &*it.text == "It is *closed*, @bob");
+
+    ann.press("shift+Tab");
+    ann.press("a");
+    wait_shown(&ann, "Add a reaction – bob");
+    screenshot(&ann, "emoji");
+    say(&ann, "thumbs up");
+    wait_message(3, &|it| it.details().reactions.iter().any(|one| one.emoji == "👍"));
+    ann.press("ctrl+f");
+    ann.write("freez");
+    hear("Is the");
+    screenshot(&ann, "search");
+    assert!(notifications.open().is_empty());
+    ann.quit();
+    cluster.finish();
+}

@@ -1,0 +1,184 @@
+//! The rules of message search: what matches a query, and the tokens by which an index finds candidates.
+//!
+//! A query consists of *terms*: its words, and phrases in double quotes. A message matches if it contains all of them,
+//! even inside longer words. Case, accents and the kind of apostrophe or hyphen make no difference, as for names. No
+//! other character has a special meaning.
+//!
+//! One exception keeps the index small. A term such as `42` or `C++`, without three letters or digits in a row, matches
+//! only whole words. Chinese, Japanese and Korean characters and emoji are words of their own.
+//!
+//! # Invariant
+//!
+//! If a query matches a text, [`tokens`] of the text include all [`Query::tokens`].
+
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use crate::names::{plain_punctuation, unaccented};
+
+/// Characters of a token from inside a word.
+const GRAM_CHARS: usize = 3;
+
+/// First character that is a word of its own. Symbols, the scripts of East Asia and emoji follow.
+const FIRST_SYMBOL: char = '\u{2190}';
+
+/// Text in the form in which it is compared.
+#[must_use]
+pub fn fold(text: &str) -> String {
+    let folded = if text.is_ascii() {
+        text.to_ascii_lowercase()
+    } else {
+        unaccented(text).chars().map(plain_punctuation).collect()
+    };
+    // A phrase may continue on the next line.
+    if folded.contains('\n') { folded.replace('\n', " ") } else { folded }
+}
+
+/// Tokens of a folded text, with repetitions: its symbols, its short words, and the trigrams of its other words.
+pub fn tokens(folded: &str) -> impl Iterator<Item = &str> {
+    let words = folded.split(|c| !is_letter(c)).filter(|word| !word.is_empty()).flat_map(|word| {
+        let bounds = || word.char_indices().map(|(at, _)| at);
+        bounds().zip(bounds().skip(GRAM_CHARS).chain([word.len()])).map(|(start, end)| &word[start..end])
+    });
+    words.chain(folded.matches(|c| c >= FIRST_SYMBOL))
+}
+
+fn is_letter(c: char) -> bool {
+    c < FIRST_SYMBOL && c.is_alphanumeric()
+}
+
+/// Whether a token also occurs in every text that has it inside a longer word.
+fn is_substring_token(token: &str) -> bool {
+    token.chars().count() == GRAM_CHARS || !token.starts_with(is_letter)
+}
+
+/// A parsed query. It has no `Debug`, because it may repeat the text of a message.
+#[derive(Clone, PartialEq, Eq, Default)]
+pub struct Query {
+    terms: Vec<Term>,
+}
+
+#[derive(Clone, PartialEq, Eq)]
+struct Term {
+    folded: String,
+    needs_whole_words: bool,
+}
+
+impl Term {
+    fn occurrences<'a>(&'a self, folded: &'a str) -> impl Iterator<Item = Range<usize>> {
+        let ranges = folded.match_indices(&*self.folded).map(|(at, found)| at..at + found.len());
+        ranges.filter(|range| {
+            let splits_word = |at| folded[..at].ends_with(is_letter) && folded[at..].starts_with(is_letter);
+            !self.needs_whole_words || !(splits_word(range.start) || splits_word(range.end))
+        })
+    }
+}
+
+impl Query {
+    /// Parses a query. Every text is valid, and the caller bounds its length. Without terms, every message matches.
+    #[must_use]
+    pub fn parse(text: &str) -> Query {
+        let folded = fold(text);
+        let has_phrases = folded.matches('"').count().is_multiple_of(2);
+        let parts = folded.split(|c| c == '"' && has_phrases).zip([false, true].into_iter().cycle());
+        let terms = parts.flat_map(|(part, is_phrase)| part.split(move |c: char| c.is_whitespace() && !is_phrase));
+        let terms = terms.filter(|term| !term.is_empty());
+        let term = |text: &str| Term { folded: text.into(), needs_whole_words: !tokens(text).any(is_substring_token) };
+        Query { terms: terms.map(term).collect() }
+    }
+
+    /// Whether the query matches a text.
+    #[must_use]
+    pub fn matches(&self, text: &str) -> bool {
+        self.matches_folded(&fold(text))
+    }
+
+    /// Like [`Query::matches`], for the result of [`fold`].
+    #[must_use]
+    pub fn matches_folded(&self, folded: &str) -> bool {
+        self.terms.iter().all(|term| folded.contains(&*term.folded) && term.occurrences(folded).next().is_some())
+    }
+
+    /// Whether a text contains any of the terms. It is much faster than [`Query::hits`].
+    #[must_use]
+    pub fn has_any_term(&self, text: &str) -> bool {
+        let folded = fold(text);
+        self.terms.iter().any(|term| folded.contains(&*term.folded))
+    }
+
+    /// Tokens that every matching text has. There may be none, as for `*`.
+    pub fn tokens(&self) -> impl Iterator<Item = &str> {
+        let terms = self.terms.iter();
+        terms.flat_map(|term| tokens(&term.folded).filter(|token| term.needs_whole_words || is_substring_token(token)))
+    }
+
+    /// Byte ranges of `text` at which terms occur, ascending and disjoint.
+    #[must_use]
+    pub fn hits(&self, text: &str) -> Vec<Range<usize>> {
+        // Characters are folded one by one here, so that each folded byte has an origin.
+        let (mut folded, mut origins) = (String::new(), Vec::new());
+        for (at, c) in text.char_indices() {
+            folded += &fold(c.encode_utf8(&mut [0; 4]));
+            origins.resize(folded.len(), at);
+        }
+        let end = |at: usize| origins[at..].iter().copied().find(|&next| next > origins[at - 1]).unwrap_or(text.len());
+        let found = self.terms.iter().flat_map(|term| term.occurrences(&folded));
+        let mut hits: Vec<_> = found.map(|range| origins[range.start]..end(range.end)).collect();
+        hits.sort_unstable_by_key(|hit| hit.start);
+        hits.dedup_by(|next, kept| {
+            let overlaps = next.start <= kept.end;
+            if overlaps {
+                kept.end = kept.end.max(next.end);
+            }
+            overlaps
+        });
+        hits
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn queries_match_literally_and_their_tokens_are_in_the_text() {
+        for (query, text, expected) in [
+            ("example.com", "see https://example.com/a", true),
+            ("POL-358", "fixed in pol\u{2011}358.", true),
+            ("POL-35", "fixed in POL-358", true),
+            ("don't", "I Don’t know", true),
+            ("C++", "written in C++20", true),
+            ("C++", "abc++", false),
+            ("NOT", "it is not", true),
+            ("42", "room 42b", false),
+            ("42", "it is 42!", true),
+            ("开会", "我们明天开会吧", true),
+            ("开会", "开个会", false),
+            ("dampf", "Donaudampfschiff", true),
+            ("muller strasse", "Straße von Müller", true),
+            ("foo test", "bar test", false),
+            ("\"cold room\"", "the cold\nroom", true),
+            ("\"cold room\"", "a room that is cold", false),
+            ("\"", "say \"a\"", true),
+            ("*", "no star", false),
+            ("( %", "(100%)", true),
+            ("👍", "ok👍\u{fe0f}", true),
+            ("", "anything", true),
+        ] {
+            let (parsed, folded) = (Query::parse(query), fold(text));
+            assert_eq!(parsed.matches(text), expected, "{query} in {text}");
+            assert!(!expected || parsed.tokens().all(|token| tokens(&folded).any(|has| has == token)), "{query}");
+        }
+    }
+
+    #[test]
+    fn hits_are_ranges_of_the_original_text() {
+        let hits = |query, text: &'static str| -> Vec<_> {
+            Query::parse(query).hits(text).into_iter().map(|hit| &text[hit]).collect()
+        };
+        assert_eq!(hits("muller", "Zoë Mu\u{308}ller, MÜLLER"), ["Mu\u{308}ller", "MÜLLER"]);
+        assert_eq!(hits("stras", "die Straße"), ["Straß"]);
+        assert_eq!(hits("abc bcd 42", "abcd 421 42"), ["abcd", "42"]);
+    }
+}
