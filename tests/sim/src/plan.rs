@@ -381,6 +381,7 @@ fn small_tunables(rng: &mut Rng, has_admin: bool) -> Tunables {
         outcomes_kept: run_commands_max * rng.usize(1..3),
         silence_ms_max: pick(rng, &[2000, 5000, Tunables::DEFAULT.silence_ms_max]),
         password_cost: (8, 1, 1),
+        search_batch: run_commands_max as u64,
         maintenance_poll_ms: if has_admin { 500 } else { Tunables::DEFAULT.maintenance_poll_ms },
     }
 }

@@ -11,6 +11,7 @@ use anyhow::{Result, ensure};
 use client_core::model::Model;
 use fastrand::Rng;
 
+use crate::checks::messages::unedited;
 use crate::plan::pick;
 use crate::run_outcome::count;
 use crate::servers;
@@ -84,5 +85,7 @@ fn write(count: u8, rng: &mut Rng) {
 fn texts(model: &Model) -> BTreeSet<String> {
     let held = model.conversations.values().flat_map(|conversation| conversation.messages.values());
     // The padding of a text may be cut off in one model and whole in the other.
-    held.filter(|message| !message.deleted).map(|message| message.text.trim_end_matches('.').to_owned()).collect()
+    held.filter(|message| !message.deleted)
+        .map(|message| unedited(&message.text).trim_end_matches('.').to_owned())
+        .collect()
 }

@@ -146,11 +146,12 @@ impl Administration {
             Row::Block { by, user, is_on: false } => _ = self.blocks.remove(&(by, user)),
             Row::Direct { id, ref members } => _ = self.directs.insert(id, members.clone()),
             Row::Message { conversation, ref message } => {
-                if let Some(&[one, other]) = self.directs.get(&conversation).map(Vec::as_slice) {
-                    let is_blocked = self.blocks.contains(&(one, other)) || self.blocks.contains(&(other, one));
-                    ensure!(!is_blocked, "a block stops direct messages: {message:?} between {one} and {other}");
-                }
+                self.check_unblocked(conversation, row)?;
                 self.messages.insert((conversation, message.number), message.clone());
+            }
+            Row::Edit { position, .. } | Row::Reaction { position, .. } => {
+                self.check_unblocked(position.0, row)?;
+                ensure!(self.messages.contains_key(&position), "a deleted message stays away: {row:?}");
             }
             Row::Deletion { conversation, number, .. } => self.delete_message((conversation, number), group)?,
             Row::Expiry { conversation, upto } => self.expire(conversation, upto, group)?,
@@ -179,6 +180,13 @@ impl Administration {
             Row::Room { .. } | Row::Membership { .. } => self.check_room(row, group)?,
             Row::ImportBatch { .. } | Row::Read { .. } | Row::Floor { .. } | Row::End { .. } => {}
         }
+        Ok(())
+    }
+
+    fn check_unblocked(&self, conversation: u64, row: &Row) -> Result<()> {
+        let Some(&[one, other]) = self.directs.get(&conversation).map(Vec::as_slice) else { return Ok(()) };
+        let is_blocked = self.blocks.contains(&(one, other)) || self.blocks.contains(&(other, one));
+        ensure!(!is_blocked, "a block stops direct messages: {row:?} between {one} and {other}");
         Ok(())
     }
 
@@ -395,7 +403,7 @@ mod tests {
     }
 
     fn message() -> Posted {
-        Posted { id: 1, number: 1, sender: 1, time_ms: 0, text: "text".into(), deleted: None }
+        Posted { id: 1, number: 1, sender: 1, text: "text".into(), ..Posted::default() }
     }
 
     fn link(user: u64) -> Invitation {

@@ -7,24 +7,31 @@ use chat_state::room::RoomState;
 use client_core::model::{Conversation, Model, RoomSettings, is_orphaned};
 use wire::limits::{ROOM_UNREAD_MAX, SMALL_ROOM_MEMBERS_MAX};
 
+use super::revisions::Versions;
 use super::rooms::{RoomHistory, Rooms};
 
-/// Checks what must hold at any time: a client that is current up to `known` holds no message deleted by then.
+/// Checks what must hold at any time: a client that is current up to `known` holds no message that was deleted or
+/// revised by then.
 ///
 /// `revisions` omits deletions up to the user's floor, and its reply may overtake the summary that raises the floor and
 /// drops those messages. So they are exempt here; the comparison at rest checks that they are gone.
 pub(crate) fn check_known(rooms: &Rooms, model: &Model) -> Result<()> {
-    for (id, cached) in model.rooms().filter(|(_, cached)| cached.role.is_member()) {
-        let (Some(room), talk) = (rooms.all.get(&id), &model.conversations[&id]) else { continue };
-        let floor = room.membership(model.me()).floor;
+    let me = model.me();
+    for (&id, talk) in model.conversations.iter().filter(|(_, talk)| !talk.is_left()) {
+        let (room, known) = (rooms.all.get(&id), talk.revisions.known);
+        let floor = room.map_or(0, |room| room.membership(me).floor);
         for message in talk.messages.values().filter(|message| !message.deleted && message.number > floor) {
-            let deleted = room.message(message.number).and_then(|posted| posted.deleted);
+            let deleted = room.and_then(|room| room.message(message.number)?.deleted);
+            // `revisions` has only the current version, so earlier ones may be skipped.
+            let revised = rooms.versions.current((id, message.number)).map(|version| version.since);
+            let revised = revised.filter(|&since| {
+                room.is_some() && since > message.id.max(message.details().changed) && message.id != 0
+            });
+            let missed = deleted.or(revised);
             ensure!(
-                deleted.is_none_or(|deleted| deleted > cached.known),
-                "a cache misses no deletion: user {} holds {} of {id}, deleted at {deleted:?}, and knows up to {}",
-                model.me(),
+                missed.is_none_or(|missed| missed > known),
+                "a cache misses no revision: user {me} holds {} of {id}, changed at {missed:?}, and knows up to {known}",
                 message.number,
-                cached.known
             );
         }
     }
@@ -65,20 +72,25 @@ pub(crate) fn compare(rooms: &Rooms, model: &Model) -> Result<()> {
     }
     rooms.of(me).try_for_each(|(id, room)| {
         let talk = model.conversations.get(&id).with_context(|| format!("it lacks room {id}"))?;
-        compare_room(room, talk, me).with_context(|| format!("room {id}"))
+        compare_room(room, &rooms.versions, talk, me).with_context(|| format!("room {id}"))
     })
 }
 
-/// Compares the unread counts of a client at rest, and the previews in its list.
+/// Compares the unread counts and mentions of a client at rest, and the previews in its list.
 pub(crate) fn compare_list(rooms: &Rooms, model: &Model) -> Result<()> {
     let me = model.me();
     for (id, room) in rooms.of(me) {
         let talk = model.conversations.get(&id).with_context(|| format!("it lacks room {id}"))?;
         let posts = || room.visible(me).filter(|posted| posted.sender != 0);
         // The device may still hold its read receipt back.
-        let unread = posts().filter(|posted| posted.sender != me && posted.number > talk.read(me)).count() as u64;
+        let unread = || posts().filter(|posted| posted.sender != me && posted.number > talk.read(me));
+        let mentions_me =
+            |number: &u64| rooms.versions.current((id, *number)).is_some_and(|it| it.references.mention(me));
+        let mentions = Vec::from_iter(unread().map(|posted| posted.number).filter(mentions_me));
+        let badged = Vec::from_iter(talk.unread_mentions(me));
+        ensure!(badged == mentions, "a badge counts unread mentions: room {id} has {mentions:?}, not {badged:?}");
         let here = (model.unread(id), talk.newest().map(|message| message.number));
-        let there = (unread.min(ROOM_UNREAD_MAX), posts().next_back().map(|posted| posted.number));
+        let there = ((unread().count() as u64).min(ROOM_UNREAD_MAX), posts().next_back().map(|posted| posted.number));
         ensure!(here == there, "unread count and preview of room {id} are {here:?}, not {there:?}");
     }
     Ok(())
@@ -99,7 +111,7 @@ pub(crate) fn settings(RoomHistory { row, .. }: &RoomHistory) -> RoomSettings {
     }
 }
 
-fn compare_room(room: &RoomHistory, talk: &Conversation, me: u64) -> Result<()> {
+fn compare_room(room: &RoomHistory, versions: &Versions, talk: &Conversation, me: u64) -> Result<()> {
     let (cached, own) = (talk.room.as_ref().context("it is no room")?, room.membership(me));
     // Members of a large room are not told of every change of its size.
     let size = if room.row.size > SMALL_ROOM_MEMBERS_MAX { cached.settings.size } else { room.row.size };
@@ -114,12 +126,17 @@ fn compare_room(room: &RoomHistory, talk: &Conversation, me: u64) -> Result<()> 
     ensure!(talk.messages.keys().all(|number| (own.floor + 1..=room.last_number()).contains(number)), "{talk:?}");
     for posted in &room.messages[own.floor as usize..] {
         let is_right = match talk.messages.get(&posted.number).filter(|message| !message.deleted) {
-            Some(held) if posted.deleted.is_some() || held.sender != posted.sender => false,
-            Some(held) if held.is_cut() => held.length == posted.text.len() as u64,
-            Some(held) => held.text.0 == posted.text,
+            Some(_) if posted.deleted.is_some() => false,
+            Some(held) => versions.current((talk.id, posted.number)).is_some_and(|it| it.is_shown_by(held, me)),
             None => posted.deleted.is_some() || !talk.spans.covers(posted.number, posted.number),
         };
-        ensure!(is_right, "message {} is {:?}, with {cached:?}", posted.number, talk.messages.get(&posted.number));
+        ensure!(
+            is_right,
+            "message {} is {:?}, with {:?}",
+            posted.number,
+            talk.messages.get(&posted.number),
+            talk.revisions
+        );
     }
     Ok(())
 }

@@ -1,6 +1,7 @@
 //! Message invariants: tracks every message sent, and the positions at which clients have seen it.
 //!
-//! Each text starts with its index in this record, which identifies the message wherever it appears.
+//! Each text starts with its index in this record, which identifies the message wherever it appears. An edit only changes
+//! what follows [`EDIT_MARK`]; [`super::revisions`] checks that part.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,6 +9,14 @@ use anyhow::{Context, Result, ensure};
 
 /// Conversation id and message number.
 pub(crate) type Position = (u64, u64);
+
+/// Separates the text as it was sent from what an edit has appended.
+pub(crate) const EDIT_MARK: char = '~';
+
+/// A text as it was sent.
+pub(crate) fn unedited(text: &str) -> &str {
+    text.split_once(EDIT_MARK).map_or(text, |(sent, _)| sent)
+}
 
 /// What the author knows about the outcome of a message or a deletion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,9 +85,9 @@ impl Messages {
         }
     }
 
-    /// Whether [`Messages::remove`] was called for a text, which is given without its padding.
+    /// Whether [`Messages::remove`] was called for a text.
     pub(crate) fn is_removed(&self, text: &str) -> bool {
-        self.removed.contains(text)
+        self.removed.contains(unedited(text).trim_end_matches('.'))
     }
 
     /// Checks that an account may see a text, and returns its index.
@@ -173,7 +182,8 @@ impl Messages {
 
     fn find(&self, text: &str) -> Result<usize> {
         let index = text.split(' ').next().and_then(|index| index.parse().ok());
-        let index = index.filter(|&index: &usize| self.written.get(index).is_some_and(|message| message.text == text));
+        let index = index
+            .filter(|&index: &usize| self.written.get(index).is_some_and(|message| message.text == unedited(text)));
         index.with_context(|| format!("texts arrive as they were written: {text:.60}"))
     }
 }

@@ -7,6 +7,7 @@ pub(crate) mod admin;
 pub(crate) mod caches;
 pub(crate) mod consensus;
 pub(crate) mod messages;
+pub(crate) mod revisions;
 pub(crate) mod rooms;
 pub(crate) mod rows;
 pub(crate) mod visibility;

@@ -11,6 +11,7 @@ use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::room::Role;
 
 use super::messages::Position;
+use super::revisions::Versions;
 use super::rows::{Posted, Row, audits, has_import};
 
 #[derive(Debug, Clone, Default)]
@@ -96,6 +97,8 @@ pub(crate) struct Rooms {
     pub(crate) all: BTreeMap<u64, RoomHistory>,
     /// User ids by name.
     pub(crate) users: BTreeMap<String, u64>,
+    /// Contents of all messages, including those of direct conversations.
+    pub(crate) versions: Versions,
     /// Id of the room that new accounts join; 0 for none.
     default_room: u64,
 }
@@ -120,8 +123,19 @@ impl Rooms {
         })
     }
 
+    /// Checks that `user`, or else the sender, may revise a message.
+    fn check_revision(&self, (id, number): Position, user: Option<u64>) -> Result<()> {
+        let Some(room) = self.all.get(&id) else { return Ok(()) };
+        let posted = &room.messages[number as usize - 1];
+        let own = room.membership(user.unwrap_or(posted.sender));
+        let is_visible = own.role.is_member() && own.floor < number && posted.deleted.is_none() && posted.sender != 0;
+        ensure!(is_visible && room.row.state == RoomState::Live, "members revise what they see: {own:?}, {posted:?}");
+        Ok(())
+    }
+
     /// Records one of the rows of a `group`. [`super::admin`] checks who has caused its audit rows and imports.
     fn record(&mut self, row: &Row, group: &[Row]) -> Result<()> {
+        self.versions.record(row)?;
         match *row {
             Row::User { id, ref name } => _ = self.users.insert(name.clone(), id),
             Row::Policy { setting: Setting::DefaultRoom, value } => self.default_room = value,
@@ -162,8 +176,12 @@ impl Rooms {
                 let may_post = room.row.state == RoomState::Live && room.membership(message.sender).role >= role_min;
                 let is_permitted = may_post || message.sender == 0 || has_import(group);
                 ensure!(is_permitted, "only members post: {message:?} in {:?}", room.row);
+                let is_hidden = (1..=room.membership(message.sender).floor).contains(&message.references.reply_to);
+                ensure!(!is_hidden, "a reply quotes what its sender may see: {message:?} in {conversation}");
                 room.messages.push(message.clone());
             }
+            Row::Edit { position, .. } => self.check_revision(position, None)?,
+            Row::Reaction { position, user, .. } => self.check_revision(position, Some(user))?,
             Row::Deletion { conversation, number, changed } => {
                 let Some(room) = self.all.get_mut(&conversation) else { return Ok(()) };
                 room.messages[number as usize - 1].deleted = Some(changed);
@@ -192,7 +210,7 @@ pub(super) mod tests {
     /// 15 to 25. The numbers 1 and 2 are deleted at 21 and 22.
     pub(in crate::checks) fn example() -> Rooms {
         let post = |number| {
-            let message = Posted { id: 10 * number, number, sender: 1, time_ms: 0, text: "text".into(), deleted: None };
+            let message = Posted { id: 10 * number, number, sender: 1, text: "text".into(), ..Posted::default() };
             Row::Message { conversation: ROOM, message }
         };
         let delete = |number| Row::Deletion { conversation: ROOM, number, changed: 20 + number };

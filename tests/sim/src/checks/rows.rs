@@ -3,7 +3,7 @@
 use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Subject};
 use chat_state::op::Tagged;
 use chat_state::room::{Membership, Room};
-use chat_state::state::Change;
+use chat_state::state::{Change, References};
 use serde::Deserialize;
 use wire::replication::command::{Batch, Command};
 use wire::replication::decode;
@@ -11,6 +11,8 @@ use wire::replication::entry::{Entry, Payload};
 use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::request::Block;
+
+use super::messages::Position;
 
 /// The commands of a log entry, whether or not they were refused.
 #[derive(Debug, Default)]
@@ -45,14 +47,15 @@ impl<'a> Commands<'a> {
     }
 }
 
-/// A message, or a notice if `sender` is 0.
-#[derive(Debug, Clone)]
+/// A message as it was sent, or a notice if `sender` is 0.
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Posted {
     pub(crate) id: u64,
     pub(crate) number: u64,
     pub(crate) sender: u64,
     pub(crate) time_ms: u64,
     pub(crate) text: String,
+    pub(crate) references: References,
     /// Change number of its deletion.
     pub(crate) deleted: Option<u64>,
 }
@@ -90,6 +93,8 @@ pub(crate) enum Row {
     Floor { room: u64, floor: u64, changed: u64 },
     Message { conversation: u64, message: Posted },
     Deletion { conversation: u64, number: u64, changed: u64 },
+    Edit { position: Position, text: String, mentions: Vec<u64>, changed: u64 },
+    Reaction { position: Position, user: u64, emoji: String, is_on: bool, count: u64, changed: u64 },
     Expiry { conversation: u64, upto: u64 },
     Policy { setting: Setting, value: u64 },
     Invitation { digest: [u8; 32], invitation: Invitation },
@@ -104,8 +109,8 @@ pub(crate) enum Row {
 
 impl Row {
     pub(crate) fn of(change: &Change<'_>) -> Option<Row> {
-        let message = |conversation, (id, number), sender, time_ms, text: &str| {
-            let message = Posted { id, number, sender, time_ms, text: text.into(), deleted: None };
+        let message = |conversation, (id, number), sender, time_ms, text: &str, references| {
+            let message = Posted { id, number, sender, time_ms, text: text.into(), references, deleted: None };
             Row::Message { conversation, message }
         };
         Some(match *change {
@@ -131,13 +136,19 @@ impl Row {
             }
             Change::RoomRead { room, user, read, .. } => Row::Read { room, user, read },
             Change::RoomFloorRaised { room, floor, changed } => Row::Floor { room, floor, changed },
-            Change::MessageAdded { id, conversation, number, sender, time_ms, text, .. } => {
-                message(conversation, (id, number), sender, time_ms, text)
+            Change::MessageAdded { id, conversation, number, sender, time_ms, text, references, .. } => {
+                message(conversation, (id, number), sender, time_ms, text, references.clone())
             }
             Change::NoticeAdded { id, room, number, time_ms, text, .. } => {
-                message(room, (id, number), 0, time_ms, text)
+                message(room, (id, number), 0, time_ms, text, References::default())
             }
             Change::MessageDeleted { conversation, number, changed } => Row::Deletion { conversation, number, changed },
+            Change::MessageEdited { conversation, number, text, mentions, changed, .. } => {
+                Row::Edit { position: (conversation, number), text: text.into(), mentions: mentions.into(), changed }
+            }
+            Change::ReactionSet { conversation, number, user, emoji, on, count, changed } => {
+                Row::Reaction { position: (conversation, number), user, emoji: emoji.into(), is_on: on, count, changed }
+            }
             Change::MessagesExpired { conversation, upto, .. } => Row::Expiry { conversation, upto },
             Change::PolicySet { setting, value } => Row::Policy { setting, value },
             Change::InvitationSet { digest, invitation } => {

@@ -3,12 +3,16 @@
 //! A node may lag, so the current state is no measure. A frame must have been permitted in some state, at or after the
 //! change number that the frame itself gives.
 
+use std::ops::Range;
+
 use anyhow::{Context, Result, ensure};
+use client_core::model;
 use wire::v2::item::{Conversation, Deleted, Message};
 use wire::v2::reply::Changes;
 use wire::v2::{Event, Reply};
 
 use super::messages::Position;
+use super::revisions::Version;
 use super::rooms::{RoomHistory, Rooms};
 
 /// The receiver of frames.
@@ -26,7 +30,15 @@ impl<'a> Viewer<'a> {
             Reply::Changes(changes) => self.changes(changes),
             Reply::Conversations(list) => list.conversations.iter().try_for_each(|summary| self.summary(summary, 0)),
             Reply::Messages(page) => page.messages.iter().try_for_each(|message| self.message(message, page.cursor)),
-            Reply::Revisions(page) => page.deleted.iter().try_for_each(|deleted| self.deleted(deleted)),
+            Reply::Revisions(page) => {
+                page.messages.iter().try_for_each(|message| self.message(message, page.cursor))?;
+                page.deleted.iter().try_for_each(|deleted| self.deleted(deleted))
+            }
+            Reply::Found(found) => {
+                // A reply has no change number, but it is no older than any of its hits.
+                let read_at = found.messages.iter().map(|hit| hit.id.max(hit.changed)).max().unwrap_or(0);
+                found.messages.iter().try_for_each(|hit| self.message(hit, read_at))
+            }
             _ => Ok(()),
         }
     }
@@ -36,6 +48,12 @@ impl<'a> Viewer<'a> {
             Event::Update(changes) => self.changes(changes),
             Event::Message(message) => self.message(message, 0),
             Event::Deleted(deleted) => self.deleted(deleted),
+            Event::Edited(edit) => self.content((edit.conversation, edit.number), edit.id, |version| {
+                version.since == edit.id
+                    && version.begins_with(edit.text)
+                    && version.references.mentions == edit.mentions
+            }),
+            Event::Reacted(it) => self.content((it.conversation, it.number), it.id, |version| version.since == it.id),
             Event::Room(changed) => {
                 let Some(room) = self.room(changed.conversation)? else { return Ok(()) };
                 // The room ends with the change that deletes it.
@@ -49,13 +67,20 @@ impl<'a> Viewer<'a> {
     }
 
     /// Checks a text, or its beginning, that was read at the change number `read_at` or later.
-    pub(crate) fn text(self, (id, number): Position, text: &str, read_at: u64) -> Result<()> {
+    pub(crate) fn text(self, position: Position, text: &str, read_at: u64) -> Result<()> {
+        self.content(position, read_at, |version| version.begins_with(text))
+    }
+
+    /// Checks that at some time from `read_at` on the user could see a version of a message that `matches`.
+    fn content(self, (id, number): Position, read_at: u64, matches: impl Fn(&Version) -> bool) -> Result<()> {
         let Some(room) = self.room(id)? else { return Ok(()) };
-        let posted = room.message(number).filter(|posted| posted.text.starts_with(text.trim_end_matches('…')));
-        let posted =
-            posted.with_context(|| format!("texts arrive as they were written: {number} of {id}: {text:.60}"))?;
+        let mut versions = self.rooms.versions.of((id, number)).filter(|(version, _)| matches(version)).peekable();
+        ensure!(versions.peek().is_some(), "messages arrive as they were written: {number} of {id} never was so");
+        let deleted = room.message(number).and_then(|posted| posted.deleted).unwrap_or(u64::MAX);
+        let could_see =
+            |Range { start, end }: Range<u64>| room.could_see(self.user, number, read_at.max(start), deleted.min(end));
         ensure!(
-            room.could_see(self.user, number, read_at.max(posted.id), posted.deleted.unwrap_or(u64::MAX)),
+            versions.any(|(_, during)| could_see(during)),
             "a room reveals only what a member may see: {} has message {number} of {id}, read at {read_at}",
             self.user
         );
@@ -92,7 +117,10 @@ impl<'a> Viewer<'a> {
     }
 
     fn message(self, message: &Message<'_>, read_at: u64) -> Result<()> {
-        self.text((message.conversation, message.number), message.text, read_at)
+        let (position, shown) = ((message.conversation, message.number), model::Message::from(message));
+        let since = message.id.max(message.changed);
+        let is_shown = |version: &Version| version.since == since && version.is_shown_by(&shown, self.user);
+        self.content(position, read_at, is_shown).with_context(|| format!("{shown:?}"))
     }
 
     fn deleted(self, deleted: &Deleted) -> Result<()> {

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 
 use anyhow::{Context, Result, bail, ensure};
 use client_core::app::conversations::is_pinned;
-use client_core::model::{Message, Model, Summary, is_orphaned};
+use client_core::model::{Message, Model, Summary, includes, is_orphaned};
 use contract::client::Client;
 use sha2::{Digest, Sha256};
 use wire::v2::request::{History, Login, Page, Pin, Sync};
@@ -14,7 +14,7 @@ use wire::v2::{Reply, Request};
 use super::workload::greet;
 use crate::checks::messages::Position;
 use crate::run_outcome::require;
-use crate::watch::messages;
+use crate::watch::{self, messages};
 
 /// A session that reads for an account.
 pub(crate) struct Auditor {
@@ -85,8 +85,17 @@ impl Auditor {
             });
         }
         let (_, own) = summary.members.iter().find(|(person, _)| person.user == self.user).context("no member")?;
-        let unread = held.range(own.read + 1..).filter(|(_, message)| message.sender != self.user).count();
-        ensure!(summary.unread == unread as u64, "{unread} are unread in {summary:?}");
+        let unread = || held.values().filter(|message| message.number > own.read && message.sender != self.user);
+        ensure!(summary.unread == unread().count() as u64, "{} are unread in {summary:?}", unread().count());
+        let mentions = unread().filter(|message| includes(&message.details().references.mentions, self.user));
+        ensure!(mentions.map(|it| &it.number).eq(&summary.mentions), "a badge counts unread mentions: {summary:?}");
+        for message in held.values().filter(|message| message.details.is_some()) {
+            let version = watch::rooms().versions.current((conversation, message.number)).cloned();
+            ensure!(
+                version.as_ref().is_some_and(|it| it.is_shown_by(message, self.user)),
+                "{message:?} is not {version:?}"
+            );
+        }
         Ok(held)
     }
 }
@@ -118,6 +127,8 @@ impl AccountState {
             let (here, there) =
                 ((talk.last_number, shown.unread(id), &talk.members), (summary.last_number, summary.unread, &receipts));
             ensure!(here == there, "last number, unread count and receipts of {id} are {here:?}, not {there:?}");
+            let mentions = summary.mentions.iter().copied().filter(|&number| number > talk.read(shown.me()));
+            ensure!(mentions.eq(talk.unread_mentions(shown.me())), "a badge counts unread mentions: {talk:?}");
             for number in 1..=summary.last_number {
                 let here = talk.messages.get(&number).filter(|message| !message.deleted);
                 let may_lack = here.is_none() && !talk.spans.covers(number, number);

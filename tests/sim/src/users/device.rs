@@ -179,7 +179,10 @@ impl Device {
         }
         let mut commands = self.choose_direct(shown, rng);
         if let Some(rng) = room_rng {
-            commands.extend(Actor { device: self.name, account: self.account }.choose(rng));
+            let (actor, peer) = (Actor { device: self.name, account: self.account }, pick(rng, &PEOPLE));
+            commands.extend(actor.choose(rng));
+            let talk = shown.direct(peer).filter(|_| rng.bool());
+            commands.extend(talk.and_then(|talk| actor.revise(&watch::rooms(), talk.id, talk.last_number, peer, rng)));
             commands.extend(
                 rng.choice(shown.conversations.keys()).filter(|_| rng.u8(..8) == 0).map(|&id| Command::View(Some(id))),
             );
@@ -218,8 +221,9 @@ impl Device {
         for (id, before) in person.shown.conversations.iter().filter(|(_, talk)| talk.room.is_none()) {
             for message in before.messages.values().filter(|message| !message.deleted) {
                 match model.conversations.get(id).and_then(|talk| talk.messages.get(&message.number)) {
-                    None if messages().is_removed(message.text.trim_end_matches('.')) => {}
+                    None if messages().is_removed(&message.text) => {}
                     Some(held) if held.deleted => messages().missed((*id, message.number))?,
+                    Some(held) if held.details().changed > message.details().changed => {}
                     held => ensure!(held == Some(message), "a client keeps what it has shown: {message:?} is {held:?}"),
                 }
             }
@@ -291,18 +295,25 @@ impl Device {
 
     fn answered(&self, command: Option<Command>, outcome: Result<Answer, Failure>) -> Result<()> {
         tracing::debug!(?command, ?outcome);
+        let command = command.map(|command| match command {
+            Command::Send { to, text } => Command::Write(Write::send(to, text)),
+            other => other,
+        });
         match (command, outcome) {
             (None, _) => bail!("a command has one answer: {} has received another", self.name),
-            (Some(Command::Send { to, text }), Ok(Answer::Stored { conversation, number })) => {
+            (
+                Some(Command::Write(ref write @ Write::Send { ref text, .. })),
+                Ok(Answer::Stored { conversation, number }),
+            ) => {
                 // Only with small tunables can a device have more writes in flight than outcomes are retained. A
                 // forgotten outcome may have been a refusal, or another write.
                 let may_be_refused =
-                    is_to_room(&to) || ["fault FullDisk", "fault OldProfile"].into_iter().any(has_counted);
+                    is_refusable(write) || ["fault FullDisk", "fault OldProfile"].into_iter().any(has_counted);
                 let is_certain = number != 0 || !may_be_refused;
-                messages().set_status(&text, if is_certain { WriteStatus::Stored } else { WriteStatus::Unknown })?;
+                messages().set_status(text, if is_certain { WriteStatus::Stored } else { WriteStatus::Unknown })?;
                 match number {
                     0 => count("outcomes forgotten", 1),
-                    _ => messages().seen(self.account, (conversation, number), &text)?,
+                    _ => messages().seen(self.account, (conversation, number), text)?,
                 }
             }
             (Some(Command::Write(_)), Ok(Answer::Done)) if has_counted("fault OldProfile") => {}
@@ -331,8 +342,11 @@ fn is_room(conversation: u64) -> bool {
     watch::rooms().all.contains_key(&conversation)
 }
 
-fn is_to_room(to: &Target) -> bool {
-    matches!(to, Target::Conversation(id) if is_room(*id) || is_orphaned(*id))
+/// Whether the rules may refuse a message: one to a room, a reply, or one with mentions.
+fn is_refusable(write: &Write) -> bool {
+    let is_to_room =
+        matches!(*write, Write::Send { to: Target::Conversation(id), .. } if is_room(id) || is_orphaned(id));
+    is_to_room || write.needs_revisions()
 }
 
 /// Checks that `user` may see a message or a deletion in a room.
@@ -353,9 +367,10 @@ fn check_room_delta(user: u64, delta: &Delta) -> Result<()> {
 /// Records the status that the outbox shows for a message.
 fn record_status(shown: &Model, key: u64) -> Result<()> {
     let Some(outgoing) = shown.outbox.get(&key) else { return Ok(()) };
-    let Write::Send { to, text } = &outgoing.write else { return Ok(()) };
+    let Write::Send { text, .. } = &outgoing.write else { return Ok(()) };
+    let may_be_refused = is_refusable(&outgoing.write);
     let status = match &outgoing.state {
-        WriteState::Refused(refusal) if is_to_room(to) && REFUSALS.contains(&refusal.code) => WriteStatus::Refused,
+        WriteState::Refused(refusal) if may_be_refused && REFUSALS.contains(&refusal.code) => WriteStatus::Refused,
         WriteState::Refused(refusal) if refusal.text.contains("disk") && has_counted("fault FullDisk") => {
             WriteStatus::Refused
         }
@@ -370,9 +385,9 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
             WriteStatus::Refused
         }
         WriteState::Refused(refusal) => bail!("a message is refused only for a reason: {refusal:?}"),
-        // A room may refuse any message, so only an acknowledgement promises something.
-        WriteState::Stored { .. } if is_to_room(to) => return Ok(()),
-        _ if is_to_room(to) => WriteStatus::Unknown,
+        // Only an acknowledgement of such a message promises something.
+        WriteState::Stored { .. } if may_be_refused => return Ok(()),
+        _ if may_be_refused => WriteStatus::Unknown,
         _ => WriteStatus::Queued,
     };
     messages().set_status(text, status)

@@ -72,7 +72,7 @@ impl Session {
     /// Sends a write, and returns whether it was accepted. A refusal by the rules is no error.
     pub(super) fn write(&mut self, command: &Command) -> Result<bool> {
         let write = match command.clone() {
-            Command::Send { to, text } => Write::Send { to, text },
+            Command::Send { to, text } => Write::send(to, text),
             Command::Write(write) => write,
             other => unreachable!("{other:?} is no write"),
         };

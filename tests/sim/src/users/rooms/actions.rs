@@ -21,6 +21,9 @@ pub(super) const FOLLOWER: &str = "follower";
 /// Accounts that are added to rooms, and removed from them.
 pub(crate) const ACCOUNTS: [&str; 6] = [MEMBERS[0], MEMBERS[1], FOLLOWER, PEOPLE[0], PEOPLE[1], PEOPLE[2]];
 
+/// Stands for the recipient in the text of a post.
+const ROOM: &str = "a room";
+
 /// A device and its account.
 #[derive(Clone, Copy)]
 pub(crate) struct Actor {
@@ -38,7 +41,7 @@ impl Actor {
         // Some commands go to a room that is deleted, or that the user is not in.
         let Some((id, room)) = own.filter(|_| rng.u8(..12) != 0).or(any) else { return vec![create(rooms, rng)] };
         let is_moderator = room.membership(me).role >= Role::Moderator;
-        let command = match rng.u8(..40) {
+        let command = match rng.u8(..56) {
             0 => {
                 let burst = pick(rng, &[3, 3, 5, ROOM_SYNC_MESSAGES_MAX + 1]);
                 return (0..burst).map(|_| self.post(id, 0)).collect();
@@ -57,6 +60,7 @@ impl Actor {
             17..20 => Some(Command::MarkRead { conversation: id, upto: rng.u64(..=room.last_number()) }),
             20..24 => Some(Command::History { conversation: id, before: rng.u64(..=room.last_number()), limit: 4 }),
             24..32 => rng.choice(deletable(room, me)).map(|number| Command::delete(id, vec![number])),
+            32..48 => self.revise(rooms, id, room.last_number(), ROOM, rng),
             _ => Some(self.post(id, pick(rng, &[0, 0, 0, 0, 0, 0, 100, ROOM_PUSH_TEXT_BYTES_MAX]))),
         };
         Vec::from_iter(command)
@@ -64,7 +68,7 @@ impl Actor {
 
     /// A message with a unique text, and `padding` extra bytes.
     pub(crate) fn post(self, room: u64, padding: usize) -> Command {
-        let text = messages().write(self.device, [self.account, "a room"], padding);
+        let text = messages().write(self.device, [self.account, ROOM], padding);
         Command::Send { to: Target::Conversation(room), text: text.into() }
     }
 }

@@ -8,11 +8,11 @@ use std::sync::{LazyLock, Mutex};
 
 use anyhow::{Result, bail, ensure};
 use client_core::command::Command;
-use client_core::model::{Account, Delta, Model, RoomChange, Summary, delta, is_orphaned};
+use client_core::model::{Account, Delta, Model, Revision, RoomChange, Summary, delta};
 use contract::expect_reply;
 use fastrand::Rng;
 use wire::v2::item::Mark;
-use wire::v2::request::{self, History, Members, Page, Receipts, Revisions};
+use wire::v2::request::{self, History, Members, Page, Receipts, Revisions, Search};
 use wire::v2::{Code, Reply, Request};
 
 use super::actions::{Actor, MEMBERS, deletable};
@@ -77,6 +77,11 @@ fn apply(model: &Mutex<Model>, deltas: &[Delta]) {
     require(caches::check_known(&watch::rooms(), &model));
 }
 
+/// Change number up to which the cached messages of a conversation are current.
+fn known(model: &Mutex<Model>, id: u64) -> Option<u64> {
+    lock(model).conversations.get(&id).map(|talk| talk.revisions.known)
+}
+
 impl Member {
     /// Logs in and syncs to the end, in chunks of `limit` changes.
     fn connect(index: usize, address: SocketAddr, limit: u64) -> Result<Member> {
@@ -106,12 +111,12 @@ impl Member {
     fn deliver_all_but(&mut self, kept: usize) {
         for (id, deltas) in self.late.drain(kept..) {
             // Like the engine, drop a reply for a room that was deleted meanwhile.
-            let Some(known) = lock(self.model).room(id).map(|room| room.known) else { continue };
+            let Some(before) = known(self.model, id) else { continue };
             apply(self.model, &deltas);
-            let is_late_page = lock(self.model).room(id).is_some_and(|room| room.known < known);
+            let is_late_page = known(self.model, id).is_some_and(|now| now < before);
             count("room pages overtaken by a deletion", usize::from(is_late_page));
-            if let Some(Delta::Room { change: RoomChange::Pulled { after, .. }, .. }) = deltas.last() {
-                count("room revisions overtaken by a page", usize::from(*after > known));
+            if let Some(Delta::Revised { revision: Revision::Pulled { after, .. }, .. }) = deltas.last() {
+                count("room revisions overtaken by a page", usize::from(*after > before));
             }
         }
     }
@@ -122,6 +127,16 @@ impl Member {
             Command::MarkRead { conversation, upto } => {
                 let marks = vec![Mark { conversation, read: upto, ..Mark::default() }];
                 self.session.ask(Request::Mark(Receipts { marks }), |_| Ok(()))
+            }
+            Command::Search(search) => {
+                let search =
+                    Search { pattern: &search.pattern, conversation: search.conversation, ..Search::default() };
+                self.session.ask(Request::Search(search), |reply| {
+                    if let Reply::Found(found) = reply {
+                        count("search hits", found.messages.len());
+                    }
+                    Ok(())
+                })
             }
             write => self.session.write(write),
         }
@@ -156,12 +171,13 @@ impl Member {
     }
 
     fn pull_revisions(&mut self) -> Result<()> {
-        let due: Vec<u64> = lock(self.model).rooms().filter(|(_, it)| it.lacks_revisions()).map(|(id, _)| id).collect();
-        due.into_iter().filter(|id| !is_orphaned(*id)).try_for_each(|id| self.ask_revisions(id))
+        let due: Vec<u64> =
+            lock(self.model).conversations.values().filter(|it| it.lacks_revisions()).map(|it| it.id).collect();
+        due.into_iter().try_for_each(|id| self.ask_revisions(id))
     }
 
     fn ask_revisions(&mut self, conversation: u64) -> Result<()> {
-        let Some(after) = lock(self.model).room(conversation).map(|room| room.known) else { return Ok(()) };
+        let Some(after) = known(self.model, conversation) else { return Ok(()) };
         let revisions = Request::Revisions(Revisions { conversation, after, limit: 0 });
         let deltas = self.session.ask(revisions, |reply| match reply {
             Reply::Revisions(page) => Ok(Some(delta::of_revisions(conversation, after, &page))),
@@ -187,7 +203,7 @@ impl Member {
         Ok(())
     }
 
-    /// Checks that the node lists the members of a room, and the newest messages that the user may see.
+    /// Checks that the node lists the members of a room, and lists and finds the newest messages that the user may see.
     fn audit(&mut self, conversation: u64) -> Result<()> {
         let (members, more_members): (Vec<_>, _) = self.session.ask(
             Request::Members(Members { conversation, ..Members::default() }),
@@ -197,6 +213,10 @@ impl Member {
             Request::History(History { conversation, ..History::default() }),
             expect_reply!(Messages(page) => (page.messages.iter().map(|it| it.number).collect(), page.more)),
         )?;
+        let (hits, before): (Vec<_>, _) = self.session.ask(
+            Request::Search(Search { pattern: "from", conversation, ..Search::default() }),
+            expect_reply!(Found(found) => (found.messages.iter().map(|it| it.number).collect(), found.before)),
+        )?;
         let room = &watch::rooms().all[&conversation];
         let true_members = room.members().map(|(user, role)| (user, role.number()));
         let true_members = true_members.take(if more_members { members.len() } else { usize::MAX });
@@ -204,6 +224,12 @@ impl Member {
         let visible = room.visible(self.session.user).rev().map(|posted| posted.number);
         let is_whole = visible.take(if more { numbers.len() } else { usize::MAX }).eq(numbers.iter().copied());
         ensure!(is_whole, "room {conversation} lists the messages {numbers:?}");
+        let posts =
+            room.visible(self.session.user).rev().filter(|posted| posted.id >= before && posted.text.contains("from"));
+        ensure!(
+            posts.map(|posted| posted.number).eq(hits.iter().copied()),
+            "a search of {conversation} finds {hits:?}"
+        );
         Ok(())
     }
 }

@@ -1,6 +1,7 @@
 //! The workload in rooms, for clusters whose plan has `rooms`.
 //!
 //! * [`actions`]: what devices and raw clients do.
+//! * [`revisions`]: what they do with single messages.
 //! * [`session`]: a raw session whose frames are checked.
 //! * [`member`]: raw clients that feed the client library's model with late replies.
 //! * [`follower`]: a bot with `hello.all`.
@@ -9,6 +10,7 @@
 pub(crate) mod actions;
 mod follower;
 mod member;
+mod revisions;
 pub(crate) mod session;
 
 use std::net::SocketAddr;

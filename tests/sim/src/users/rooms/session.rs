@@ -17,8 +17,8 @@ use crate::users::workload::dial;
 use crate::watch::{self, messages};
 
 /// Refusals by the rules of rooms. They consume the sequence number, so the session can go on.
-pub(crate) const REFUSALS: [Code; 5] =
-    [Code::NotAllowed, Code::NoSuchConversation, Code::NotYours, Code::Outdated, Code::NotYet];
+pub(crate) const REFUSALS: [Code; 6] =
+    [Code::NotAllowed, Code::NoSuchConversation, Code::NotYours, Code::Outdated, Code::NotYet, Code::NoSuchMessage];
 
 pub(super) struct Session {
     pub(super) user: u64,
@@ -36,7 +36,7 @@ impl Session {
     }
 
     pub(super) fn with_rooms(address: SocketAddr, account: &'static str) -> Result<Session> {
-        Session::log_in(address, account, Hello { rooms: true, ..Hello::default() })
+        Session::log_in(address, account, Hello { rooms: true, revisions: true, ..Hello::default() })
     }
 
     /// Like [`Client::ask`].
@@ -66,7 +66,7 @@ impl Session {
     /// Sends the write of a command, and records the outcome of a message. A refusal by the rules is no error.
     pub(super) fn write(&mut self, command: Command) -> Result<()> {
         let write = match command {
-            Command::Send { to, text } => Write::Send { to, text },
+            Command::Send { to, text } => Write::send(to, text),
             Command::Write(write) => write,
             other => unreachable!("{other:?} is no write"),
         };

@@ -1,0 +1,54 @@
+//! Replies, mentions, edits, reactions, notification levels and searches, in rooms and in direct conversations.
+
+use client_core::command::{Command, MessageSearch};
+use client_core::model::{References, Target, Write};
+use fastrand::Rng;
+use wire::v2::item::MENTION_ALL;
+use wire::v2::request::NotifyLevel;
+
+use super::actions::{ACCOUNTS, Actor};
+use crate::checks::messages::{EDIT_MARK, unedited};
+use crate::checks::rooms::Rooms;
+use crate::plan::pick;
+use crate::watch::messages;
+
+impl Actor {
+    /// Chooses something to do with one of the last messages of a conversation. They may be deleted, hidden or someone
+    /// else's. `peer` is the other account of a direct conversation.
+    pub(crate) fn revise(
+        self,
+        rooms: &Rooms,
+        id: u64,
+        last_number: u64,
+        peer: &'static str,
+        rng: &mut Rng,
+    ) -> Option<Command> {
+        let me = rooms.users[self.account];
+        let recent = (1..=last_number).rev().filter_map(|number| Some((number, rooms.versions.current((id, number))?)));
+        let candidates = Vec::from_iter(recent.clone().take(pick(rng, &[2, 4, 100])));
+        let (number, version) = rng.choice(candidates)?;
+        let mention = |rng: &mut Rng| if rng.u8(..4) == 0 { MENTION_ALL } else { rooms.users[pick(rng, &ACCOUNTS)] };
+        let mentions = (0..rng.u8(..4)).map(|_| mention(rng)).collect();
+        Some(match rng.u8(..16) {
+            0 => Command::notify(id, pick(rng, &[NotifyLevel::All, NotifyLevel::Mentions]), pick(rng, &[0, 1 << 42])),
+            1 | 2 => {
+                let (pattern, conversation) = (pick(rng, &["from", "to", self.device]).into(), pick(rng, &[0, id]));
+                Command::Search(MessageSearch { pattern, conversation, ..MessageSearch::default() })
+            }
+            3..7 => {
+                let text = messages().write(self.device, [self.account, peer], 0).into();
+                let references = References { reply_to: pick(rng, &[0, number]), mentions };
+                Command::Write(Write::Send { to: Target::Conversation(id), text, references })
+            }
+            7..11 => {
+                let own = rng.choice(Vec::from_iter(recent.filter(|(_, version)| version.sender == me).take(3)));
+                let (number, version) = own.unwrap_or((number, version));
+                Command::edit(id, number, &format!("{}{EDIT_MARK}{}", unedited(&version.text), rng.u16(..)), mentions)
+            }
+            _ => {
+                let emoji = pick(rng, &["👍", "🎉"]);
+                Command::react(id, number, emoji, !version.reactions.get(emoji).is_some_and(|all| all.contains(&me)))
+            }
+        })
+    }
+}
