@@ -345,6 +345,15 @@ impl ProposerTask {
                     }
                     return Ok(outcomes);
                 }
+                // A node that was joining may have learned only now that a voter runs an older release. The leader then
+                // refuses the run for good, and all later writes would wait behind it.
+                Ok(_)
+                    if !handed_over
+                        && run.cluster_version() > self.proposer.rollback_guard.active_cluster_version() =>
+                {
+                    let missing = "a server does not support this feature yet".to_owned();
+                    return Err(Unsettled::Failed(ProposeError::NotStored { missing }));
+                }
                 Ok(_) if self.proposer.clock.now() < deadline => {
                     // There is no leader, or it is not ready yet.
                     self.leadership.changed_within(LEADER_RETRY_INTERVAL).await;
