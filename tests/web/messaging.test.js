@@ -82,7 +82,7 @@ test("everyday messaging in a room", async (t) => {
 
   await t.test("a search jumps to an old message", async () => {
     await page.keyboard.press("Control+f");
-    const search = await panel(page, "Search this conversation");
+    const search = await panel(page, "Search here");
     await search.getByLabel("Words to find").fill("pol-358 from:bob");
     await search.getByText("POL-358", { exact: true }).click();
     const found = message(page, "The spare key is in drawer POL-358");

@@ -9,6 +9,7 @@ use client_core::app::panel::{self, Input, RowKind, form};
 use client_core::app::{App, Cmd, Msg};
 use leptos::prelude::*;
 use leptos::{ev, html, svg};
+use wasm_bindgen::JsCast;
 
 use crate::strings;
 use crate::ui::Ui;
@@ -51,11 +52,18 @@ pub(crate) fn view(ui: Ui) -> AnyView {
 
 fn screen(ui: Ui) -> AnyView {
     let shown = ui.memo(Form::of);
-    ui.on_command(|cmd| {
-        // On a phone the keyboard would cover the rows.
-        if *cmd == Cmd::FocusFirst && (widgets::is_touch() || !widgets::focus(".panel input, .panel .rows button")) {
+    let is_search = ui.with(|app| matches!(app.panel.screen(), Some(panel::Screen::Search { .. })));
+    ui.on_command(move |cmd| {
+        if *cmd != Cmd::FocusFirst {
+            return;
+        }
+        // On a phone the keyboard would cover the rows, but a search begins with typing.
+        if (widgets::is_touch() && !is_search) || !widgets::focus(".panel input, .panel .rows button") {
             widgets::focus(".panel h2");
         }
+        // Typing replaces the previous search.
+        let field = document().get_element_by_id("panel-filter").filter(|_| is_search);
+        field.inspect(|field| field.unchecked_ref::<web_sys::HtmlInputElement>().select());
     });
     let count = |of: fn(&Form) -> usize| Memo::new(move |_| (0..of(&shown.read()) as u64).collect());
     let fields = widgets::keyed(count(|form| form.fields.len()), move |at| text_field(ui, shown, at as usize));
@@ -114,7 +122,7 @@ fn text_field(ui: Ui, shown: Memo<Form>, at: usize) -> AnyView {
             panel::Field::Name => ("panel-name", Kind::Text),
             panel::Field::Topic => ("panel-topic", Kind::Text),
             panel::Field::Reason => ("panel-reason", Kind::Text),
-            panel::Field::Date => ("panel-date", Kind::Text),
+            panel::Field::Date => ("panel-date", Kind::Date),
             panel::Field::Filter => ("panel-filter", Kind::Search),
             panel::Field::Uses => ("panel-uses", Kind::Number),
             panel::Field::Days => ("panel-days", Kind::Number),

@@ -133,7 +133,9 @@ fn summary(entry: ListEntry) -> AnyView {
             spoken,
         ]);
     }
-    bottom.extend(entry.is_muted.then(|| text("sr-only", strings::MUTED_LOWER)));
+    if entry.is_muted {
+        bottom.extend([icon(Icon::Muted), text("sr-only", strings::MUTED_LOWER)]);
+    }
     if let Some(unread) = entry.unread {
         let spoken = text("sr-only", strings::unread_count(&unread));
         bottom.extend([

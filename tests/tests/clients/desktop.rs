@@ -276,7 +276,8 @@ fn scrolls_through_a_long_conversation() {
     long_conversation::make(&cluster, &profile, "bob", MESSAGES).unwrap();
     let window = Window::open(screen, &profile, &[]);
     long_conversation::scroll_through(&window, screen, 40).unwrap();
-    // The view is now at the newest message, which has the focus.
+    // The view is now at the newest message, which is the lowest one visible.
+    window.press("Up");
     window.press("ctrl+c");
     window.assert_on_clipboard(&long_conversation::words(MESSAGES));
     // These keys leave the empty field, go to the beginning, and move up from the lowest visible message to the

@@ -62,18 +62,20 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
     ann.press("Tab");
     ann.press("Return");
     wait_message(3, &|it| it.details().references.reply_to == 2 && it.details().references.mentions.len() == 1);
+    bob.send_text(conversation, "Thank you").unwrap();
+    hear("Thank you");
     ann.press("Up");
     hear("Editing your message");
     ann.press("ctrl+a");
-    say(&ann, "It is *closed*, @bob");
-    wait_message(3, &|it| &*it.text == "It is *closed*, @bob");
+    say(&ann, "It is *closed*");
+    wait_message(3, &|it| &*it.text == "It is *closed*");
 
     ann.press("shift+Tab");
     ann.press("a");
     wait_shown(&ann, "Add a reaction – bob");
     screenshot(&ann, "emoji");
     say(&ann, "thumbs up");
-    wait_message(3, &|it| it.details().reactions.iter().any(|one| one.emoji == "👍"));
+    wait_message(4, &|it| it.details().reactions.iter().any(|one| one.emoji == "👍"));
     ann.press("ctrl+f");
     ann.write("freez");
     hear("Is the");

@@ -134,7 +134,7 @@ export async function tour(cluster, link, page, visit) {
   await visit("notifications");
   await back();
   await page.keyboard.press("Control+f");
-  await (await panel(page, "Search this conversation")).getByLabel("Words to find").fill("budget");
+  await (await panel(page, "Search here")).getByLabel("Words to find").fill("budget");
   await page.locator(".match").first().waitFor();
   await visit("search");
   await back();

@@ -3,6 +3,8 @@
 
 use wire::limits::ROOM_UNREAD_MAX;
 
+use wire::v2::request::NotifyLevel;
+
 use super::chat::{RowContent, RowId};
 use super::{App, Chat, Msg, blocks, messages, rooms, strings};
 use crate::command::Command;
@@ -43,13 +45,17 @@ impl Heading {
     }
 }
 
-/// Line under the title of a conversation: the other person's user name if it differs, and [`App::presence`].
+/// Line under the title of a conversation: the other person's user name if it differs, [`App::presence`], and whether it
+/// is muted.
 pub fn subtitle(app: &App, conversation: u64) -> String {
-    let presence = app.presence(conversation);
-    match app.peer(conversation).filter(|person| person.nickname != person.username && !person.gone) {
-        Some(person) => format!("@{} · {presence}", person.username),
-        None => presence,
-    }
+    let peer = app.peer(conversation).filter(|person| person.nickname != person.username && !person.gone);
+    let name = peer.map(|person| format!("@{}", person.username)).unwrap_or_default();
+    let level = match super::notifications::level(app, conversation) {
+        NotifyLevel::All => "",
+        NotifyLevel::Mentions => strings::MENTIONS_ONLY_LOWER,
+        NotifyLevel::Nothing => strings::MUTED_LOWER,
+    };
+    strings::dotted([&*name, &app.presence(conversation), level])
 }
 
 /// Title in selection mode.

@@ -229,6 +229,7 @@ impl Log {
             }
             (Some(SHOW_QUOTED), _) => self.post_for(id, jump_to_quoted),
             (Some(COPY_CODE), _) => {
+                button.iter().for_each(|button| button.set_text_content(Some(strings::CODE_COPIED)));
                 let code = button.and_then(|button| button.previous_element_sibling()?.text_content());
                 ui.post(Msg::Copy(code.unwrap_or_default()));
             }

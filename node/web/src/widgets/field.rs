@@ -11,6 +11,8 @@ use crate::strings;
 /// What a field holds, which decides the on-screen keyboard and what the browser fills in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Kind {
+    /// The browser offers a calendar, and the value is year-month-day.
+    Date,
     Text,
     Search,
     Number,
@@ -71,6 +73,7 @@ impl Field {
     pub(crate) fn view(self, feedback: Memo<Feedback>) -> AnyView {
         let (kind, autocomplete) = match self.kind {
             Kind::Text | Kind::Number => ("text", "off"),
+            Kind::Date => ("date", "off"),
             Kind::Search => ("search", "off"),
             Kind::Username => ("text", "username"),
             Kind::Password => ("password", "current-password"),

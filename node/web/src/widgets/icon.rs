@@ -22,6 +22,7 @@ pub(crate) enum Icon {
     Lock,
     More,
     People,
+    Muted,
     Pin,
     Plus,
     Search,
@@ -68,6 +69,7 @@ impl Icon {
                 "M9 4.5a3.5 3.5 0 100 7 3.5 3.5 0 000-7zM2.5 20c.5-6.5 12.5-6.5 13 0M16 5a3.4 3.4 0 010 6\
                  M18 15.3c2 .8 3.3 2.4 3.5 4.7"
             }
+            Self::Muted => "M5 17h14l-2-3v-4a5 5 0 0 0-10 0v4zM10 20h4M4 4l16 16",
             Self::Pin => "M8 4h8M9.5 4v6L6.5 15h11l-3-5V4M12 15v6",
             Self::Plus => "M12 5v14M5 12h14",
             Self::Search => "M10.5 4a6.5 6.5 0 100 13 6.5 6.5 0 000-13zM15.5 15.5L20 20",

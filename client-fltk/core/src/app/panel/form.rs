@@ -169,7 +169,7 @@ pub fn title(app: &App) -> Option<String> {
             group.and_then(|at| strings::EMOJI_GROUPS.get(at)).unwrap_or(&strings::REACT).to_string()
         }
         Screen::Reactors(..) => strings::WHO_REACTED.to_owned(),
-        Screen::Search { is_here: true } => strings::SEARCH_HERE.to_owned(),
+        Screen::Search { is_here: true } => strings::SEARCH_HERE_TITLE.to_owned(),
         Screen::Search { is_here: false } => strings::SEARCH_MESSAGES.to_owned(),
         Screen::Date => strings::JUMP_TO_DATE.to_owned(),
         Screen::Notify | Screen::NotificationSettings => strings::NOTIFICATIONS.to_owned(),

@@ -17,6 +17,7 @@ pub const QUOTE_DELETED: &str = "This message was deleted.";
 pub const QUOTE_HIDDEN: &str = "An earlier message that you cannot see.";
 pub const QUOTE_OFFLINE: &str = "This message is not on this device.";
 pub const COPY_CODE: &str = "Copy";
+pub const CODE_COPIED: &str = "Copied";
 pub const COPY_CODE_ITEM: &str = "Copy code";
 pub const EVERYBODY: &str = "Everybody in this room";
 pub const MENTION_LIST: &str = "People to mention";
@@ -27,15 +28,18 @@ pub const ALL_EMOJI: &str = "All emoji";
 pub const NO_SUCH_EMOJI: &str = "No emoji has this name.";
 pub const SEARCH_MESSAGES: &str = "Search messages";
 pub const SEARCH_HERE: &str = "Search this conversation";
+pub const SEARCH_HERE_TITLE: &str = "Search here";
 pub const SEARCH_EVERYWHERE: &str = "Search all conversations";
 pub const SEARCH_HINT: &str = "Words to find";
-pub const SEARCH_ABOUT: &str = "Finds words, parts of words and \"exact phrases\". Narrow it down with from:name, in:room, before:2026-01-31, after:2026-01-31 or on:2026-01-31.";
+pub const SEARCH_ABOUT: &str = "Finds words, parts of words and \"exact phrases\". Narrow it down with on:2026-01-31, before:, after:, from:name or in:room.";
 pub const NO_MESSAGES_FOUND: &str = "No messages found.";
 pub const JUMP_TO_DATE: &str = "Jump to date";
 pub const JUMP_TO_DATE_ITEM: &str = "Jump to date…";
 pub const DATE: &str = "Date";
 pub const DATE_FORMAT: &str = "Write the date as year-month-day, such as 2026-01-31.";
 pub const JUMP: &str = "Jump";
+pub const JUMP_TO_TODAY: &str = "Today";
+pub const JUMP_TO_YESTERDAY: &str = "Yesterday";
 pub const A_WEEK_AGO: &str = "A week ago";
 pub const A_MONTH_AGO: &str = "A month ago";
 pub const THE_BEGINNING: &str = "The beginning";
@@ -48,6 +52,7 @@ pub const NOTIFY_NOTHING: &str = "Nothing";
 pub const MUTE: &str = "Mute";
 pub const UNMUTE: &str = "Unmute";
 pub const MUTED_LOWER: &str = "muted";
+pub const MENTIONS_ONLY_LOWER: &str = "mentions only";
 pub const NOTIFY_IS_SYNCED: &str = "These choices apply to all your devices.";
 pub const FOR_AN_HOUR: &str = "For 1 hour";
 pub const FOR_EIGHT_HOURS: &str = "For 8 hours";
@@ -76,6 +81,10 @@ pub const EMOJI_GROUPS: [&str; 9] = [
 
 pub fn replying_to(name: &dyn Display) -> String {
     format!("Replying to {name}")
+}
+
+pub fn reacted_with(emoji: &dyn Display) -> String {
+    format!("Reacted with {emoji}")
 }
 
 pub fn mention_count(count: &dyn Display) -> String {

@@ -1,4 +1,4 @@
-//! The strip above the composer: the list of people to mention, or else the message that is answered or edited.
+//! The strip above the composer: the list of people to mention, and the message that is answered or edited.
 
 use accesskit::Role;
 use client_core::app::{App, Msg, completion, composer};
@@ -30,7 +30,7 @@ pub(super) fn new(ui: &Ui) -> Widget {
     });
     let ui = ui.clone();
     widget.handle(move |widget, event| {
-        if event == Event::Push && completion::shown(&ui.app()).is_some() {
+        if event == Event::Push && app::event_y() < widget.y() + list_height(&ui.app()) {
             ui.post(Msg::Complete(usize::try_from((app::event_y() - widget.y() - EDGE) / ROW).ok()));
         } else if event == Event::Push && app::event_x() >= widget.x() + widget.w() - CLOSE {
             ui.post(Msg::CancelComposing);
@@ -42,10 +42,11 @@ pub(super) fn new(ui: &Ui) -> Widget {
 
 /// Height that the strip needs; 0 if it has nothing to show.
 pub(super) fn height(app: &App) -> i32 {
-    match completion::shown(app) {
-        Some(list) => list.candidates.len() as i32 * ROW + 2 * EDGE,
-        None => composer::context(app).map_or(0, |_| BAR),
-    }
+    list_height(app) + composer::context(app).map_or(0, |_| BAR)
+}
+
+fn list_height(app: &App) -> i32 {
+    completion::shown(app).map_or(0, |list| list.candidates.len() as i32 * ROW + 2 * EDGE)
 }
 
 fn draw(widget: &Widget, ui: &Ui) {
@@ -71,7 +72,9 @@ fn draw(widget: &Widget, ui: &Ui) {
                 );
             }
         }
-    } else if let Some((title, text)) = composer::context(&app) {
+    }
+    if let Some((title, text)) = composer::context(&app) {
+        let rect = Rect { y: rect.y + list_height(&app), ..rect };
         paint::fill(Rect::new(rect.x + 20, rect.y + 8, 3, BAR - 16), palette.accent);
         let line = Rect::new(rect.x + 32, rect.y + 6, rect.w - 32 - CLOSE, 18);
         paint::line(&title, line, SMALL_BOLD, palette.accent);

@@ -117,7 +117,7 @@ impl Chat {
         let timeline = Timeline::new(ui, frames);
         let to_new = Button::new(ui, Style::Plain, "↑ First new", || Msg::FirstNew);
         let to_newest = Button::new(ui, Style::Plain, "↓ Newest", || Msg::Newest);
-        let to_mention = Button::with_state(ui, Style::Primary, "", |app| {
+        let to_mention = Button::with_state(ui, Style::Danger, "", |app| {
             messages::first_mention(app).map_or(Msg::Tick, |(_, msg)| msg)
         });
         let typing = canvas(ui, draw_typing);

@@ -179,6 +179,12 @@ impl Field {
         let _ = self.input.take_focus();
     }
 
+    /// Selects the whole text, so that typing replaces it.
+    pub(super) fn select_all(&mut self) {
+        let _ = self.input.set_position(i32::try_from(self.input.value().len()).unwrap_or(i32::MAX));
+        let _ = self.input.set_mark(0);
+    }
+
     pub(super) fn shown(&mut self, shown: bool) {
         show(&mut self.group, shown);
     }

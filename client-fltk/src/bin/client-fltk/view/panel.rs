@@ -145,8 +145,13 @@ impl Panel {
 
     /// Focuses the first field, or else the rows.
     pub(super) fn focus(&mut self) {
-        let has_fields = !self.layout.borrow().fields.is_empty();
-        if has_fields { self.fields[0].focus() } else { self.rows.focus() }
+        let Some(first) = self.layout.borrow().fields.first().map(|&(field, ..)| field) else {
+            return self.rows.focus();
+        };
+        self.fields[0].focus();
+        if first == client_core::app::panel::Field::Filter {
+            self.fields[0].select_all();
+        }
     }
 }
 

@@ -68,7 +68,8 @@ pub(super) fn reactors(app: &App, page: &Page, number: u64, emoji: &str) -> Vec<
         people.extend(app.peer(chat.id).filter(|_| chosen.count > u64::from(chosen.own)));
     }
     let people = people.into_iter().map(|person| Row::person(model, person, "", false)).collect();
-    choices.chain(with_state(people, &page.listing, strings::NO_REACTIONS)).collect()
+    let heading = Row::new(RowKind::Heading, strings::reacted_with(&emoji));
+    choices.chain([heading]).chain(with_state(people, &page.listing, strings::NO_REACTIONS)).collect()
 }
 
 /// Rows of the search for messages.
@@ -127,12 +128,15 @@ fn snippet(query: &Query, text: &str) -> String {
 }
 
 pub(super) fn date(app: &App, page: &Page) -> (Vec<FormField>, Vec<Row>) {
-    let field = FormField { field: Field::Date, label: strings::DATE, hint: "2026-01-31", value: page.filter.clone() };
+    let field =
+        FormField { field: Field::Date, label: strings::DATE, hint: "year-month-day", value: page.filter.clone() };
     let days_ago = |days: u64| {
         Input::JumpTo((app.now_ms + strings::until_midnight(app.now_ms)).saturating_sub((days + 1) * DAY_MS))
     };
     let rows = vec![
         Row::button(strings::JUMP, Input::Submit),
+        Row::link(strings::JUMP_TO_TODAY, days_ago(0)),
+        Row::link(strings::JUMP_TO_YESTERDAY, days_ago(1)),
         Row::link(strings::A_WEEK_AGO, days_ago(7)),
         Row::link(strings::A_MONTH_AGO, days_ago(30)),
         Row::link(strings::THE_BEGINNING, Input::JumpTo(0)),

@@ -222,6 +222,10 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
     let number = cursor.and_then(RowId::number);
     let is_selecting = ui.app().is_selecting();
     let Some(key) = keys::in_messages() else { return false };
+    if matches!(key, InMessages::Page(_) | InMessages::First | InMessages::Newest) {
+        // The next key would otherwise act on a message that is out of sight.
+        state.borrow_mut().cursor = None;
+    }
     match key {
         InMessages::Scroll(steps) => state.borrow_mut().scroll(steps * ARROW),
         InMessages::Page(pages) => state.borrow_mut().scroll(pages * (h - h / 8)),

@@ -110,22 +110,30 @@ impl TimelineState {
             let selection = self.text_selection.filter(|selection| selection.row_id == row.id);
             let selected = selection.map_or(0..0, |selection| selection.range());
             let lines = block.lines.iter().zip((0..).map(|at| bubble.y + row.text_top + at * sizes::LINE));
+            let is_for_me = |user| body.by.is_some() && includes(&[user], app.model.me());
+            let colour = |kind| match kind {
+                SpanKind::Mention(user) if is_for_me(user) => palette.warning_text,
+                SpanKind::Mention(_) | SpanKind::Link => link,
+                SpanKind::Text | SpanKind::Code => palette.text,
+            };
             // Most lines of a long message are outside the window.
             for (line, top) in lines.filter(|&(_, top)| top + sizes::LINE > window.y && top < window.y + window.h) {
                 let left = f64::from(window.x) + row.text_left(line);
                 let strip = Rect { y: top, h: sizes::LINE, ..inner };
+                // Raising the code leaves a margin below its last line.
+                let baseline = baseline - if line.block.0 == BlockKind::Code { 2 } else { 0 };
                 match line.block.0 {
                     BlockKind::Text => {}
                     BlockKind::Quote => paint::fill(Rect { w: 3, ..strip }, dim),
                     // The gap sets the block off from the line above.
                     BlockKind::Code if line.is_header => paint::fill(Rect { y: top + 4, ..strip }, palette.surface),
-                    BlockKind::Code => paint::fill(Rect { h: strip.h + 2, ..strip }, palette.surface),
+                    BlockKind::Code => paint::fill(strip, palette.surface),
                 }
                 if line.is_header {
                     let w = SMALL.width(strings::COPY_CODE).ceil() as i32 + 8;
                     paint::line(
                         strings::COPY_CODE,
-                        Rect { x: strip.x + strip.w - w, y: top + 3, w, ..strip },
+                        Rect { x: strip.x + strip.w - w, y: top + 2, w, ..strip },
                         SMALL,
                         palette.accent,
                     );
@@ -133,18 +141,16 @@ impl TimelineState {
                 for (run, from, width) in line.placed(text, paint::run_width) {
                     let ground = match run.style.kind {
                         SpanKind::Code if line.block.0 != BlockKind::Code => palette.surface,
-                        SpanKind::Mention(user) if body.by.is_some() && includes(&[user], app.model.me()) => {
-                            palette.warning
-                        }
+                        SpanKind::Mention(user) if is_for_me(user) => palette.warning,
                         _ => continue,
                     };
                     paint::rounded(
-                        Rect::new((left + from) as i32 - 1, top + 1, width.ceil() as i32 + 3, sizes::LINE - 1),
+                        Rect::new((left + from) as i32, top + 1, width.ceil() as i32 + 2, sizes::LINE - 1),
                         4,
                         ground,
                     );
                 }
-                text_line(text, line, (left, top + baseline), (palette.text, link));
+                text_line(text, line, (left, top + baseline), colour);
                 if selected.is_empty() {
                     continue;
                 }
@@ -152,7 +158,7 @@ impl TimelineState {
                     let (from, to) = ((left + from).round() as i32, (left + from + width).round() as i32);
                     draw::push_clip(from, top, to - from, sizes::LINE);
                     paint::fill(Rect::new(from, top, to - from, sizes::LINE), palette.accent_fill);
-                    text_line(text, line, (left, top + baseline), (palette.on_fill, palette.on_fill));
+                    text_line(text, line, (left, top + baseline), |_| palette.on_fill);
                     draw::pop_clip();
                 }
             }
@@ -168,13 +174,10 @@ impl TimelineState {
     }
 }
 
-/// Draws one line of a message from its left edge on, in the colours for text and for links and mentions.
-fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), (plain, link): (Rgb, Rgb)) {
+/// Draws one line of a message from its left edge on.
+fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), colour: impl Fn(SpanKind) -> Rgb) {
     for (run, from, width) in line.placed(text, paint::run_width) {
-        let (x, rgb) = (
-            (left + from).round() as i32,
-            if matches!(run.style.kind, SpanKind::Link | SpanKind::Mention(_)) { link } else { plain },
-        );
+        let (x, rgb) = ((left + from).round() as i32, colour(run.style.kind));
         paint::run(&text[run.bytes.clone()], run.style, run.is_rtl, x, baseline, rgb);
         if run.link.is_some() {
             paint::horizontal(x, baseline + 2, width.round() as i32, rgb);
