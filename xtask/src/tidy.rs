@@ -105,6 +105,7 @@ const OWNED: &[Owned] = &[
             "client-fltk/src/store",
             "tests/src/oracle.rs",
             "tests/src/people.rs",
+            "tests/src/bench/search.rs",
             "tests/tests/operations/bad_start.rs",
             "tests/tests/operations/import.rs",
             "tests/tests/clients/grpc.rs",
@@ -134,7 +135,7 @@ const FORBIDDEN: &[Forbidden] = &[
     Forbidden { under: "node/src/raft", names: &["crate::transport", "crate::service"] },
     Forbidden { under: "client-fltk", names: &["node"] },
     Forbidden {
-        under: "client-fltk/core",
+        under: "client-fltk/core/src",
         names: &["std::fs", "std::thread", "TcpStream", "UdpSocket", "ToSocketAddrs", "Instant", "SystemTime"],
     },
     Forbidden { under: "client-fltk/core/src/model", names: &["crate::engine", "crate::store", "HashMap", "HashSet"] },

@@ -36,7 +36,7 @@ impl Command {
 
     /// Chooses when a conversation notifies. Until `until_ms`, in Unix milliseconds, it is muted.
     #[must_use]
-    pub fn notify(conversation: u64, level: request::NotifyLevel, until_ms: u64) -> Self {
+    pub fn notify(conversation: u64, level: wire::v2::notify::NotifyLevel, until_ms: u64) -> Self {
         let notify = request::Notify { conversation, notify: level.number(), until_ms, seq: 0 };
         let record = Record { table: request::Notify::TABLE.to_owned(), key: conversation, value: notify.value() };
         Self::write(Request::Notify(notify), Some(record))

@@ -43,6 +43,7 @@ mod content;
 pub mod event;
 pub mod frame;
 pub mod item;
+pub mod notify;
 pub mod reply;
 pub mod request;
 pub mod room;

@@ -2,7 +2,7 @@
 //! `{"id": 7, "send": {"conversation": 3, "text": "hello", "seq": 12}}`.
 
 use super::List;
-use super::content::{listing, messages, numbered};
+use super::content::{listing, messages};
 use super::item::{Mark, Token};
 use super::room::Room;
 use super::rule::{Effect, Rule, Stage};
@@ -407,7 +407,7 @@ messages! {
     Notify {
         /// Id of the conversation.
         conversation: u64,
-        /// Number of a [`NotifyLevel`].
+        /// Number of a [`NotifyLevel`](super::notify::NotifyLevel).
         notify: u64,
         /// Time until which the conversation is muted, whatever its level, in milliseconds since 1970, UTC; 0 for none.
         until_ms: u64,
@@ -691,40 +691,6 @@ impl Block {
 impl Pin {
     /// Table of the [`Record`](super::item::Record)s that have the value 1 for the id of each pinned conversation.
     pub const TABLE: &'static str = "pins";
-}
-
-numbered! {
-    /// Which messages of a conversation raise a notification. Clients decide that; nodes only store the choice.
-    #[derive(Default)]
-    NotifyLevel {
-        /// Every message.
-        #[default]
-        All = 0,
-        /// Only messages that mention the user.
-        Mentions = 1,
-        /// None.
-        Nothing = 2,
-    }
-}
-
-impl Notify {
-    /// Table of the [`Record`](super::item::Record)s that have [`Notify::value`] for the id of a conversation.
-    pub const TABLE: &'static str = "notify";
-
-    /// Latest `until_ms`, in the year 10889. With it a value still is exact in a JSON number.
-    pub const UNTIL_MS_MAX: u64 = 1 << 48;
-
-    /// Value of the record: `4 * until_ms + notify`.
-    #[must_use]
-    pub const fn value(&self) -> u64 {
-        self.until_ms << 2 | self.notify
-    }
-
-    /// The request that gives a conversation the record with this value.
-    #[must_use]
-    pub const fn from_record(conversation: u64, value: u64) -> Self {
-        Self { conversation, notify: value & 3, until_ms: value >> 2, seq: 0 }
-    }
 }
 
 /// Declares the contents that `listing!` names.

@@ -6,9 +6,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
-use super::completion::Completion;
-use super::composer::Composing;
-use super::messages::Missing;
 use crate::model::{Conversation, Delivery, Message, Model, Outgoing, Spans, Write, WriteState};
 
 /// Messages that one request fetches, which is enough for several screens.
@@ -85,6 +82,50 @@ impl RowId {
             Self::Gap { .. } | Self::Backlog { .. } | Self::Outgoing(_) => None,
         }
     }
+}
+
+/// What Enter does with the text in the composer.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub enum Composing {
+    /// Sends a message.
+    #[default]
+    New,
+    /// Sends a reply to the message with this number.
+    Reply(u64),
+    /// Edits the message with this number. The text in the composer is kept here, so that the draft stays.
+    Edit(u64, crate::model::Text),
+}
+
+/// The list of people to mention; see [`super::completion`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Completion {
+    /// Bytes of the composer's text from the `@` to the caret.
+    pub(super) range: std::ops::Range<usize>,
+    /// What was typed after the `@`.
+    pub(super) typed: String,
+    /// People who match.
+    pub candidates: Vec<Candidate>,
+    /// Index of the one whom Enter chooses.
+    pub selected: usize,
+}
+
+/// Row of a [`Completion`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Candidate {
+    /// Id of the user.
+    pub(super) user: u64,
+    /// What is inserted: `@` and the user name.
+    pub mention: String,
+    /// Nickname, if it is another.
+    pub detail: String,
+}
+
+/// Why a quoted message is not in memory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Missing {
+    Loading,
+    Deleted,
+    Offline,
 }
 
 impl Chat {

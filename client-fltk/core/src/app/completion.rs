@@ -1,11 +1,10 @@
 //! The list of people that opens when `@` is typed in the composer.
 
-use std::ops::Range;
-
 use wire::limits::{NAME_CHARS_MAX, SMALL_ROOM_MEMBERS_MAX};
 use wire::names::Pattern;
 use wire::v2::item::MENTION_ALL;
 
+use super::chat::{Candidate, Completion};
 use super::{App, Cmd, Purpose, composer, rooms, strings};
 use crate::command::{Command, ListedMember, MemberFilter};
 use crate::format::mention_starts;
@@ -14,29 +13,6 @@ use crate::model::Role;
 
 /// People in the list.
 const SHOWN_MAX: usize = 6;
-
-/// State of the list.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Completion {
-    /// Bytes of the composer's text from the `@` to the caret.
-    range: Range<usize>,
-    /// What was typed after the `@`.
-    typed: String,
-    /// People who match.
-    pub candidates: Vec<Candidate>,
-    /// Index of the one whom Enter chooses.
-    pub selected: usize,
-}
-
-/// Row of the list.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Candidate {
-    user: u64,
-    /// What is inserted: `@` and the user name.
-    pub mention: String,
-    /// Nickname, if it is another.
-    pub detail: String,
-}
 
 impl Completion {
     fn offer(&mut self, user: u64, username: &str, nickname: &str) {

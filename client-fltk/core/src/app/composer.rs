@@ -1,21 +1,8 @@
 //! What the composer is used for, and the texts in and around it. [`super::sending`] handles Enter.
 
-use super::chat::RowId;
-use super::sending::long_draft;
+use super::chat::{Composing, RowId};
+use super::rooms::why_disabled;
 use super::{App, Cmd, Msg, messages, strings};
-use crate::model::{Text, is_orphaned};
-
-/// What Enter does with the text in the composer.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub enum Composing {
-    /// Sends a message.
-    #[default]
-    New,
-    /// Sends a reply to the message with this number.
-    Reply(u64),
-    /// Edits the message with this number. The text in the composer is kept here, so that the draft stays.
-    Edit(u64, Text),
-}
 
 /// Text in the composer of the open conversation.
 pub(super) fn text(app: &App) -> &str {
@@ -75,15 +62,6 @@ pub fn context(app: &App) -> Option<(String, String)> {
     }
 }
 
-/// Why the composer of a conversation is disabled: nobody could receive a message. See also
-/// [`rooms::why_read_only`](super::rooms::why_read_only), which hides it.
-pub fn why_disabled(app: &App, conversation: u64) -> Option<&'static str> {
-    if is_orphaned(conversation) {
-        return Some(strings::PLACEHOLDER_ORPHANED);
-    }
-    app.peer(conversation).filter(|person| person.gone).map(|_| strings::PLACEHOLDER_GONE)
-}
-
 /// Text in the empty composer of a conversation.
 pub fn placeholder(app: &App, conversation: u64) -> String {
     match (why_disabled(app, conversation), app.model.title(conversation).as_str()) {
@@ -91,12 +69,4 @@ pub fn placeholder(app: &App, conversation: u64) -> String {
         (None, "Notes") => strings::PLACEHOLDER_NOTES.to_owned(),
         (None, title) => strings::placeholder_for(&title),
     }
-}
-
-/// Error of the last action, or else a hint about the text in the composer, or why a message was refused.
-pub fn notice(app: &App) -> Option<String> {
-    let draft = || long_draft(app.drafts.of(app.chat.as_ref()?.id));
-    // A refused message may stay for days, and must not hide who is typing.
-    let refusal = || app.refusal().filter(|_| app.chat.as_ref().and_then(|chat| app.typing(chat.id)).is_none());
-    app.notice.clone().or_else(draft).or_else(refusal)
 }

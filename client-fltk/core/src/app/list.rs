@@ -1,6 +1,6 @@
 //! Content of the rows in the sidebar.
 
-use wire::v2::request::NotifyLevel;
+use wire::v2::notify::NotifyLevel;
 
 use super::chat::RowContent;
 use super::conversations::is_pinned;

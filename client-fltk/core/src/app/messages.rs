@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::chat::{RowContent, RowId};
+use super::chat::{Missing, RowContent, RowId};
 use super::panel::{Input, Screen};
-use super::{App, Cmd, Msg, Purpose, composer, rooms, strings};
+use super::{App, Cmd, Msg, Purpose, rooms, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::format::{BlockKind, Formatted};
 use crate::model::{BLOCKED_MESSAGE, Message, Outgoing, Reaction, References, Write};
@@ -14,14 +14,6 @@ const LOADING_MAX: usize = 8;
 
 /// Bytes of a message that are parsed for a quote or a preview.
 const EXCERPT_BYTES: usize = 512;
-
-/// Why a quoted message is not in memory.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Missing {
-    Loading,
-    Deleted,
-    Offline,
-}
 
 /// The message that a reply refers to. It is looked up each time, so it follows an edit or a deletion.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -152,7 +144,7 @@ pub(super) fn toggle_reaction(app: &App, number: u64, emoji: &str) -> Option<Cmd
 }
 
 fn may_write(app: &App) -> bool {
-    let is_open = app.chat.as_ref().is_some_and(|chat| composer::why_disabled(app, chat.id).is_none());
+    let is_open = app.chat.as_ref().is_some_and(|chat| rooms::why_disabled(app, chat.id).is_none());
     is_open && rooms::why_read_only(app).is_none() && !app.model.link.lacks_revisions
 }
 

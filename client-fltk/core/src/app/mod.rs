@@ -83,7 +83,7 @@ pub struct App {
     /// Open conversation, if there is one.
     pub chat: Option<Chat>,
     /// Replies and edits that were begun in conversations that are closed now.
-    unfinished: std::collections::BTreeMap<u64, composer::Composing>,
+    unfinished: std::collections::BTreeMap<u64, chat::Composing>,
     /// Screens about rooms and administration, beside or in place of the conversation.
     pub panel: Panel,
     /// Policy of the cluster as it was last fetched. It only decides what is offered.
@@ -325,7 +325,7 @@ impl App {
     }
 
     fn is_composing(&self) -> bool {
-        self.chat.as_ref().is_some_and(|chat| chat.composing != composer::Composing::New)
+        self.chat.as_ref().is_some_and(|chat| chat.composing != chat::Composing::New)
     }
 
     /// Whether selection mode is on.

@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wire::v2::request::{Notify, NotifyLevel};
+use wire::v2::notify::NotifyLevel;
+use wire::v2::request::Notify;
 
 use super::{App, Cmd, Msg, Page, Tab, strings};
 use crate::model::item::includes;

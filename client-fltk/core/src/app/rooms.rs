@@ -60,6 +60,15 @@ pub fn role_name(role: Role) -> &'static str {
     }
 }
 
+/// Why the composer of a conversation is disabled: nobody could receive a message. See also
+/// [`why_read_only`], which hides it.
+pub fn why_disabled(app: &App, conversation: u64) -> Option<&'static str> {
+    if is_orphaned(conversation) {
+        return Some(strings::PLACEHOLDER_ORPHANED);
+    }
+    app.peer(conversation).filter(|person| person.gone).map(|_| strings::PLACEHOLDER_GONE)
+}
+
 /// Why the user cannot post in the open room, to a blocked person, or at all. It is shown in place of the composer.
 pub fn why_read_only(app: &App) -> Option<&'static str> {
     let id = app.chat.as_ref()?.id;

@@ -6,7 +6,8 @@
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::v2::Request;
 
-use super::composer::{self, Composing};
+use super::chat::Composing;
+use super::composer;
 use super::{App, Cmd, Confirmation, Purpose, strings};
 use crate::command::Command;
 use crate::mentions;
@@ -128,6 +129,14 @@ pub(super) fn send_parts(app: &mut App, conversation: u64) -> Vec<Cmd> {
     cmds.extend(sent.into_iter().filter(|cmd| !matches!(cmd, Cmd::Ask(_, Purpose::Sending { .. }))));
     cmds.push(Cmd::Write { conversation, text: String::new() });
     cmds
+}
+
+/// Error of the last action, or else a hint about the text in the composer, or why a message was refused.
+pub fn notice(app: &App) -> Option<String> {
+    let draft = || long_draft(app.drafts.of(app.chat.as_ref()?.id));
+    // A refused message may stay for days, and must not hide who is typing.
+    let refusal = || app.refusal().filter(|_| app.chat.as_ref().and_then(|chat| app.typing(chat.id)).is_none());
+    app.notice.clone().or_else(draft).or_else(refusal)
 }
 
 /// Hint about a text in the field that is too long for one message.

@@ -3,7 +3,7 @@
 
 use wire::limits::ROOM_UNREAD_MAX;
 
-use wire::v2::request::NotifyLevel;
+use wire::v2::notify::NotifyLevel;
 
 use super::chat::{RowContent, RowId};
 use super::{App, Chat, Msg, blocks, messages, rooms, strings};

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use wire::limits::{ITEMS_PER_REQUEST_MAX, VIEW_LIMIT_MAX, WATCHED_MAX};
 use wire::v2::Code;
 
+use super::chat::{Composing, Missing};
 use super::chat::{PAGE, RowId};
-use super::composer::{self, Composing};
-use super::messages::{self, Missing};
+use super::composer;
+use super::messages;
 use super::panel::admin::AdminScreen;
 use super::panel::state::{Input, Screen};
 use super::panel::update::{self as panel, Outcome};

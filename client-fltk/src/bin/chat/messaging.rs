@@ -8,7 +8,7 @@ use client_core::model::{LinkState, Message};
 use client_core::{emoji, mentions};
 use serde_json::json;
 use wire::limits::{MENTIONS_MAX, NAME_CHARS_MAX};
-use wire::v2::request::NotifyLevel;
+use wire::v2::notify::NotifyLevel;
 
 use crate::client::{Client, unexpected_answer};
 use crate::output::{Output, warn};

@@ -136,7 +136,7 @@ impl Program {
             clock,
             tick_at,
             frames,
-            notifier: notify::Notifier::new(),
+            notifier: notify::Notifier::new(fltk::app::awake),
         };
         let saved = |name| std::fs::read_to_string(program.setting_path(name)?).ok();
         program.app.borrow_mut().settings.notifications =

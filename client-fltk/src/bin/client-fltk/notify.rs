@@ -22,22 +22,29 @@ const SHOWN_MAX: usize = 16;
 /// A conversation, and its new notification or none.
 type Request = (u64, Option<Notification>);
 
+/// Passes the conversation of a clicked notification to the event loop.
+type OnClick = Arc<dyn Fn(u64) + Send + Sync>;
+
 /// Handle to the thread.
 pub(crate) struct Notifier {
     requests: Option<Sender<Request>>,
-    clicks: (Sender<u64>, Receiver<u64>),
+    clicks: Receiver<u64>,
+    on_click: OnClick,
 }
 
 impl Notifier {
-    pub(crate) fn new() -> Self {
-        Self { requests: None, clicks: mpsc::channel() }
+    /// `wake` is called on another thread after a click.
+    pub(crate) fn new(wake: fn()) -> Self {
+        let (clicked, clicks) = mpsc::channel();
+        let on_click = Arc::new(move |conversation| clicked.send(conversation).into_iter().for_each(|()| wake()));
+        Self { requests: None, clicks, on_click }
     }
 
     /// Replaces the notification of a conversation. Without a notification service nothing happens.
     pub(crate) fn set(&mut self, conversation: u64, notification: Option<Notification>) {
         let requests = self.requests.get_or_insert_with(|| {
-            let ((requests, received), clicks) = (mpsc::channel(), self.clicks.0.clone());
-            _ = thread::Builder::new().name("notifications".into()).spawn(move || serve(&received, &clicks));
+            let ((requests, received), on_click) = (mpsc::channel(), self.on_click.clone());
+            _ = thread::Builder::new().name("notifications".into()).spawn(move || serve(&received, &on_click));
             requests
         });
         _ = requests.send((conversation, notification));
@@ -45,11 +52,11 @@ impl Notifier {
 
     /// The conversation whose notification was clicked.
     pub(crate) fn poll_click(&self) -> Option<u64> {
-        self.clicks.1.try_recv().ok()
+        self.clicks.try_recv().ok()
     }
 }
 
-fn serve(requests: &Receiver<Request>, clicks: &Sender<u64>) {
+fn serve(requests: &Receiver<Request>, on_click: &OnClick) {
     let mut shown: Vec<(u64, Arc<NotificationHandle>)> = Vec::new();
     while let Ok(first) = requests.recv() {
         thread::sleep(DELAY);
@@ -60,14 +67,15 @@ fn serve(requests: &Receiver<Request>, clicks: &Sender<u64>) {
             if let Some(at) = replaced.or(oldest) {
                 block_on(shown.remove(at).1.close_async());
             }
-            shown.extend(notification.and_then(|one| show(&one, clicks.clone())).map(|handle| (conversation, handle)));
+            shown
+                .extend(notification.and_then(|one| show(&one, on_click.clone())).map(|handle| (conversation, handle)));
         }
     }
 }
 
 fn show(
     Notification { conversation, title, body, has_sound }: &Notification,
-    clicks: Sender<u64>,
+    on_click: OnClick,
 ) -> Option<Arc<NotificationHandle>> {
     // A server may read the body as markup, and would then load images.
     let body = sanitize::for_line(body).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
@@ -78,8 +86,8 @@ fn show(
     let (waiting, conversation) = (Arc::clone(&handle), *conversation);
     let wait = move || {
         block_on(waiting.wait_for_action_async(|response| {
-            if response.is_default_action() && clicks.send(conversation).is_ok() {
-                fltk::app::awake();
+            if response.is_default_action() {
+                on_click(conversation);
             }
         }));
     };

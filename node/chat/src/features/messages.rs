@@ -51,7 +51,7 @@ pub struct SendMessage<'a> {
 impl Prepare for request::Send<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
         let mut spare = String::new();
-        let text = accept_text(self.text, &mut spare)?;
+        let text = revisions::accept_text(self.text, &mut spare)?;
         let references = References { reply_to: self.reply_to, mentions: revisions::accept_mentions(&self.mentions)? };
         if self.reply_to != 0 && self.conversation == 0 {
             return Err(Invalid::new(Code::Malformed, "a reply needs the id of its conversation"));
@@ -77,11 +77,6 @@ impl Prepare for request::Send<'_> {
             EncodedOp::new(&PostMessage { message, references })
         })
     }
-}
-
-/// Checks the text of a message. The result may be in `spare`, see [`wire::text::accept`].
-pub(super) fn accept_text<'t>(text: &'t str, spare: &'t mut String) -> Result<&'t str, Invalid> {
-    wire::text::accept(text, spare).map_err(|error| Invalid::new(Code::Malformed, error.to_string()))
 }
 
 impl Op for SendMessage<'_> {

@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 use wire::replication::command::Outcome;
 use wire::replication::op::Auth;
 use wire::v2::Code;
-use wire::v2::request::{Notify, NotifyLevel};
+use wire::v2::notify::NotifyLevel;
+use wire::v2::request::Notify;
 
 use super::pins::check_own_conversation;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};

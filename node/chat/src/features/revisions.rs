@@ -12,7 +12,6 @@ use wire::v2::room::Role;
 use wire::v2::{Code, request};
 
 use super::conversations::check_peer;
-use super::messages::accept_text;
 use super::rooms::timeline;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::resolve::is_member;
@@ -207,6 +206,11 @@ fn check_mentions<S: State>(state: &S, id: u64, user: u64, mentions: &[u64]) -> 
         require(room.size <= SMALL_ROOM_MEMBERS_MAX || own.role >= Role::Moderator, MessageRefusal::MentionsAll)?;
     }
     Ok(())
+}
+
+/// Checks the text of a message. The result may be in `spare`, see [`wire::text::accept`].
+pub(super) fn accept_text<'t>(text: &'t str, spare: &'t mut String) -> Result<&'t str, Invalid> {
+    wire::text::accept(text, spare).map_err(|error| Invalid::new(Code::Malformed, error.to_string()))
 }
 
 /// Sorts the mentions of a request, and checks their number.

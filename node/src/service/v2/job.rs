@@ -315,18 +315,13 @@ async fn next<C: Cluster>(backend: &Backend<C>, requester: Requester, next: requ
             MESSAGES_PER_REPLY_MAX,
             |count| reader.next(who.user, conversation, after, count, view_limit(reader, who)?),
             // The session may still set `more`.
-            |page| {
-                Some(Reply::Messages(reply::Messages {
-                    more: true,
-                    ..render::page(page.as_ref()?, 0, requester, stale)
-                }))
-            },
+            |page| Some(Reply::Messages(reply::Messages { more: true, ..requester.page(page.as_ref()?, 0, stale) })),
         )
     });
     let Read { value: handed, stale } = read.await?;
     let handed = handed.ok_or_else(|| Rejection::no_such_conversation(stale))?;
     let (change, left) = (handed.change, handed.unread);
-    let cursor = render::cursor(&handed, requester);
+    let cursor = requester.cursor_of(&handed);
     let shown = render::MessageRows { messages: handed.messages, cursor, device: who.device, stale };
     // A stale node cannot know that it has the newest message.
     let more = handed.more || stale;
@@ -356,9 +351,9 @@ async fn history<C: Cluster>(
                     page.map(|page| HistoryPage { more: page.more || stale && matches!(span, Span::After(_)), ..page }),
                 )
             },
-            |page| Some(Reply::Messages(render::page(page.as_ref()?, offset, requester, stale))),
+            |page| Some(Reply::Messages(requester.page(page.as_ref()?, offset, stale))),
         )?;
-        Ok(page.map(|page| requester.reply(Reply::Messages(render::page(&page, offset, requester, stale)))))
+        Ok(page.map(|page| requester.reply(Reply::Messages(requester.page(&page, offset, stale)))))
     });
     let Read { value: done, stale } = read.await?;
     done.ok_or_else(|| Rejection::no_such_conversation(stale))

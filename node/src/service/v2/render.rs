@@ -7,7 +7,6 @@ use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Perso
 use wire::v2::reply::{Account, Changes, Conversations, Devices, Found, Members, Messages, Revisions, Users};
 use wire::v2::room::{Notice, Role, Room};
 
-use super::requester::Requester;
 use crate::storage::query::admin::{ListedAccount, ListedAuditRow, ListedInvitation, ListedReport};
 use crate::storage::query::conversations::Summary;
 use crate::storage::query::devices::DeviceInfo;
@@ -244,25 +243,20 @@ fn message(message: &StoredMessage, device: u64) -> Message<'_> {
 }
 
 /// Converts a page of messages. The first text begins at the character that holds the byte `offset`.
-pub(super) fn page(page: &HistoryPage, offset: u64, requester: Requester, stale: bool) -> Messages<'_> {
-    let mut messages = messages(&page.messages, requester.who.device);
+pub(super) fn page(page: &HistoryPage, offset: u64, device: u64, cursor: u64, stale: bool) -> Messages<'_> {
+    let mut messages = messages(&page.messages, device);
     if let Some(first) = messages.first_mut().filter(|_| offset > 0) {
         first.length = first.text.len() as u64;
         first.text = &first.text[first.text.floor_char_boundary(offset.min(first.length) as usize)..];
     }
-    Messages { messages, more: page.more, unread: page.unread, stale, cursor: cursor(page, requester) }
-}
-
-/// The `cursor` of a page. Clients from before edits take a page that has one for that of a room.
-pub(super) fn cursor(page: &HistoryPage, requester: Requester) -> u64 {
-    if page.is_room || requester.has_revisions { page.change } else { 0 }
+    Messages { messages, more: page.more, unread: page.unread, stale, cursor }
 }
 
 /// Messages for the reply to `next`.
 #[derive(Debug)]
 pub(super) struct MessageRows {
     pub(super) messages: Vec<StoredMessage>,
-    /// Result of [`cursor`].
+    /// See [`Messages::cursor`].
     pub(super) cursor: u64,
     /// Device that receives the reply. Only messages that it wrote show their sequence number.
     pub(super) device: u64,

@@ -5,6 +5,7 @@ use std::time::Duration;
 use chat_state::op::EncodedOp;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
+use wire::v2::reply::Messages;
 use wire::v2::{Code, Reply};
 
 use super::answer;
@@ -14,6 +15,7 @@ use super::rejection::Rejection;
 use super::render;
 use crate::bridge::ConnId;
 use crate::fairness::rate::RateLimited;
+use crate::storage::query::timeline::HistoryPage;
 
 /// Identity of a session without a login.
 pub(super) const ANONYMOUS: Identity = Identity { user: 0, device: 0, read_only: true };
@@ -34,6 +36,16 @@ pub(super) struct Requester {
 }
 
 impl Requester {
+    /// A page of history as the requester gets it.
+    pub(super) fn page(self, page: &HistoryPage, offset: u64, stale: bool) -> Messages<'_> {
+        render::page(page, offset, self.who.device, self.cursor_of(page), stale)
+    }
+
+    /// The `cursor` of a page. Clients from before edits take a page that has one for that of a room.
+    pub(super) fn cursor_of(self, page: &HistoryPage) -> u64 {
+        if page.is_room || self.has_revisions { page.change } else { 0 }
+    }
+
     /// Whether the job was begun for an earlier login than `present`.
     pub(super) fn is_replaced_by(self, present: Identity) -> bool {
         self.who != ANONYMOUS && (self.who.user, self.who.device) != (present.user, present.device)

@@ -1,7 +1,7 @@
 //! The field for writing messages, and its button.
 
 use client_core::app::sending::FIELD_BYTES_MAX;
-use client_core::app::{Cmd, Msg, Tab, completion, composer};
+use client_core::app::{Cmd, Msg, Tab, completion, composer, rooms};
 use leptos::prelude::*;
 use leptos::{ev, html};
 use web_sys::KeyboardEvent;
@@ -64,7 +64,7 @@ impl Composer {
         });
         let placeholder = ui.memo(|app| app.chat.as_ref().map(|chat| composer::placeholder(app, chat.id)));
         let is_disabled =
-            ui.memo(|app| app.chat.as_ref().is_some_and(|chat| composer::why_disabled(app, chat.id).is_some()));
+            ui.memo(|app| app.chat.as_ref().is_some_and(|chat| rooms::why_disabled(app, chat.id).is_some()));
         let field = html::textarea()
             .node_ref(self.field)
             .attr("rows", "1")

@@ -1,7 +1,8 @@
 //! The bar below the messages. It holds the composer, which a confirmation replaces, and so does the reason why the user
 //! cannot post.
 
-use client_core::app::{Confirmation, Msg, completion, composer, rooms};
+use client_core::app::chat::Candidate;
+use client_core::app::{Confirmation, Msg, completion, composer, rooms, sending};
 use leptos::prelude::*;
 use leptos::{ev, html};
 
@@ -11,7 +12,7 @@ use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon_button, show_some, text};
 
 pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
-    let notice = ui.memo(composer::notice);
+    let notice = ui.memo(sending::notice);
     let prompt = ui.memo(|app| app.prompt.clone().filter(Confirmation::is_of_chat));
     let read_only =
         ui.memo(|app| Some((rooms::why_read_only(app)?, rooms::read_only_action(app).map(|(label, _)| label))));
@@ -35,7 +36,7 @@ pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
 /// The list of people to mention. Focus stays in the composer, so the selected one is announced.
 fn people(ui: Ui) -> AnyView {
     show_some(ui.memo(|app| completion::shown(app).cloned()), move |list| {
-        let row = |(at, one): (usize, &completion::Candidate)| {
+        let row = |(at, one): (usize, &Candidate)| {
             let button = html::button()
                 .attr("type", "button")
                 .attr("tabindex", "-1")

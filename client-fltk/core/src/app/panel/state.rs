@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use super::admin::{Action, AdminScreen, Fetched};
 use crate::admin::Invitation;
-use crate::app::{App, rooms};
 use crate::command::{ListedMember, ListedRoom};
 use crate::model::{Message, Person, Role, RoomSettings};
 use crate::secret::Secret;
@@ -74,14 +73,6 @@ impl Screen {
             | Self::Settings
             | Self::Confirm(_) => true,
         }
-    }
-
-    /// Whether the screen can be shown: its conversation is open, and the user is a member if it is about a room.
-    pub(super) fn is_possible(&self, app: &App) -> bool {
-        let is_direct = app.chat.as_ref().is_some_and(|chat| app.model.room(chat.id).is_none());
-        let fits_direct =
-            matches!(self, Self::React(..) | Self::Reactors(..) | Self::Search { .. } | Self::Date | Self::Notify);
-        !self.is_of_chat() || rooms::open(app).is_some() || (is_direct && fits_direct)
     }
 }
 

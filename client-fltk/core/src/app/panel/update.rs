@@ -101,7 +101,7 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
 }
 
 fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
-    if !screen.is_possible(app) {
+    if !is_possible(app, &screen) {
         return Vec::new();
     }
     // The panel may cover these, and Escape would then leave something that the user does not see.
@@ -117,6 +117,16 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
     app.panel.push(screen);
     app.panel.pages.last_mut().into_iter().zip(searched).for_each(|(page, searched)| page.filter = searched);
     focus_and_load(app)
+}
+
+/// Whether a screen can be shown: its conversation is open, and the user is a member if it is about a room.
+fn is_possible(app: &App, screen: &Screen) -> bool {
+    let is_direct = app.chat.as_ref().is_some_and(|chat| app.model.room(chat.id).is_none());
+    let fits_direct = matches!(
+        screen,
+        Screen::React(..) | Screen::Reactors(..) | Screen::Search { .. } | Screen::Date | Screen::Notify
+    );
+    !screen.is_of_chat() || rooms::open(app).is_some() || (is_direct && fits_direct)
 }
 
 fn focus_and_load(app: &mut App) -> Vec<Cmd> {
@@ -361,7 +371,7 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
 /// Follows a change of the model. `is_outdated`: the members may have changed, or the connection is back.
 pub(in crate::app) fn changed(app: &mut App, is_outdated: bool) -> Vec<Cmd> {
     match app.panel.screen() {
-        Some(screen) if !screen.is_possible(app) => input(app, Input::Close),
+        Some(screen) if !is_possible(app, screen) => input(app, Input::Close),
         Some(_) if app.panel.is_administration() && !app.model.is_admin() => input(app, Input::Close),
         // A search would lose its later pages.
         Some(Screen::Search { .. }) => Vec::new(),

@@ -1,6 +1,7 @@
 //! Replies, edits, reactions, mentions and notifications.
 
-use wire::v2::request::{Notify, NotifyLevel};
+use wire::v2::notify::NotifyLevel;
+use wire::v2::request::Notify;
 
 use super::super::notifications::Preferences;
 use super::*;

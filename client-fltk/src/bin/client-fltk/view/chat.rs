@@ -5,9 +5,11 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::Role;
-use client_core::app::composer::{edit_last, notice, placeholder, why_disabled};
+use client_core::app::composer::{edit_last, placeholder};
 use client_core::app::conversations::{self, Action};
 use client_core::app::panel::{Input, Screen};
+use client_core::app::rooms::why_disabled;
+use client_core::app::sending::notice;
 use client_core::app::timeline::{selection_title, subtitle};
 use client_core::app::{App, Avatar, Msg, completion, messages, rooms, strings};
 use fltk::enums::{Event, FrameType};

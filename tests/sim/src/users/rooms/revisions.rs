@@ -4,7 +4,7 @@ use client_core::command::{Command, MessageSearch};
 use client_core::model::{References, Target, Write};
 use fastrand::Rng;
 use wire::v2::item::MENTION_ALL;
-use wire::v2::request::NotifyLevel;
+use wire::v2::notify::NotifyLevel;
 
 use super::actions::{ACCOUNTS, Actor};
 use crate::checks::messages::{EDIT_MARK, unedited};

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use wire::search::Query;
-use wire::v2::request::NotifyLevel;
+use wire::v2::notify::NotifyLevel;
 
 use super::super::state::{Field, Input, Page, Screen};
 use super::super::update::search;
