@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rusqlite::{Connection, ErrorCode, OpenFlags, params};
-use wire::search::{fold, tokens};
+use wire::search::{Query, fold, tokens};
 
-use super::MessageSearch;
 use crate::query::{QueryError, StateReader};
 use crate::schema::no_mutex;
 use crate::tables::rows::{Prepared as _, sql, u64_at};
@@ -24,9 +23,6 @@ const SCHEMA: &str = "
 
 /// Tokens of a query that are looked up. Further ones would cost more than the candidates that they rule out.
 const QUERY_TOKENS_MAX: usize = 12;
-
-/// Conversations up to which the index selects them. An `OR` of hundreds is slower than checking each candidate.
-const CONVERSATIONS_MAX: usize = 32;
 
 /// How far the index has followed the state.
 #[derive(Debug, Clone, Copy, Default)]
@@ -121,19 +117,17 @@ impl Index {
     }
 }
 
-/// The FTS5 query that every hit of a search in these conversations matches; `None` if it would rule out nothing.
-pub(super) fn filter(search: &MessageSearch, conversations: impl ExactSizeIterator<Item = u64>) -> Option<String> {
-    let mut tokens: Vec<&str> = search.query.tokens().collect();
+/// The FTS5 query that every hit matches; empty if it would rule out nothing. Without `conversations` it selects all.
+pub(super) fn filter(query: &Query, sender: Option<u64>, conversations: &[u64]) -> String {
+    let mut tokens: Vec<&str> = query.tokens().collect();
     tokens.sort_unstable();
     tokens.dedup();
     // A token has no quote, and in quotes nothing else is syntax.
     let mut parts: Vec<_> = tokens.iter().take(QUERY_TOKENS_MAX).map(|token| format!("\"{token}\"")).collect();
-    parts.extend(search.sender.map(|sender| format!("user{sender}")));
-    if conversations.len() <= CONVERSATIONS_MAX {
-        let any: Vec<_> = conversations.map(|id| format!("conv{id}")).collect();
-        parts.push(format!("({})", any.join(" OR ")));
-    }
-    (!parts.is_empty()).then(|| parts.join(" AND "))
+    parts.extend(sender.map(|sender| format!("user{sender}")));
+    let any: Vec<_> = conversations.iter().map(|id| format!("conv{id}")).collect();
+    parts.extend((!any.is_empty()).then(|| format!("({})", any.join(" OR "))));
+    parts.join(" AND ")
 }
 
 /// Deletes the file, which the indexer then rebuilds.

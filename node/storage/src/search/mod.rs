@@ -7,6 +7,7 @@
 //!
 //! * The index only yields candidates. Each is checked in `state.db`, so a stale index never reveals a message.
 //! * Messages that the index lacks are scanned, so a missing, outdated or damaged index never hides one.
+//! * A hidden candidate never ends a reply. Otherwise `before` would tell whether hidden messages have a word.
 
 mod index;
 mod indexer;
@@ -28,6 +29,9 @@ use crate::tables::rows::{Prepared as _, capped, sql, u64_at};
 
 /// Work of one request, in messages that are looked at. It takes some tens of milliseconds.
 const CANDIDATES_MAX: usize = if cfg!(test) { 7 } else { 8192 };
+
+/// Most candidates that are read from the index at once.
+const ROUND_MAX: usize = 2048;
 
 /// Bytes of folded text that count as one more candidate. ASCII is folded much faster than other text.
 const ASCII_CANDIDATE_BYTES: usize = 128;
@@ -76,20 +80,24 @@ struct Hits<'a> {
     state: &'a StateReader,
     user: u64,
     search: &'a MessageSearch,
-    /// Floor of each conversation that is searched.
+    /// Floor of each conversation that may have further hits.
     floors: BTreeMap<u64, u64>,
     found: Found,
     work: usize,
+    /// Candidates that are deleted, or that the user may not see.
+    hidden: usize,
     bytes: usize,
 }
 
 impl Hits<'_> {
-    fn check(&mut self, row: &Row<'_>) -> Result<(), QueryError> {
+    /// Adds a message to the hits if it is one. Returns whether the user may see it.
+    fn check(&mut self, row: &Row<'_>) -> Result<bool, QueryError> {
         let (conversation, number, sender) = (u64_at(row, 1)?, u64_at(row, 2)?, u64_at(row, 3)?);
-        if self.floors.get(&conversation).is_some_and(|&floor| number > floor)
-            && self.search.sender.is_none_or(|wanted| wanted == sender)
-            && self.search.times_ms.contains(&u64_at(row, 4)?)
-        {
+        if self.floors.get(&conversation).is_none_or(|&floor| number <= floor) {
+            self.floors.remove(&conversation);
+            return Ok(false);
+        }
+        if self.search.sender.is_none_or(|wanted| wanted == sender) && self.search.times_ms.contains(&u64_at(row, 4)?) {
             let text = row.get_ref(5)?.as_str().map_err(rusqlite::Error::from)?;
             // Folding can make a text eleven times as long, or empty.
             let folded = fold(text);
@@ -101,7 +109,7 @@ impl Hits<'_> {
                 self.found.messages.push(message);
             }
         }
-        Ok(())
+        Ok(true)
     }
 
     /// Counts the candidate `id`, and returns whether the reply ends with it.
@@ -133,10 +141,12 @@ impl Hits<'_> {
     /// Checks the message `id`, and returns whether the reply ends with it.
     fn look_up(&mut self, id: u64) -> Result<bool, QueryError> {
         let query = format!("SELECT {COLUMNS} FROM messages WHERE id = ?1 AND deleted = 0 AND sender <> 0");
-        if let Some(row) = self.state.connection().prepare_cached(&query)?.query([sql(id)])?.next()? {
-            self.check(row)?;
-        }
-        Ok(self.ends_at(id))
+        let is_visible = match self.state.connection().prepare_cached(&query)?.query([sql(id)])?.next()? {
+            Some(row) => self.check(row)?,
+            None => false,
+        };
+        self.hidden += usize::from(!is_visible);
+        Ok(is_visible && self.ends_at(id))
     }
 
     /// Checks the candidates below `before` that the index yields, and the messages that were edited since it has read
@@ -148,11 +158,10 @@ impl Hits<'_> {
             [index.progress.edit, before].map(sql),
             |row| u64_at(row, 0),
         )?;
-        let Some(filter) = index::filter(self.search, self.floors.keys().copied()) else { return self.scan(0..before) };
         // Most searches fill their reply from the first candidates, so few are read at first.
         let mut count = 2 * self.search.count;
-        loop {
-            let Some(mut ids) = index.candidates(&filter, before, count) else {
+        while before != 0 && !self.floors.is_empty() {
+            let Some(mut ids) = index.candidates(&self.filter(), before, count) else {
                 self.found.before = Some(before);
                 return Ok(());
             };
@@ -165,11 +174,19 @@ impl Hits<'_> {
                     return Ok(());
                 }
             }
-            if before == 0 {
-                return Ok(());
-            }
-            count *= 4;
+            count = (4 * count).min(ROUND_MAX);
         }
+        Ok(())
+    }
+
+    /// The query for the next candidates. Selecting several conversations costs more than all words together, so it
+    /// waits until most candidates are hidden.
+    fn filter(&self) -> String {
+        let filter = |conversations: &[u64]| index::filter(&self.search.query, self.search.sender, conversations);
+        let anywhere = (self.floors.len() > 1 && self.hidden <= self.work).then(|| filter(&[]));
+        anywhere
+            .filter(|filter| !filter.is_empty())
+            .unwrap_or_else(|| filter(&Vec::from_iter(self.floors.keys().copied())))
     }
 }
 
@@ -187,7 +204,8 @@ impl StateReader {
             return Ok(Found::default());
         }
         let floors = floors.into_iter().collect();
-        let mut hits = Hits { state: self, user, search, floors, found: Found::default(), work: 0, bytes: 0 };
+        let mut hits =
+            Hits { state: self, user, search, floors, found: Found::default(), work: 0, hidden: 0, bytes: 0 };
         let index = Index::open_if_valid(self)?;
         let unindexed = index.as_ref().map_or(0, |index| index.progress.message + 1);
         hits.scan(unindexed..search.before)?;

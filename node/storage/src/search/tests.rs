@@ -128,6 +128,21 @@ fn index_saves_the_scan_and_progress_is_reported_without_it() {
 }
 
 #[test]
+fn reply_does_not_tell_whether_hidden_messages_match() {
+    let mut world = World::new();
+    let cat = world.users[2];
+    for _ in 0..300 {
+        world.machine.create_room(cat, Room { name: "mine", ..Room::default() }, &[]);
+    }
+    world.machine.write(cat, ops::send(Chat::Id(world.conversations[1]), "public"));
+    (0..50).for_each(|_| world.send("secret"));
+    world.index();
+    let find = |query| world.reader.search_messages(cat, &everywhere(query)).unwrap();
+    assert_eq!(find("secret"), find("absent"));
+    assert_eq!((find("").messages.len(), find("").before), (1, None));
+}
+
+#[test]
 fn text_that_folding_expands_counts_as_more_work() {
     let mut world = World::new();
     ["\u{fdfa}".repeat(4), "\u{fdfa}".repeat(4)].iter().for_each(|text| world.send(text));
