@@ -285,7 +285,9 @@ const fn sample(key: &[u8]) -> Option<u32> {
         return None;
     }
     let (first, middle, last) = (key[0], key[len / 2], key[len - 1]);
-    let thirds = key[len / 3].wrapping_add(key[2 * len / 3]);
+    // The comparison always holds, but without it firmware would contain a panic.
+    let second_third = if 2 * len / 3 < len { key[2 * len / 3] } else { 0 };
+    let thirds = key[len / 3].wrapping_add(second_third);
     Some(u32::from_le_bytes([first, middle, last, len as u8 ^ thirds.rotate_left(4)]))
 }
 

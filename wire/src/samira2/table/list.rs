@@ -93,6 +93,8 @@ impl<'a, T: Value<'a> + Clone + PartialEq> PartialEq for InFrame<'a, T> {
     }
 }
 
+impl<'a, T: Value<'a> + Clone + Eq> Eq for InFrame<'a, T> {}
+
 impl<'a, T: Value<'a> + Clone + fmt::Debug> fmt::Debug for InFrame<'a, T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.iter()).finish()
