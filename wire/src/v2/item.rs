@@ -15,6 +15,12 @@ use crate::samira2::tag;
 /// Stands for everybody in the conversation (`@all`) among the user ids that a message mentions.
 pub const MENTION_ALL: u64 = 0;
 
+/// Whether the `mentions` of a message include `user`, by id or with everybody.
+#[must_use]
+pub fn is_mentioned(mentions: &[u64], user: u64) -> bool {
+    mentions.contains(&user) || mentions.contains(&MENTION_ALL)
+}
+
 messages! {
     /// A message in a conversation.
     #[derive(Eq)]

@@ -5,11 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wire::v2::item::is_mentioned;
 use wire::v2::notify::NotifyLevel;
 use wire::v2::request::Notify;
 
 use super::{App, Cmd, Msg, Page, Tab, strings};
-use crate::model::item::includes;
 use crate::model::{Conversation, Delta, Model, Revision, Text};
 
 /// The choices that belong to a device.
@@ -158,7 +158,7 @@ impl Notifier {
             {
                 let earlier: Vec<_> = mentions.iter().copied().filter(|user| !added.contains(user)).collect();
                 let is_new =
-                    includes(added, me) && !includes(&earlier, me) && sender != me && !model.is_blocked(sender);
+                    is_mentioned(added, me) && !is_mentioned(&earlier, me) && sender != me && !model.is_blocked(sender);
                 if is_new && self.mentions.insert((conversation, number)) {
                     due.insert(conversation, (number, true));
                 }

@@ -16,7 +16,7 @@ use crate::model::{Delta, Outgoing, References, Target, Write, WriteState};
 /// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
 pub const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
 
-/// Sends a text that was taken out of the composer.
+/// Sends a text that was taken out of the composer, in as many messages as it needs.
 pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     let wanted = text.trim();
     if wanted.is_empty() {
@@ -27,21 +27,22 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
         app.drafts.write(conversation, text, app.now_ms);
         return Vec::new();
     };
-    let mentions = mentions::find(&app.model, conversation, wanted, &std::mem::take(&mut chat.chosen));
     (chat.completion, chat.target, app.notice) = (None, None, None);
-    let reply_to = match std::mem::take(&mut chat.composing) {
-        Composing::New => 0,
-        Composing::Reply(number) => number,
-        Composing::Edit(number, _) => {
-            let purpose = Purpose::Editing { conversation, text: wanted.to_owned() };
-            let mut cmds = composer::switch(app, Composing::New);
-            cmds.push(Cmd::Ask(Command::edit(conversation, number, wanted, mentions), purpose));
-            return cmds;
-        }
-    };
+    if let Composing::Edit(number, _) = chat.composing {
+        let mentions = mentions::find(&app.model, conversation, wanted, &std::mem::take(&mut chat.chosen));
+        let purpose = Purpose::Editing { conversation, text: wanted.to_owned() };
+        let mut cmds = composer::switch(app, Composing::New);
+        cmds.push(Cmd::Ask(Command::edit(conversation, number, wanted, mentions), purpose));
+        return cmds;
+    }
+    let mut reply_to = if let Composing::Reply(number) = std::mem::take(&mut chat.composing) { number } else { 0 };
+    let chosen = std::mem::take(&mut chat.chosen);
     chat.new_from = None;
     let mut cmds = stop_typing(app);
-    cmds.push(ask(conversation, wanted, References { reply_to, mentions }));
+    for part in parts(wanted) {
+        let mentions = mentions::find(&app.model, conversation, part, &chosen);
+        cmds.push(ask(conversation, part, References { reply_to: std::mem::take(&mut reply_to), mentions }));
+    }
     // The draft is deleted after the message was queued. So the text may be on disk twice, but is never missing.
     app.drafts.write(conversation, "", app.now_ms);
     cmds.extend(app.drafts.save());
@@ -50,12 +51,8 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
 }
 
 fn ask(conversation: u64, text: &str, references: References) -> Cmd {
-    let to = Target::Conversation(conversation);
-    let command = match references == References::default() {
-        true => Command::Send { to, text: text.into() },
-        false => Command::Write(Write::Send { to, text: text.into(), references }),
-    };
-    Cmd::Ask(command, Purpose::Sending { conversation, text: text.to_owned() })
+    let write = Write::Send { to: Target::Conversation(conversation), text: text.into(), references };
+    Cmd::Ask(Command::Write(write), Purpose::Sending { conversation, text: text.to_owned() })
 }
 
 /// Replaces a refused message with a new one of the same text.
@@ -113,20 +110,10 @@ pub(super) fn ask_for_parts(app: &mut App, conversation: u64) {
     }
 }
 
-/// Sends the text in the field in as many messages as it needs.
+/// Sends the long text that is still in the field.
 pub(super) fn send_parts(app: &mut App, conversation: u64) -> Vec<Cmd> {
     let text = app.drafts.of(conversation).to_owned();
-    let Some(chat) = &app.chat else { return Vec::new() };
-    let mut reply_to = if let Composing::Reply(number) = chat.composing { number } else { 0 };
-    let ask_part = |part| {
-        let mentions = mentions::find(&app.model, conversation, part, &chat.chosen);
-        ask(conversation, part, References { reply_to: std::mem::take(&mut reply_to), mentions })
-    };
-    let mut cmds: Vec<_> = parts(&text).into_iter().map(ask_part).collect();
-    let sent = send(app, conversation, &text);
-    // `send` does everything that follows a message, which is needed only once. Its command to send the whole text is
-    // left out.
-    cmds.extend(sent.into_iter().filter(|cmd| !matches!(cmd, Cmd::Ask(_, Purpose::Sending { .. }))));
+    let mut cmds = send(app, conversation, &text);
     cmds.push(Cmd::Write { conversation, text: String::new() });
     cmds
 }
@@ -192,7 +179,7 @@ mod tests {
 
     fn sent(cmds: &[Cmd]) -> Vec<(Purpose, String)> {
         let sent = cmds.iter().filter_map(|cmd| match cmd {
-            Cmd::Ask(Command::Send { text, .. }, of) => Some((of.clone(), text.0.clone())),
+            Cmd::Ask(Command::Write(Write::Send { text, .. }), of) => Some((of.clone(), text.0.clone())),
             _ => None,
         });
         sent.collect()

@@ -261,7 +261,7 @@ fn sending_clears_the_draft_and_typing_is_rate_limited() {
     let cmds = update(&mut app, sent(" hello "), now);
     let expected = [
         &Command::Typing { conversation: CHAT, on: false },
-        &Command::Send { to: Target::Conversation(CHAT), text: "hello".into() },
+        &Command::Write(Write::send(Target::Conversation(CHAT), "hello".into())),
         &Command::Draft { conversation: CHAT, text: "".into() },
     ];
     assert_eq!(commands(&cmds), expected);

@@ -185,7 +185,7 @@ mod tests {
         receive(&mut app, vec![Delta::Queued(refused)]);
         let (_, msg) =
             actions(&app, RowId::Outgoing(9)).into_iter().find(|(label, _)| label == strings::RESEND).unwrap();
-        let send = Command::Send { to: Target::Conversation(CHAT), text: "again".into() };
+        let send = Command::Write(Write::send(Target::Conversation(CHAT), "again".into()));
         assert_eq!(commands(&update(&mut app, msg, NOW)), [&Command::Discard { key: 9 }, &send]);
     }
 }

@@ -16,13 +16,13 @@
 //! answer commands through [`Local`].
 
 mod addresses;
+mod fetch;
 mod invitation;
 mod local;
 mod login;
 mod outbox;
 mod pending;
 mod requests;
-mod rooms;
 mod sync;
 #[cfg(test)]
 mod tests;
@@ -38,13 +38,13 @@ use ::wire::v2::reply::{Error, Session, Welcome};
 use ::wire::v2::{Code, Event as NodeEvent, Reply, Request};
 
 use self::addresses::Addresses;
+use self::fetch::Fetcher;
 use self::invitation::InvitationLookup;
 use self::local::Local;
 pub use self::local::Now;
 use self::login::{Login, LoginKind};
 use self::outbox::Outbox;
 use self::pending::{NO_ADMIN, PendingRequests, Purpose};
-use self::rooms::Fetcher;
 use self::sync::SyncState;
 use self::wire::WITHOUT_LOGIN;
 pub(crate) use self::wire::Wire;
@@ -68,7 +68,7 @@ pub struct Engine {
     requests: PendingRequests,
     sync: SyncState,
     outbox: Outbox,
-    rooms: Fetcher,
+    fetcher: Fetcher,
     lookup: InvitationLookup,
     /// Whether the node closed the connection because it is shutting down.
     is_node_stopping: bool,
@@ -119,7 +119,7 @@ impl Engine {
             requests: PendingRequests::default(),
             sync: SyncState::default(),
             outbox,
-            rooms: Fetcher::default(),
+            fetcher: Fetcher::default(),
             lookup: InvitationLookup::default(),
         };
         if !engine.wants_connection() {
@@ -191,7 +191,7 @@ impl Engine {
             if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
         let session = self.wire.client.poll_timeout();
-        let retries = [self.login.due_at, self.outbox.retry_at(), self.rooms.poll_timeout(), self.lookup.deadline];
+        let retries = [self.login.due_at, self.outbox.retry_at(), self.fetcher.poll_timeout(), self.lookup.deadline];
         [session, writes, receipts, probe].into_iter().chain(retries).flatten().min()
     }
 
@@ -214,7 +214,7 @@ impl Engine {
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
         self.outbox.handle_timeout(now);
-        self.rooms.handle_timeout(now);
+        self.fetcher.handle_timeout(now);
         if self.lookup.deadline.is_some_and(|at| now >= at) {
             self.wire.hang_up("the node stopped responding");
         }
@@ -376,7 +376,7 @@ impl Engine {
         self.local.record_error(why, true);
         self.outbox.writes.handle_lost();
         self.sync.lost();
-        self.rooms = Fetcher::default();
+        self.fetcher = Fetcher::default();
         self.lookup.deadline = None;
         self.login.lost();
         for (ticket, command) in commands.into_iter().rev() {
@@ -535,10 +535,10 @@ impl Engine {
         self.learn_pin(welcome.pin);
         let (lacks_rooms, lacks_admin) = (!welcome.rooms, !welcome.admin);
         let model = &self.local.model;
-        let is_too_old = (lacks_rooms && rooms::are_needed(model))
+        let is_too_old = (lacks_rooms && fetch::are_needed(model))
             || (!welcome.revisions && model.outbox.values().any(|outgoing| outgoing.write.needs_revisions()));
         if is_too_old && self.addresses.skip_old_node() {
-            return self.wire.hang_up(if lacks_rooms { rooms::NO_ROOMS } else { pending::NO_REVISIONS });
+            return self.wire.hang_up(if lacks_rooms { fetch::NO_ROOMS } else { pending::NO_REVISIONS });
         }
         self.addresses.candidates.succeeded(self.local.now());
         self.local.change(Delta::Link(Link {

@@ -24,10 +24,10 @@ use wire::v2::code::Remedy;
 use wire::v2::reply::{Changes, Session};
 use wire::v2::{Code, Reply, Request};
 
+use super::fetch::NO_ROOMS;
 use super::local::Local;
 use super::login::login_prompt;
 use super::pending::{NO_ADMIN, Purpose};
-use super::rooms::NO_ROOMS;
 use crate::command::{Answer, Failure, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, OUTBOX_MAX, WRITES_MAX};
 use crate::model::{Delta, EncodedRequest, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};

@@ -7,8 +7,8 @@ use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::time::Millis;
 use wire::v2::{Reply, Request, reply, request};
 
+use super::fetch::{Fetch, NO_ROOMS};
 use super::local::Local;
-use super::rooms::{Fetch, NO_ROOMS};
 use super::wire::Wire;
 use crate::admin::{Page, Query};
 use crate::command::{

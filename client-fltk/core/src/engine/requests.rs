@@ -6,7 +6,7 @@ use wire::v2::{Code, Reply, Request, request};
 use super::login::LoginKind;
 use super::outbox::GONE;
 use super::pending::{self, Purpose};
-use super::{Engine, Now, rooms, sync};
+use super::{Engine, Now, fetch, sync};
 use crate::command::{Answer, Command, Ticket};
 use crate::limits::FIELD_BYTES_MAX;
 use crate::model::delta::of_changes;
@@ -108,7 +108,7 @@ impl Engine {
             (Purpose::Echo { conversation, number }, Some(Reply::Messages(messages))) => {
                 self.local.add_page(conversation, number + 1, messages);
             }
-            (Purpose::Fetch(fetch), reply) => self.rooms.handle_reply(&mut self.local, &fetch, reply, self.sync.view),
+            (Purpose::Fetch(fetch), reply) => self.fetcher.handle_reply(&mut self.local, &fetch, reply, self.sync.view),
             (Purpose::Receipts(receipts), reply) => {
                 let retry_ms = if let Some(Reply::Error(error)) = reply { Some(error.retry_ms) } else { None };
                 self.sync.handle_receipts_reply(retry_ms, self.local.now());
@@ -182,7 +182,7 @@ impl Engine {
 
     fn listed(&mut self, skip: u64, list: &Conversations<'_>) {
         if !list.stale {
-            rooms::add_listed(&mut self.local, list);
+            fetch::add_listed(&mut self.local, list);
             if list.more && !list.conversations.is_empty() {
                 // Pages overlap, because rooms move up when one before them is left. The `sync` would not bring those.
                 return self.list_rooms(skip + list.conversations.len().div_ceil(2) as u64);
@@ -231,7 +231,7 @@ impl Engine {
         if self.sync.is_open {
             return;
         }
-        rooms::release_stored_messages(&mut self.local);
+        fetch::release_stored_messages(&mut self.local);
         for (conversation, number) in sync::missed(&self.local.model) {
             let purpose = Purpose::Echo { conversation, number };
             if !self.requests.is_open(&purpose) {
@@ -249,9 +249,9 @@ impl Engine {
         if !self.sync.is_confirmed || self.sync.is_open || link.stale || link.lacks_rooms {
             return;
         }
-        for fetch in self.rooms.due(&self.local, self.sync.view) {
+        for fetch in self.fetcher.due(&self.local, self.sync.view) {
             if self.wire.has_capacity() && self.ask(&fetch.request(), Purpose::Fetch(fetch.clone())) {
-                self.rooms.sent(&fetch);
+                self.fetcher.sent(&fetch);
             }
         }
     }

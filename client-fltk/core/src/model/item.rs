@@ -178,12 +178,6 @@ pub struct References {
     pub mentions: Vec<u64>,
 }
 
-/// Whether mentions include `user`, by id or with everybody.
-#[must_use]
-pub fn includes(mentions: &[u64], user: u64) -> bool {
-    mentions.contains(&user) || mentions.contains(&item::MENTION_ALL)
-}
-
 /// See [`Message::details`].
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Details {

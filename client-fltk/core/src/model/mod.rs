@@ -46,9 +46,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use admin::{BLOCKED_MESSAGE, reset_warning};
 pub use conversation::{Conversation, Delivery};
 pub use delta::{Delta, MessageSource, Summary};
-pub use item::{
-    Account, Details, Message, Node, Notice, Person, Reaction, Receipts, Record, References, Text, includes,
-};
+pub use item::{Account, Details, Message, Node, Notice, Person, Reaction, Receipts, Record, References, Text};
 pub use link::{Link, LinkState, Outage};
 pub use orphaned::is_orphaned;
 pub use outgoing::{EncodedRequest, Outgoing, Refusal, Target, Write, WriteState};

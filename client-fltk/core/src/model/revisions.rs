@@ -9,8 +9,8 @@
 use serde::{Deserialize, Serialize};
 use wire::limits::{REACTIONS_MAX, UNREAD_MENTIONS_MAX};
 use wire::v2::Request;
+use wire::v2::item::is_mentioned;
 
-use super::item::includes;
 use super::{Conversation, Message, MessageSource, Model, Reaction, Text, Write, WriteState, is_orphaned};
 
 /// How current the cached messages of a conversation are, in change numbers.
@@ -203,7 +203,7 @@ impl Model {
     /// Records whether a message counts as an unread mention, by the same rule as on the node.
     pub(super) fn note_mention(&mut self, conversation: u64, number: u64, sender: u64, mentions: &[u64]) {
         let me = self.me();
-        let counts = includes(mentions, me) && sender != me && !self.is_blocked(sender);
+        let counts = is_mentioned(mentions, me) && sender != me && !self.is_blocked(sender);
         let Some(found) = self.conversations.get_mut(&conversation) else { return };
         if !counts {
             found.mentions.remove(&number);

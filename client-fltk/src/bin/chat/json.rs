@@ -2,13 +2,13 @@
 
 use client_core::app::conversations::is_pinned;
 use client_core::command::{ListedDevice, ListedMember};
-use client_core::model::item::includes;
 use client_core::model::{
     Act, Conversation, Delivery, Details, LinkState, Message, Model, Notice, Person, Reaction, Revision, Role,
     RoomSettings,
 };
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
+use wire::v2::item::is_mentioned;
 
 pub(crate) fn error(exit: u8, text: &str) -> Value {
     json!({"error": {"exit": exit, "text": text}})
@@ -45,7 +45,7 @@ pub(crate) fn message(model: &Model, conversation: u64, message: &Message) -> Va
         let reaction = |one: &Reaction| json!({"emoji": one.emoji, "count": one.count, "own": one.own});
         value["reply_to"] = json!(references.reply_to);
         value["mentions"] = json!(references.mentions);
-        value["mentions_me"] = json!(includes(&references.mentions, model.me()));
+        value["mentions_me"] = json!(is_mentioned(&references.mentions, model.me()));
         value["edited_ms"] = json!(edited_ms);
         value["reactions"] = reactions.iter().map(reaction).collect();
     }

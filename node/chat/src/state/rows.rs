@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{CaStage, Outcome};
-use wire::v2::item::MENTION_ALL;
 
 use crate::admin::Flags;
 
@@ -73,7 +72,7 @@ pub struct MessageLocation {
 pub struct References {
     /// Number of the message that it replies to; 0 for none.
     pub reply_to: u64,
-    /// Ids of the users whom it mentions, ascending, and [`MENTION_ALL`].
+    /// Ids of the users whom it mentions, ascending, and [`wire::v2::item::MENTION_ALL`].
     pub mentions: Vec<u64>,
 }
 
@@ -81,11 +80,6 @@ impl References {
     /// Whether the message is neither a reply nor mentions anybody.
     pub fn is_empty(&self) -> bool {
         self.reply_to == 0 && self.mentions.is_empty()
-    }
-
-    /// Whether the message mentions `user`, by id or with everybody.
-    pub fn mention(&self, user: u64) -> bool {
-        self.mentions.contains(&user) || self.mentions.contains(&MENTION_ALL)
     }
 }
 

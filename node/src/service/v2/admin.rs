@@ -10,10 +10,10 @@ use wire::v2::admin::{Invitation, NodeHealth};
 use wire::v2::room::Role;
 use wire::v2::{Reply, reply, request};
 
+use super::queries::at_most;
 use super::rejection::Rejection;
 use super::render;
 use super::requester::{Done, Requester};
-use super::rooms::at_most;
 use crate::limits::AUTH_FAILURE_DELAY;
 use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Health, Read};

@@ -11,8 +11,8 @@ use wire::v2::{Code, Request, request};
 use super::accounts::{AccountJob, Authenticate};
 use super::admin::{AdminJob, CodeDigest};
 use super::job::V2Job;
+use super::queries::{QueryJob, at_most, pattern};
 use super::rejection::Rejection;
-use super::rooms::{RoomJob, at_most, pattern};
 
 /// Action that answers a request.
 #[derive(Debug)]
@@ -82,7 +82,7 @@ wire::with_idempotent_writes!(idempotent_write);
 pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r>, Rejection> {
     let enter = |enter| Ok(Plan::Job(V2Job::Authenticate { enter, secure }));
     let account = |job| Ok(Plan::Job(V2Job::Account(job)));
-    let room = |job| Ok(Plan::Job(V2Job::Room(job)));
+    let query = |job| Ok(Plan::Job(V2Job::Query(job)));
     let admin = |job| Ok(Plan::Job(V2Job::Admin(job)));
     match request {
         &Request::Hello(request::Hello { frame_max, all, lean, rooms, admin, revisions, .. }) => {
@@ -147,15 +147,15 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
             admin(AdminJob::AllRooms { pattern: pattern(rooms.pattern)?, skip: rooms.skip, count })
         }
         Request::Rooms(rooms) => {
-            room(RoomJob::Directory { pattern: pattern(rooms.pattern)?, skip: rooms.skip, limit: rooms.limit })
+            query(QueryJob::Directory { pattern: pattern(rooms.pattern)?, skip: rooms.skip, limit: rooms.limit })
         }
-        Request::Members(members) => room(RoomJob::members(members)?),
+        Request::Members(members) => query(QueryJob::members(members)?),
         Request::People(people) => {
             check_list(&people.users, PEOPLE_PER_REPLY_MAX)?;
-            room(RoomJob::People(people.users.clone()))
+            query(QueryJob::People(people.users.clone()))
         }
-        Request::Revisions(revisions) => room(RoomJob::Revisions(revisions.clone())),
-        Request::Search(search) => room(RoomJob::search(search)?),
+        Request::Revisions(revisions) => query(QueryJob::Revisions(revisions.clone())),
+        Request::Search(search) => query(QueryJob::search(search)?),
         Request::Account(_) => account(AccountJob::Show),
         Request::Password(password) => {
             account(AccountJob::Password { old: password.password.to_owned(), new: password.new_password.to_owned() })

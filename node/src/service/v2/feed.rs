@@ -356,7 +356,8 @@ impl Feed {
         let has_backlog = |conversation| newest.contains_key(&conversation);
         match *kind {
             EffectKind::Message { conversation, number, sender, ref references, .. } if has_backlog(conversation) => {
-                let is_mentioned = references.as_ref().is_some_and(|references| references.mention(own));
+                let is_mentioned =
+                    references.as_ref().is_some_and(|it| wire::v2::item::is_mentioned(&it.mentions, own));
                 let Some(summary) = summaries.get_mut(&conversation).filter(|_| !is_mentioned) else {
                     return PushAction::Read;
                 };

@@ -21,10 +21,10 @@ use super::accounts::{self, AccountJob, Authenticate};
 use super::admin::{self, AdminJob, CodeDigest};
 use super::answer;
 use super::feed::{Found, From};
+use super::queries::{self, QueryJob, at_most};
 use super::rejection::Rejection;
 use super::render;
 use super::requester::{ANONYMOUS, Done, Opening, Requester, Update, Watchable};
-use super::rooms::{self, RoomJob, at_most};
 use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read, ReadError};
 use crate::storage::query::people::Search;
@@ -48,7 +48,7 @@ pub(super) enum V2Job {
         secure: bool,
     },
     Account(AccountJob),
-    Room(RoomJob),
+    Query(QueryJob),
     Admin(AdminJob),
     Policy(request::Policy),
     /// Looks up an invitation or a reset link.
@@ -96,10 +96,10 @@ impl V2Job {
             | V2Job::Next(_)
             | V2Job::History(_)
             | V2Job::Admin(_)
-            | V2Job::Room(RoomJob::Revisions(_) | RoomJob::Search(_)) => {
+            | V2Job::Query(QueryJob::Revisions(_) | QueryJob::Search(_)) => {
                 REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX
             }
-            V2Job::Conversations(_) | V2Job::Users { .. } | V2Job::Room(_) => {
+            V2Job::Conversations(_) | V2Job::Users { .. } | V2Job::Query(_) => {
                 CONVERSATIONS_PER_REPLY_MAX * 2 * PREVIEW_BYTES_MAX
             }
             _ => SMALL_ANSWER_BYTES,
@@ -145,7 +145,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
             return Done { requester, frame, update: Update::Nothing };
         }
         V2Job::Account(job) => accounts::run(&backend, job, requester).await,
-        V2Job::Room(job) => rooms::run(&backend, job, requester).await,
+        V2Job::Query(job) => queries::run(&backend, job, requester).await,
         V2Job::Admin(job) => admin::run(&backend, job, requester).await,
         V2Job::Policy(policy) => admin::policy(&backend, policy, requester).await,
         V2Job::Sync { from, rooms, limit } => sync(&backend, requester, from, rooms, limit).await,

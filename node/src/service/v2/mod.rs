@@ -30,13 +30,13 @@ mod form;
 mod job;
 mod presence;
 mod push;
+mod queries;
 mod receipts;
 mod recent;
 mod rejection;
 pub(crate) mod render;
 mod requester;
 mod retries;
-mod rooms;
 pub(super) mod session;
 mod shared;
 

@@ -1,8 +1,8 @@
 //! Queries of revisions and mentions, in rooms and direct conversations (docs/adr/0053).
 
-use chat_state::state::References;
 use rusqlite::params;
 use wire::limits::{REPLY_CONTENT_BYTES_MAX, UNREAD_MENTIONS_MAX};
+use wire::v2::item::is_mentioned;
 use wire::v2::request::Block;
 
 use super::rooms::SCANNED_MAX;
@@ -111,7 +111,7 @@ impl StateReader {
         while numbers.len() < UNREAD_MENTIONS_MAX
             && let Some(row) = rows.next()?
         {
-            if !(References { reply_to: 0, mentions: details::list_at(row, 1)? }).mention(user) {
+            if !is_mentioned(&details::list_at(row, 1)?, user) {
                 continue;
             }
             let number = u64_at(row, 0)?;

@@ -11,11 +11,11 @@ use client_core::app::timeline::{self, Heading};
 use client_core::app::{App, Avatar, Chat, Confirmation, blocks, messages};
 use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style};
 use client_core::mentions;
-use client_core::model::item::includes;
 use client_core::model::{Delivery, Reaction};
 use client_core::sanitize;
 use leptos::html;
 use leptos::prelude::*;
+use wire::v2::item::is_mentioned;
 
 use crate::strings;
 use crate::widgets::{self, Icon, icon, text};
@@ -269,7 +269,7 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
         let mut view = match style.kind {
             SpanKind::Text => shown.into_any(),
             SpanKind::Code => html::code().child(shown).into_any(),
-            SpanKind::Mention(user) => text(if includes(&[user], me) { "mention me" } else { "mention" }, shown),
+            SpanKind::Mention(user) => text(if is_mentioned(&[user], me) { "mention me" } else { "mention" }, shown),
             SpanKind::Link => {
                 let anchor =
                     html::a().attr("href", shown.clone()).attr("target", "_blank").attr("rel", "noopener noreferrer");

@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use chat_state::room::RoomState;
 use client_core::model::{Conversation, Model, RoomSettings, is_orphaned};
 use wire::limits::{ROOM_UNREAD_MAX, SMALL_ROOM_MEMBERS_MAX};
+use wire::v2::item::is_mentioned;
 
 use super::revisions::Versions;
 use super::rooms::{RoomHistory, Rooms};
@@ -84,8 +85,9 @@ pub(crate) fn compare_list(rooms: &Rooms, model: &Model) -> Result<()> {
         let posts = || room.visible(me).filter(|posted| posted.sender != 0);
         // The device may still hold its read receipt back.
         let unread = || posts().filter(|posted| posted.sender != me && posted.number > talk.read(me));
-        let mentions_me =
-            |number: &u64| rooms.versions.current((id, *number)).is_some_and(|it| it.references.mention(me));
+        let mentions_me = |number: &u64| {
+            rooms.versions.current((id, *number)).is_some_and(|it| is_mentioned(&it.references.mentions, me))
+        };
         let mentions = Vec::from_iter(unread().map(|posted| posted.number).filter(mentions_me));
         let badged = Vec::from_iter(talk.unread_mentions(me));
         ensure!(badged == mentions, "a badge counts unread mentions: room {id} has {mentions:?}, not {badged:?}");

@@ -5,9 +5,10 @@ use std::net::SocketAddr;
 
 use anyhow::{Context, Result, bail, ensure};
 use client_core::app::conversations::is_pinned;
-use client_core::model::{Message, Model, Summary, includes, is_orphaned};
+use client_core::model::{Message, Model, Summary, is_orphaned};
 use contract::client::Client;
 use sha2::{Digest, Sha256};
+use wire::v2::item::is_mentioned;
 use wire::v2::request::{History, Login, Page, Pin, Sync};
 use wire::v2::{Reply, Request};
 
@@ -87,7 +88,7 @@ impl Auditor {
         let (_, own) = summary.members.iter().find(|(person, _)| person.user == self.user).context("no member")?;
         let unread = || held.values().filter(|message| message.number > own.read && message.sender != self.user);
         ensure!(summary.unread == unread().count() as u64, "{} are unread in {summary:?}", unread().count());
-        let mentions = unread().filter(|message| includes(&message.details().references.mentions, self.user));
+        let mentions = unread().filter(|message| is_mentioned(&message.details().references.mentions, self.user));
         ensure!(mentions.map(|it| &it.number).eq(&summary.mentions), "a badge counts unread mentions: {summary:?}");
         for message in held.values().filter(|message| message.details.is_some()) {
             let version = watch::rooms().versions.current((conversation, message.number)).cloned();

@@ -3,10 +3,10 @@
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::{App, Avatar, messages, strings, timeline};
 use client_core::format::{BlockKind, SpanKind};
-use client_core::model::item::includes;
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;
+use wire::v2::item::is_mentioned;
 
 use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, MARGIN, NAME, QUOTE, Row, time_label};
 use super::{BAR, BAR_REACH, TimelineState, Ui};
@@ -110,7 +110,7 @@ impl TimelineState {
             let selection = self.text_selection.filter(|selection| selection.row_id == row.id);
             let selected = selection.map_or(0..0, |selection| selection.range());
             let lines = block.lines.iter().zip((0..).map(|at| bubble.y + row.text_top + at * sizes::LINE));
-            let is_for_me = |user| body.by.is_some() && includes(&[user], app.model.me());
+            let is_for_me = |user| body.by.is_some() && is_mentioned(&[user], app.model.me());
             let colour = |kind| match kind {
                 SpanKind::Mention(user) if is_for_me(user) => palette.warning_text,
                 SpanKind::Mention(_) | SpanKind::Link => link,

@@ -1,4 +1,4 @@
-//! The reads that came with rooms: the directory, members, names of senders, revisions and message search.
+//! Read-only requests: the room directory, members, names of senders, revisions and message search.
 
 use wire::limits::{
     CONVERSATIONS_PER_REPLY_MAX, MESSAGES_PER_REPLY_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX,
@@ -19,9 +19,9 @@ use crate::storage::query::QueryError;
 use crate::storage::query::rooms::{MemberFilter, NotListed};
 use crate::storage::search::MessageSearch;
 
-/// A read about rooms, with its arguments checked.
+/// A query, with its arguments checked.
 #[derive(Debug)]
-pub(super) enum RoomJob {
+pub(super) enum QueryJob {
     Directory { pattern: Pattern, skip: u64, limit: u64 },
     Members { room: u64, filter: MemberFilter },
     People(Vec<u64>),
@@ -49,10 +49,10 @@ fn bounded(pattern: &str) -> Result<&str, Rejection> {
     Ok(pattern)
 }
 
-impl RoomJob {
-    pub(super) fn search(request: &request::Search<'_>) -> Result<RoomJob, Rejection> {
+impl QueryJob {
+    pub(super) fn search(request: &request::Search<'_>) -> Result<QueryJob, Rejection> {
         let given = |value: u64| (value != 0).then_some(value);
-        Ok(RoomJob::Search(MessageSearch {
+        Ok(QueryJob::Search(MessageSearch {
             query: Query::parse(bounded(request.pattern)?),
             conversation: given(request.conversation),
             sender: given(request.sender),
@@ -62,7 +62,7 @@ impl RoomJob {
         }))
     }
 
-    pub(super) fn members(request: &request::Members<'_>) -> Result<RoomJob, Rejection> {
+    pub(super) fn members(request: &request::Members<'_>) -> Result<QueryJob, Rejection> {
         let &request::Members { conversation: room, after, limit, role, read, number, emoji, .. } = request;
         let role = match Role::from_number(role) {
             Some(role) if role != Role::Out => Some(role),
@@ -71,7 +71,7 @@ impl RoomJob {
         };
         let (read, count) = ((read != 0).then_some(read), at_most(limit, PEOPLE_PER_REPLY_MAX));
         let reaction = if number == 0 { None } else { Some((number, bounded(emoji)?.to_owned())) };
-        Ok(RoomJob::Members {
+        Ok(QueryJob::Members {
             room,
             filter: MemberFilter { pattern: pattern(request.pattern)?, role, read, reaction, after, count },
         })
@@ -80,27 +80,27 @@ impl RoomJob {
 
 pub(super) async fn run<C: Cluster>(
     backend: &Backend<C>,
-    job: RoomJob,
+    job: QueryJob,
     requester: Requester,
 ) -> Result<Done, Rejection> {
     let Identity { user, device, .. } = requester.who;
     let read = backend.read(requester.who, move |reader, stale| {
         Ok(match job {
-            RoomJob::Directory { pattern, skip, limit } => {
+            QueryJob::Directory { pattern, skip, limit } => {
                 let (rooms, more) =
                     reader.directory(user, &pattern, skip, at_most(limit, CONVERSATIONS_PER_REPLY_MAX))?;
                 Ok(requester.reply(Reply::Conversations(render::directory(&rooms, more, stale))))
             }
-            RoomJob::Members { room, filter } => {
+            QueryJob::Members { room, filter } => {
                 let page = reader.room_members(user, room, &filter)?;
                 page.map(|page| requester.reply(Reply::Members(render::members(&page, stale))))
             }
-            RoomJob::People(users) => {
+            QueryJob::People(users) => {
                 let found = users.into_iter().filter_map(|user| reader.person(user).transpose());
                 let people = found.collect::<Result<Vec<_>, QueryError>>()?;
                 Ok(requester.reply(Reply::Users(render::people(&people, people.len() as u64, stale))))
             }
-            RoomJob::Revisions(request::Revisions { conversation, after, limit }) => {
+            QueryJob::Revisions(request::Revisions { conversation, after, limit }) => {
                 let found = requester.form.most_that_fit(
                     at_most(limit, MESSAGES_PER_REPLY_MAX),
                     |count| reader.revisions(user, conversation, after, count),
@@ -110,7 +110,7 @@ pub(super) async fn run<C: Cluster>(
                     found.map(|found| requester.reply(Reply::Revisions(render::revisions(&found, device, stale))));
                 done.ok_or(NotListed::NoSuchRoom)
             }
-            RoomJob::Search(search) => {
+            QueryJob::Search(search) => {
                 let found = reader.search_messages(user, &search)?;
                 Ok(requester.reply(Reply::Found(render::found(&found, device, stale))))
             }
