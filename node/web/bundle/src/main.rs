@@ -9,16 +9,16 @@
 //! | `{{built}}` | a number that orders builds: the time of the commit, in seconds since 1970 |
 //! | `{{files}}` | a JSON array of the URLs that the service worker caches: all but its own, with `/` for the page |
 
+mod reorder;
+
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
 use anyhow::{Context, Result, bail};
-use flate2::Compression;
-use flate2::write::GzEncoder;
+use libdeflater::{CompressionLvl, Compressor};
 use wasm_bindgen_cli_support::Bindgen;
 
 /// Written last and in this order, because a node may be serving the directory, and they refer to the other files.
@@ -65,7 +65,9 @@ fn generate_bindings(wasm: &Path) -> Result<PathBuf> {
         }
         let mut bindgen = Bindgen::new();
         bindgen.input_path(wasm).web(true)?.typescript(false).omit_default_module_path(false);
-        bindgen.demangle(false).remove_name_section(true).remove_producers_section(true).generate(&out)?;
+        bindgen.generate(&out)?;
+        let module = out.join("web_bg.wasm");
+        fs::write(&module, reorder::sort_functions(&fs::read(&module)?)?)?;
         fs::write(stamp, "generated")?;
     }
     Ok(out)
@@ -122,11 +124,10 @@ fn is_text(path: &str) -> bool {
 fn write_with_gzip(out: &Path, path: &str, content: &[u8]) -> Result<usize> {
     let mut bytes = content.len();
     if is_text(path) || path.ends_with(".wasm") {
-        let mut encoder = GzEncoder::new(Vec::new(), Compression::best());
-        encoder.write_all(content)?;
-        let compressed = encoder.finish()?;
-        write_if_changed(&out.join(format!("{path}.gz")), &compressed)?;
-        bytes = compressed.len();
+        let mut compressor = Compressor::new(CompressionLvl::best());
+        let mut compressed = vec![0; compressor.gzip_compress_bound(content.len())];
+        bytes = compressor.gzip_compress(content, &mut compressed)?;
+        write_if_changed(&out.join(format!("{path}.gz")), &compressed[..bytes])?;
     }
     write_if_changed(&out.join(path), content)?;
     Ok(bytes)
