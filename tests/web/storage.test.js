@@ -37,7 +37,8 @@ test("storage", async (t) => {
     await inWorker(page, () => {
       const { put } = IDBObjectStore.prototype;
       IDBObjectStore.prototype.put = function (value, key) {
-        if (this.transaction.durability !== "strict") throw new Error("the transaction would not be fsynced");
+        const needsFsync = key !== "epoch" && key !== "format";
+        if (needsFsync && this.transaction.durability !== "strict") throw new Error("the transaction would not be fsynced");
         if (key.startsWith("data/outbox/")) this.transaction.commit = this.transaction.abort;
         return put.call(this, value, key);
       };

@@ -48,11 +48,11 @@ pub const ROOM_RECEIPT_INTERVAL_MS: u64 = 5_000;
 pub const FIELD_BYTES_MAX: usize = 1024;
 
 /// Newest messages of a conversation that always stay in memory, and that [`crate::model::Model::hash`] covers. Each
-/// start loads them for every conversation, so they are no more than a room counts as unread.
-pub const TAIL_MESSAGES: usize = wire::limits::ROOM_UNREAD_MAX as usize;
+/// start loads them for every conversation, at 0.3 ms each in a browser, so they are no more than fill a window.
+pub const TAIL_MESSAGES: usize = 32;
 
 /// Messages of a conversation in memory at which old read ones are dropped. They stay on disk.
-pub const MEMORY_MESSAGES_MAX: usize = 8 * TAIL_MESSAGES;
+pub const MEMORY_MESSAGES_MAX: usize = 800;
 
 const _: () = assert!(PENDING_MAX < PIPELINE_MAX, "the node's own bound is never met");
 const _: () = assert!(WRITES_MAX < PENDING_MAX, "writes leave capacity for other requests");

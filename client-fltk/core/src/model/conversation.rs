@@ -280,8 +280,7 @@ impl Conversation {
         }
     }
 
-    /// Drops the oldest messages from memory once there are many. The newest [`TAIL_MESSAGES`] stay, and so do the
-    /// unread messages of a direct conversation. A room may have any number of those.
+    /// Drops the oldest messages from memory once there are many. Those from [`Self::tail_from`] on stay.
     pub(super) fn trim(&mut self, me: u64) {
         if self.messages.len() > MEMORY_MESSAGES_MAX {
             let (unheld, announced, preview) = self.without_old_messages(me);
@@ -291,11 +290,13 @@ impl Conversation {
         }
     }
 
-    /// Number from which on messages always stay in memory.
+    /// Number from which on messages always stay in memory: the newest [`TAIL_MESSAGES`], and the unread ones. A room
+    /// may have any number of those, and keeps as many as it counts.
     #[must_use]
     pub fn tail_from(&self, me: u64) -> u64 {
-        let tail = self.last_number.saturating_sub(TAIL_MESSAGES as u64);
-        if self.room.is_some() { tail + 1 } else { tail.min(self.read_by(me).max(self.cleared)) + 1 }
+        let tail = self.last_number.saturating_sub(TAIL_MESSAGES as u64).min(self.read_by(me).max(self.cleared));
+        let floor = if self.room.is_some() { self.last_number.saturating_sub(ROOM_UNREAD_MAX) } else { 0 };
+        tail.max(floor) + 1
     }
 
     fn held_unread(&self, read: u64, me: u64) -> u64 {

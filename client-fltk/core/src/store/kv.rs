@@ -113,12 +113,19 @@ fn read<V: DeserializeOwned, T: Transaction>(
     async { values.await?.iter().map(|json| serde_json::from_str(json).map_err(|_| Damaged.into())).collect() }
 }
 
-async fn read_table<V: DeserializeOwned, T: Transaction>(from: &T, table: &str) -> Result<Vec<V>, T::Error> {
-    read(from, under(table), u32::MAX).await
+fn read_table<V: DeserializeOwned, T: Transaction>(
+    from: &T,
+    table: &str,
+) -> impl Future<Output = Result<Vec<V>, T::Error>> {
+    read(from, under(table), u32::MAX)
 }
 
-async fn read_one<V: DeserializeOwned, T: Transaction>(from: &T, key: &str) -> Result<Option<V>, T::Error> {
-    Ok(read(from, only(key), 1).await?.pop())
+fn read_one<V: DeserializeOwned, T: Transaction>(
+    from: &T,
+    key: &str,
+) -> impl Future<Output = Result<Option<V>, T::Error>> {
+    let found = read(from, only(key), 1);
+    async { Ok(found.await?.pop()) }
 }
 
 /// Reads a profile. Of each conversation only the newest messages are read.
@@ -126,43 +133,46 @@ async fn read_one<V: DeserializeOwned, T: Transaction>(from: &T, key: &str) -> R
 /// # Errors
 /// Those of the transaction, and [`Damaged`].
 pub async fn load<T: Transaction>(from: &T) -> Result<Contents, T::Error> {
-    let identity = read_one(from, IDENTITY).await?.unwrap_or_default();
-    let Head { account, cursor, rooms_skipped } = read_one(from, HEAD).await?.unwrap_or_default();
+    // Each read is requested as early as possible, so that the store works while the previous one is parsed.
+    let (head, conversations) = (read_one(from, HEAD), read_table::<Conversation, _>(from, CONVERSATIONS));
+    let (identity, people) = (read_one(from, IDENTITY), read_table::<Person, _>(from, PEOPLE));
+    let (records, outbox) = (read_table(from, RECORDS), read_table::<Outgoing, _>(from, OUTBOX));
+    let (drafts, addresses) = (read_table::<(u64, Text), _>(from, DRAFTS), load_addresses(from));
+    let Head { account, cursor, rooms_skipped } = head.await?.unwrap_or_default();
     let mut model = Model::default();
     (model.account, model.cursor, model.rooms_skipped) = (account, cursor, rooms_skipped);
-    for person in read_table::<Person, _>(from, PEOPLE).await? {
-        model.people.insert(person.user, person);
-    }
-    model.reindex_names();
-    let conversations = read_table::<Conversation, _>(from, CONVERSATIONS).await?;
-    // All are requested at once, so that the store reads the next while this one is parsed.
+    let conversations = conversations.await?;
     let tails = Vec::from_iter(conversations.iter().map(|conversation| {
         let (id, first) = (conversation.id, conversation.tail_from(model.me()));
         read::<Message, _>(from, under(&key(MESSAGES, id)).start..message_key(id, first - 1), u32::MAX)
     }));
+    for person in people.await? {
+        model.people.insert(person.user, person);
+    }
+    model.reindex_names();
     for (mut conversation, tail) in conversations.into_iter().zip(tails) {
         for message in tail.await? {
             conversation.messages.insert(message.number, message);
         }
         model.conversations.insert(conversation.id, conversation);
     }
-    for record in read_table(from, RECORDS).await? {
+    for record in records.await? {
         model.records.set(&record);
     }
-    for outgoing in read_table::<Outgoing, _>(from, OUTBOX).await? {
+    for outgoing in outbox.await? {
         model.outbox.insert(outgoing.key, outgoing);
     }
-    model.drafts.extend(read_table::<(u64, Text), _>(from, DRAFTS).await?);
-    Ok(Contents { identity, addresses: load_addresses(from).await?, model })
+    model.drafts.extend(drafts.await?);
+    Ok(Contents { identity: identity.await?.unwrap_or_default(), addresses: addresses.await?, model })
 }
 
 /// Reads only the addresses of the nodes.
 ///
 /// # Errors
 /// Those of the transaction, and [`Damaged`].
-pub async fn load_addresses<T: Transaction>(from: &T) -> Result<Vec<Address>, T::Error> {
-    let addresses: Vec<String> = read_one(from, ADDRESSES).await?.unwrap_or_default();
-    Ok(addresses.iter().filter_map(|text| text.parse().ok()).collect())
+pub fn load_addresses<T: Transaction>(from: &T) -> impl Future<Output = Result<Vec<Address>, T::Error>> {
+    let texts = read_one::<Vec<String>, _>(from, ADDRESSES);
+    async { Ok(texts.await?.iter().flatten().filter_map(|text| text.parse().ok()).collect()) }
 }
 
 /// Implements [`Storage::read_page`](super::Storage::read_page).

@@ -6,6 +6,7 @@
 use std::fmt::Debug;
 
 use fastrand::Rng;
+use wire::limits::ROOM_UNREAD_MAX;
 use wire::v2::item::Token;
 use wire::v2::{Code, Request, request};
 
@@ -78,9 +79,12 @@ impl<S: Subject> Db<S> {
         Self { store, model }
     }
 
-    /// Reopens the store, and checks that the model is the same.
+    /// Reopens the store, and checks that the model is the same, except for messages before the tail.
     async fn reopen_unchanged(self) -> Self {
-        let (before, db) = (self.model.clone(), self.reopen().await);
+        let (mut before, db) = (self.model.clone(), self.reopen().await);
+        for found in before.conversations.values_mut() {
+            found.messages = found.messages.split_off(&found.tail_from(ME));
+        }
         assert_eq!((db.model.hash(), &db.model), (before.hash(), &before));
         db
     }
@@ -186,12 +190,24 @@ async fn room_keeps_its_unread_count_and_preview_when_old_messages_leave_memory<
     let found = &db.model.conversations[&3];
     assert_eq!(
         (found.messages.len(), found.unread(ME), found.newest().expect("it exists").number),
-        (TAIL_MESSAGES, 7, 7)
+        (ROOM_UNREAD_MAX as usize, 7, 7)
     );
     // Reading one of them from disk does not count it twice.
     let message = db.page(3, 8, 1).await.remove(0);
     db.commit(&[Delta::Message { conversation: 3, message, source: MessageSource::History }]).await;
-    assert_eq!((db.model.unread(3), db.reopen().await.model.unread(3)), (7, 7));
+    assert_eq!(db.model.unread(3), 7);
+    db = db.reopen().await;
+    assert_eq!(db.model.unread(3), 7);
+    // Once it is read, the tail is shorter, and the preview is still there.
+    db.commit(&[self::message(3, last + 1, 2, 0)]).await;
+    db.commit(&Vec::from_iter((last + 2..last + 50).map(|number| notice(3, number, 2)))).await;
+    db.commit(&[Delta::Receipts { conversation: 3, user: ME, receipts: Receipts { delivered: 0, read: last + 49 } }])
+        .await;
+    let found = &db.reopen().await.model.conversations[&3];
+    assert_eq!(
+        (found.messages.len(), found.unread(ME), found.newest().map(|it| it.number)),
+        (TAIL_MESSAGES, 0, Some(last + 1))
+    );
 }
 
 async fn refused_message_stays_with_its_orphaned_room_after_a_restart<S: Subject>() {
@@ -300,10 +316,10 @@ async fn evicted_messages_stay_on_disk<S: Subject>() {
 async fn orphaned_history_includes_evicted_messages<S: Subject>() {
     let mut db = Db::<S>::new().await;
     let mut deltas = vec![account(), Delta::Conversation(room(3, Role::Member, 0, 0))];
-    deltas.extend((1..=TAIL_MESSAGES as u64 + 4).map(|number| message(3, number, 2, 0)));
+    deltas.extend((1..=ROOM_UNREAD_MAX + 4).map(|number| message(3, number, 2, 0)));
     db.commit(&deltas).await;
     db = db.reopen().await;
-    assert_eq!(db.model.conversations[&3].messages.len(), TAIL_MESSAGES, "only the tail is loaded");
+    assert_eq!(db.model.conversations[&3].messages.len(), ROOM_UNREAD_MAX as usize, "only the tail is loaded");
     db.commit(&[Delta::Deleted { conversation: 3, number: 2 }]).await;
     db.commit(&[Delta::Deleted { conversation: 3, number: 3 }, Delta::OrphanHistory]).await;
     db = db.reopen_unchanged().await;

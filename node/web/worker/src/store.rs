@@ -51,7 +51,8 @@ impl Store {
     /// Opens or creates the database `name`, takes it over from any other engine, and reads it.
     pub(crate) async fn open(name: &str) -> Result<(Self, Contents), Stop> {
         let database = open_database(name).await?;
-        let rows = Rows::begin(&database, TransactionMode::Readwrite)?;
+        // No fsync is needed: after a power loss no other engine is left, and the next commit makes the format durable.
+        let rows = Rows::begin_with(&database, TransactionMode::Readwrite, TransactionDurability::Relaxed)?;
         if rows.number(FORMAT).await? > kv::FORMAT {
             return Err(Stop::Outdated);
         }
@@ -147,7 +148,15 @@ struct Rows<'a>(Transaction<'a>);
 impl<'a> Rows<'a> {
     fn begin(database: &'a Database, mode: TransactionMode) -> Result<Self, Stop> {
         // By default, browsers report a commit before the fsync.
-        let options = TransactionOptions::new().with_durability(TransactionDurability::Strict);
+        Self::begin_with(database, mode, TransactionDurability::Strict)
+    }
+
+    fn begin_with(
+        database: &'a Database,
+        mode: TransactionMode,
+        durability: TransactionDurability,
+    ) -> Result<Self, Stop> {
+        let options = TransactionOptions::new().with_durability(durability);
         Ok(Self(database.transaction(ROWS).with_mode(mode).with_options(options).build()?))
     }
 
