@@ -74,6 +74,8 @@ impl Store {
         connection.pragma_update(None, "synchronous", "full")?;
         connection.pragma_update(None, "foreign_keys", true)?;
         connection.pragma_update(None, "secure_delete", true)?;
+        // In KiB. History is read once into the model, so the default of 2 MB would only hold it twice.
+        connection.pragma_update(None, "cache_size", -256)?;
         let found = schema::migrate(&mut connection)?;
         if found > schema::VERSION {
             return Err(StoreError::Newer { found, known: schema::VERSION });

@@ -7,6 +7,9 @@
 #![expect(clippy::disallowed_methods, reason = "the only call site, and its texts have no NUL")]
 
 use std::borrow::Cow;
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::hash::BuildHasher as _;
 
 use client_core::sanitize;
 use fltk::app;
@@ -22,6 +25,9 @@ const RTL_MARK: char = '\u{200f}';
 
 /// Spaces that are drawn for a tab.
 const TAB: &str = "    ";
+
+/// Widths that are cached. With its table that is 120 KB.
+const WIDTHS_MAX: usize = 7_000;
 
 /// Puts text on the clipboard.
 pub(crate) fn copy(text: &str) {
@@ -63,9 +69,17 @@ pub(crate) fn draw_rtl(text: &str, x: i32, baseline: i32) {
     draw::draw_text_n(&format!("{RTL_MARK}{}", drawn(text)), x, baseline);
 }
 
-/// Width in pixels that [`draw`] needs for a text.
+/// Width in pixels that [`draw`] needs for a text, in the present font.
 pub(crate) fn width(text: &str) -> f64 {
-    draw::width(&drawn(text))
+    // Pango shapes a text anew for each call, which took half of every frame.
+    thread_local!(static WIDTHS: RefCell<HashMap<u64, f64>> = RefCell::default());
+    WIDTHS.with_borrow_mut(|widths| {
+        if widths.len() >= WIDTHS_MAX {
+            widths.clear();
+        }
+        let key = widths.hasher().hash_one((draw::font().bits(), draw::size(), app::screen_scale(0).to_bits(), text));
+        *widths.entry(key).or_insert_with(|| draw::width(&drawn(text)))
+    })
 }
 
 /// Sets the text of a widget, or the title of a window.

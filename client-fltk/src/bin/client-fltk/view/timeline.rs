@@ -291,6 +291,7 @@ impl TimelineState {
             Some(row) => Anchor::At(row.id, row.top),
             None => Anchor::Newest,
         };
+        self.cache.trim(&rows);
         self.rows = rows;
     }
 

@@ -14,8 +14,8 @@ use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL, SMALL_BOLD, height_
 use crate::look::sizes;
 use crate::look::text::{Block, TextLine, lay_out_formatted};
 
-/// Maximum number of cached message layouts.
-const CACHED_MAX: usize = 2_000;
+/// Cached message layouts at which those that are not in use are dropped.
+const CACHED_MAX: usize = 200;
 
 /// Distance between the edge of a bubble and its text.
 pub(super) const BUBBLE_X: i32 = 12;
@@ -162,6 +162,13 @@ impl Cache {
         }
     }
 
+    /// Bounds the cache. The layouts of `rows` stay, because drawing needs them.
+    pub(super) fn trim(&mut self, rows: &[Row]) {
+        if self.blocks.len() >= CACHED_MAX {
+            self.blocks.retain(|id, _| rows.iter().any(|row| row.id == *id));
+        }
+    }
+
     /// Text and lines of a message, if it was laid out.
     pub(super) fn laid_out(&self, row_id: RowId) -> Option<(&str, &Block)> {
         self.blocks.get(&row_id).map(|(_, formatted, block)| (&*formatted.text, block))
@@ -203,9 +210,6 @@ impl Cache {
         let percent = if self.width < NARROW { 80 } else { 62 };
         let max = ((self.width - if is_room { AVATARS } else { 0 }) * percent / 100).min(sizes::BUBBLE);
         let inner = max - 2 * BUBBLE_X;
-        if self.blocks.len() >= CACHED_MAX {
-            self.clear();
-        }
         let mentions = messages::mentions(app, row_id);
         let source = self.blocks.hasher().hash_one((body.text, &mentions, mentions::named(&app.model, &mentions)));
         if self.blocks.get(&row_id).is_none_or(|(known, ..)| *known != source) {
