@@ -8,12 +8,15 @@ import { gunzipSync } from "node:zlib";
 
 import { WEB_FILES, builtFiles, downloadBytes } from "./support/files.js";
 
-const DOWNLOAD_BYTES_MAX = 950_000;
+const DOWNLOAD_BYTES_MAX = 800_000;
+
+/** What the suite of storage.test.js adds to the build that is tested. `cargo xtask bench web` measures one without it. */
+const STORE_SUITE_BYTES = 22_000;
 
 const read = (path) => readFileSync(join(WEB_FILES, path));
 
-test("the whole client is at most 950 KB with gzip", () => {
-  const bytes = downloadBytes();
+test("the whole client is at most 800 KB with gzip", () => {
+  const bytes = downloadBytes() - STORE_SUITE_BYTES;
   assert.ok(bytes <= DOWNLOAD_BYTES_MAX, `${bytes} bytes`);
 });
 

@@ -30,5 +30,6 @@ pub mod model;
 pub mod qr;
 pub mod sanitize;
 pub mod secret;
+mod sort;
 pub mod store;
 mod writes;

@@ -14,6 +14,7 @@ use web_worker::{Connection, Stop, Update};
 use crate::browser::{self, listen, preferences};
 use crate::strings;
 use crate::ui::Ui;
+use crate::widgets;
 
 /// State of the engine that the view model does not have, because only a browser knows it.
 #[derive(Clone, Copy)]
@@ -130,7 +131,7 @@ fn open_links(ui: Ui) {
     // A link that is opened in a tab that shows the page already does not load it again.
     listen(&window(), "hashchange", move |_| pending.set(link()));
     let page = ui.memo(App::page);
-    Effect::new(move || {
+    widgets::effect(move || {
         pending.track();
         if page.get() != Page::Server {
             pending.write_untracked().take().into_iter().for_each(|msg| ui.post(msg));

@@ -19,7 +19,7 @@ const REPEATED_PASSWORD: Field = Field::new("repeated-password", strings::REPEAT
 const LAST_PASSWORD: Field = Field::new("last-password", strings::YOUR_PASSWORD, Kind::Password);
 
 pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
-    Effect::new(move || {
+    widgets::effect(move || {
         reset(ui);
         widgets::focus(".settings h2");
     });
@@ -74,7 +74,7 @@ fn save(ui: Ui, setting: Setting, label: &'static str) -> AnyView {
 /// Explanation that follows the view model.
 fn about(ui: Ui, read: fn(&App) -> String) -> AnyView {
     let text = ui.memo(read);
-    html::p().class("about").attr("aria-live", "polite").child(move || text.get()).into_any()
+    html::p().class("about").attr("aria-live", "polite").child(show(move || text.get())).into_any()
 }
 
 /// Form of one field with a button beside it.

@@ -4,8 +4,8 @@
 //! updates the DOM where a value has changed, and then the [`Ui::on_command`] listeners run.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
-use std::rc::Rc;
+use std::collections::VecDeque;
+use std::rc::{Rc, Weak};
 
 use client_core::app::{App, Cmd, Msg, update};
 use leptos::prelude::*;
@@ -14,16 +14,15 @@ use wasm_bindgen_futures::spawn_local;
 /// Carries out a command that needs no view, and returns any other.
 type Perform = Box<dyn Fn(Ui, Cmd) -> Option<Cmd>>;
 
-type Listener = Rc<dyn Fn(&Cmd)>;
+type Listener = dyn Fn(&Cmd);
 
 struct State {
     app: RefCell<App>,
     posted: RefCell<VecDeque<Msg>>,
     is_scheduled: Cell<bool>,
     perform: Perform,
-    /// By the order of their registration.
-    listeners: RefCell<BTreeMap<u64, Listener>>,
-    next_listener: Cell<u64>,
+    /// In the order of their registration.
+    listeners: RefCell<Vec<Weak<Listener>>>,
 }
 
 /// Handle to the view model of this tab.
@@ -42,7 +41,6 @@ impl Ui {
             is_scheduled: Cell::new(false),
             perform: Box::new(perform),
             listeners: RefCell::default(),
-            next_listener: Cell::new(0),
         };
         Self { state: StoredValue::new_local(Rc::new(state)), turn: Trigger::new() }
     }
@@ -77,6 +75,11 @@ impl Ui {
     where
         T: PartialEq + Send + Sync + 'static,
     {
+        // Behind a box, the memo's code is compiled once for each type instead of once for each caller.
+        self.boxed_memo(Box::new(read))
+    }
+
+    fn boxed_memo<T: PartialEq + Send + Sync + 'static>(self, read: Box<dyn Fn(&App) -> T + Send + Sync>) -> Memo<T> {
         Memo::new(move |_| {
             self.track();
             self.with(&read)
@@ -86,10 +89,10 @@ impl Ui {
     /// Calls `listener` for each command to the views, once the DOM shows the turn that returned it. So a view also gets
     /// the commands of the turn that created it. The listener is removed with the current reactive owner.
     pub(crate) fn on_command(self, listener: impl Fn(&Cmd) + 'static) {
-        let state = self.state.get_value();
-        let id = state.next_listener.replace(state.next_listener.get() + 1);
-        state.listeners.borrow_mut().insert(id, Rc::new(listener));
-        on_cleanup(move || drop(self.state.get_value().listeners.borrow_mut().remove(&id)));
+        let listener: Rc<Listener> = Rc::new(listener);
+        self.state.get_value().listeners.borrow_mut().push(Rc::downgrade(&listener));
+        // The owner drops this value.
+        StoredValue::new_local(listener);
     }
 
     fn run_turn(self) {
@@ -105,7 +108,8 @@ impl Ui {
         // Tasks run in order, so this one follows the render effects that were just woken.
         spawn_local(async move {
             for cmd in &for_views {
-                let listeners: Vec<_> = state.listeners.borrow().values().cloned().collect();
+                state.listeners.borrow_mut().retain(|listener| listener.strong_count() > 0);
+                let listeners: Vec<_> = state.listeners.borrow().iter().filter_map(Weak::upgrade).collect();
                 listeners.iter().for_each(|listener| listener(cmd));
             }
         });

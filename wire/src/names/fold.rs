@@ -33,17 +33,25 @@ impl Keys {
 /// other scripts do.
 #[must_use]
 pub fn found_by(name: &str) -> String {
-    let folded = name.chars().filter(|&c| !is_ignorable(c)).nfd().default_case_fold().nfkd().default_case_fold().nfkc();
-    spaced_once(&folded.collect::<String>())
+    spaced_once(&case_folded(name).nfkc().collect::<String>())
+}
+
+/// A text without case and invisible characters, before its last normalization (Unicode chapter 3.13, D146).
+///
+/// Each step here reads a `&str`, because the normalizer is compiled again for every other type of iterator, at a
+/// kilobyte of the browser's download each.
+fn case_folded(text: &str) -> String {
+    let once: String = text.replace(is_ignorable, "").nfd().default_case_fold().collect();
+    once.nfkd().default_case_fold().collect()
 }
 
 /// Confusable skeleton of a name, which visually indistinguishable names share. It is the skeleton of Unicode Technical
 /// Standard #39, case-folded afterwards: a capital `I` looks like a small `l`, but a folded one does not.
 #[must_use]
 pub fn looks_like(name: &str) -> String {
-    let skeleton = unicode_security::skeleton(name).default_case_fold().nfkc();
+    let skeleton: String = unicode_security::skeleton(name).default_case_fold().collect();
     // A dot above a letter that already has one is invisible.
-    spaced_once(&skeleton.collect::<String>())
+    spaced_once(&skeleton.nfkc().collect::<String>())
         .replace("i\u{307}", "i")
         .replace("l\u{307}", "l")
         .replace("j\u{307}", "j")
@@ -57,9 +65,9 @@ pub fn search_key(name: &str) -> String {
 
 /// Search key of a piece of text. Its spaces stay, because they may go on in the next piece.
 pub(crate) fn unaccented(text: &str) -> String {
-    let folded = text.chars().filter(|&c| !is_ignorable(c)).nfd().default_case_fold().nfkd().default_case_fold().nfkd();
     // Vowel signs have class 0 and stay, because without them a word is another one.
-    let bare = folded.filter(|&c| matches!(canonical_combining_class(c), 0 | VIRAMA));
+    let bare: String =
+        case_folded(text).nfkd().filter(|&c| matches!(canonical_combining_class(c), 0 | VIRAMA)).collect();
     let mut key = String::with_capacity(text.len());
     bare.nfc().for_each(|c| match stroked(c) {
         Some(letters) => key.push_str(letters),

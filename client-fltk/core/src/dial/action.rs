@@ -13,7 +13,7 @@ pub(super) const CONNECT_MS_MAX: u64 = 5_000;
 pub(super) const NO_ANSWER: &str = "no answer before the timeout";
 
 /// Names a connection, a lookup or a fetch. A dialler never reuses one, and ignores those that it has given up.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Id(u64);
 
 /// Request for the IP addresses of a host.

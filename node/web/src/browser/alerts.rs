@@ -1,7 +1,7 @@
 //! System notifications and their sound. The view model decides when.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::time::Duration;
 
 use client_core::app::{Cmd, Msg, notifications};
@@ -65,7 +65,7 @@ impl Alerts {
                 }
             });
         }
-        let pending = StoredValue::new(BTreeMap::new());
+        let pending = StoredValue::new(HashMap::new());
         ui.on_command(move |cmd| match cmd {
             Cmd::Notify(notification) => {
                 if pending.read_value().is_empty() {
@@ -110,7 +110,7 @@ impl Alerts {
         }
     }
 
-    fn raise(self, ui: Ui, pending: BTreeMap<u64, notifications::Notification>) {
+    fn raise(self, ui: Ui, pending: HashMap<u64, notifications::Notification>) {
         if pending.values().any(|notification| notification.has_sound) {
             _ = chime();
         }
@@ -122,7 +122,7 @@ impl Alerts {
 
 thread_local! {
     /// Notifications that were shown without a service worker, by conversation.
-    static SHOWN: RefCell<BTreeMap<u64, Notification>> = RefCell::default();
+    static SHOWN: RefCell<HashMap<u64, Notification>> = RefCell::default();
 }
 
 /// The service worker that controls the page, if there is one.

@@ -10,7 +10,7 @@ use wasm_bindgen::JsValue;
 
 use super::listen;
 use crate::ui::Ui;
-use crate::widgets::menu;
+use crate::widgets::{self, menu};
 
 /// Keeps the session history and the view model in step, for the lifetime of the page.
 pub(crate) fn follow(ui: Ui) {
@@ -20,7 +20,7 @@ pub(crate) fn follow(ui: Ui) {
     let is_navigating = RwSignal::new(false);
     // After a reload, the entries below this one belong to the earlier page.
     _ = history.replace_state(&0.into(), "");
-    Effect::new(move || {
+    widgets::effect(move || {
         let (wanted, present) = (depth.get(), entry());
         if is_navigating.get() {
             return;
@@ -50,7 +50,7 @@ pub(crate) fn restore_conversation(ui: Ui) {
     let Ok(Some(storage)) = window().session_storage() else { return };
     let mut before = storage.get_item(KEY).ok().flatten().and_then(|id| id.parse().ok());
     let open = ui.memo(|app| app.is_started.then(|| app.chat.as_ref().map(|chat| chat.id)));
-    Effect::new(move || {
+    widgets::effect(move || {
         let Some(open) = open.get() else { return };
         if let Some(id) = before.take().filter(|id| ui.with(|app| app.model.conversations.contains_key(id))) {
             ui.post(Msg::Open(id));

@@ -7,6 +7,7 @@ use web_sys::{ServiceWorkerContainer, ServiceWorkerRegistration};
 
 use super::{has, listen};
 use crate::ui::Ui;
+use crate::widgets;
 
 /// What the registration has found out.
 #[derive(Clone, Copy)]
@@ -43,7 +44,7 @@ pub(crate) fn register(ui: Ui) -> Installation {
     });
     // An upgrade restarts the nodes, so a new connection is the time to look for a new build.
     let is_online = ui.memo(|app| app.model.link.state == LinkState::Online);
-    Effect::new(move || {
+    widgets::effect(move || {
         if is_online.get()
             && let Some(Ok(checked)) = registration.get_value().map(|registration| registration.update())
         {

@@ -10,7 +10,7 @@ use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use super::log::Log;
 use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::{Icon, icon, is_touch};
+use crate::widgets::{self, Icon, icon, is_touch};
 
 /// `keyCode` of a key that an input method has consumed.
 const KEY_CODE_IME: u32 = 229;
@@ -57,7 +57,7 @@ impl Composer {
         });
         // A draft must not stay in the page after a logout.
         let is_closed = ui.memo(|app| app.chat.is_none());
-        Effect::new(move || {
+        widgets::effect(move || {
             if is_closed.get() {
                 self.set_text("");
             }

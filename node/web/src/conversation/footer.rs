@@ -28,8 +28,8 @@ pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
         move |_, _, _| request_animation_frame(move || field.recover_focus()),
         false,
     );
-    let notice = html::p().class("footer-notice").attr("role", "alert").child(move || notice.get());
-    let parts = [notice.into_any(), replacement.into_any(), people(ui), context(ui), field.view(is_replaced)];
+    let notice = html::p().class("footer-notice").attr("role", "alert").child(widgets::show(move || notice.get()));
+    let parts = [notice.into_any(), widgets::show(replacement), people(ui), context(ui), field.view(is_replaced)];
     html::div().class("footer").child(parts).into_any()
 }
 

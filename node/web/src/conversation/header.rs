@@ -11,7 +11,10 @@ use crate::widgets::{self, Icon, icon_button, menu};
 
 pub(super) fn view(ui: Ui) -> AnyView {
     let is_selecting = ui.memo(App::is_selecting);
-    html::div().class("header").child(move || if is_selecting.get() { selection(ui) } else { normal(ui) }).into_any()
+    html::div()
+        .class("header")
+        .child(widgets::show(move || if is_selecting.get() { selection(ui) } else { normal(ui) }))
+        .into_any()
 }
 
 fn normal(ui: Ui) -> AnyView {
@@ -37,7 +40,7 @@ fn normal(ui: Ui) -> AnyView {
         menu::open(ui, menu::below(&event), actions.map(|action| (action.label.to_owned(), action.msg)).collect());
     });
     let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Msg::Uncover));
-    [back, identity.into_any(), members.into_any(), more].into_any()
+    [back, widgets::show(identity), widgets::show(members), more].into_any()
 }
 
 fn selection(ui: Ui) -> AnyView {
@@ -50,6 +53,6 @@ fn selection(ui: Ui) -> AnyView {
         })
     };
     let end = icon_button(Icon::Close, strings::END_SELECTION, move |_| ui.post(Msg::Back));
-    let titles = html::div().class("titles").child(html::h2().child(move || title.get()));
-    [end, titles.into_any(), actions.into_any()].into_any()
+    let titles = html::div().class("titles").child(html::h2().child(widgets::show(move || title.get())));
+    [end, titles.into_any(), widgets::show(actions)].into_any()
 }

@@ -1,6 +1,6 @@
 //! The rows that are in the DOM.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::mem;
 use std::ops::Range;
 
@@ -10,7 +10,7 @@ use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 use web_sys::{DomRect, Element, FocusOptions, HtmlElement, Node};
 
-use super::row::Row;
+use super::row::{Row, describe};
 
 /// Row with its element.
 pub(super) struct Entry {
@@ -19,7 +19,8 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    fn build(app: &App, row: Row) -> Option<Self> {
+    fn build(app: &App, id: RowId) -> Option<Self> {
+        let row = describe(app, id)?;
         // A row is static, so Leptos's state for updating it is not needed.
         let element = row.view(app).build().elements().pop()?.unchecked_into();
         Some(Self { row, element })
@@ -41,16 +42,25 @@ pub(super) struct List {
 }
 
 impl List {
-    /// Makes `rows` the children of `parent`. Unchanged rows keep their elements, and with them any selected text. Focus
-    /// moves to the new element of a changed row, or to `fallback` if the row is gone.
-    pub(super) fn update(&mut self, app: &App, parent: &Element, rows: Vec<Row>, fallback: &HtmlElement) {
+    /// Makes the rows with these `ids` the children of `parent`. `has_changed`: those that it has may be outdated.
+    ///
+    /// Unchanged rows keep their elements, and with them any selected text. Focus moves to the new element of a changed
+    /// row, or to `fallback` if the row is gone.
+    pub(super) fn update(
+        &mut self,
+        app: &App,
+        parent: &Element,
+        ids: &[RowId],
+        has_changed: bool,
+        fallback: &HtmlElement,
+    ) {
         let focused = document().active_element();
         let focused_row = focused.as_ref().and_then(|focused| self.containing(focused)).map(Entry::id);
-        let mut old: BTreeMap<_, _> = mem::take(&mut self.entries).into_iter().map(|one| (one.id(), one)).collect();
-        for row in rows.into_iter().rev() {
-            if old.get(&row.id).is_some_and(|entry| entry.row == row) {
-                self.entries.extend(old.remove(&row.id));
-            } else if let Some(entry) = Entry::build(app, row) {
+        let mut old: HashMap<_, _> = mem::take(&mut self.entries).into_iter().map(|one| (one.id(), one)).collect();
+        for &id in ids.iter().rev() {
+            if old.get(&id).is_some_and(|entry| !has_changed || describe(app, id).as_ref() == Some(&entry.row)) {
+                self.entries.extend(old.remove(&id));
+            } else if let Some(entry) = Entry::build(app, id) {
                 _ = parent.insert_before(&entry.element, self.entries.last().map(|next| next.element.as_ref()));
                 self.entries.push(entry);
             }

@@ -17,6 +17,7 @@ use leptos::prelude::*;
 
 use crate::strings;
 use crate::ui::Ui;
+use crate::widgets;
 use composer::Composer;
 use log::Log;
 
@@ -40,5 +41,5 @@ fn announcer(ui: Ui) -> AnyView {
         announce.set(ui.with(|app| app.newest_message().filter(|_| has_arrived)));
         now
     });
-    html::div().class("sr-only").attr("aria-live", "polite").child(move || announcement.get()).into_any()
+    html::div().class("sr-only").attr("aria-live", "polite").child(widgets::show(move || announcement.get())).into_any()
 }

@@ -2,13 +2,11 @@
 //!
 //! Rows have no listeners and no signals. Their buttons carry a `data-action`, which [`super::log`] handles.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
-use std::rc::Rc;
 
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::timeline::{self, Heading};
-use client_core::app::{App, Avatar, Chat, Confirmation, blocks, messages};
+use client_core::app::{App, Avatar, Confirmation, blocks, messages};
 use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style};
 use client_core::mentions;
 use client_core::model::{Delivery, Reaction};
@@ -70,7 +68,7 @@ struct Bubble {
 #[derive(PartialEq)]
 enum Author {
     Own { delivery: Delivery, label: &'static str, is_refused: bool },
-    Other { sender: Rc<Sender>, has_name: bool, is_in_room: bool },
+    Other { sender: Sender, has_name: bool, is_in_room: bool },
 }
 
 #[derive(PartialEq)]
@@ -89,59 +87,52 @@ impl Sender {
     }
 }
 
-/// Describes consecutive rows of the open conversation.
-pub(super) fn describe(app: &App, chat: &Chat, ids: &[RowId]) -> Vec<Row> {
+/// Describes a row of the open conversation; `None` if it does not exist.
+pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
+    let (chat, shown) = (app.chat.as_ref()?, app.shown(id)?);
     let is_in_room = app.model.room(chat.id).is_some();
-    let mut senders = BTreeMap::new();
-    let mut above = ids.first().and_then(|&first| app.shown(chat.above(&app.model, first)?));
-    let describe = |&id: &RowId| {
-        let shown = app.shown(id)?;
-        let heading = Heading::of(app, id, &shown, above.as_ref());
-        let content = match &shown {
-            RowContent::Gap => Content::Gap(timeline::gap_text(app, chat)),
-            RowContent::Backlog(count) => Content::Backlog(timeline::backlog_texts(app, chat, *count)),
-            RowContent::Notice(_, text) if blocks::expand(app, id).is_some() => Content::Collapsed(text.clone()),
-            RowContent::Notice(_, text) => Content::Notice(text.clone()),
-            RowContent::Message(..) | RowContent::Outgoing(..) => {
-                let body = shown.body()?;
-                let author = match body.by {
-                    Some(user) => {
-                        let sender = senders.entry(user).or_insert_with(|| Rc::new(Sender::of(app, chat.id, user)));
-                        Author::Other { sender: Rc::clone(sender), has_name: heading.has_name, is_in_room }
-                    }
-                    None => Author::Own {
-                        delivery: body.delivery?,
-                        label: timeline::delivery_label(&shown, is_in_room),
-                        is_refused: shown.is_refused(),
-                    },
-                };
-                let mentions = messages::mentions(app, id);
-                let named = mentions::named(&app.model, &mentions);
-                Content::Bubble(Box::new(Bubble {
-                    text: body.text.to_owned(),
-                    mentions: (mentions, named),
-                    quote: messages::quote(app, id),
-                    reactions: messages::reactions(app, id),
-                    edit_label: messages::edit_label(app, id),
-                    time_ms: body.time_ms,
-                    author,
-                }))
-            }
-        };
-        let row = Row {
-            id,
-            day: shown.time_ms().filter(|_| heading.has_day).map(|time_ms| strings::day(time_ms, app.now_ms)),
-            unread_line: heading.has_unread_line.then(|| timeline::unread_line(app, chat)),
-            is_continued: heading.is_continued,
-            is_selected: id.number().filter(|_| chat.selecting).map(|number| chat.selected.contains(&number)),
-            is_marked: messages::is_marked(app, id)
-                || matches!((&app.prompt, id.number()), (Some(Confirmation::Delete(all)), Some(one)) if all.contains(&one)),
-            content,
-        };
-        above = Some(shown);
-        Some(row)
+    let above = chat.above(&app.model, id).and_then(|above| app.shown(above));
+    let heading = Heading::of(app, id, &shown, above.as_ref());
+    let content = match &shown {
+        RowContent::Gap => Content::Gap(timeline::gap_text(app, chat)),
+        RowContent::Backlog(count) => Content::Backlog(timeline::backlog_texts(app, chat, *count)),
+        RowContent::Notice(_, text) if blocks::expand(app, id).is_some() => Content::Collapsed(text.clone()),
+        RowContent::Notice(_, text) => Content::Notice(text.clone()),
+        RowContent::Message(..) | RowContent::Outgoing(..) => {
+            let body = shown.body()?;
+            let author = match body.by {
+                Some(user) => {
+                    Author::Other { sender: Sender::of(app, chat.id, user), has_name: heading.has_name, is_in_room }
+                }
+                None => Author::Own {
+                    delivery: body.delivery?,
+                    label: timeline::delivery_label(&shown, is_in_room),
+                    is_refused: shown.is_refused(),
+                },
+            };
+            let mentions = messages::mentions(app, id);
+            let named = mentions::named(&app.model, &mentions);
+            Content::Bubble(Box::new(Bubble {
+                text: body.text.to_owned(),
+                mentions: (mentions, named),
+                quote: messages::quote(app, id),
+                reactions: messages::reactions(app, id),
+                edit_label: messages::edit_label(app, id),
+                time_ms: body.time_ms,
+                author,
+            }))
+        }
     };
-    ids.iter().filter_map(describe).collect()
+    Some(Row {
+        id,
+        day: shown.time_ms().filter(|_| heading.has_day).map(|time_ms| strings::day(time_ms, app.now_ms)),
+        unread_line: heading.has_unread_line.then(|| timeline::unread_line(app, chat)),
+        is_continued: heading.is_continued,
+        is_selected: id.number().filter(|_| chat.selecting).map(|number| chat.selected.contains(&number)),
+        is_marked: messages::is_marked(app, id)
+            || matches!((&app.prompt, id.number()), (Some(Confirmation::Delete(all)), Some(one)) if all.contains(&one)),
+        content,
+    })
 }
 
 impl Row {

@@ -15,10 +15,9 @@ use client_core::model::LinkState;
 use web_sys::HtmlElement;
 
 use super::list::{Entry, List};
-use super::row;
 
 /// Rows in the DOM at which those far from the viewport are removed. Each costs time in every frame that adds one.
-const ROWS_MAX: usize = 128;
+const ROWS_MAX: usize = 112;
 
 /// Rows that are wanted beyond each edge of the viewport. A gap among them is fetched before it comes into view.
 const MARGIN_ROWS: usize = 24;
@@ -102,7 +101,7 @@ impl Scroller {
     pub(super) fn sync(&mut self, app: &App, has_changed: bool) -> bool {
         let conversation = app.chat.as_ref().map(|chat| chat.id);
         if self.conversation != conversation {
-            self.list.update(app, &self.content, Vec::new(), &self.viewport);
+            self.list.update(app, &self.content, &[], false, &self.viewport);
             *self = Self { conversation, ..Self::new(self.viewport.clone(), self.content.clone()) };
             self.jump(Anchor::first_new(app));
         }
@@ -121,7 +120,7 @@ impl Scroller {
         let ids = self.wanted_rows(app, chat, if has_changed { STEP_ROWS } else { MARGIN_ROWS });
         let has_moved = !self.list.ids().eq(ids.iter().copied());
         if has_changed || has_moved {
-            self.list.update(app, &self.content, row::describe(app, chat, &ids), &self.viewport);
+            self.list.update(app, &self.content, &ids, has_changed, &self.viewport);
             let last = chat.last(&app.model);
             self.has_end = ids.last() == last.as_ref() && !last.is_some_and(is_placeholder);
         }

@@ -65,7 +65,7 @@ impl Field {
         feedback: Memo<Feedback>,
         typed: impl Fn(String) + 'static,
     ) -> AnyView {
-        Effect::new(move || self.set(&value.read()));
+        super::effect(move || self.set(&value.read()));
         html::div().on(ev::input, move |_| typed(self.value())).child(self.view(feedback)).into_any()
     }
 
@@ -116,7 +116,7 @@ pub(crate) fn result(id: String, feedback: Memo<Feedback>) -> AnyView {
         .attr("id", id)
         .attr("role", "status")
         .class(move || if matches!(*feedback.read(), Some((false, _))) { "feedback error" } else { "feedback" })
-        .child(move || feedback.get().map(|(_, text)| text))
+        .child(show(move || feedback.get().map(|(_, text)| text)))
         .into_any()
 }
 
@@ -138,5 +138,5 @@ pub(crate) fn submit(style: super::Style, state: Memo<(&'static str, bool)>) -> 
             event.prevent_default();
         }
     };
-    button.on(ev::click, guard).child(move || state.get().0).into_any()
+    button.on(ev::click, guard).child(show(move || state.get().0)).into_any()
 }

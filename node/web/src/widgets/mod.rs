@@ -90,10 +90,16 @@ pub(crate) fn paragraph(class: &'static str, text: impl Into<String>) -> AnyView
 }
 
 /// View that is built again whenever a signal that it reads has changed.
-pub(crate) fn show(view: impl Fn() -> AnyView + Send + 'static) -> AnyView {
+pub(crate) fn show<V: IntoAny>(view: impl Fn() -> V + Send + 'static) -> AnyView {
     // Behind a box, Leptos's generic code is compiled once instead of once per caller.
-    let view: Box<dyn Fn() -> AnyView + Send> = Box::new(view);
+    let view: Box<dyn Fn() -> AnyView + Send> = Box::new(move || view().into_any());
     view.into_any()
+}
+
+/// Runs `run` after this turn, and again whenever a signal that it reads has changed. It is boxed like [`show`].
+pub(crate) fn effect(run: impl FnMut() + 'static) {
+    let run: Box<dyn FnMut()> = Box::new(run);
+    Effect::new(run);
 }
 
 /// Like [`show`], for a value that may be absent.

@@ -4,7 +4,7 @@
 //! bytes to the node. After a failed commit it sends nothing, and drops the engine.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::convert::Infallible;
 use std::rc::Rc;
 
@@ -81,7 +81,7 @@ struct Driver<'a> {
     store: Store,
     clock: Clock,
     is_https: bool,
-    sockets: BTreeMap<Id, Socket>,
+    sockets: HashMap<Id, Socket>,
     /// Token that probes hold weakly. Once it is gone they report nothing, because the next dialler reuses their ids.
     alive: Rc<()>,
     inbox: &'a Rc<Inbox>,
@@ -107,7 +107,7 @@ impl<'a> Driver<'a> {
         };
         let mut clock = Clock::default();
         let engine = Engine::new(options, identity, &addresses, model, clock.now());
-        let (dialler, sockets) = (Dialler::new(LinkPin::Same, ""), BTreeMap::new());
+        let (dialler, sockets) = (Dialler::new(LinkPin::Same, ""), HashMap::new());
         let mut driver = Self { engine, dialler, store, clock, is_https, sockets, alive: Rc::new(()), inbox, tabs };
         loop {
             driver.turn().await?;
@@ -120,10 +120,10 @@ impl<'a> Driver<'a> {
 
     /// Does everything that is possible without waiting for the network or a tab.
     async fn turn(&mut self) -> Result<(), Stop> {
-        let mut inputs = self.inbox.take();
         // New tabs come first, so that they learn of a failure in this turn.
-        inputs.sort_by_key(|input| !matches!(input, Input::Attached(_)));
-        for input in inputs {
+        let (attached, others): (Vec<_>, _) =
+            self.inbox.take().into_iter().partition(|input| matches!(input, Input::Attached(_)));
+        for input in attached.into_iter().chain(others) {
             self.handle(input);
             self.engine.read_pages(&self.store).await?;
         }

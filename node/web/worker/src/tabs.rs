@@ -75,7 +75,10 @@ impl Tabs {
 
     /// Gives a tab precedence over the others.
     pub(crate) fn activate(&mut self, number: u32) {
-        self.tabs.sort_by_key(|tab| tab.number != number);
+        if let Some(at) = self.tabs.iter().position(|tab| tab.number == number) {
+            let tab = self.tabs.remove(at);
+            self.tabs.insert(0, tab);
+        }
     }
 
     fn tab(&mut self, number: u32) -> Option<&mut Tab> {
