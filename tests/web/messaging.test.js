@@ -57,7 +57,7 @@ test("everyday messaging in a room", async (t) => {
     assert.deepEqual([text.trim(), mentions], ["thanks, @bob", [bob.id]]);
   });
 
-  await t.test("a reaction is chosen by name, counted, listed and taken back", async () => {
+  await t.test("a reaction is chosen by name or from the menu, counted, listed and taken back", async () => {
     const { number } = await bob.send(conversation, "it works");
     await choose("it works", "React…");
     await (await panel(page, "Add a reaction")).getByLabel("Search emoji").fill("party pop");
@@ -69,6 +69,8 @@ test("everyday messaging in a room", async (t) => {
     await page.keyboard.press("Escape");
     await chip(2, true).click();
     await chip(1, false).waitFor();
+    await choose("it works", "👍");
+    await page.getByRole("button", { name: /^👍 ?1$/, pressed: true }).waitFor();
   });
 
   await t.test("code is copied, a link shows its target, and no image is loaded", async () => {
@@ -80,13 +82,21 @@ test("everyday messaging in a room", async (t) => {
     assert.equal(await last.locator("img").count(), 0);
   });
 
-  await t.test("a search jumps to an old message", async () => {
+  await t.test("a search jumps to an old message, and its hits stay unless the window is narrow", async () => {
     await page.keyboard.press("Control+f");
-    const search = await panel(page, "Search here");
+    await (await panel(page, "Search here")).getByText("Search all conversations").click();
+    const search = await panel(page, "Search messages");
     await search.getByLabel("Words to find").fill("pol-358 from:bob");
     await search.getByText("POL-358", { exact: true }).click();
     const found = message(page, "The spare key is in drawer POL-358");
     await waitFor("it to be in view", async () => (await found.count()) && (await found.boundingBox())?.y > 0);
+    assert.ok(await search.isVisible());
+    const wide = page.viewportSize();
+    await page.setViewportSize({ width: 900, height: wide.height });
+    await found.waitFor({ state: "hidden" });
+    await search.getByText("POL-358", { exact: true }).click();
+    await search.waitFor({ state: "hidden" });
+    await page.setViewportSize(wide);
   });
 
   await t.test("only a mention notifies after that is chosen, until it is read elsewhere", async () => {

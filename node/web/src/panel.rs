@@ -52,7 +52,7 @@ pub(crate) fn view(ui: Ui) -> AnyView {
 
 fn screen(ui: Ui) -> AnyView {
     let shown = ui.memo(Form::of);
-    let is_search = ui.with(|app| matches!(app.panel.screen(), Some(panel::Screen::Search { .. })));
+    let is_search = ui.with(|app| matches!(app.panel.screen(), Some(panel::Screen::Search(_))));
     ui.on_command(move |cmd| {
         if *cmd != Cmd::FocusFirst {
             return;
@@ -101,7 +101,10 @@ fn feedback(status: &Status) -> (bool, String) {
 }
 
 fn header(ui: Ui, shown: Memo<Form>) -> AnyView {
-    let title = html::h2().attr("id", "panel-title").attr("tabindex", "-1").child(move || shown.read().title.clone());
+    let title = html::h2()
+        .attr("id", "panel-title")
+        .attr("tabindex", "-1")
+        .child(widgets::show(move || shown.read().title.clone()));
     let room = show_some(Memo::new(move |_| shown.read().room.clone()), |room| text("subtitle", room));
     let is_nested = Memo::new(move |_| shown.read().is_nested);
     html::div()

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use wire::v2::Request;
 use wire::v2::request::Pin;
 
-use super::panel::state::{Change, Input, Screen};
+use super::panel::state::{Change, Input, Scope, Screen};
 use super::{App, Msg, Tab, blocks, rooms, strings};
 use crate::command::Command;
 use crate::model::{Model, Record, Role, is_orphaned};
@@ -34,7 +34,7 @@ pub fn toggle_pin(model: &Model, conversation: u64) -> Option<(&'static str, Msg
 /// else, so that a new room is easy to find.
 pub fn in_order(model: &Model) -> Vec<u64> {
     let mut all: Vec<_> = model.conversations.values().collect();
-    all.sort_by_cached_key(|found| {
+    crate::sort::by_key(&mut all, |found| {
         let newest = found.newest().or_else(|| found.messages.values().rfind(|message| message.notice.is_some()));
         Reverse((is_pinned(model, found.id), newest.map_or(0, |message| message.id), found.id))
     });
@@ -68,7 +68,7 @@ pub fn actions(app: &App) -> Vec<Action> {
     }
     if !is_orphaned(chat.id) && !app.model.is_removable(chat.id) && !app.model.link.lacks_revisions {
         let show = |label, shortcut, screen| Action { label, shortcut, msg: Msg::Panel(Input::Show(screen)) };
-        actions.insert(0, show(strings::SEARCH_HERE, Some('f'), Screen::Search { is_here: true }));
+        actions.insert(0, show(strings::SEARCH_HERE, Some('f'), Screen::Search(Scope::Here)));
         actions.insert(1, show(strings::JUMP_TO_DATE_ITEM, Some('g'), Screen::Date));
         actions.insert(5, show(strings::NOTIFICATIONS_ITEM, Some('m'), Screen::Notify));
     }

@@ -12,6 +12,9 @@ use crate::model::{BLOCKED_MESSAGE, Message, Outgoing, Reaction, References, Wri
 /// Quoted messages that are fetched at once.
 const LOADING_MAX: usize = 8;
 
+/// Emoji in the menu of a message. They fit the narrowest phone.
+const QUICK_REACTIONS: usize = 6;
+
 /// Bytes of a message that are parsed for a quote or a preview.
 const EXCERPT_BYTES: usize = 512;
 
@@ -169,6 +172,13 @@ pub fn react(app: &App, row_id: RowId) -> Option<Msg> {
     let RowContent::Message(message, ..) = app.shown(row_id)? else { return None };
     let is_live_room = rooms::open(app).is_some_and(|room| !room.settings.archived) && !app.model.link.lacks_revisions;
     (is_live_room || may_write(app)).then_some(Msg::Panel(Input::Show(Screen::React(message.number, None))))
+}
+
+/// Emoji and inputs for a reaction straight from the menu of a row; empty if the user cannot react.
+pub fn quick_reactions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
+    let Some(number) = react(app, row_id).and(row_id.number()) else { return Vec::new() };
+    let item = |emoji: &str| (emoji.to_owned(), Msg::React { number, emoji: emoji.to_owned() });
+    crate::emoji::recent(&app.model).into_iter().take(QUICK_REACTIONS).map(item).collect()
 }
 
 /// Labels and inputs of the first items in the menu of a row.

@@ -103,6 +103,8 @@ pub struct App {
     pub notice: Option<String>,
     /// True if the window has focus.
     pub has_focus: bool,
+    /// See [`Msg::Wide`].
+    pub is_wide: bool,
     /// Time of the last input, in Unix milliseconds.
     pub now_ms: u64,
     /// Fatal storage error.

@@ -26,6 +26,8 @@ pub enum Msg {
     Tick,
     /// The window gained (true) or lost focus.
     Focus(bool),
+    /// The window has become wide enough (true) or too narrow to show the panel beside the conversation.
+    Wide(bool),
     /// The program has carried out [`Cmd::NewSecret`], or gives the reason why it cannot.
     Generated(Action, Result<Secret, String>),
 

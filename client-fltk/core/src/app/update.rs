@@ -10,7 +10,7 @@ use super::chat::{PAGE, RowId};
 use super::composer;
 use super::messages;
 use super::panel::admin::AdminScreen;
-use super::panel::state::{Input, Screen};
+use super::panel::state::{Input, Scope, Screen};
 use super::panel::update::{self as panel, Outcome};
 use super::{
     App, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Search, Setting, Settings, TYPING_REPEAT_MS,
@@ -77,6 +77,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Broken(why) => app.broken = Some(strings::sentence(&why)),
         Msg::Tick => {}
         Msg::Focus(has) => app.has_focus = has,
+        Msg::Wide(is_wide) => app.is_wide = is_wide,
         Msg::Connect(link) => {
             app.server = Some(String::new());
             // The new driver has another model, and the settings page would hide a notice about the link.
@@ -220,7 +221,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             if let Some(text) = text {
                 app.panel.searched = text;
             }
-            cmds.extend(panel::input(app, Input::Show(Screen::Search { is_here: false })));
+            cmds.extend(panel::input(app, Input::Show(Screen::Search(Scope::Everywhere))));
         }
         Msg::Confirm => cmds.extend(confirm(app)),
         Msg::Send { conversation, text } => cmds.extend(sending::send(app, conversation, &text)),
@@ -420,7 +421,15 @@ fn jump(app: &mut App, conversation: u64, number: u64) -> Vec<Cmd> {
     if app.model.conversations.get(&conversation).is_none_or(|found| number <= found.cleared) {
         return Vec::new();
     }
+    let mut panel = std::mem::take(&mut app.panel);
     let mut cmds = open(app, conversation);
+    if app.is_wide && panel.move_search_aside() {
+        // The keyboard stays among the hits.
+        cmds.retain(|cmd| *cmd != Cmd::FocusFirst);
+    } else {
+        panel.close();
+    }
+    app.panel = panel;
     app.chat.iter_mut().for_each(|chat| chat.target = Some(number));
     cmds.push(Cmd::ShowMessage(number));
     cmds

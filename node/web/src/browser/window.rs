@@ -16,10 +16,11 @@ use crate::widgets;
 /// Connects the window with the view model, for the lifetime of the page.
 pub(crate) fn attach(ui: Ui) {
     let title = ui.memo(App::window_title);
-    Effect::new(move || document().set_title(&title.read()));
+    widgets::effect(move || document().set_title(&title.read()));
     let theme = ui.memo(|app| app.settings.theme);
-    Effect::new(move || _ = apply_theme(theme.get()));
+    widgets::effect(move || _ = apply_theme(theme.get()));
     report_focus(ui);
+    report_width(ui);
     tick(ui);
     listen(&window(), "keydown", move |event| {
         // Autofill fires this event without a key.
@@ -40,6 +41,13 @@ fn apply_theme(theme: Theme) -> Option<()> {
     // The browser's own bars take this colour.
     let colour = window().get_computed_style(&root).ok()??.get_property_value("--surface").ok()?;
     document().query_selector("meta[name=theme-color]").ok()??.set_attribute("content", &colour).ok()
+}
+
+/// `style.css` shows the panel beside the conversation from the same width on.
+fn report_width(ui: Ui) {
+    let report = move || ui.post(Msg::Wide(widgets::matches_media("(min-width: 1100px)")));
+    report();
+    listen(&window(), "resize", move |_| report());
 }
 
 /// Only a tab that is visible and focused marks messages as read.

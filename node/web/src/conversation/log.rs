@@ -17,7 +17,7 @@ use super::row::{COPY_CODE, OPEN_MENU, REACT, SHOW_NEWEST, SHOW_NEXT, SHOW_QUOTE
 use super::scroller::{Anchor, Scroller};
 use crate::strings;
 use crate::ui::Ui;
-use crate::widgets::{self, Icon, icon_button, is_touch, menu};
+use crate::widgets::{self, Icon, icon_button, is_touch, menu, show};
 
 /// Share of the viewport that Page Up and Page Down scroll.
 const PAGE_SHARE: f64 = 0.875;
@@ -75,7 +75,7 @@ impl Log {
             self.scroller.set_value(Some(Scroller::new(viewport.clone(), content)));
             SizeWatch::new(&viewport, move || self.sync(true))
         });
-        Effect::new(move |_| {
+        widgets::effect(move || {
             ui.track();
             self.sync(true);
         });
@@ -120,7 +120,7 @@ impl Log {
         };
         let newest = move || {
             let badge = move || unread.get().map(|count| widgets::text("badge", count));
-            offers.get().newest.then(|| jump("jump", strings::JUMP_TO_NEWEST, || Msg::Newest).child(badge))
+            offers.get().newest.then(|| jump("jump", strings::JUMP_TO_NEWEST, || Msg::Newest).child(show(badge)))
         };
         let first_new =
             move || offers.get().first_new.then(|| jump("jump up", strings::JUMP_TO_FIRST_NEW, || Msg::FirstNew));
@@ -135,8 +135,7 @@ impl Log {
         };
         let why_empty = move || why_empty.get().map(|why| widgets::text("no-messages", why));
         let typing = move || typing.get().map(|who| widgets::text("typing", who));
-        [why_empty.into_any(), typing.into_any(), first_new.into_any(), mention.into_any(), newest.into_any()]
-            .into_any()
+        [show(why_empty), show(typing), show(first_new), show(mention), show(newest)].into_any()
     }
 
     /// Runs `act` on the scroller. `None`: the view is not mounted.
@@ -207,7 +206,13 @@ impl Log {
     }
 
     fn open_menu(self, id: RowId, at: (f64, f64)) {
-        menu::open(self.ui, at, self.ui.with(|app| timeline::actions(app, id)));
+        self.with(|Scroller { list, .. }, _| {
+            for entry in &list.entries {
+                _ = entry.element.toggle_attribute_with_force("data-has-menu", entry.id() == id);
+            }
+        });
+        let (emoji, items) = self.ui.with(|app| (messages::quick_reactions(app, id), timeline::actions(app, id)));
+        menu::open_with_emoji(self.ui, at, emoji, items);
     }
 
     fn handle_click(self, event: &MouseEvent) {

@@ -10,6 +10,7 @@ use leptos::{ev, html};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlDialogElement, HtmlElement, KeyboardEvent, MouseEvent};
 
+use super::block;
 use crate::strings;
 use crate::ui::Ui;
 
@@ -28,9 +29,14 @@ pub(crate) fn below(event: &MouseEvent) -> (f64, f64) {
 }
 
 /// Opens a menu of labels and inputs at a point of the viewport, or as near to it as fits.
-pub(crate) fn open(ui: Ui, (x, y): (f64, f64), items: Vec<(String, Msg)>) {
+pub(crate) fn open(ui: Ui, at: (f64, f64), items: Vec<(String, Msg)>) {
+    open_with_emoji(ui, at, Vec::new(), items);
+}
+
+/// Like [`open`], with a row of `emoji` on top.
+pub(crate) fn open_with_emoji(ui: Ui, (x, y): (f64, f64), emoji: Vec<(String, Msg)>, items: Vec<(String, Msg)>) {
     let Some(body) = document().body().filter(|_| !items.is_empty()) else { return };
-    let mounted = leptos::mount::mount_to(body.clone(), move || view(ui, items));
+    let mounted = leptos::mount::mount_to(body.clone(), move || view(ui, emoji, items));
     MOUNTED.set(Some(Box::new(mounted)));
     let Some(dialog) = body.last_element_child().and_then(|last| last.dyn_into::<HtmlDialogElement>().ok()) else {
         return;
@@ -47,13 +53,13 @@ pub(crate) fn close() {
     MOUNTED.set(None);
 }
 
-fn view(ui: Ui, items: Vec<(String, Msg)>) -> AnyView {
+fn view(ui: Ui, emoji: Vec<(String, Msg)>, items: Vec<(String, Msg)>) -> AnyView {
     let item = |(label, msg): (String, Msg)| {
         let msg = Cell::new(Some(msg));
         let button = html::button().attr("type", "button").attr("role", "menuitem");
         button.on(ev::click, move |_| msg.take().into_iter().for_each(|msg| ui.post(msg))).child(label).into_any()
     };
-    let items: Vec<_> = items.into_iter().map(item).collect();
+    let [emoji, items] = [emoji, items].map(|items| Vec::from_iter(items.into_iter().map(item)));
     let close = |event: MouseEvent| {
         event.current_target().into_iter().for_each(|dialog| dialog.unchecked_into::<HtmlDialogElement>().close());
     };
@@ -63,7 +69,7 @@ fn view(ui: Ui, items: Vec<(String, Msg)>) -> AnyView {
         // In the capture phase, so that focus has returned before the item's input can move it.
         .on(ev::capture(ev::click), close)
         .on(ev::keydown, move |event| step_focus(&event, "[role=menuitem]"))
-        .child(html::div().attr("role", "menu").child(items))
+        .child(html::div().attr("role", "menu").child(items).child(block("quick", emoji)))
         .into_any()
 }
 

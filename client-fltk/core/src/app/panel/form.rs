@@ -13,7 +13,7 @@ use std::ops::Range;
 use admin::Question;
 
 use super::admin::{AdminScreen, Period, QrCode};
-use super::state::{Change, Field, Input, Listing, Page, Screen, Status, Switch};
+use super::state::{Change, Field, Input, Listing, Page, Scope, Screen, Status, Switch};
 use crate::app::chat::RowId;
 use crate::app::{App, Avatar, Msg, blocks, rooms, strings};
 use crate::command::ListedRoom;
@@ -169,8 +169,8 @@ pub fn title(app: &App) -> Option<String> {
             group.and_then(|at| strings::EMOJI_GROUPS.get(at)).unwrap_or(&strings::REACT).to_string()
         }
         Screen::Reactors(..) => strings::WHO_REACTED.to_owned(),
-        Screen::Search { is_here: true } => strings::SEARCH_HERE_TITLE.to_owned(),
-        Screen::Search { is_here: false } => strings::SEARCH_MESSAGES.to_owned(),
+        Screen::Search(Scope::Here) => strings::SEARCH_HERE_TITLE.to_owned(),
+        Screen::Search(_) => strings::SEARCH_MESSAGES.to_owned(),
         Screen::Date => strings::JUMP_TO_DATE.to_owned(),
         Screen::Notify | Screen::NotificationSettings => strings::NOTIFICATIONS.to_owned(),
     })
@@ -189,7 +189,7 @@ pub fn form(app: &App) -> Option<Form> {
             (search(strings::SEARCH_EMOJI), messaging::picker(app, page, number, group))
         }
         (Screen::Reactors(number, emoji), _) => (Vec::new(), messaging::reactors(app, page, *number, emoji)),
-        (&Screen::Search { is_here }, _) => (search(strings::SEARCH_HINT), messaging::hits(app, page, is_here)),
+        (&Screen::Search(scope), _) => (search(strings::SEARCH_HINT), messaging::hits(app, page, scope == Scope::Here)),
         (Screen::Date, _) => messaging::date(app, page),
         (Screen::Notify, _) => (Vec::new(), messaging::notify(app)),
         (Screen::NotificationSettings, _) => (Vec::new(), messaging::notification_settings(app)),
@@ -215,7 +215,11 @@ pub fn form(app: &App) -> Option<Form> {
     Some(Form {
         id: page.id,
         title: title(app)?,
-        room: app.chat.as_ref().filter(|_| page.screen.is_of_chat()).map(|chat| model.title(chat.id)),
+        room: app
+            .chat
+            .as_ref()
+            .filter(|_| page.screen.is_of_chat() && page.screen != Screen::Search(Scope::Aside))
+            .map(|chat| model.title(chat.id)),
         is_nested: app.panel.pages.len() > 1,
         fields,
         submits: matches!(page.screen, Screen::Create | Screen::Settings | Screen::Add | Screen::Date)
@@ -342,7 +346,7 @@ fn listed(model: &Model, page: &Page, if_empty: &str) -> Vec<Row> {
     let mut members: Vec<_> = page.listing.members.iter().collect();
     // Sorting would scatter each further page among the rows that the user has passed.
     if page.listing.total <= wire::limits::PEOPLE_PER_REPLY_MAX as u64 {
-        members.sort_by_cached_key(|member| (Reverse(member.role), member.person.nickname.to_lowercase()));
+        crate::sort::by_key(&mut members, |member| (Reverse(member.role), member.person.nickname.to_lowercase()));
     }
     let entries = members.into_iter().map(|member| {
         let tag = if member.role > Role::Member { rooms::role_name(member.role) } else { "" };

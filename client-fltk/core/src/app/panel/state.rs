@@ -36,10 +36,7 @@ pub enum Screen {
     /// People who have reacted to the message with this number, with this emoji.
     Reactors(u64, String),
     /// Search for messages.
-    Search {
-        /// Whether only the open conversation is searched.
-        is_here: bool,
-    },
+    Search(Scope),
     /// Jump to a date in the open conversation.
     Date,
     /// When the open conversation notifies.
@@ -54,12 +51,23 @@ impl From<AdminScreen> for Screen {
     }
 }
 
+/// Where a search for messages looks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scope {
+    /// In the open conversation.
+    Here,
+    /// In all conversations.
+    Everywhere,
+    /// Like [`Scope::Everywhere`], but shown beside the conversation of the hit that was chosen.
+    Aside,
+}
+
 impl Screen {
     /// Whether the screen belongs to the open conversation, so that it may be shown beside its messages.
     pub fn is_of_chat(&self) -> bool {
         match self {
             Self::Admin(screen) => screen.is_of_chat(),
-            Self::Search { is_here } => *is_here,
+            Self::Search(scope) => *scope != Scope::Everywhere,
             Self::Directory | Self::Create | Self::NotificationSettings => false,
             Self::React(..)
             | Self::Reactors(..)
@@ -287,6 +295,15 @@ impl Panel {
     /// Code of an invitation, if it is remembered.
     pub(super) fn code_of(&self, invitation: &Invitation) -> Option<&Secret> {
         self.codes.iter().find(|code| code.digest() == invitation.digest)
+    }
+
+    /// If a search is on top, lets it be shown beside a conversation, and returns true.
+    pub(in crate::app) fn move_search_aside(&mut self) -> bool {
+        let Some(Screen::Search(scope)) = self.pages.last_mut().map(|page| &mut page.screen) else { return false };
+        if *scope == Scope::Everywhere {
+            *scope = Scope::Aside;
+        }
+        true
     }
 
     /// Closes all screens.

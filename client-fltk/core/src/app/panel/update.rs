@@ -8,7 +8,7 @@ use wire::names::found_by;
 use wire::v2::Code;
 
 use super::admin::AdminScreen;
-use super::state::{Change, Field, Input, Listing, Screen, Status, Switch};
+use super::state::{Change, Field, Input, Listing, Scope, Screen, Status, Switch};
 use crate::app::{App, Chat, Cmd, Purpose, Tab, messages, rooms, strings};
 use crate::command::{Answer, Command, Failure, MemberFilter};
 use crate::emoji;
@@ -113,7 +113,7 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
         app.tab = Tab::Chats;
     }
     app.prompted_ms = app.now_ms;
-    let searched = matches!(screen, Screen::Search { .. }).then(|| app.panel.searched.clone());
+    let searched = matches!(screen, Screen::Search(_)).then(|| app.panel.searched.clone());
     app.panel.push(screen);
     app.panel.pages.last_mut().into_iter().zip(searched).for_each(|(page, searched)| page.filter = searched);
     focus_and_load(app)
@@ -122,10 +122,8 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
 /// Whether a screen can be shown: its conversation is open, and the user is a member if it is about a room.
 fn is_possible(app: &App, screen: &Screen) -> bool {
     let is_direct = app.chat.as_ref().is_some_and(|chat| app.model.room(chat.id).is_none());
-    let fits_direct = matches!(
-        screen,
-        Screen::React(..) | Screen::Reactors(..) | Screen::Search { .. } | Screen::Date | Screen::Notify
-    );
+    let fits_direct =
+        matches!(screen, Screen::React(..) | Screen::Reactors(..) | Screen::Search(_) | Screen::Date | Screen::Notify);
     !screen.is_of_chat() || rooms::open(app).is_some() || (is_direct && fits_direct)
 }
 
@@ -140,7 +138,7 @@ fn focus_and_load(app: &mut App) -> Vec<Cmd> {
 fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
     let (conversation, serial) = (app.chat.as_ref().map_or(0, |chat| chat.id), app.panel.next_serial());
     let search = match app.panel.screen() {
-        Some(&Screen::Search { is_here }) => search::request(app, is_here, is_next),
+        Some(&Screen::Search(scope)) => search::request(app, scope == Scope::Here, is_next),
         _ => None,
     };
     let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
@@ -170,14 +168,14 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
             let filter = MemberFilter { reaction: Some((number, emoji.clone())), ..MemberFilter::default() };
             vec![Command::Members { conversation, filter, after, limit: MEMBERS_PAGE }]
         }
-        Screen::Search { .. } if let Some(search) = search => vec![search],
+        Screen::Search(_) if let Some(search) = search => vec![search],
         Screen::Create
         | Screen::Member(..)
         | Screen::Settings
         | Screen::Confirm(_)
         | Screen::React(..)
         | Screen::Reactors(..)
-        | Screen::Search { .. }
+        | Screen::Search(_)
         | Screen::Date
         | Screen::Notify
         | Screen::NotificationSettings => return Vec::new(),
@@ -374,7 +372,7 @@ pub(in crate::app) fn changed(app: &mut App, is_outdated: bool) -> Vec<Cmd> {
         Some(screen) if !is_possible(app, screen) => input(app, Input::Close),
         Some(_) if app.panel.is_administration() && !app.model.is_admin() => input(app, Input::Close),
         // A search would lose its later pages.
-        Some(Screen::Search { .. }) => Vec::new(),
+        Some(Screen::Search(_)) => Vec::new(),
         Some(_) if is_outdated => load(app, false),
         _ => Vec::new(),
     }

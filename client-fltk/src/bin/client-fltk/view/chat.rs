@@ -315,9 +315,11 @@ impl Chat {
         self.typing.resize(x, bottom - typing, w, typing);
         self.timeline.place(x, top, w, (bottom - typing - top).max(0));
         let pill = 110;
-        self.to_newest.resize(x + w - pill - 24, bottom - typing.max(TYPING) - 40, pill, 32);
-        self.to_mention.resize(x + w - pill - 24, self.to_newest.y() - 40, pill, 32);
-        self.to_new.resize(x + (w - pill) / 2, top + 10, pill, 32);
+        // In the middle they cover the fewest messages, which are at both sides.
+        let middle = x + (w - pill) / 2;
+        self.to_newest.resize(middle, bottom - typing.max(TYPING) - 40, pill, 32);
+        self.to_mention.resize(middle, self.to_newest.y() - 40, pill, 32);
+        self.to_new.resize(middle, top + 10, pill, 32);
         self.composer.place(x + 20, y + h - foot + 13, field, foot - 26);
         self.send.resize(x + w - 20 - send, y + h - 13 - 46, send, 46);
         let id = app.chat.as_ref().map_or(0, |chat| chat.id);

@@ -1,7 +1,7 @@
 //! Key bindings. [`in_window`] has the global ones; the others depend on which widget has focus. Keys that are not
 //! listed here are left to FLTK.
 
-use client_core::app::panel::{AdminScreen, Screen};
+use client_core::app::panel::{AdminScreen, Scope, Screen};
 use client_core::app::{App, Msg, Tab, conversations};
 use fltk::app;
 use fltk::enums::Key;
@@ -101,7 +101,7 @@ pub(super) fn in_window() -> Option<InWindow> {
         Key::Down if alt => InWindow::Step(1),
         Q if ctrl => InWindow::Quit,
         K if ctrl => InWindow::Find,
-        F if ctrl => InWindow::Show(Screen::Search { is_here: false }),
+        F if ctrl => InWindow::Show(Screen::Search(Scope::Everywhere)),
         N if ctrl => InWindow::Show(Screen::Create),
         R if ctrl => InWindow::Show(Screen::Directory),
         ONE if ctrl => InWindow::Open(Tab::Chats),

@@ -150,6 +150,8 @@ impl Shell {
                 }
             }
         }
+        let is_wide = self.window.w() >= sizes::WIDE_WITH_PANEL;
+        msgs.extend((self.ui.app().is_wide != is_wide).then_some(Msg::Wide(is_wide)));
         let title = self.ui.app().window_title();
         if self.window.label() != title {
             toolkit::label(&mut self.window, &title);

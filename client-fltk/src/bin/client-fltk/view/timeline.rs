@@ -74,6 +74,8 @@ struct TimelineState {
     text_selection: Option<TextSelection>,
     /// Position in a message where the mouse button went down.
     pressed: Option<Pressed>,
+    /// Code that a click has copied. Its button says so until the next click.
+    copied: Option<(RowId, String)>,
     /// True if the whole conversation is visible.
     fits: bool,
     frames: Frames,

@@ -45,7 +45,7 @@ pub(super) fn prefetch(app: &App) -> Vec<Cmd> {
         Screen::Admin(screen) => Vec::from_iter(screen.needs_policy().then(ask_policy)),
         Screen::React(..)
         | Screen::Reactors(..)
-        | Screen::Search { .. }
+        | Screen::Search(_)
         | Screen::Date
         | Screen::Notify
         | Screen::NotificationSettings

@@ -192,11 +192,11 @@ fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
     if let Some(text) = text_selection.and_then(|selection| selection.text(&state.borrow().cache)) {
         return toolkit::select(&text);
     }
-    let state = state.borrow();
+    let mut state = state.borrow_mut();
     let link = state.at(x, y).filter(|(row, on)| *on && row.id == pressed.row_id);
-    if let Some(msg) = link.and_then(|(row, _)| state.cache.click(&ui.app(), row, x, y)) {
-        ui.post(msg);
-    }
+    let msg = link.and_then(|(row, _)| state.cache.click(&ui.app(), row, x, y));
+    state.copied = if let Some(Msg::Copy(code)) = &msg { Some((pressed.row_id, code.clone())) } else { None };
+    ui.post(msg.unwrap_or(Msg::Tick));
 }
 
 /// Shows the menu of a message.

@@ -130,9 +130,15 @@ impl TimelineState {
                     BlockKind::Code => paint::fill(strip, palette.surface),
                 }
                 if line.is_header {
-                    let w = SMALL.width(strings::COPY_CODE).ceil() as i32 + 8;
+                    let is_this = |(id, code): &(RowId, String)| *id == row.id && *code == text[line.block.1.clone()];
+                    let label = if self.copied.as_ref().is_some_and(is_this) {
+                        strings::CODE_COPIED
+                    } else {
+                        strings::COPY_CODE
+                    };
+                    let w = SMALL.width(label).ceil() as i32 + 8;
                     paint::line(
-                        strings::COPY_CODE,
+                        label,
                         Rect { x: strip.x + strip.w - w, y: top + 2, w, ..strip },
                         SMALL,
                         palette.accent,
