@@ -27,6 +27,12 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 const FIRST_PURGE: Duration = Duration::from_secs(30 * 60);
 const PURGE_INTERVAL: Duration = Duration::from_secs(12 * 60 * 60);
 
+/// Removed messages at which a round begins early. Each costs a search a lookup that does not count as its work.
+const REMOVED_MAX: u64 = if cfg!(test) { 4 } else { 16_384 };
+
+/// Least time between two counts of them, which take 20 ms for each million messages.
+const COUNT_INTERVAL_MS: u64 = 60_000;
+
 /// Polls that are skipped after a failure.
 const BACKOFF_POLLS: u32 = 60;
 
@@ -54,7 +60,7 @@ pub fn start_indexer(
     };
     let run = move || {
         lower_thread_priority(19);
-        let mut schedule = Schedule { purged_ms: clock.unix_ms(), purge_after: FIRST_PURGE, polled: 0, indexed: 0 };
+        let mut schedule = Schedule::new(clock.unix_ms());
         let mut polls = 1;
         while sleep(polls) {
             polls = 1;
@@ -70,18 +76,47 @@ pub fn start_indexer(
 }
 
 /// Decides when the indexer works.
-struct Schedule {
+#[derive(Default)]
+pub(super) struct Schedule {
     purged_ms: u64,
     purge_after: Duration,
     /// Last change number at the previous poll, and when the index last caught up.
     polled: u64,
     indexed: u64,
+    /// Time and last change number at the last count of removed messages.
+    counted: (u64, u64),
+    /// That count when it last began a round, or else the first one.
+    removed: Option<u64>,
 }
 
 impl Schedule {
-    fn poll(&mut self, indexer: &Indexer, now_ms: u64, has_free_space: impl Fn() -> bool) -> Result<()> {
+    pub(super) fn new(now_ms: u64) -> Self {
+        Self { purged_ms: now_ms, purge_after: FIRST_PURGE, ..Self::default() }
+    }
+
+    /// Whether [`REMOVED_MAX`] messages were deleted or have expired since this was last true.
+    fn has_many_removed(&mut self, state: &StateReader, now_ms: u64) -> Result<bool> {
+        let last = state.last_change()?;
+        if now_ms.abs_diff(self.counted.0) < COUNT_INTERVAL_MS || last == self.counted.1 {
+            return Ok(false);
+        }
+        self.counted = (now_ms, last);
+        let removed = state.count(
+            "SELECT ifnull(sum(last_number), 0) - (SELECT count(*) FROM messages INDEXED BY messages_live WHERE deleted = 0)
+             FROM conversations",
+            [],
+        )?;
+        let has_many = removed.abs_diff(*self.removed.get_or_insert(removed)) >= REMOVED_MAX;
+        if has_many {
+            self.removed = Some(removed);
+        }
+        Ok(has_many)
+    }
+
+    pub(super) fn poll(&mut self, indexer: &Indexer, now_ms: u64, has_free_space: impl Fn() -> bool) -> Result<()> {
         let (last, path) = (indexer.state.last_change()?, index::path(&indexer.state));
-        if u128::from(now_ms.abs_diff(self.purged_ms)) >= self.purge_after.as_millis() {
+        let is_due = u128::from(now_ms.abs_diff(self.purged_ms)) >= self.purge_after.as_millis();
+        if is_due || self.has_many_removed(&indexer.state, now_ms)? {
             (self.purged_ms, self.purge_after) = (now_ms, PURGE_INTERVAL);
             if has_free_space() { indexer.purge()? } else { index::discard(&path) }
         }

@@ -8,6 +8,7 @@
 //! * The index only yields candidates. Each is checked in `state.db`, so a stale index never reveals a message.
 //! * Messages that the index lacks are scanned, so a missing, outdated or damaged index never hides one.
 //! * A hidden candidate never ends a reply. Otherwise `before` would tell whether hidden messages have a word.
+//!   Their number is bounded in other ways: the filter skips other conversations, and the indexer purges removed messages.
 
 mod index;
 mod indexer;

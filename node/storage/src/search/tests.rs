@@ -179,6 +179,25 @@ fn purge_erases_the_words_of_deleted_and_edited_messages_from_the_file() {
     assert_eq!([b"471", b"jqx", b"zvw"].map(|token| world.index_has(token)), [false, false, true]);
 }
 
+#[test]
+fn many_deletions_are_purged_within_a_minute() {
+    let mut world = World::new();
+    (0..5).for_each(|_| world.send("jqx"));
+    world.send("other");
+    world.index();
+    let mut schedule = indexer::Schedule::new(START_MS);
+    let mut delete_and_poll = |numbers, minute: u64| {
+        world.machine.write(world.users[0], ops::delete(Chat::Id(world.conversations[0]), numbers));
+        schedule.poll(&world.indexer, START_MS + minute * 60_000, || true).unwrap();
+        let index = Index::open_if_valid(&world.reader).unwrap().unwrap();
+        index.candidates("jqx", u64::MAX >> 1, 9).unwrap().len()
+    };
+    assert_eq!(
+        [delete_and_poll(vec![1], 0), delete_and_poll(vec![2], 1), delete_and_poll(vec![3, 4, 5], 2)],
+        [5, 5, 0]
+    );
+}
+
 /// Texts from few pieces, so that queries often match, also across the borders of words.
 fn text(pieces_max: usize) -> impl Strategy<Value = String> {
     let piece = prop::sample::select(&["ab", "abc", "C", "4", "é", "ß", " ", " ", "-", "\"", "开", "👍", "test"][..]);
