@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 
 use super::{Conversation, Message, Model, Notice, Person, Receipts, Records, Role, Room, Target, Write, WriteState};
+use crate::limits::TAIL_MESSAGES;
 
 /// Lowest id of orphaned conversations and people. A cluster counts from 1 and would need thousands of years to reach
 /// it. Such ids survive any JSON parser without rounding, and fit in the window's lists.
@@ -147,8 +148,10 @@ impl Conversation {
     }
 
     fn has_messages(&self) -> bool {
-        // If the tail of a room is a gap, its messages are only on disk.
-        !self.messages.is_empty() || (self.room.is_some() && !self.spans.is_empty())
+        // If the tail was deleted, or that of a room is a gap, the messages are only on disk.
+        let is_on_disk =
+            |(first, _)| self.room.is_some() || self.last_number.saturating_sub(first) >= TAIL_MESSAGES as u64;
+        !self.messages.is_empty() || self.spans.iter().any(is_on_disk)
     }
 
     /// Merges a conversation that was orphaned later. Existing messages win.

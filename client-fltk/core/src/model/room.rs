@@ -213,12 +213,12 @@ impl Conversation {
     /// these, because it loads only the tail.
     #[must_use]
     pub fn without_old_messages(&self, me: u64) -> (u64, u64, Option<&Message>) {
-        if self.room.is_none() {
-            return (self.unheld, self.announced, self.preview.as_ref());
-        }
         let first = self.tail_from(me);
-        let dropped = self.unread_above(self.read(me), me).take_while(|message| message.number < first).count();
         let preview = self.newest().filter(|newest| newest.number < first).or(self.preview.as_ref());
+        if self.room.is_none() {
+            return (self.unheld, self.announced, preview);
+        }
+        let dropped = self.unread_above(self.read(me), me).take_while(|message| message.number < first).count();
         (self.unheld.saturating_add(dropped as u64), self.announced.max(first - 1), preview)
     }
 }

@@ -46,6 +46,7 @@ pub async fn run<S: Subject>(seeds: u64) {
     previous_devices_sequence_number_matches_no_write::<S>().await;
     acked_message_leaves_the_stored_outbox_once_its_range_is_fetched::<S>().await;
     evicted_messages_stay_on_disk::<S>().await;
+    deleted_tail_keeps_the_preview_and_the_history::<S>().await;
     orphaned_history_includes_evicted_messages::<S>().await;
     for seed in 0..seeds {
         crash_between_commits_recovers_the_same_model::<S>(seed).await;
@@ -311,6 +312,21 @@ async fn evicted_messages_stay_on_disk<S: Subject>() {
         found.spans.covers(1, *found.messages.keys().next().expect("it exists")),
         "no gap before the messages in memory"
     );
+}
+
+async fn deleted_tail_keeps_the_preview_and_the_history<S: Subject>() {
+    let mut db = Db::<S>::new().await;
+    let last = TAIL_MESSAGES as u64 + 1;
+    let mut deltas = vec![account()];
+    deltas.extend((1..=last).map(|number| message(3, number, 2, 0)));
+    deltas.push(Delta::Receipts { conversation: 3, user: ME, receipts: Receipts { delivered: 0, read: last } });
+    db.commit(&deltas).await;
+    db.commit(&Vec::from_iter((2..=last).map(|number| Delta::Deleted { conversation: 3, number }))).await;
+    db = db.reopen().await;
+    assert_eq!(db.model.conversations[&3].newest().map(|newest| newest.number), Some(1));
+    db.commit(&[Delta::OrphanHistory]).await;
+    let kept = db.model.orphaned().next().expect("the conversation is kept").id;
+    assert_eq!(db.page(kept, 2, 9).await.len(), 1);
 }
 
 async fn orphaned_history_includes_evicted_messages<S: Subject>() {
