@@ -83,6 +83,8 @@ test("everyday messaging in a room", async (t) => {
   });
 
   await t.test("a search jumps to an old message, and its hits stay unless the window is narrow", async () => {
+    await bob.send("ann", "hello");
+    await openConversation(page, "bob");
     await page.keyboard.press("Control+f");
     await (await panel(page, "Search here")).getByText("Search all conversations").click();
     const search = await panel(page, "Search messages");
@@ -90,7 +92,7 @@ test("everyday messaging in a room", async (t) => {
     await search.getByText("POL-358", { exact: true }).click();
     const found = message(page, "The spare key is in drawer POL-358");
     await waitFor("it to be in view", async () => (await found.count()) && (await found.boundingBox())?.y > 0);
-    assert.ok(await search.isVisible());
+    assert.equal(await search.locator(":focus").count(), 1);
     const wide = page.viewportSize();
     await page.setViewportSize({ width: 900, height: wide.height });
     await found.waitFor({ state: "hidden" });
@@ -105,7 +107,6 @@ test("everyday messaging in a room", async (t) => {
     const level = (await panel(page, "Notifications")).getByRole("radio", { name: "Mentions only" });
     await level.click();
     await waitFor("the choice", () => level.isChecked());
-    await bob.send("ann", "hello");
     await openConversation(page, "bob");
     await installed(page);
     await page.evaluate(() => {

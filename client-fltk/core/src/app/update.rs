@@ -423,9 +423,10 @@ fn jump(app: &mut App, conversation: u64, number: u64) -> Vec<Cmd> {
     }
     let mut panel = std::mem::take(&mut app.panel);
     let mut cmds = open(app, conversation);
-    if app.is_wide && panel.move_search_aside() {
-        // The keyboard stays among the hits.
+    if app.is_wide && panel.move_search_beside() {
+        // Focus stays in the panel. Filling the composer takes it away, where Enter would send the draft.
         cmds.retain(|cmd| *cmd != Cmd::FocusFirst);
+        cmds.extend(cmds.iter().any(|cmd| matches!(cmd, Cmd::Write { .. })).then_some(Cmd::FocusFirst));
     } else {
         panel.close();
     }

@@ -199,7 +199,7 @@ fn cut_text(room: &Conversation) -> Option<(u64, u64)> {
 }
 
 /// Whether the profile is of little use on a node without rooms.
-pub(super) fn are_needed(model: &Model) -> bool {
+pub(super) fn needs_rooms(model: &Model) -> bool {
     model.rooms().any(|(_, room)| room.role.is_member())
         || model.outbox.values().any(|outgoing| outgoing.write.changes_room())
 }

@@ -535,7 +535,7 @@ impl Engine {
         self.learn_pin(welcome.pin);
         let (lacks_rooms, lacks_admin) = (!welcome.rooms, !welcome.admin);
         let model = &self.local.model;
-        let is_too_old = (lacks_rooms && fetch::are_needed(model))
+        let is_too_old = (lacks_rooms && fetch::needs_rooms(model))
             || (!welcome.revisions && model.outbox.values().any(|outgoing| outgoing.write.needs_revisions()));
         if is_too_old && self.addresses.skip_old_node() {
             return self.wire.hang_up(if lacks_rooms { fetch::NO_ROOMS } else { pending::NO_REVISIONS });

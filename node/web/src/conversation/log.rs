@@ -212,7 +212,7 @@ impl Log {
             }
         });
         let (emoji, items) = self.ui.with(|app| (messages::quick_reactions(app, id), timeline::actions(app, id)));
-        menu::open_with_emoji(self.ui, at, emoji, items);
+        menu::open_with_emoji(self.ui, at, Some(emoji), items);
     }
 
     fn handle_click(self, event: &MouseEvent) {

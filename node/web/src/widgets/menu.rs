@@ -30,11 +30,16 @@ pub(crate) fn below(event: &MouseEvent) -> (f64, f64) {
 
 /// Opens a menu of labels and inputs at a point of the viewport, or as near to it as fits.
 pub(crate) fn open(ui: Ui, at: (f64, f64), items: Vec<(String, Msg)>) {
-    open_with_emoji(ui, at, Vec::new(), items);
+    open_with_emoji(ui, at, None, items);
 }
 
-/// Like [`open`], with a row of `emoji` on top.
-pub(crate) fn open_with_emoji(ui: Ui, (x, y): (f64, f64), emoji: Vec<(String, Msg)>, items: Vec<(String, Msg)>) {
+/// Like [`open`], with the row of `emoji` that the menu of a message has, even if it is empty.
+pub(crate) fn open_with_emoji(
+    ui: Ui,
+    (x, y): (f64, f64),
+    emoji: Option<Vec<(String, Msg)>>,
+    items: Vec<(String, Msg)>,
+) {
     let Some(body) = document().body().filter(|_| !items.is_empty()) else { return };
     let mounted = leptos::mount::mount_to(body.clone(), move || view(ui, emoji, items));
     MOUNTED.set(Some(Box::new(mounted)));
@@ -53,13 +58,15 @@ pub(crate) fn close() {
     MOUNTED.set(None);
 }
 
-fn view(ui: Ui, emoji: Vec<(String, Msg)>, items: Vec<(String, Msg)>) -> AnyView {
+fn view(ui: Ui, emoji: Option<Vec<(String, Msg)>>, items: Vec<(String, Msg)>) -> AnyView {
     let item = |(label, msg): (String, Msg)| {
         let msg = Cell::new(Some(msg));
         let button = html::button().attr("type", "button").attr("role", "menuitem");
         button.on(ev::click, move |_| msg.take().into_iter().for_each(|msg| ui.post(msg))).child(label).into_any()
     };
-    let [emoji, items] = [emoji, items].map(|items| Vec::from_iter(items.into_iter().map(item)));
+    let buttons = |items: Vec<_>| Vec::from_iter(items.into_iter().map(item));
+    let mut items = buttons(items);
+    items.extend(emoji.map(|emoji| block("quick", buttons(emoji))));
     let close = |event: MouseEvent| {
         event.current_target().into_iter().for_each(|dialog| dialog.unchecked_into::<HtmlDialogElement>().close());
     };
@@ -69,7 +76,7 @@ fn view(ui: Ui, emoji: Vec<(String, Msg)>, items: Vec<(String, Msg)>) -> AnyView
         // In the capture phase, so that focus has returned before the item's input can move it.
         .on(ev::capture(ev::click), close)
         .on(ev::keydown, move |event| step_focus(&event, "[role=menuitem]"))
-        .child(html::div().attr("role", "menu").child(items).child(block("quick", emoji)))
+        .child(html::div().attr("role", "menu").child(items))
         .into_any()
 }
 

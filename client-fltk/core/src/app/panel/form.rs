@@ -218,7 +218,7 @@ pub fn form(app: &App) -> Option<Form> {
         room: app
             .chat
             .as_ref()
-            .filter(|_| page.screen.is_of_chat() && page.screen != Screen::Search(Scope::Aside))
+            .filter(|_| page.screen.is_of_chat() && page.screen != Screen::Search(Scope::EverywhereBeside))
             .map(|chat| model.title(chat.id)),
         is_nested: app.panel.pages.len() > 1,
         fields,

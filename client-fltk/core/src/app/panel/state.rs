@@ -59,7 +59,7 @@ pub enum Scope {
     /// In all conversations.
     Everywhere,
     /// Like [`Scope::Everywhere`], but shown beside the conversation of the hit that was chosen.
-    Aside,
+    EverywhereBeside,
 }
 
 impl Screen {
@@ -298,10 +298,10 @@ impl Panel {
     }
 
     /// If a search is on top, lets it be shown beside a conversation, and returns true.
-    pub(in crate::app) fn move_search_aside(&mut self) -> bool {
+    pub(in crate::app) fn move_search_beside(&mut self) -> bool {
         let Some(Screen::Search(scope)) = self.pages.last_mut().map(|page| &mut page.screen) else { return false };
         if *scope == Scope::Everywhere {
-            *scope = Scope::Aside;
+            *scope = Scope::EverywhereBeside;
         }
         true
     }

@@ -293,7 +293,7 @@ impl TimelineState {
             Some(row) => Anchor::At(row.id, row.top),
             None => Anchor::Newest,
         };
-        self.cache.trim(&rows);
+        self.cache.trim(&rows, self.text_selection.map(|selection| selection.row_id));
         self.rows = rows;
     }
 

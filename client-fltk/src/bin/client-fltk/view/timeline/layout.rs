@@ -162,10 +162,10 @@ impl Cache {
         }
     }
 
-    /// Bounds the cache. The layouts of `rows` stay, because drawing needs them.
-    pub(super) fn trim(&mut self, rows: &[Row]) {
+    /// Bounds the cache. The layouts of `rows` stay for drawing, and that of the `selected` row for copying.
+    pub(super) fn trim(&mut self, rows: &[Row], selected: Option<RowId>) {
         if self.blocks.len() >= CACHED_MAX {
-            self.blocks.retain(|id, _| rows.iter().any(|row| row.id == *id));
+            self.blocks.retain(|&id, _| Some(id) == selected || rows.iter().any(|row| row.id == id));
         }
     }
 
