@@ -16,10 +16,13 @@ async function measureStarts(t) {
   const page = await browser.open(cluster.url);
   await signUp(page, "ann");
   const ann = await cluster.device("ann");
-  const texts = [...Array.from({ length: MESSAGES_EACH - 1 }, (_, number) => `message ${number}`), LAST_TEXT];
+  const texts = Array.from({ length: MESSAGES_EACH - 1 }, (_, number) => `message ${number}`);
   for (let number = 0; number < CONVERSATIONS; number++) {
     await cluster.user(`user${number}`);
     await ann.sendAll(`user${number}`, texts);
+    // As in the desktop's benchmark, all are read. A client loads every message above the read position at its start.
+    const { conversation, number: read } = await ann.send(`user${number}`, LAST_TEXT);
+    await ann.ask("mark", { marks: [{ conversation, read }] });
   }
   await conversations(page).getByText(LAST_TEXT).nth(CONVERSATIONS - 1).waitFor({ timeout: 0 });
   await page.evaluate(() => navigator.serviceWorker.ready.then(() => true));

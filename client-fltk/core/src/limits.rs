@@ -48,7 +48,7 @@ pub const ROOM_RECEIPT_INTERVAL_MS: u64 = 5_000;
 pub const FIELD_BYTES_MAX: usize = 1024;
 
 /// Newest messages of a conversation that always stay in memory, and that [`crate::model::Model::hash`] covers. Each
-/// start loads them for every conversation, at 0.3 ms each in a browser, so they are no more than fill a window.
+/// start loads them for every conversation, so they are no more than fill a window.
 pub const TAIL_MESSAGES: usize = 32;
 
 /// Messages of a conversation in memory at which old read ones are dropped. They stay on disk.

@@ -40,12 +40,16 @@ pub(crate) fn check_known(rooms: &Rooms, model: &Model) -> Result<()> {
 }
 
 /// Checks that a client has lost no message of a room between two of its models, unless the cluster has withdrawn it.
+/// Messages before the tail may be only on disk.
 pub(crate) fn check_kept(rooms: &Rooms, before: &Model, after: &Model) -> Result<()> {
     for (id, talk) in &before.conversations {
         let Some(room) = rooms.all.get(id).filter(|room| !room.is_gone()) else { continue };
         let holds = |talk: &Conversation, number| talk.messages.get(&number).is_some_and(|held| !held.deleted);
         for number in room.visible(before.me()).map(|posted| posted.number).filter(|&number| holds(talk, number)) {
-            let is_kept = after.conversations.get(id).is_some_and(|talk| holds(talk, number));
+            let is_kept = after
+                .conversations
+                .get(id)
+                .is_some_and(|talk| holds(talk, number) || number < talk.tail_from(after.me()));
             ensure!(is_kept, "a client keeps what it has shown: {number} of room {id} is gone");
         }
     }

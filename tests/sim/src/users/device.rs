@@ -221,6 +221,11 @@ impl Device {
         for (id, before) in person.shown.conversations.iter().filter(|(_, talk)| talk.room.is_none()) {
             for message in before.messages.values().filter(|message| !message.deleted) {
                 match model.conversations.get(id).and_then(|talk| talk.messages.get(&message.number)) {
+                    // Only the tail is loaded. The suite of the stores checks that the rest stays on disk.
+                    None if model
+                        .conversations
+                        .get(id)
+                        .is_some_and(|talk| message.number < talk.tail_from(model.me())) => {}
                     None if messages().is_removed(&message.text) => {}
                     Some(held) if held.deleted => messages().missed((*id, message.number))?,
                     Some(held) if held.details().changed > message.details().changed => {}
