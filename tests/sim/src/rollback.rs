@@ -63,11 +63,14 @@ pub(crate) fn cause(devices: &[Arc<Device>], rng: &mut Rng) -> Vec<BTreeSet<Stri
     shown
 }
 
-/// Succeeds if a device can still show all these texts.
+/// Succeeds if a device can still show all these texts. If it does not, it begins to load older messages.
 pub(crate) fn is_readable(device: &Device, shown: &BTreeSet<String>) -> Result<()> {
     let held = texts(&device.shown());
     let gone: Vec<_> = shown.difference(&held).filter(|text| !messages().is_removed(text)).collect();
-    ensure!(gone.is_empty(), "a client keeps what it has shown: {} has lost {gone:.60?}", device.name);
+    if !gone.is_empty() {
+        device.scroll_back();
+    }
+    ensure!(gone.is_empty(), "{} has lost {gone:.60?}", device.name);
     Ok(())
 }
 

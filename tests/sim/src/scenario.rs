@@ -82,7 +82,9 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
             let shown = rollback::cause(&devices, rng);
             recover(&devices);
             compare(&devices, rng);
-            require(devices.iter().zip(&shown).try_for_each(|(device, shown)| rollback::is_readable(device, shown)));
+            retry_until(sim_os::now() + STAGE_TIMEOUT, "a client keeps what it has shown", || {
+                devices.iter().zip(&shown).try_for_each(|(device, shown)| rollback::is_readable(device, shown))
+            });
         }
         watch::count_progress();
         if let Some(kind) = plan.recovery {

@@ -134,6 +134,7 @@ fn compare_room(room: &RoomHistory, versions: &Versions, talk: &Conversation, me
         let is_right = match talk.messages.get(&posted.number).filter(|message| !message.deleted) {
             Some(_) if posted.deleted.is_some() => false,
             Some(held) => versions.current((talk.id, posted.number)).is_some_and(|it| it.is_shown_by(held, me)),
+            None if posted.number < talk.tail_from(me) => true,
             None => posted.deleted.is_some() || !talk.spans.covers(posted.number, posted.number),
         };
         ensure!(

@@ -120,7 +120,7 @@ impl<'a> Viewer<'a> {
         let (position, shown) = ((message.conversation, message.number), model::Message::from(message));
         let since = message.id.max(message.changed);
         let is_shown = |version: &Version| version.since == since && version.is_shown_by(&shown, self.user);
-        self.content(position, read_at, is_shown).with_context(|| format!("{shown:?}"))
+        self.content(position, read_at, is_shown).map_err(|error| anyhow::anyhow!("{error:#}, in {shown:?}"))
     }
 
     fn deleted(self, deleted: &Deleted) -> Result<()> {

@@ -132,7 +132,8 @@ impl AccountState {
             ensure!(mentions.eq(talk.unread_mentions(shown.me())), "a badge counts unread mentions: {talk:?}");
             for number in 1..=summary.last_number {
                 let here = talk.messages.get(&number).filter(|message| !message.deleted);
-                let may_lack = here.is_none() && !talk.spans.covers(number, number);
+                let may_lack =
+                    here.is_none() && (number < talk.tail_from(shown.me()) || !talk.spans.covers(number, number));
                 ensure!(may_lack || here == held.get(&number), "message {number} of {id} is {here:?}");
             }
         }

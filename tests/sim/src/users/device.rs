@@ -46,6 +46,8 @@ struct Person {
     asked: BTreeMap<Ticket, Command>,
     /// Whether the profile was rolled back. The cluster treats its old token as stolen.
     has_old_profile: bool,
+    /// Whether the next thing that the user does is to load older messages.
+    scrolls_back: bool,
 }
 
 impl Device {
@@ -70,6 +72,7 @@ impl Device {
             shown: Model::default(),
             asked: BTreeMap::new(),
             has_old_profile: false,
+            scrolls_back: false,
         };
         let device =
             Arc::new(Device { name, account, machine: Machine::new(name), settings, person: Mutex::new(person) });
@@ -95,6 +98,11 @@ impl Device {
 
     pub(crate) fn shown(&self) -> Model {
         self.person().shown.clone()
+    }
+
+    /// Lets the user load the messages that are only on disk.
+    pub(crate) fn scroll_back(&self) {
+        self.person().scrolls_back = true;
     }
 
     pub(crate) fn is_online(&self) -> Result<()> {
@@ -170,7 +178,13 @@ impl Device {
     }
 
     /// Chooses the user's next commands.
-    fn choose(&self, Person { rng, room_rng, shown, asked, .. }: &mut Person) -> Vec<Command> {
+    fn choose(&self, Person { rng, room_rng, shown, asked, scrolls_back, .. }: &mut Person) -> Vec<Command> {
+        if std::mem::take(scrolls_back) {
+            let oldest = shown.conversations.values().filter_map(|talk| Some((talk.id, *talk.messages.keys().next()?)));
+            return oldest
+                .map(|(conversation, before)| Command::History { conversation, before, limit: 100 })
+                .collect();
+        }
         if matches!(shown.link.state, LinkState::LogInNeeded { .. }) {
             return Vec::from_iter(Some(self.log_in()).filter(|login| asked.values().all(|other| other != login)));
         }
