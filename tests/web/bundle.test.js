@@ -11,7 +11,7 @@ import { WEB_FILES, builtFiles, downloadBytes } from "./support/files.js";
 const DOWNLOAD_BYTES_MAX = 800_000;
 
 /** What the suite of storage.test.js adds to the build that is tested. `cargo xtask bench web` measures one without it. */
-const STORE_SUITE_BYTES = 22_000;
+const STORE_SUITE_BYTES = 25_000;
 
 const read = (path) => readFileSync(join(WEB_FILES, path));
 

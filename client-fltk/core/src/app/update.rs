@@ -215,7 +215,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
                 cmds.extend(panel::input(app, Input::Close));
             }
         }
-        Msg::Jump { conversation, number } => cmds.extend(jump(app, conversation, number)),
+        Msg::Jump { conversation, number } => cmds.extend(messages::jump(app, conversation, number)),
         Msg::SearchMessages(text) => {
             cmds.extend(end_search(app));
             if let Some(text) = text {
@@ -392,7 +392,7 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
     Some(Cmd::Ask(command, Purpose::Login))
 }
 
-fn open(app: &mut App, id: u64) -> Vec<Cmd> {
+pub(super) fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     if app.tab == Tab::Settings {
         app.tab = Tab::Chats;
     }
@@ -413,26 +413,6 @@ fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     app.chat = Some(Chat { composing: app.unfinished.remove(&id).unwrap_or_default(), ..Chat::open(&app.model, id) });
     let text = composer::text(app).to_owned();
     cmds.extend([Cmd::ShowChat, Cmd::Write { conversation: id, text }]);
-    cmds
-}
-
-/// Opens a conversation at a message.
-fn jump(app: &mut App, conversation: u64, number: u64) -> Vec<Cmd> {
-    if app.model.conversations.get(&conversation).is_none_or(|found| number <= found.cleared) {
-        return Vec::new();
-    }
-    let mut panel = std::mem::take(&mut app.panel);
-    let mut cmds = open(app, conversation);
-    if app.is_wide && panel.move_search_beside() {
-        // Focus stays in the panel. Filling the composer takes it away, where Enter would send the draft.
-        cmds.retain(|cmd| *cmd != Cmd::FocusFirst);
-        cmds.extend(cmds.iter().any(|cmd| matches!(cmd, Cmd::Write { .. })).then_some(Cmd::FocusFirst));
-    } else {
-        panel.close();
-    }
-    app.panel = panel;
-    app.chat.iter_mut().for_each(|chat| chat.target = Some(number));
-    cmds.push(Cmd::ShowMessage(number));
     cmds
 }
 
@@ -694,7 +674,7 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::Locating(id), Ok(Answer::Messages { messages, .. })) if app.panel.screen() == Some(&Screen::Date) => {
             let last = app.model.conversations.get(&id).map_or(0, |found| found.last_number);
             app.panel.close();
-            return jump(app, id, messages.first().map_or(last, |first| first.number));
+            return messages::jump(app, id, messages.first().map_or(last, |first| first.number));
         }
         (Purpose::Locating(_), Err(failure)) => panel::search::fail(app, strings::failure(&failure)),
         (Purpose::Editing { .. } | Purpose::Completion { .. } | Purpose::Locating(_), _) => {}
