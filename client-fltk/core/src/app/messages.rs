@@ -114,26 +114,6 @@ pub(super) fn quote_fetched(app: &mut App, conversation: u64, number: u64, outco
     };
 }
 
-/// Opens a conversation at a message.
-pub(super) fn jump(app: &mut App, conversation: u64, number: u64) -> Vec<Cmd> {
-    if app.model.conversations.get(&conversation).is_none_or(|found| number <= found.cleared) {
-        return Vec::new();
-    }
-    let mut panel = std::mem::take(&mut app.panel);
-    let mut cmds = super::update::open(app, conversation);
-    if app.is_wide && panel.move_search_beside() {
-        // Focus stays in the panel. Filling the composer takes it away, where Enter would send the draft.
-        cmds.retain(|cmd| *cmd != Cmd::FocusFirst);
-        cmds.extend(cmds.iter().any(|cmd| matches!(cmd, Cmd::Write { .. })).then_some(Cmd::FocusFirst));
-    } else {
-        panel.close();
-    }
-    app.panel = panel;
-    app.chat.iter_mut().for_each(|chat| chat.target = Some(number));
-    cmds.push(Cmd::ShowMessage(number));
-    cmds
-}
-
 /// Whether a row is outlined: the panel shows its reactions, or else the user has jumped to it.
 pub fn is_marked(app: &App, row_id: RowId) -> bool {
     let marked = match app.panel.screen() {

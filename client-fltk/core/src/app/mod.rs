@@ -2,8 +2,8 @@
 //! actions ([`Cmd`]). Nothing here draws, blocks or reads a clock, so it is tested without a display.
 //!
 //! [`msg`] lists inputs and actions, and [`update()`] is the only function that handles inputs. [`sending`] handles
-//! Enter in the composer, [`conversations`] has the order of the list and the menu, [`chat`] the open conversation,
-//! [`timeline`] the presentation of its rows, [`composer`] the texts below them,
+//! Enter in the composer and [`navigation`] what is open. [`conversations`] has the order of the list and the menu,
+//! [`chat`] the open conversation, [`timeline`] the presentation of its rows, [`composer`] the texts below them,
 //! [`messages`] quotes, edits and reactions, [`completion`] the list for `@`, [`notifications`] when to notify,
 //! [`drafts`] the unsent texts, [`rooms`] the user's permissions in a room, [`panel`] the screens about rooms and
 //! administration, [`blocks`] the offers to block and report, [`ListEntry`] a row of the list, and [`strings`] the
@@ -20,6 +20,7 @@ mod list;
 mod login;
 pub mod messages;
 pub mod msg;
+mod navigation;
 pub mod notifications;
 pub mod panel;
 mod report_count;

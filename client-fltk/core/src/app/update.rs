@@ -9,12 +9,13 @@ use super::chat::{Composing, Missing};
 use super::chat::{PAGE, RowId};
 use super::composer;
 use super::messages;
+use super::navigation::{ask_people, close_chat, end_search, jump, open, search, uncover};
 use super::panel::admin::AdminScreen;
 use super::panel::state::{Input, Scope, Screen};
 use super::panel::update::{self as panel, Outcome};
 use super::{
-    App, Chat, Cmd, Confirmation, Drafts, Msg, PEOPLE_PAGE, Page, Purpose, Search, Setting, Settings, TYPING_REPEAT_MS,
-    Tab, Top, completion, conversations, login, notifications, rooms, sending, strings,
+    App, Chat, Cmd, Confirmation, Drafts, Msg, Page, Purpose, Search, Setting, Settings, TYPING_REPEAT_MS, Tab, Top,
+    completion, conversations, login, notifications, rooms, sending, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
 use crate::model::{Delta, LinkState, Message, MessageSource, Role, Summary, Write, is_orphaned};
@@ -215,7 +216,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
                 cmds.extend(panel::input(app, Input::Close));
             }
         }
-        Msg::Jump { conversation, number } => cmds.extend(messages::jump(app, conversation, number)),
+        Msg::Jump { conversation, number } => cmds.extend(jump(app, conversation, number)),
         Msg::SearchMessages(text) => {
             cmds.extend(end_search(app));
             if let Some(text) = text {
@@ -392,42 +393,6 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
     Some(Cmd::Ask(command, Purpose::Login))
 }
 
-pub(super) fn open(app: &mut App, id: u64) -> Vec<Cmd> {
-    if app.tab == Tab::Settings {
-        app.tab = Tab::Chats;
-    }
-    let mut cmds = Vec::new();
-    if !app.search.text.is_empty() {
-        cmds.extend(end_search(app));
-    }
-    app.prompt = None;
-    app.notice = None;
-    app.panel.close();
-    if app.chat.as_ref().is_some_and(|chat| chat.id == id) {
-        cmds.push(Cmd::FocusFirst);
-        return cmds;
-    }
-    cmds.extend(sending::stop_typing(app));
-    app.model.trim(Some(id));
-    close_chat(app);
-    app.chat = Some(Chat { composing: app.unfinished.remove(&id).unwrap_or_default(), ..Chat::open(&app.model, id) });
-    let text = composer::text(app).to_owned();
-    cmds.extend([Cmd::ShowChat, Cmd::Write { conversation: id, text }]);
-    cmds
-}
-
-/// Closes the conversation and the panel.
-fn uncover(app: &mut App) {
-    app.prompt = None;
-    close_chat(app);
-    app.panel.close();
-}
-
-fn close_chat(app: &mut App) {
-    let unfinished = app.chat.take().filter(|chat| chat.composing != Composing::New);
-    app.unfinished.extend(unfinished.map(|chat| (chat.id, chat.composing)));
-}
-
 /// Leaves the part of the window that is on top.
 fn back(app: &mut App) -> Vec<Cmd> {
     match app.on_top() {
@@ -446,12 +411,6 @@ fn back(app: &mut App) -> Vec<Cmd> {
     Vec::new()
 }
 
-/// Ends a search, so that the list shows everybody again.
-fn end_search(app: &mut App) -> Option<Cmd> {
-    app.search.text.clear();
-    search(app)
-}
-
 /// Repeats requests for what is on the screen, if they failed without a connection.
 fn ask_again(app: &mut App) -> Vec<Cmd> {
     let mut cmds = vec![panel::admin::ask_policy()];
@@ -462,20 +421,6 @@ fn ask_again(app: &mut App) -> Vec<Cmd> {
         cmds.push(Cmd::Ask(Command::Devices, Purpose::Devices));
     }
     cmds
-}
-
-fn search(app: &mut App) -> Option<Cmd> {
-    let text = std::mem::take(&mut app.search.text);
-    let waiting = app.tab == Tab::People || !text.trim().is_empty();
-    app.search = Search { text, waiting, serial: app.search.serial + 1, ..Search::default() };
-    waiting.then(|| ask_people(app))
-}
-
-/// Requests the next page of the current search.
-fn ask_people(app: &App) -> Cmd {
-    let (skip, serial) = (app.search.people.len() as u64, app.search.serial);
-    let pattern = strings::pattern(&app.search.text);
-    Cmd::Ask(Command::Users { pattern, skip, limit: PEOPLE_PAGE }, Purpose::People { serial })
 }
 
 fn setting(app: &mut App, which: Setting, command: Command) -> Cmd {
@@ -674,7 +619,7 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::Locating(id), Ok(Answer::Messages { messages, .. })) if app.panel.screen() == Some(&Screen::Date) => {
             let last = app.model.conversations.get(&id).map_or(0, |found| found.last_number);
             app.panel.close();
-            return messages::jump(app, id, messages.first().map_or(last, |first| first.number));
+            return jump(app, id, messages.first().map_or(last, |first| first.number));
         }
         (Purpose::Locating(_), Err(failure)) => panel::search::fail(app, strings::failure(&failure)),
         (Purpose::Editing { .. } | Purpose::Completion { .. } | Purpose::Locating(_), _) => {}

@@ -1,0 +1,82 @@
+//! Opening and closing conversations, and the search field of the list.
+
+use super::chat::Composing;
+use super::{App, Chat, Cmd, PEOPLE_PAGE, Purpose, Search, Tab, composer, sending, strings};
+use crate::command::Command;
+
+/// Opens a conversation, and closes whatever covers it.
+pub(super) fn open(app: &mut App, id: u64) -> Vec<Cmd> {
+    if app.tab == Tab::Settings {
+        app.tab = Tab::Chats;
+    }
+    let mut cmds = Vec::new();
+    if !app.search.text.is_empty() {
+        cmds.extend(end_search(app));
+    }
+    app.prompt = None;
+    app.notice = None;
+    app.panel.close();
+    if app.chat.as_ref().is_some_and(|chat| chat.id == id) {
+        cmds.push(Cmd::FocusFirst);
+        return cmds;
+    }
+    cmds.extend(sending::stop_typing(app));
+    app.model.trim(Some(id));
+    close_chat(app);
+    app.chat = Some(Chat { composing: app.unfinished.remove(&id).unwrap_or_default(), ..Chat::open(&app.model, id) });
+    let text = composer::text(app).to_owned();
+    cmds.extend([Cmd::ShowChat, Cmd::Write { conversation: id, text }]);
+    cmds
+}
+
+/// Opens a conversation at a message.
+pub(super) fn jump(app: &mut App, conversation: u64, number: u64) -> Vec<Cmd> {
+    if app.model.conversations.get(&conversation).is_none_or(|found| number <= found.cleared) {
+        return Vec::new();
+    }
+    let mut panel = std::mem::take(&mut app.panel);
+    let mut cmds = open(app, conversation);
+    if app.is_wide && panel.move_search_beside() {
+        // Focus stays in the panel. Filling the composer takes it away, where Enter would send the draft.
+        cmds.retain(|cmd| *cmd != Cmd::FocusFirst);
+        cmds.extend(cmds.iter().any(|cmd| matches!(cmd, Cmd::Write { .. })).then_some(Cmd::FocusFirst));
+    } else {
+        panel.close();
+    }
+    app.panel = panel;
+    app.chat.iter_mut().for_each(|chat| chat.target = Some(number));
+    cmds.push(Cmd::ShowMessage(number));
+    cmds
+}
+
+/// Closes the conversation and the panel.
+pub(super) fn uncover(app: &mut App) {
+    app.prompt = None;
+    close_chat(app);
+    app.panel.close();
+}
+
+pub(super) fn close_chat(app: &mut App) {
+    let unfinished = app.chat.take().filter(|chat| chat.composing != Composing::New);
+    app.unfinished.extend(unfinished.map(|chat| (chat.id, chat.composing)));
+}
+
+/// Ends a search, so that the list shows everybody again.
+pub(super) fn end_search(app: &mut App) -> Option<Cmd> {
+    app.search.text.clear();
+    search(app)
+}
+
+pub(super) fn search(app: &mut App) -> Option<Cmd> {
+    let text = std::mem::take(&mut app.search.text);
+    let waiting = app.tab == Tab::People || !text.trim().is_empty();
+    app.search = Search { text, waiting, serial: app.search.serial + 1, ..Search::default() };
+    waiting.then(|| ask_people(app))
+}
+
+/// Requests the next page of the current search.
+pub(super) fn ask_people(app: &App) -> Cmd {
+    let (skip, serial) = (app.search.people.len() as u64, app.search.serial);
+    let pattern = strings::pattern(&app.search.text);
+    Cmd::Ask(Command::Users { pattern, skip, limit: PEOPLE_PAGE }, Purpose::People { serial })
+}
