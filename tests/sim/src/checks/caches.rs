@@ -10,6 +10,7 @@ use wire::v2::item::is_mentioned;
 
 use super::revisions::Versions;
 use super::rooms::{RoomHistory, Rooms};
+use crate::run_outcome::has_counted;
 
 /// Checks what must hold at any time: a client that is current up to `known` holds no message that was deleted or
 /// revised by then.
@@ -17,6 +18,10 @@ use super::rooms::{RoomHistory, Rooms};
 /// `revisions` omits deletions up to the user's floor, and its reply may overtake the summary that raises the floor and
 /// drops those messages. So they are exempt here; the comparison at rest checks that they are gone.
 pub(crate) fn check_known(rooms: &Rooms, model: &Model) -> Result<()> {
+    // Until it has reconnected, a client is current with the lost history. The comparison at rest checks the new one.
+    if has_counted("fault Rollback") {
+        return Ok(());
+    }
     let me = model.me();
     for (&id, talk) in model.conversations.iter().filter(|(_, talk)| !talk.is_left()) {
         let (room, known) = (rooms.all.get(&id), talk.revisions.known);

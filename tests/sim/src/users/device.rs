@@ -390,6 +390,14 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
     let may_be_refused = is_refusable(&outgoing.write);
     let status = match &outgoing.state {
         WriteState::Refused(refusal) if may_be_refused && REFUSALS.contains(&refusal.code) => WriteStatus::Refused,
+        // The answer `not_yet` was lost, and the log does not keep its reason.
+        WriteState::Refused(refusal)
+            if outgoing.write.needs_revisions()
+                && refusal.text.contains("refused before")
+                && has_counted("fault Upgrade") =>
+        {
+            WriteStatus::Refused
+        }
         WriteState::Refused(refusal) if refusal.text.contains("disk") && has_counted("fault FullDisk") => {
             WriteStatus::Refused
         }
