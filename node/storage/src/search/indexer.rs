@@ -30,7 +30,7 @@ const PURGE_INTERVAL: Duration = Duration::from_secs(12 * 60 * 60);
 /// Removed messages at which a round begins early. Each costs a search a lookup that does not count as its work.
 const REMOVED_MAX: u64 = if cfg!(test) { 4 } else { 16_384 };
 
-/// Least time between two counts of them, which take 20 ms for each million messages.
+/// Least time between two counts of them, each of which scans an index of all messages.
 const COUNT_INTERVAL_MS: u64 = 60_000;
 
 /// Polls that are skipped after a failure.

@@ -71,7 +71,7 @@ pub(crate) fn draw_rtl(text: &str, x: i32, baseline: i32) {
 
 /// Width in pixels that [`draw`] needs for a text, in the present font.
 pub(crate) fn width(text: &str) -> f64 {
-    // Pango shapes a text anew for each call, which took half of every frame.
+    // Pango shapes a text again for each call, which took half of every frame.
     thread_local!(static WIDTHS: RefCell<HashMap<u64, f64>> = RefCell::default());
     WIDTHS.with_borrow_mut(|widths| {
         if widths.len() >= WIDTHS_MAX {
