@@ -332,6 +332,7 @@ fn spawn_membership_tasks(
     let Rotator { leadership, proposer, data, roster, .. } = rotator;
     fault_latch.guard("syncing the CA files", membership::ca_rotation::follow(rotator.clone()));
     fault_latch.guard("rotating the CA", rotator.clone().lead());
+    fault_latch.guard("recovering the vote", election::vote_recovery::recover(candidate.clone()));
     fault_latch.guard("standing for election", candidate.clone().run_election_timer());
     let reconcile =
         membership::changes::reconcile(candidate.raft.clone(), leadership.clone(), roster.clone(), candidate.clone());

@@ -260,10 +260,11 @@ impl AnswerParts {
             PeerRequest::PreVote { last_log_id, dead } => {
                 PeerReply::PreVote { granted: self.candidate.would_vote(last_log_id, dead) }
             }
+            PeerRequest::CurrentVote => PeerReply::CurrentVote(self.log.vote()),
             PeerRequest::Append { vote, .. } | PeerRequest::Snapshot { vote, .. }
                 if self.leadership.rollback_guard().is_deposed(vote) =>
             {
-                PeerReply::Failed { reason: "another member has entries of a later term".into() }
+                PeerReply::Failed { reason: "another member knows a later leader or candidate".into() }
             }
             PeerRequest::Append { vote, prev_log_id, leader_commit, entries } => {
                 // Recorded on arrival, because the answer waits for the disk, which may be slow.

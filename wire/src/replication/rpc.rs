@@ -176,6 +176,8 @@ pub enum PeerRequest<'a> {
     Resign,
     /// Carries the sender's settings, and asks for the receiver's. The answer is [`PeerReply::Settings`].
     Settings(ClusterSettings),
+    /// Asks for the vote that the receiver holds. The sender was started from a copy of its data directory.
+    CurrentVote,
 }
 
 /// Settings of one node that should be the same on all nodes.
@@ -335,6 +337,8 @@ pub enum PeerReply {
     CrossSigned(CrossSignature),
     /// Answers [`PeerRequest::Settings`] with the settings of the answering node.
     Settings(ClusterSettings),
+    /// Answers [`PeerRequest::CurrentVote`]; `None` if the answering node has never voted or followed a leader.
+    CurrentVote(Option<Vote>),
 }
 
 /// Outcome of an append, in the terms of Raft.

@@ -219,6 +219,11 @@ impl RaftLog {
         contradicted
     }
 
+    /// Vote that this node holds, or is persisting.
+    pub(in crate::raft) fn vote(&self) -> Option<WireVote> {
+        self.tail().vote.as_ref().map(vote_out)
+    }
+
     /// Whether this node's vote is for a later leader or candidate than this one.
     pub(in crate::raft) fn knows_later_than(&self, leader: WireVote) -> bool {
         self.tail().vote.is_some_and(|own| own.leader_id > vote_in(leader).leader_id)

@@ -5,3 +5,4 @@ pub(super) mod failover;
 pub mod leader;
 pub(super) mod leader_term;
 pub(super) mod pre_vote;
+pub(super) mod vote_recovery;

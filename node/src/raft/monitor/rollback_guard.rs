@@ -9,10 +9,10 @@
 //! A vote from a rolled-back node cannot be undone. So after a start a node neither votes nor stands for election
 //! until every other voter has sent its hello, or a timeout has passed.
 //!
-//! If the data directory is a copy, there is no timeout. The node waits for all voters, or for a leader that was
-//! elected without it and has sent it everything committed. While another log is longer than its own, it votes only for
-//! candidates whose log is as long. Acknowledged indexes are persisted once a second, so after a power loss the latest
-//! ones may be lost on every member.
+//! If the data directory is a copy, there is no timeout. The node waits until it has adopted the latest vote of all
+//! voters (`election::vote_recovery`), or for a leader that was elected without it and has sent it everything
+//! committed. While another log is longer than its own, it votes only for candidates whose log is as long. Acknowledged
+//! indexes are persisted once a second, so after a power loss the latest ones may be lost on every member.
 //!
 //! Acknowledging an append needs no such wait. The leader was elected by valid votes, so its log has everything that is
 //! committed.
@@ -79,6 +79,8 @@ struct GuardState {
     members: Vec<(Member, bool)>,
     /// Members that have sent their hello to this process.
     heard_from: BTreeSet<u64>,
+    /// Votes that those members have reported since. Only a copy asks for them.
+    votes: BTreeMap<u64, Option<Vote>>,
     /// End of the longest log among those in the hellos.
     farthest: Option<LogId>,
     /// Whether this node votes without further conditions.
@@ -95,6 +97,11 @@ impl GuardState {
         self.heard_from.insert(hello.node);
         self.farthest = self.farthest.max(hello.end);
     }
+}
+
+/// Position of a vote in the order of leaders. One term can have several.
+fn leader_id(vote: &Vote) -> (u64, u64) {
+    (vote.term, vote.node)
 }
 
 impl Debug for RollbackGuard {
@@ -240,7 +247,8 @@ impl RollbackGuard {
         }
         let mut state = self.lock();
         if !state.settled {
-            let all = voters.into_iter().all(|voter| voter == self.0.node || state.heard_from.contains(&voter));
+            let all = voters.into_iter().all(|voter| self.is_confirmed_by(&state, voter))
+                && self.latest_missing(&state).is_none();
             let late = !self.0.is_copy && self.0.clock.now() - self.0.started >= ROLLBACK_GUARD_TIMEOUT;
             if late || all && !self.lacks(&state) {
                 self.settle(&mut state);
@@ -251,17 +259,54 @@ impl RollbackGuard {
         state.settled
     }
 
+    fn is_confirmed_by(&self, state: &GuardState, voter: u64) -> bool {
+        voter == self.0.node
+            || if self.0.is_copy { state.votes.contains_key(&voter) } else { state.heard_from.contains(&voter) }
+    }
+
+    /// Whether this is a copy that may still need the votes of others, or has yet to adopt one.
+    pub fn is_recovering(&self) -> bool {
+        let state = self.lock();
+        self.0.is_copy && (!state.settled || self.latest_missing(&state).is_some())
+    }
+
+    /// Whether `voter` has sent its hello, but has not reported its vote.
+    pub fn needs_vote_of(&self, voter: u64) -> bool {
+        let state = self.lock();
+        state.heard_from.contains(&voter) && !state.votes.contains_key(&voter)
+    }
+
+    /// Records the vote that `voter` holds.
+    pub fn record_vote(&self, voter: u64, vote: Option<Vote>) {
+        self.lock().votes.insert(voter, vote);
+    }
+
+    /// The latest reported vote, if it is later than this node's. It is returned as only cast, because a committed vote
+    /// for this node would make it the leader again.
+    pub fn missing_vote(&self) -> Option<Vote> {
+        self.latest_missing(&self.lock()).map(|vote| Vote { committed: false, ..vote })
+    }
+
+    fn latest_missing(&self, state: &GuardState) -> Option<Vote> {
+        let latest = state.votes.values().flatten().copied().max_by_key(leader_id)?;
+        (Some(leader_id(&latest)) > self.0.log.vote().as_ref().map(leader_id)).then_some(latest)
+    }
+
     /// Whether this is a copy, and the log of another member is longer.
     fn lacks(&self, state: &GuardState) -> bool {
         self.0.is_copy && self.0.log.end() < state.farthest
     }
 
-    /// Whether this is a copy that must not follow `leader`, because another member has entries of a later term.
+    /// Whether this is a copy that must not follow `leader`, because another member has a later vote or later entries.
     ///
-    /// The copy may have voted in that term and forgotten it. Its acknowledgement would give a deposed leader a
+    /// The copy may have voted in that election and forgotten it. Its acknowledgement would give a deposed leader a
     /// majority.
     pub fn is_deposed(&self, leader: Vote) -> bool {
-        self.0.is_copy && self.lock().farthest.is_some_and(|end| end.term > leader.term)
+        self.0.is_copy && {
+            let state = self.lock();
+            let by_log = state.farthest.map(|end| (end.term, end.node));
+            by_log.max(self.latest_missing(&state).as_ref().map(leader_id)) > Some(leader_id(&leader))
+        }
     }
 
     /// Whether an append shows that the leader's log lacks entries that are committed here. This node must then end.
@@ -304,10 +349,7 @@ impl RollbackGuard {
         if !self.0.is_copy || state.settled {
             return None;
         }
-        let away = state
-            .members
-            .iter()
-            .filter(|(member, voter)| *voter && member.id != self.0.node && !state.heard_from.contains(&member.id));
+        let away = state.members.iter().filter(|(member, voter)| *voter && !self.is_confirmed_by(&state, member.id));
         let away: Vec<String> = away.map(|(member, _)| format!("{} ({})", member.name, member.address)).collect();
         if away.is_empty() {
             return self.lacks(&state).then(|| {
@@ -612,6 +654,19 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn copied_directory_adopts_the_latest_vote_before_it_votes_or_follows() {
+        let (_directory, node) = copied(Clock::system()).await;
+        let leader = |node| Vote { term: 3, node, committed: true };
+        node.record_vote(2, Some(leader(2)));
+        node.record_vote(3, Some(leader(3)));
+        assert!(!node.may_vote(VOTERS, None) && node.is_deposed(leader(2)) && !node.is_deposed(leader(3)));
+        let missing = node.missing_vote().unwrap();
+        assert_eq!(missing, Vote { committed: false, ..leader(3) });
+        node.0.log.clone().save_vote(&vote_in(missing)).await.unwrap();
+        assert!(node.may_vote(VOTERS, None) && !node.is_recovering());
+    }
+
+    #[tokio::test]
     async fn unseen_voter_does_not_lower_the_cluster_version() {
         let (_directory, node) = copied(Clock::system()).await;
         assert!(node.note(&hello(2, at(9))).await);
@@ -653,15 +708,17 @@ mod tests {
         let (_directory, node) = copied(Clock::system()).await;
         assert!(!node.may_vote(VOTERS, at(9)), "no member has sent its hello");
         // No member has an acknowledged index for this node, because none was persisted in time.
-        assert!(node.note(&hello(2, at(9))).await);
-        assert!(!node.may_vote(VOTERS, at(9)) && node.waits_for().is_some_and(|text| text.contains("n3 (h:3)")));
-        assert!(node.note(&hello(3, at(5))).await);
+        assert!(node.note(&hello(2, at(9))).await && node.note(&hello(3, at(5))).await);
+        node.record_vote(2, None);
+        assert!(!node.may_vote(VOTERS, at(9)) && node.waits_for().is_some_and(|text| text.contains("from n3 (h:3)")));
+        node.record_vote(3, None);
         assert!(node.may_vote(VOTERS, at(9)));
         assert!(!node.may_vote(VOTERS, at(5)) && !node.may_vote(VOTERS, None), "node 2 has more");
         assert!(node.waits_for().is_some_and(|text| text.contains("another server has more")));
         // A copy that has everything that the others have votes like any node.
         let (_elsewhere, whole) = copied(Clock::system()).await;
         assert!(whole.note(&hello(2, None)).await && whole.note(&hello(3, None)).await);
+        [2, 3].into_iter().for_each(|voter| whole.record_vote(voter, None));
         assert!(whole.may_vote(VOTERS, None) && whole.waits_for().is_none());
     }
 }
