@@ -94,9 +94,9 @@ impl Schedule {
         Self { purged_ms: now_ms, purge_after: FIRST_PURGE, ..Self::default() }
     }
 
-    /// Whether [`REMOVED_MAX`] messages were deleted or have expired since this was last true.
-    fn has_many_removed(&mut self, state: &StateReader, now_ms: u64) -> Result<bool> {
-        let last = state.last_change()?;
+    /// Whether [`REMOVED_MAX`] messages were deleted or have expired since this was last true. `last` is the last
+    /// change number of the state.
+    fn has_many_removed(&mut self, state: &StateReader, last: u64, now_ms: u64) -> Result<bool> {
         if now_ms.abs_diff(self.counted.0) < COUNT_INTERVAL_MS || last == self.counted.1 {
             return Ok(false);
         }
@@ -116,7 +116,7 @@ impl Schedule {
     pub(super) fn poll(&mut self, indexer: &Indexer, now_ms: u64, has_free_space: impl Fn() -> bool) -> Result<()> {
         let (last, path) = (indexer.state.last_change()?, index::path(&indexer.state));
         let is_due = u128::from(now_ms.abs_diff(self.purged_ms)) >= self.purge_after.as_millis();
-        if is_due || self.has_many_removed(&indexer.state, now_ms)? {
+        if is_due || self.has_many_removed(&indexer.state, last, now_ms)? {
             (self.purged_ms, self.purge_after) = (now_ms, PURGE_INTERVAL);
             if has_free_space() { indexer.purge()? } else { index::discard(&path) }
         }
