@@ -45,9 +45,9 @@ fn apply_theme(theme: Theme) -> Option<()> {
 
 /// `style.css` shows the panel beside the conversation from the same width on.
 fn report_width(ui: Ui) {
-    let report = move || ui.post(Msg::Wide(widgets::matches_media("(min-width: 1100px)")));
-    report();
-    listen(&window(), "resize", move |_| report());
+    let Ok(Some(query)) = window().match_media("(min-width: 1100px)") else { return };
+    ui.post(Msg::Wide(query.matches()));
+    listen(&query.clone(), "change", move |_| ui.post(Msg::Wide(query.matches())));
 }
 
 /// Only a tab that is visible and focused marks messages as read.

@@ -16,14 +16,15 @@ use super::row::{Row, describe};
 pub(super) struct Entry {
     row: Row,
     pub(super) element: HtmlElement,
+    /// Whether the row below continues its group.
+    continues: bool,
 }
 
 impl Entry {
-    fn build(app: &App, id: RowId) -> Option<Self> {
-        let row = describe(app, id)?;
+    fn build(app: &App, row: Row) -> Option<Self> {
         // A row is static, so Leptos's state for updating it is not needed.
         let element = row.view(app).build().elements().pop()?.unchecked_into();
-        Some(Self { row, element })
+        Some(Self { row, element, continues: false })
     }
 
     pub(super) fn id(&self) -> RowId {
@@ -58,12 +59,22 @@ impl List {
         let focused_row = focused.as_ref().and_then(|focused| self.containing(focused)).map(Entry::id);
         let mut old: HashMap<_, _> = mem::take(&mut self.entries).into_iter().map(|one| (one.id(), one)).collect();
         for &id in ids.iter().rev() {
-            if old.get(&id).is_some_and(|entry| !has_changed || describe(app, id).as_ref() == Some(&entry.row)) {
+            let kept = old.get(&id).map(|entry| &entry.row);
+            let row = if has_changed || kept.is_none() { describe(app, id) } else { None };
+            if kept.is_some() && (!has_changed || kept == row.as_ref()) {
                 self.entries.extend(old.remove(&id));
-            } else if let Some(entry) = Entry::build(app, id) {
+            } else if let Some(entry) = row.and_then(|row| Entry::build(app, row)) {
                 _ = parent.insert_before(&entry.element, self.entries.last().map(|next| next.element.as_ref()));
                 self.entries.push(entry);
             }
+        }
+        // With `:has(+ .continued)` instead of an attribute, Chromium restyles all rows whenever one is removed.
+        let mut continues = false;
+        for entry in &mut self.entries {
+            if mem::replace(&mut entry.continues, continues) != continues {
+                _ = entry.element.toggle_attribute_with_force("data-continues", continues);
+            }
+            continues = entry.row.is_continued;
         }
         self.entries.reverse();
         old.values().for_each(|entry| entry.element.remove());

@@ -35,7 +35,8 @@ pub(super) struct Row {
     pub(super) id: RowId,
     day: Option<String>,
     unread_line: Option<String>,
-    is_continued: bool,
+    /// Whether it continues the group of the row above.
+    pub(super) is_continued: bool,
     /// `None` outside selection mode, and for a row that cannot be selected.
     is_selected: Option<bool>,
     /// Whether a prompt asks to delete it, or see [`messages::is_marked`].
