@@ -17,6 +17,7 @@ struct Measured {
     frames: Vec<(&'static str, Duration)>,
     /// Duration of all turns since the last drawing.
     turns: Duration,
+    has_drawn: bool,
 }
 
 /// Kind of a turn of the loop, which handles events and lays out the window.
@@ -28,13 +29,21 @@ pub(crate) const DRAW: &str = "draw";
 /// Kind of both together, which is the time that the user waits.
 const FRAME: &str = "frame";
 
+/// Kind of the first of those, which opens a conversation and loads the fonts that its messages need.
+const FIRST_FRAME: &str = "first_frame";
+
 /// Durations that are kept. Later ones are dropped.
 const FRAMES_MAX: usize = 1_000_000;
 
 impl Frames {
     /// Starts to measure.
     pub(crate) fn measured() -> Self {
-        Self(Some(Rc::new(RefCell::new(Measured { clock: Clock::start(), frames: Vec::new(), turns: Duration::ZERO }))))
+        Self(Some(Rc::new(RefCell::new(Measured {
+            clock: Clock::start(),
+            frames: Vec::new(),
+            turns: Duration::ZERO,
+            has_drawn: false,
+        }))))
     }
 
     /// Runs a function and keeps its duration.
@@ -49,7 +58,8 @@ impl Frames {
             measured.frames.push((what, took));
             if what == DRAW {
                 let frame = std::mem::take(&mut measured.turns) + took;
-                measured.frames.push((FRAME, frame));
+                let kind = if std::mem::replace(&mut measured.has_drawn, true) { FRAME } else { FIRST_FRAME };
+                measured.frames.push((kind, frame));
             } else if what == TURN {
                 measured.turns += took;
             }
