@@ -1,7 +1,8 @@
 //! The simulated file system of one machine, including the effects of power loss.
 //!
-//! After a power loss, each block written since its file's last fsync is independently either old or new. Directory
-//! operations survive in order, at least up to the last fsync of a directory.
+//! After a power loss, each block written since its file's last fsync is independently either old or new. The fsync
+//! of a directory makes its entries durable, and the path to it, as on ext4, XFS and Btrfs. Of the other directory
+//! operations, a random number of the oldest survive.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -77,13 +78,35 @@ impl Inode {
     }
 }
 
+/// One atomic change of the directory tree.
+#[derive(Debug, Clone)]
+struct NameChange {
+    removed: Option<PathBuf>,
+    added: Option<(PathBuf, usize)>,
+    is_synced: bool,
+}
+
+impl NameChange {
+    fn apply(&self, names: &mut BTreeMap<PathBuf, usize>) {
+        if let Some(path) = &self.removed {
+            names.remove(path);
+        }
+        names.extend(self.added.clone());
+    }
+
+    fn paths(&self) -> impl Iterator<Item = &PathBuf> {
+        self.removed.iter().chain(self.added.iter().map(|(path, _)| path))
+    }
+}
+
 #[derive(Debug, Clone)]
 pub(crate) struct Disk {
     pub(crate) health: DiskHealth,
     pub(crate) inodes: Vec<Inode>,
     pub(crate) names: BTreeMap<PathBuf, usize>,
-    /// The directory tree before each unsynced change, oldest first.
-    earlier_names: Vec<BTreeMap<PathBuf, usize>>,
+    /// The directory tree before the oldest unsynced change, and all changes since.
+    synced_names: BTreeMap<PathBuf, usize>,
+    name_changes: Vec<NameChange>,
 }
 
 impl Disk {
@@ -91,7 +114,7 @@ impl Disk {
     pub(crate) fn new() -> Self {
         let inodes = vec![Inode { mode: S_IFDIR | 0o755, ..Inode::default() }; 2];
         let names = BTreeMap::from([("/".into(), 0), ("/tmp".into(), 1)]);
-        Disk { health: DiskHealth::HEALTHY, inodes, names, earlier_names: Vec::new() }
+        Disk { health: DiskHealth::HEALTHY, inodes, synced_names: names.clone(), names, name_changes: Vec::new() }
     }
 
     pub(crate) fn find(&self, path: &Path) -> Outcome<usize> {
@@ -108,32 +131,40 @@ impl Disk {
         }
         self.find(path.parent().ok_or(ENOENT)?)?;
         let inode = self.inodes.len();
-        self.change_names()?.insert(path.to_owned(), inode);
+        self.change_names(None, Some((path, inode)))?;
         self.inodes.push(Inode { mode, created, ..Inode::default() });
         Ok(inode)
     }
 
-    pub(crate) fn remove(&mut self, path: &Path) -> Outcome<usize> {
-        let inode = self.find(path)?;
-        if self.children(path).next().is_some() {
-            return Err(ENOTEMPTY);
-        }
-        self.change_names()?.remove(path);
-        Ok(inode)
+    /// Removes a file or an empty directory. Its space is free at once, even if it is still open.
+    pub(crate) fn remove(&mut self, path: &Path) -> Outcome<()> {
+        let inode = self.find_childless(path)?;
+        self.change_names(Some(path), None)?;
+        self.health.free_bytes += self.inodes[inode].bytes.len() as u64;
+        Ok(())
     }
 
     /// Renames a file or an empty directory, in one step.
     pub(crate) fn rename(&mut self, from: &Path, to: &Path) -> Outcome<()> {
         self.find(to.parent().ok_or(ENOENT)?)?;
-        let inode = self.remove(from)?;
-        self.names.insert(to.to_owned(), inode);
+        let inode = self.find_childless(from)?;
+        let replaced = self.find(to).ok().filter(|&replaced| replaced != inode);
+        self.change_names(Some(from), Some((to, inode)))?;
+        self.health.free_bytes += replaced.map_or(0, |replaced| self.inodes[replaced].bytes.len() as u64);
         Ok(())
     }
 
-    fn change_names(&mut self) -> Outcome<&mut BTreeMap<PathBuf, usize>> {
+    fn find_childless(&self, path: &Path) -> Outcome<usize> {
+        if self.children(path).next().is_some() { Err(ENOTEMPTY) } else { self.find(path) }
+    }
+
+    fn change_names(&mut self, removed: Option<&Path>, added: Option<(&Path, usize)>) -> Outcome<()> {
         self.work()?;
-        self.earlier_names.push(self.names.clone());
-        Ok(&mut self.names)
+        let added = added.map(|(path, inode)| (path.to_owned(), inode));
+        let change = NameChange { removed: removed.map(Path::to_owned), added, is_synced: false };
+        change.apply(&mut self.names);
+        self.name_changes.push(change);
+        Ok(())
     }
 
     pub(crate) fn read(&self, inode: usize, offset: usize, buffer: &mut [u8]) -> usize {
@@ -171,13 +202,32 @@ impl Disk {
         Ok(())
     }
 
-    pub(crate) fn fsync(&mut self, inode: usize) -> Outcome<()> {
+    /// Syncs the file or directory that was opened at `path`.
+    pub(crate) fn fsync(&mut self, inode: usize, path: &Path) -> Outcome<()> {
         self.work()?;
-        match self.inodes[inode].is_directory() {
-            true => self.earlier_names.clear(),
-            false => self.inodes[inode].fsync(),
+        if self.inodes[inode].is_directory() {
+            self.sync_names(path);
+        } else {
+            self.inodes[inode].fsync();
         }
         Ok(())
+    }
+
+    fn sync_names(&mut self, directory: &Path) {
+        // A change cannot survive without the earlier ones at, above or below its paths.
+        let mut later: Vec<PathBuf> = Vec::new();
+        for change in self.name_changes.iter_mut().rev() {
+            let is_needed = change.paths().any(|path| {
+                let is_related = |other: &PathBuf| other.starts_with(path) || path.starts_with(other);
+                path.parent() == Some(directory) || directory.starts_with(path) || later.iter().any(is_related)
+            });
+            if is_needed {
+                change.is_synced = true;
+                later.extend(change.paths().cloned());
+            }
+        }
+        let synced = self.name_changes.iter().take_while(|change| change.is_synced).count();
+        self.name_changes.drain(..synced).for_each(|change| change.apply(&mut self.synced_names));
     }
 
     fn work(&self) -> Outcome<()> {
@@ -185,10 +235,11 @@ impl Disk {
     }
 
     pub(crate) fn lose_power(&mut self, rng: &mut Rng) {
-        let kept = rng.usize(..=self.earlier_names.len());
-        if let Some(names) = self.earlier_names.drain(..).nth(kept) {
-            self.names = names;
+        let mut kept = 0..rng.usize(..=self.name_changes.iter().filter(|change| !change.is_synced).count());
+        for change in self.name_changes.drain(..).filter(|change| change.is_synced || kept.next().is_some()) {
+            change.apply(&mut self.synced_names);
         }
+        self.names = self.synced_names.clone();
         for inode in &mut self.inodes {
             let quarters = rng.u32(..=4);
             inode.lose_power(rng, quarters);
@@ -197,7 +248,7 @@ impl Disk {
 
     /// Returns a synced copy of all files, with the creation time `created`. `None` keeps their creation times.
     pub(crate) fn copy(&self, created: Option<Duration>) -> Disk {
-        let mut copy = Disk { earlier_names: Vec::new(), ..self.clone() };
+        let mut copy = Disk { synced_names: self.names.clone(), name_changes: Vec::new(), ..self.clone() };
         for inode in &mut copy.inodes {
             inode.fsync();
             inode.created = created.unwrap_or(inode.created);

@@ -146,6 +146,39 @@ fn power_loss_keeps_synced_data_and_any_subset_of_unsynced_blocks() {
 }
 
 #[test]
+fn fsync_of_a_directory_does_not_cover_the_entries_of_another() {
+    let cut = || {
+        let machine = Machine::new("one");
+        on(machine, || {
+            for directory in ["/a/other", "/a/synced"] {
+                fs::create_dir_all(directory).unwrap();
+                File::create(Path::new(directory).join("file")).unwrap();
+            }
+            File::open("/a/synced").unwrap().sync_all().unwrap();
+            File::open("/a").unwrap().sync_all().unwrap();
+        });
+        machine.cut_power();
+        on(machine, || ["/a/synced/file", "/a/other", "/a/other/file"].map(|path| Path::new(path).exists()))
+    };
+    let found: BTreeSet<_> = (0..20).map(|seed| simulated(seed, cut)).collect();
+    assert_eq!(found, [[true, true, false], [true, true, true]].into());
+}
+
+#[test]
+fn removing_or_replacing_a_file_frees_its_space() {
+    simulated(0, || {
+        Machine::current().set_disk(DiskHealth { free_bytes: 4, ..DiskHealth::HEALTHY });
+        fs::write("/one", "four").unwrap();
+        fs::remove_file("/one").unwrap();
+        fs::write("/two", "four").unwrap();
+        fs::write("/empty", "").unwrap();
+        fs::rename("/empty", "/two").unwrap();
+        fs::write("/three", "four").unwrap();
+        assert_eq!(fs::write("/two", "!").unwrap_err().kind(), ErrorKind::StorageFull);
+    });
+}
+
+#[test]
 fn a_full_disk_and_a_failing_one_refuse_writes() {
     simulated(0, || {
         Machine::current().set_disk(DiskHealth { free_bytes: 4, ..DiskHealth::HEALTHY });

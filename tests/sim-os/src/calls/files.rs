@@ -70,8 +70,9 @@ calls! {
         let DiskHealth { fsync_min, fsync_max, .. } = with(|kernel| kernel.disk().health);
         sleep(fsync_min + with(|kernel| kernel.events.up_to(fsync_max.saturating_sub(fsync_min))));
         let (observer, path) = of_file(fd, |kernel, inode| {
-            kernel.disk().fsync(inode)?;
-            Ok((kernel.fsynced.clone(), kernel.file(fd)?.path.clone()))
+            let path = kernel.file(fd)?.path.clone();
+            kernel.disk().fsync(inode, &path)?;
+            Ok((kernel.fsynced.clone(), path))
         })?;
         observer(&path);
         Ok(0)
@@ -128,7 +129,7 @@ calls! {
     fn rmdir(name: Name) -> i32 => Ok(unlinkat(AT_FDCWD, name, 0));
     fn unlink(name: Name) -> i32 => Ok(unlinkat(AT_FDCWD, name, 0));
     fn unlinkat(directory: i32, name: Name, flags: i32) -> i32 =>
-        with(|kernel| path(kernel, directory, name).and_then(|path| kernel.disk().remove(&path)).map(|_| 0));
+        with(|kernel| path(kernel, directory, name).and_then(|path| kernel.disk().remove(&path)).map(|()| 0));
 
     fn opendir(name: Name) -> *mut Listing => match open64(name, libc::O_DIRECTORY, 0) {
         -1 => Ok(std::ptr::null_mut()),
