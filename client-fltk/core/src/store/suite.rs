@@ -80,11 +80,14 @@ impl<S: Subject> Db<S> {
         Self { store, model }
     }
 
-    /// Reopens the store, and checks that the model is the same, except for messages before the tail.
+    /// Reopens the store, and checks that the model is the same. Messages before the tail must still be on disk.
     async fn reopen_unchanged(self) -> Self {
         let (mut before, db) = (self.model.clone(), self.reopen().await);
-        for found in before.conversations.values_mut() {
-            found.messages = found.messages.split_off(&found.tail_from(ME));
+        for (&id, found) in &mut before.conversations {
+            let tail = found.messages.split_off(&found.tail_from(ME));
+            for (number, message) in std::mem::replace(&mut found.messages, tail) {
+                assert_eq!(db.page(id, number + 1, 1).await, [message]);
+            }
         }
         assert_eq!((db.model.hash(), &db.model), (before.hash(), &before));
         db
