@@ -130,10 +130,10 @@ impl DiskImage {
         DiskImage(Disk::new())
     }
 
-    /// Returns this image without the files that match `is_chosen`.
+    /// Returns this image without the files that match `is_chosen`. A power loss does not bring them back.
     pub fn without(mut self, is_chosen: impl Fn(&Path) -> bool) -> Self {
         self.0.names.retain(|path, _| !is_chosen(path));
-        self
+        DiskImage(self.0.copy(None))
     }
 }
 
