@@ -44,9 +44,12 @@ impl StateReader {
         Ok(found.unwrap_or((after, false)))
     }
 
-    /// Id of a deleted account whose messages still have to be deleted.
+    /// Id of a deleted account whose messages still have to be deleted. An account of an unfinished import waits, because
+    /// more of its messages may follow.
     pub fn account_to_erase(&self) -> Result<Option<u64>, QueryError> {
-        Ok(self.find_one("SELECT id FROM users WHERE erasing LIMIT 1", [], |row| u64_at(row, 0))?)
+        let query = "SELECT id FROM users WHERE erasing AND NOT EXISTS (SELECT 1 FROM imports
+            WHERE position < items AND users.id >= first_user AND users.id < first_user + people) LIMIT 1";
+        Ok(self.find_one(query, [], |row| u64_at(row, 0))?)
     }
 
     /// Ids of the undeleted messages of `user` among the next `count` messages above id `after`. There is no index by

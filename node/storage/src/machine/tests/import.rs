@@ -200,6 +200,18 @@ fn import_finishes_although_an_administrator_has_deleted_its_room_and_an_account
 }
 
 #[test]
+fn account_is_erased_only_after_the_import_of_its_messages() {
+    let (_directory, mut m, reader) = Machine::on_disk();
+    let items = items();
+    import(&mut m, 0, &items[..6]);
+    let erase = Administer::Delete { user: 1, with_messages: true };
+    assert_eq!(m.apply(as_operator(0, EncodedOp::new(&erase))), Outcome::Done);
+    assert_eq!(reader.account_to_erase().unwrap(), None);
+    import(&mut m, 6, &items[6..]);
+    assert_eq!(reader.account_to_erase().unwrap(), Some(1));
+}
+
+#[test]
 fn blocks_and_pins_are_imported_and_exported() {
     let (_directory, mut m, reader) = Machine::on_disk();
     let pin =
