@@ -11,8 +11,8 @@ use wire::v2::{Reply, Request, reply, request};
 use super::local::Local;
 use crate::model::delta::of_revisions;
 use crate::model::{
-    Conversation, Delta, Message, MessageSource, Model, Outgoing, Person, Revision, Role, Room, RoomChange, Summary,
-    Target, Write, WriteState,
+    Conversation, Delta, Details, Message, MessageSource, Model, Outgoing, Person, Revision, Role, Room, RoomChange,
+    Summary, Target, Write, WriteState,
 };
 
 /// Error for requests that the connected node does not know.
@@ -220,8 +220,10 @@ pub(super) fn add_listed(local: &mut Local, list: &reply::Conversations<'_>) {
 pub(super) fn release_stored_messages(local: &mut Local) {
     let (model, mut deltas) = (&local.model, Vec::new());
     for outgoing in model.outbox.values() {
-        let (&WriteState::Stored { conversation, number }, Write::Send { to: Target::Conversation(_), text, .. }) =
-            (&outgoing.state, &outgoing.write)
+        let (
+            &WriteState::Stored { conversation, number },
+            Write::Send { to: Target::Conversation(_), text, references },
+        ) = (&outgoing.state, &outgoing.write)
         else {
             continue;
         };
@@ -234,7 +236,8 @@ pub(super) fn release_stored_messages(local: &mut Local) {
             }
             Some(found) if found.is_left() => {
                 let (sender, time_ms, text) = (model.me(), outgoing.created_ms, text.clone());
-                let message = Message { number, sender, time_ms, text, ..Message::default() };
+                let details = Details { references: references.clone(), ..Details::default() }.boxed();
+                let message = Message { number, sender, time_ms, text, details, ..Message::default() };
                 deltas.push(Delta::Message { conversation, message, source: MessageSource::Outbox });
                 // Any revision may concern it, which matters if the user joins again.
                 deltas.push(Delta::Revised { conversation, revision: Revision::ReadAt(0) });
