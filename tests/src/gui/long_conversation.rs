@@ -133,14 +133,18 @@ pub fn scroll_through(window: &Window<'_>, screen: &Screen, pages: usize) -> Res
     Ok(())
 }
 
-/// Waits until the messages are still, and checks that they are drawn and differ from those before.
+/// Waits until the messages are drawn, differ from those before, and are still.
 fn moved(screen: &Screen, before: &Picture) -> Result<Picture> {
-    wait_screen_idle(screen)?;
-    let picture = screen.picture(shifted(TIMELINE));
-    if picture == *before || picture.colours() < 16 {
-        bail!("the timeline did not scroll");
+    // A still screen proves nothing: on a loaded machine the client may not have reacted yet.
+    let began = now();
+    while began.elapsed() < WAIT_TIMEOUT {
+        wait_screen_idle(screen)?;
+        let picture = screen.picture(shifted(TIMELINE));
+        if picture != *before && picture.colours() >= 16 {
+            return Ok(picture);
+        }
     }
-    Ok(picture)
+    bail!("the timeline did not scroll")
 }
 
 /// Converts a rectangle of the window to one of the screen.
