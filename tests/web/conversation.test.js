@@ -110,6 +110,22 @@ test("a conversation with a mouse and a keyboard", async (t) => {
     assert.deepEqual(await cyd.texts("ann"), ["hello", "four"]);
   });
 
+  await t.test("consecutive messages of one sender are joined at their corners", async () => {
+    const hal = await meet("hal");
+    const corners = (text) =>
+      message(page, text)
+        .locator(".bubble")
+        .evaluate((bubble) => {
+          const { borderTopLeftRadius, borderBottomLeftRadius, borderTopRightRadius } = getComputedStyle(bubble);
+          return [borderTopLeftRadius, borderBottomLeftRadius].map((radius) => radius !== borderTopRightRadius);
+        });
+    assert.deepEqual(await corners("hello"), [false, false]);
+    await hal.send("ann", "again");
+    await message(page, "again").waitFor();
+    assert.deepEqual(await corners("hello"), [false, true]);
+    assert.deepEqual(await corners("again"), [true, false]);
+  });
+
   await t.test("each conversation keeps its draft, also across a reload", async () => {
     await meet("dan");
     await composer(page).fill("for dan\nlater");

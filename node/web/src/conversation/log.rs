@@ -1,6 +1,7 @@
 //! The scrolling log of messages, the buttons that float over it, and its input by mouse, touch and keyboard.
 
 use std::mem;
+use std::time::Duration;
 
 use client_core::app::chat::RowId;
 use client_core::app::panel::{Input, Screen};
@@ -28,7 +29,7 @@ pub(super) struct Log {
     ui: Ui,
     /// `None` until the elements exist.
     scroller: StoredValue<Option<Scroller>, LocalStorage>,
-    is_frame_requested: StoredValue<bool>,
+    is_sync_requested: StoredValue<bool>,
     offers: RwSignal<Offers>,
 }
 
@@ -62,8 +63,8 @@ impl Drop for SizeWatch {
 
 impl Log {
     pub(super) fn new(ui: Ui) -> Self {
-        let (scroller, is_frame_requested) = (StoredValue::new_local(None), StoredValue::new(false));
-        Self { ui, scroller, is_frame_requested, offers: RwSignal::default() }
+        let (scroller, is_sync_requested) = (StoredValue::new_local(None), StoredValue::new(false));
+        Self { ui, scroller, is_sync_requested, offers: RwSignal::default() }
     }
 
     pub(super) fn view(self) -> AnyView {
@@ -94,7 +95,7 @@ impl Log {
             .attr("aria-live", "off")
             .attr("aria-label", strings::MESSAGE_LOG)
             .attr("tabindex", "0")
-            .on(ev::scroll, move |_| self.request_frame())
+            .on(ev::scroll, move |_| self.request_sync())
             .on(ev::click, move |event| self.handle_click(&event))
             .on(ev::contextmenu, move |event| self.handle_context_menu(&event))
             .on(ev::keydown, move |event| self.handle_key(&event))
@@ -151,18 +152,20 @@ impl Log {
             scroller.poll_inputs(app).into_iter().for_each(|msg| self.ui.post(msg));
             self.offers.set(Offers { newest: scroller.is_in_history(), first_new: scroller.is_new_above(app) });
             if has_changed || has_moved {
-                self.request_frame();
+                self.request_sync();
             }
         });
     }
 
-    /// Syncs before the next paint, once however often it is called.
-    fn request_frame(self) {
-        if self.is_frame_requested.try_update_value(|is_requested| mem::replace(is_requested, true)) == Some(false) {
-            request_animation_frame(move || {
-                self.is_frame_requested.try_set_value(false);
+    /// Syncs after the next paint, once however often it is called. Adding rows takes as long as painting them, and
+    /// both in one task would block input for twice as long. The new rows are outside the viewport, so they can wait.
+    fn request_sync(self) {
+        if self.is_sync_requested.try_update_value(|is_requested| mem::replace(is_requested, true)) == Some(false) {
+            let sync = move || {
+                self.is_sync_requested.try_set_value(false);
                 self.sync(false);
-            });
+            };
+            request_animation_frame(move || set_timeout(sync, Duration::ZERO));
         }
     }
 
