@@ -36,7 +36,7 @@ pub(in crate::service) async fn purge_rooms<C: Cluster>(backend: &Backend<C>) {
 
 /// Deletes all messages of one account. `None` if there is no such account, or if a step fails.
 ///
-/// The account is already deleted in the state that is scanned, so no later message can be missed.
+/// In the state that is scanned, the account is deleted and its import has ended, so no later message can be missed.
 pub(in crate::service) async fn erase_account<C: Cluster>(backend: &Backend<C>) -> Option<()> {
     let user = backend.queries.run(|reader| reader.account_to_erase()).await.ok()??;
     let erase = |messages: Vec<u64>, is_last| async move {
