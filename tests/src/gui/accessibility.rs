@@ -49,6 +49,7 @@ fn role_name(role: u32) -> &'static str {
         32 => "list item",
         37 => "page tab",
         43 => "push button",
+        62 => "toggle button",
         75 => "application",
         79 => "entry",
         83 => "heading",
@@ -138,7 +139,7 @@ impl Reader {
         let act = |button: &Object| -> zbus::Result<bool> {
             self.proxy(button, "org.a11y.atspi.Action")?.call("DoAction", &(0_i32))
         };
-        let is_button = |element: &Element| element.role == "push button" && element.name == name;
+        let is_button = |element: &Element| element.role.ends_with("button") && element.name == name;
         self.tree().iter().any(|(object, element)| is_button(element) && act(object).unwrap_or(false))
     }
 

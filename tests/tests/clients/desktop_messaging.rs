@@ -1,5 +1,7 @@
 //! Notifications on a real session bus, and replies, edits, reactions, mentions and search in the desktop client.
 
+use std::fs;
+
 use client_core::model::Message;
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
@@ -76,11 +78,24 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
     screenshot(&ann, "emoji");
     say(&ann, "thumbs up");
     wait_message(4, &|it| it.details().reactions.iter().any(|one| one.emoji == "👍"));
+    // The menu begins with Reply, the emoji just used, and a common one.
+    wait_shown(&ann, "bob");
+    ann.press("shift+Tab");
+    ann.press("Menu");
+    ann.press_often("Down", 3);
+    ann.press("Return");
+    wait_message(4, &|it| it.details().reactions.len() == 2);
     ann.press("ctrl+f");
     ann.write("freez");
     hear("Is the");
     screenshot(&ann, "search");
     assert!(notifications.open().is_empty());
+
+    let is_quiet = || fs::read_to_string(profile.join("notifications")).is_ok_and(|words| words == "do-not-disturb");
+    ann.press("ctrl+shift+d");
+    wait_until("do not disturb", is_quiet);
+    wait_until("the bell", || reader.press("Do not disturb"));
+    wait_until("its end", || !is_quiet());
     ann.quit();
     cluster.finish();
 }

@@ -39,16 +39,16 @@ impl Preferences {
         words.filter_map(|(word, is_on)| is_on.then_some(word)).collect::<Vec<_>>().join(" ")
     }
 
+    /// Input that turns do not disturb on or off.
+    pub fn toggle_do_not_disturb(self) -> Msg {
+        Msg::Notifications(Self { do_not_disturb: !self.do_not_disturb, ..self })
+    }
+
     /// Label, description, state and toggling input of each switch in the settings.
     pub fn switches(self) -> [(&'static str, &'static str, bool, Msg); 3] {
         let (Self { do_not_disturb, is_silent, hides_text }, set) = (self, Msg::Notifications);
         [
-            (
-                strings::DO_NOT_DISTURB,
-                strings::DO_NOT_DISTURB_ABOUT,
-                do_not_disturb,
-                set(Self { do_not_disturb: !do_not_disturb, ..self }),
-            ),
+            (strings::DO_NOT_DISTURB, strings::DO_NOT_DISTURB_ABOUT, do_not_disturb, self.toggle_do_not_disturb()),
             (strings::PLAY_SOUND, strings::SOUND_ABOUT, !is_silent, set(Self { is_silent: !is_silent, ..self })),
             (strings::SHOW_TEXT, strings::SHOW_TEXT_ABOUT, !hides_text, set(Self { hides_text: !hides_text, ..self })),
         ]

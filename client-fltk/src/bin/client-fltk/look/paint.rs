@@ -305,6 +305,22 @@ pub(crate) fn cross(x: i32, middle: i32, rgb: Rgb) {
     draw::set_line_style(draw::LineStyle::Solid, 0);
 }
 
+/// Width and height of a [`bell`], in pixels.
+pub(crate) const BELL: i32 = 13;
+
+/// Draws a bell in the sidebar, with a stroke through it if it `is_silent`.
+pub(crate) fn bell((left, top): (i32, i32), is_silent: bool, rgb: Rgb, palette: &Palette) {
+    for (y, w, h) in [(0, 3, 1), (1, 7, 3), (4, 9, 5), (9, BELL, 2), (12, 3, 2)] {
+        fill(Rect::new(left + (BELL - w) / 2, top + y, w, h), rgb);
+    }
+    if is_silent {
+        for step in 0..BELL {
+            fill(Rect::new(left + step + 1, top + step, 2, 1), palette.panel);
+            fill(Rect::new(left + step - 1, top + step, 2, 1), rgb);
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

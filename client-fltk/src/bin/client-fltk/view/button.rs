@@ -34,6 +34,8 @@ pub(super) enum Style {
     Tab,
     /// One of several options. The one that is chosen is highlighted.
     Choice,
+    /// Switch for do not disturb, drawn as a bell. Only screen readers get the label.
+    Bell,
 }
 
 /// Button that is pressed by the mouse, by Space or by Enter.
@@ -82,6 +84,14 @@ impl Button {
         }
     }
 
+    /// Sets whether the button is highlighted, and draws nothing if that stays the same.
+    pub(super) fn set_chosen(&mut self, chosen: bool) {
+        if self.0.value() != chosen {
+            self.0.set_value(chosen);
+            self.0.redraw();
+        }
+    }
+
     /// Sets whether the button can be pressed.
     pub(super) fn enable(&mut self, enabled: bool) {
         enable(&mut self.0, enabled);
@@ -119,6 +129,7 @@ impl Accessible for AccessibleButton {
         let role = match self.style {
             Style::Tab => Role::Tab,
             Style::Choice => Role::RadioButton,
+            Style::Bell => Role::Switch,
             _ => Role::Button,
         };
         // Arrows before the text are not read out.
@@ -129,7 +140,7 @@ impl Accessible for AccessibleButton {
         let mut node = node_of(button, role, &label);
         match self.style {
             Style::Tab => node.set_selected(button.value()),
-            Style::Choice => node.set_toggled(button.value().into()),
+            Style::Choice | Style::Bell => node.set_toggled(button.value().into()),
             _ => {}
         }
         if !button.active_r() {
@@ -178,6 +189,16 @@ fn draw(button: &mut button::Button, style: Style, ui: &Ui) {
             paint::rounded_line(rect, sizes::FIELD_RADIUS, 1, line);
             let (face, rgb) = if chosen { (BOLD, palette.text) } else { (PLAIN, palette.text_dim) };
             paint::centered(&label, rect, face, rgb);
+        }
+        Style::Bell => {
+            let rgb = match (chosen, hover) {
+                (true, _) => palette.danger_text,
+                (false, true) => palette.text,
+                (false, false) => palette.text_dim,
+            };
+            let at = (rect.x + (rect.w - paint::BELL) / 2, rect.y + (rect.h - paint::BELL) / 2);
+            paint::fill(rect, palette.panel);
+            paint::bell(at, chosen, rgb, palette);
         }
         Style::Quiet => paint::centered(&label, rect, PLAIN, if hover { palette.text } else { palette.text_dim }),
         Style::Link => paint::centered(&label, rect, if hover { BOLD } else { PLAIN }, palette.accent),

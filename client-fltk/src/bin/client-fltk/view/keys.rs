@@ -8,6 +8,7 @@ use fltk::enums::Key;
 
 const SPACE: Key = Key::from_char(' ');
 const C: Key = Key::from_char('c');
+const D: Key = Key::from_char('d');
 const K: Key = Key::from_char('k');
 const E: Key = Key::from_char('e');
 const F: Key = Key::from_char('f');
@@ -33,6 +34,8 @@ pub(super) enum InWindow {
     Show(Screen),
     /// Open the conversation so many places below the present one.
     Step(i32),
+    /// Turn do not disturb on or off.
+    DoNotDisturb,
 }
 
 /// Action of a key in the field for searching.
@@ -101,6 +104,7 @@ pub(super) fn in_window() -> Option<InWindow> {
         Key::Down if alt => InWindow::Step(1),
         Q if ctrl => InWindow::Quit,
         K if ctrl => InWindow::Find,
+        D if ctrl && app::is_event_shift() => InWindow::DoNotDisturb,
         F if ctrl => InWindow::Show(Screen::Search(Scope::Everywhere)),
         N if ctrl => InWindow::Show(Screen::Create),
         R if ctrl => InWindow::Show(Screen::Directory),

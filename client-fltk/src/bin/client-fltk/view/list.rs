@@ -327,7 +327,8 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
         right = pushpin(right, rect.y + 33, palette) - 8;
     }
     if entry.is_muted {
-        right = silent_bell(right, rect.y + 33, palette) - 8;
+        paint::bell((right - paint::BELL, rect.y + 33), true, palette.text_dim, palette);
+        right -= paint::BELL + 8;
     }
     if let Some(unread) = &entry.unread {
         let colours =
@@ -355,19 +356,6 @@ fn pushpin(right: i32, top: i32, palette: &Palette) -> i32 {
     // Head, body, collar and needle, each centred: distance from the top, width and height.
     for (y, w, h) in [(0, 7, 2), (2, 5, 5), (7, 9, 2), (9, 1, 5)] {
         paint::fill(Rect::new(left + (9 - w) / 2, top + y, w, h), palette.text_dim);
-    }
-    left
-}
-
-/// Draws a bell with a stroke through it, which ends at `right`. Returns its left edge.
-fn silent_bell(right: i32, top: i32, palette: &Palette) -> i32 {
-    let left = right - 13;
-    for (y, w, h) in [(0, 3, 1), (1, 7, 3), (4, 9, 5), (9, 13, 2), (12, 3, 2)] {
-        paint::fill(Rect::new(left + (13 - w) / 2, top + y, w, h), palette.text_dim);
-    }
-    for step in 0..13 {
-        paint::fill(Rect::new(left + step + 1, top + step, 2, 1), palette.panel);
-        paint::fill(Rect::new(left + step - 1, top + step, 2, 1), palette.text_dim);
     }
     left
 }

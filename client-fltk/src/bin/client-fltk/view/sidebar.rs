@@ -16,10 +16,13 @@ use super::keys::{self, InSearch};
 use super::list::List;
 use super::{Ui, canvas, show};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
-use crate::look::sizes;
+use crate::look::{sizes, toolkit};
 
 /// Width of the button for a user who is logged out.
 const LOG_IN: i32 = 84;
+
+/// Width and height of the switch for do not disturb.
+const BELL: i32 = 36;
 
 /// Width of the button for the directory.
 const ROOMS: i32 = 72;
@@ -31,6 +34,7 @@ pub(super) struct Sidebar {
     pub(super) group: Group,
     head: Widget,
     log_in: Button,
+    bell: Button,
     rooms: Button,
     pub(super) search: Field,
     pub(super) list: List,
@@ -50,6 +54,12 @@ impl Sidebar {
             Some(format!("{nickname}, {}", strings::status(&app.model)))
         });
         let log_in = Button::new(ui, Style::Primary, "Log in", || Msg::LogIn);
+        let mut bell = Button::with_state(ui, Style::Bell, strings::DO_NOT_DISTURB, |app| {
+            app.settings.notifications.toggle_do_not_disturb()
+        });
+        toolkit::tooltip(&mut *bell, "Do not disturb  ·  Ctrl+Shift+D");
+        // A click leaves the focus in the composer. The keyboard has the shortcut.
+        bell.clear_visible_focus();
         let panel = |screen: Screen| move || Msg::Panel(Input::Show(screen.clone()));
         // It comes before the search field, so that Tab and the arrow keys move between that field and the list.
         let rooms = Button::new(ui, Style::Plain, "Rooms", panel(Screen::Directory));
@@ -83,7 +93,7 @@ impl Sidebar {
         let tabs = [tab(Tab::Chats, "Chats"), tab(Tab::People, "People"), tab(Tab::Settings, "Settings")];
         let admin = Button::new(ui, Style::Tab, "Admin", panel(AdminScreen::Home.into()));
         super::end_group(&group);
-        Self { group, head, log_in, rooms, search, list, first_steps, foot, tabs, admin }
+        Self { group, head, log_in, bell, rooms, search, list, first_steps, foot, tabs, admin }
     }
 
     pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, app: &App) {
@@ -91,6 +101,7 @@ impl Sidebar {
         self.group.widget_resize(x, y, w, h);
         self.head.resize(x, y, w, 64);
         self.log_in.resize(x + w - sizes::PAD - LOG_IN, y + 14, LOG_IN, 36);
+        self.bell.resize(x + w - 12 - BELL, y + 14, BELL, BELL);
         self.search.place(x + 12, y + 64, w - 32 - ROOMS, 38);
         self.rooms.resize(x + w - 12 - ROOMS, y + 64, ROOMS, 38);
         let list = y + 112;
@@ -122,14 +133,13 @@ impl Sidebar {
             let is_admin = app.panel.is_administration();
             let tabs = self.tabs.iter_mut().map(|(tab, button)| (app.tab == *tab && !is_admin, button));
             for (chosen, button) in tabs.chain([(is_admin, &mut self.admin)]) {
-                if button.value() != chosen {
-                    button.set_value(chosen);
-                    button.redraw();
-                }
+                button.set_chosen(chosen);
             }
+            self.bell.set_chosen(app.settings.notifications.do_not_disturb);
         }
         self.list.sync(ui);
         show(&mut *self.log_in, ui.app().is_logged_out());
+        show(&mut *self.bell, !ui.app().is_logged_out());
         self.group.redraw();
     }
 }
@@ -141,7 +151,7 @@ fn draw_head(head: &Widget, ui: &Ui) {
     let Some(account) = &app.model.account else { return };
     let at = (rect.x + sizes::PAD, rect.y + 14);
     paint::avatar(&account.username, &account.nickname, false, at, palette);
-    let beside = if app.is_logged_out() { LOG_IN + 8 } else { 0 };
+    let beside = if app.is_logged_out() { LOG_IN + 8 } else { BELL };
     let text = Rect::new(rect.x + 62, rect.y + 13, rect.w - 62 - sizes::PAD - beside, 20);
     paint::line(&account.nickname, text, BOLD, palette.text);
     let is_online = app.model.link.state == LinkState::Online;

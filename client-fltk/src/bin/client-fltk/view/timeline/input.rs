@@ -20,6 +20,9 @@ use super::{ARROW, Anchor, BAR_REACH, Pressed, TextSelection, TimelineState, WHE
 use crate::look::text::word_at;
 use crate::look::toolkit;
 
+/// Recent emoji in the menu of a message. Each takes a line of it.
+const QUICK_REACTIONS: usize = 3;
+
 /// Pixels scrolled per mouse movement beyond the edge while selecting text.
 const DRAG: i32 = 20;
 
@@ -212,7 +215,13 @@ fn show_menu(ui: &Ui, menu: &MenuButton, row_id: RowId, text_selection: Option<S
     if actions.is_empty() {
         return;
     }
-    actions.into_iter().for_each(|(label, msg)| add(&label, msg));
+    for (label, msg) in actions {
+        if label == strings::REACT_ITEM {
+            let recent = messages::quick_reactions(&ui.app(), row_id).into_iter().take(QUICK_REACTIONS);
+            recent.for_each(|(emoji, msg)| add(&format!("React with {emoji}"), msg));
+        }
+        add(&label, msg);
+    }
     menu.popup();
 }
 
