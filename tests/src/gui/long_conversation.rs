@@ -124,27 +124,30 @@ pub fn scroll_through(window: &Window<'_>, screen: &Screen, pages: usize) -> Res
     let down = |step: i32| (x, top + (bottom - top) * step / DRAGS);
     let newest = moved(screen, &before).context("End, once more")?;
     window.drag((DRAGS / 2..=DRAGS).rev().map(down));
-    let middle = moved(screen, &newest).context("the scroll bar, half the way")?;
+    moved(screen, &newest).context("the scroll bar, half the way")?;
     // The last step goes beyond the end of the scroll bar, as a hand does.
     window.drag((0..=DRAGS / 2).rev().chain(0..=DRAGS).map(down).chain([(x, bottom + 40)]));
-    if moved(screen, &middle)? != newest {
-        bail!("the scroll bar does not lead back to the newest message");
-    }
+    settled(screen, |picture| *picture == newest).context("the scroll bar does not lead back to the newest message")?;
     Ok(())
 }
 
 /// Waits until the messages are drawn, differ from those before, and are still.
 fn moved(screen: &Screen, before: &Picture) -> Result<Picture> {
-    // A still screen proves nothing: on a loaded machine the client may not have reacted yet.
+    settled(screen, |picture| picture != before && picture.colours() >= 16).context("the timeline did not scroll")
+}
+
+/// Waits until the screen is still and the timeline `is_expected`. Being still is not enough: on a loaded machine the
+/// client may not have reacted yet.
+fn settled(screen: &Screen, is_expected: impl Fn(&Picture) -> bool) -> Result<Picture> {
     let began = now();
     while began.elapsed() < WAIT_TIMEOUT {
         wait_screen_idle(screen)?;
         let picture = screen.picture(shifted(TIMELINE));
-        if picture != *before && picture.colours() >= 16 {
+        if is_expected(&picture) {
             return Ok(picture);
         }
     }
-    bail!("the timeline did not scroll")
+    bail!("timed out")
 }
 
 /// Converts a rectangle of the window to one of the screen.

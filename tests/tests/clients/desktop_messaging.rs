@@ -76,15 +76,17 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
     ann.press("a");
     wait_shown(&ann, "Add a reaction – bob");
     screenshot(&ann, "emoji");
-    say(&ann, "thumbs up");
-    wait_message(4, &|it| it.details().reactions.iter().any(|one| one.emoji == "👍"));
-    // The menu begins with Reply, the emoji just used, and a common one.
+    say(&ann, "rocket");
+    let has_rocket = |it: Message| it.details().reactions.iter().any(|one| one.emoji == "🚀");
+    wait_message(4, &has_rocket);
+    // The menu of another message begins with Reply and the emoji just used.
     wait_shown(&ann, "bob");
     ann.press("shift+Tab");
+    ann.press("Up");
     ann.press("Menu");
-    ann.press_often("Down", 3);
+    ann.press_often("Down", 2);
     ann.press("Return");
-    wait_message(4, &|it| it.details().reactions.len() == 2);
+    wait_message(3, &has_rocket);
     ann.press("ctrl+f");
     ann.write("freez");
     hear("Is the");

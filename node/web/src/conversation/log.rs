@@ -158,7 +158,7 @@ impl Log {
     }
 
     /// Syncs after the next paint, once however often it is called. Adding rows takes as long as painting them, and
-    /// both in one task would block input for twice as long. The new rows are outside the viewport, so they can wait.
+    /// both in one task would block input for twice as long. While scrolling, the new rows are not yet in view.
     fn request_sync(self) {
         if self.is_sync_requested.try_update_value(|is_requested| mem::replace(is_requested, true)) == Some(false) {
             let sync = move || {

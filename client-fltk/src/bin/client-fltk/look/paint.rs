@@ -305,7 +305,7 @@ pub(crate) fn cross(x: i32, middle: i32, rgb: Rgb) {
     draw::set_line_style(draw::LineStyle::Solid, 0);
 }
 
-/// Width and height of a [`bell`], in pixels.
+/// Width of a [`bell`], in pixels.
 pub(crate) const BELL: i32 = 13;
 
 /// Draws a bell in the sidebar, with a stroke through it if it `is_silent`.

@@ -86,7 +86,9 @@ impl Button {
 
     /// Sets whether the button is highlighted, and draws nothing if that stays the same.
     pub(super) fn set_chosen(&mut self, chosen: bool) {
-        if self.0.value() != chosen {
+        // While the mouse button is down, FLTK keeps that fact in the value. Resetting it would lose the click.
+        let is_pressed = app::pushed().is_some_and(|pushed| pushed.is_same(&self.0));
+        if !is_pressed && self.0.value() != chosen {
             self.0.set_value(chosen);
             self.0.redraw();
         }
@@ -147,7 +149,9 @@ impl Accessible for AccessibleButton {
             node.set_disabled();
         }
         node.add_action(Action::Click);
-        node.add_action(Action::Focus);
+        if button.has_visible_focus() {
+            node.add_action(Action::Focus);
+        }
         nodes.push((ids.whole(), node));
     }
 

@@ -210,7 +210,7 @@ impl Settings {
             show(&mut **button, shown);
         }
         for (theme, button) in &mut self.themes {
-            button.set_value(app.settings.theme == *theme);
+            button.set_chosen(app.settings.theme == *theme);
         }
         let is_leaving = matches!(app.prompt, Some(Confirmation::LogOut { .. }));
         self.log_out.set_text(if is_leaving { "Yes, log out" } else { "Log out" });

@@ -330,10 +330,7 @@ fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
         InWindow::Quit => app::quit(),
         _ if !is_main => return false,
         InWindow::Step(by) => ui.post(Msg::Step(by)),
-        InWindow::DoNotDisturb => {
-            let toggle = ui.app().settings.notifications.toggle_do_not_disturb();
-            ui.post(toggle);
-        }
+        InWindow::DoNotDisturb => ui.post(ui.app().settings.notifications.toggle_do_not_disturb()),
         InWindow::Show(screen) => ui.post(Msg::Panel(Input::Show(screen))),
         InWindow::Open(Tab::Settings) => ui.post(Msg::Tab(Tab::Settings)),
         InWindow::Find | InWindow::Open(_) => {

@@ -22,7 +22,7 @@ use crate::look::{sizes, toolkit};
 const LOG_IN: i32 = 84;
 
 /// Width and height of the switch for do not disturb.
-const BELL: i32 = 36;
+const SWITCH: i32 = 36;
 
 /// Width of the button for the directory.
 const ROOMS: i32 = 72;
@@ -101,7 +101,7 @@ impl Sidebar {
         self.group.widget_resize(x, y, w, h);
         self.head.resize(x, y, w, 64);
         self.log_in.resize(x + w - sizes::PAD - LOG_IN, y + 14, LOG_IN, 36);
-        self.bell.resize(x + w - 12 - BELL, y + 14, BELL, BELL);
+        self.bell.resize(x + w - 12 - SWITCH, y + 14, SWITCH, SWITCH);
         self.search.place(x + 12, y + 64, w - 32 - ROOMS, 38);
         self.rooms.resize(x + w - 12 - ROOMS, y + 64, ROOMS, 38);
         let list = y + 112;
@@ -151,7 +151,7 @@ fn draw_head(head: &Widget, ui: &Ui) {
     let Some(account) = &app.model.account else { return };
     let at = (rect.x + sizes::PAD, rect.y + 14);
     paint::avatar(&account.username, &account.nickname, false, at, palette);
-    let beside = if app.is_logged_out() { LOG_IN + 8 } else { BELL };
+    let beside = if app.is_logged_out() { LOG_IN + 8 } else { SWITCH };
     let text = Rect::new(rect.x + 62, rect.y + 13, rect.w - 62 - sizes::PAD - beside, 20);
     paint::line(&account.nickname, text, BOLD, palette.text);
     let is_online = app.model.link.state == LinkState::Online;

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::panel::{Input, Screen};
-use client_core::app::{Msg, blocks, messages, rooms, strings, timeline};
+use client_core::app::{App, Msg, blocks, messages, rooms, strings, timeline};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -21,7 +21,7 @@ use crate::look::text::word_at;
 use crate::look::toolkit;
 
 /// Recent emoji in the menu of a message. Each takes a line of it.
-const QUICK_REACTIONS: usize = 3;
+const MENU_REACTIONS: usize = 3;
 
 /// Pixels scrolled per mouse movement beyond the edge while selecting text.
 const DRAG: i32 = 20;
@@ -217,12 +217,19 @@ fn show_menu(ui: &Ui, menu: &MenuButton, row_id: RowId, text_selection: Option<S
     }
     for (label, msg) in actions {
         if label == strings::REACT_ITEM {
-            let recent = messages::quick_reactions(&ui.app(), row_id).into_iter().take(QUICK_REACTIONS);
-            recent.for_each(|(emoji, msg)| add(&format!("React with {emoji}"), msg));
+            quick_reactions(&ui.app(), row_id).into_iter().for_each(|(label, msg)| add(&label, msg));
         }
         add(&label, msg);
     }
     menu.popup();
+}
+
+/// Menu items for recent emoji. Those that the user has on this row are left out, because they would be taken back.
+fn quick_reactions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
+    let present = messages::reactions(app, row_id);
+    let is_new = |(emoji, _): &(String, Msg)| !present.iter().any(|one| one.own && *one.emoji == **emoji);
+    let offered = messages::quick_reactions(app, row_id).into_iter().filter(is_new).take(MENU_REACTIONS);
+    offered.map(|(emoji, msg)| (format!("React with {emoji}"), msg)).collect()
 }
 
 fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &mut Widget) -> bool {
