@@ -131,6 +131,16 @@ pub fn scroll_through(window: &Window<'_>, screen: &Screen, pages: usize) -> Res
     Ok(())
 }
 
+/// Presses a key that scrolls, and waits until it has.
+///
+/// # Errors
+/// When the window keeps showing the same messages.
+pub fn scroll_with(window: &Window<'_>, screen: &Screen, key: &str) -> Result<()> {
+    let before = settled(screen, |_| true)?;
+    window.press(key);
+    moved(screen, &before).map(drop)
+}
+
 /// Waits until the messages are drawn, differ from those before, and are still.
 fn moved(screen: &Screen, before: &Picture) -> Result<Picture> {
     settled(screen, |picture| picture != before && picture.colours() >= 16).context("the timeline did not scroll")

@@ -283,8 +283,7 @@ fn scrolls_through_a_long_conversation() {
     // These keys leave the empty field, go to the beginning, and move up from the lowest visible message to the
     // first one.
     window.press("shift+Tab");
-    window.press("Home");
-    long_conversation::wait_screen_idle(screen).unwrap();
+    long_conversation::scroll_with(&window, screen, "Home").unwrap();
     window.press_often("Up", 40);
     window.press("ctrl+c");
     window.assert_on_clipboard(&long_conversation::words(1));
