@@ -149,15 +149,11 @@ fn moved(screen: &Screen, before: &Picture) -> Result<Picture> {
 /// Waits until the screen is still and the timeline `is_expected`. Being still is not enough: on a loaded machine the
 /// client may not have reacted yet.
 fn settled(screen: &Screen, is_expected: impl Fn(&Picture) -> bool) -> Result<Picture> {
-    let began = now();
-    while began.elapsed() < WAIT_TIMEOUT {
-        wait_screen_idle(screen)?;
-        let picture = screen.picture(shifted(TIMELINE));
-        if is_expected(&picture) {
-            return Ok(picture);
-        }
-    }
-    bail!("timed out")
+    let look = || match wait_screen_idle(screen) {
+        Ok(()) => Some(screen.picture(shifted(TIMELINE))).filter(&is_expected).map(Ok),
+        Err(error) => Some(Err(error)),
+    };
+    rig::wait::wait_for(WAIT_TIMEOUT, look).context("timed out")?
 }
 
 /// Converts a rectangle of the window to one of the screen.
