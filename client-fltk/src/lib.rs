@@ -9,6 +9,7 @@
 //! * [`net`]: [`net::driver::Driver`], the thread that takes commands and emits events. [`net::tls`] verifies servers.
 //! * [`client_core::engine`], [`client_core::dial`]: the sans-IO state machines that the driver runs.
 //! * [`store`], [`profile`]: a profile's SQLite database and its directory. [`options`]: shared command-line options.
+//! * [`net::files`]: attachments on the local disk, before they are sent and after they are downloaded.
 //! * [`limits`], [`mod@env`]: limits and timeouts; time and randomness.
 //!
 //! # Guarantees

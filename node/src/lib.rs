@@ -11,6 +11,7 @@
 //! * [`http`](mod@crate::http), [`grpc`], [`serial`]: the same path for browsers, gRPC clients and boards on serial links.
 //! * [`chat_state`], [`storage`], [`query_pool`]: the replicated state machine, its SQLite databases, and their readers.
 //! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
+//! * [`files`]: replicated storage for the bytes of attachments.
 //! * [`backup`]: backups and disaster recovery.
 //! * [`transfer`]: export, and import from other systems.
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
@@ -32,6 +33,7 @@ pub mod bridge;
 pub mod cluster;
 pub mod config;
 pub mod fairness;
+pub mod files;
 pub mod grpc;
 pub mod host;
 pub mod http;

@@ -15,14 +15,18 @@ use clap::Parser;
 use node::backup::archive::{Input, Options};
 use node::backup::restore::CaChoice;
 use node::backup::{BackupError, Takeover, archive, destination, recover, restore, schedule, sealed};
-use node::cluster::export::export;
-use node::config::args::{AdminCommand, CaCommand, Cli, MembersCommand, RunArgs, RunningNode, WebCommand};
+use node::cluster::export::{export, identity};
+use node::config::args::{
+    AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RunArgs, RunningNode, WebCommand,
+};
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
+use node::files::census::counted;
 use node::operator::admin::{self, AskError, Barrier, Request, Rotated, Status};
 use node::operator::manage::Manager;
-use node::operator::{commands, confirm, doctor, manual, remote, report, web};
+use node::operator::{commands, confirm, doctor, files, manual, remote, report, web};
 use node::os::{arguments, terminal};
+use node::storage::files::Directory;
 use node::storage::query::StateReader;
 use node::transfer::report::Imported;
 use node::{run, storage, telemetry, transfer};
@@ -130,8 +134,10 @@ fn administer(command: AdminCommand) -> Outcome {
             let imported = transfer::import::run(&args, &directory, &StateReader::open(&directory.join("state.db"))?)?;
             show_sanitized(node.json, &imported, Imported::text)
         }
-        AdminCommand::Backup { file, node, passphrase_file, force, .. } => back_up(node, &file, passphrase_file, force),
-        AdminCommand::Restore { file, node, name, passphrase_file, new_ca, check, drill, yes } => {
+        AdminCommand::Backup { file, node, passphrase_file, force, without_files, .. } => {
+            back_up(node, &file, passphrase_file, Options { force, without_files, ..Options::default() })
+        }
+        AdminCommand::Restore { file, node, name, passphrase_file, new_ca, check, drill, yes, without_files } => {
             if is_dash(&file) && (passphrase_file.as_deref().is_some_and(is_dash) || io::stdin().is_terminal()) {
                 let reason = "with `-`, standard input must be the backup, and not a terminal or the passphrase";
                 return Err(Failure { reason: reason.into(), code: USAGE });
@@ -139,7 +145,7 @@ fn administer(command: AdminCommand) -> Outcome {
             let (passphrase, input) = (secret(passphrase_file)?, Input::open(&file)?);
             let passphrase = passphrase.as_deref().map(String::as_str);
             if check {
-                return show(node.json, &restore::check(input.path(), passphrase)?, |manifest| {
+                return show(node.json, &restore::check(input.path(), passphrase, !without_files)?, |manifest| {
                     report::backup(manifest, &file)
                 });
             }
@@ -149,7 +155,9 @@ fn administer(command: AdminCommand) -> Outcome {
                 false => CaChoice::Old(passphrase),
             };
             let directory = data_dir(node.data_dir);
-            let restored = restore::restore(input.path(), &directory, name, ca, |takeover| approve(takeover, yes))?;
+            let restored = restore::restore(input.path(), &directory, name, ca, !without_files, |takeover| {
+                approve(takeover, yes)
+            })?;
             show(node.json, &restored, report::restored)
         }
         AdminCommand::Recover { plan: true, node, .. } => {
@@ -188,12 +196,10 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Members { command: MembersCommand::List { node } } => {
             ask_and_show(&node, &Request::Members, report::members)
         }
-        AdminCommand::Members { command: MembersCommand::Remove { member, yes, node } } => {
-            let status: Status = ask(&node, &Request::Status)?;
-            confirm::ask(&confirm::member_removal(&member, &terminal::sanitize_fields(&status)), yes)?;
-            let same_server = report::same_server(node.data_dir.as_deref());
-            ask_and_show(&node, &Request::RemoveMember { member }, |removed| report::removed(removed, &same_server))
+        AdminCommand::Members { command: MembersCommand::Remove { member, wait, now, yes, node } } => {
+            remove_member(&node, member, (wait, now), yes)
         }
+        AdminCommand::Files { command } => manage_files(command),
         AdminCommand::Account { command, node } => print(&Manager::from(node).account(command)?),
         AdminCommand::Invite { command, node } => print(&Manager::from(node).invite(command)?),
         AdminCommand::Policy { command, node } => print(&Manager::from(node).policy(command)?),
@@ -205,6 +211,38 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Ca { command: CaCommand::Rotate { finish, yes, node } } => rotate(&node, finish, yes),
         AdminCommand::Ca { command: CaCommand::Export { node } } => {
             show(node.json, &export(&data_dir(node.data_dir))?, report::ca_certificate)
+        }
+    }
+}
+
+fn remove_member(node: &RunningNode, member: String, (wait, now): (bool, bool), yes: bool) -> Outcome {
+    let (directory, status) = (data_dir(node.data_dir.clone()), ask::<Status>(node, &Request::Status)?);
+    let mut consequences = confirm::member_removal(&member, &terminal::sanitize_fields(&status));
+    let at_risk = || files::at_risk(&directory, &member).unwrap_or_else(|error| Some(error.to_string()));
+    if now && let Some(at_risk) = at_risk() {
+        consequences.push_str(&format!("\nWARNING: {at_risk}. Files that only it has are LOST with its disk."));
+    }
+    confirm::ask(&consequences, yes)?;
+    if wait {
+        files::wait_for_copies(&directory, &member)?;
+    }
+    let same_server = report::same_server(node.data_dir.as_deref());
+    ask_and_show(node, &Request::RemoveMember { member, now }, |removed| report::removed(removed, &same_server))
+}
+
+fn manage_files(command: FilesCommand) -> Outcome {
+    match command {
+        FilesCommand::Check { node } => {
+            let checked = files::check(&usable_data_dir(node.data_dir)?)?;
+            show(node.json, &checked, files::checked)?;
+            Ok(if checked.damaged.is_empty() && checked.missing.is_empty() { DONE } else { FAILED })
+        }
+        FilesCommand::Import { directory, node } => {
+            show(node.json, &files::import(&usable_data_dir(node.data_dir)?, &directory)?, files::imported)
+        }
+        FilesCommand::Forget { yes, node } => {
+            let census = files::forget(&data_dir(node.data_dir), yes).map_err(|error| Failure::new(&*error, FAILED))?;
+            show(node.json, &census, |census| format!("The cluster has {}.", census.summary()))
         }
     }
 }
@@ -295,25 +333,51 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
         terminal::print_error(format_args!("node: warning: the export may lack recent changes: {doubt}"));
     }
     if is_dash(file) {
-        return Ok(transfer::export::write(&state, io::stdout().lock()).map(|_| code)?);
+        let (_, attached) = transfer::export::write(&state, io::stdout().lock())?;
+        if !attached.is_empty() {
+            terminal::print_error(
+                "node: warning: a pipe cannot hold the attached files. Name a file to export them too",
+            );
+        }
+        return Ok(code);
     }
-    let counts = transfer::export::write_file(&state, file)?;
-    show(node.json, &counts, |counts| format!("Exported {counts} to {}.", file.display())).and(Ok(code))
+    let (counts, attached) = transfer::export::write_file(&state, file)?;
+    let (mut text, mut missing) = (format!("Exported {counts} to {}.", file.display()), 0);
+    if !attached.is_empty() {
+        let (from, to) =
+            (Directory::of_node(&data, &identity(&data)?.cluster_id), transfer::export::files_beside(file));
+        missing = transfer::export::write_files(&attached, &from, &to)?;
+        text.push_str(&format!(" The attached files are in {}.", to.display()));
+    }
+    show(node.json, &counts, |_| text)?;
+    if missing > 0 {
+        let reason =
+            format!("the export lacks {}, which this server does not have: see `node status`", counted(missing));
+        return Err(Failure { reason, code: FAILED });
+    }
+    Ok(code)
 }
 
 /// Makes a backup in `file`, or on standard output.
-fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, force: bool) -> Outcome {
+fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, options: Options<'_>) -> Outcome {
     if is_dash(file) && io::stdout().is_terminal() {
         let reason = "a backup is not written to a terminal. Redirect standard output, or name a file";
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
     let (data, passphrase) = (usable_data_dir(node.data_dir)?, secret(passphrase_file)?);
     let (doubt, code) = staleness(&data);
-    let options = Options { passphrase: passphrase.as_deref().map(String::as_str), force, stale: doubt.is_some() };
+    let options = Options { passphrase: passphrase.as_deref().map(String::as_str), stale: doubt.is_some(), ..options };
     let manifest = match is_dash(file) {
         true => archive::stream(&data, io::stdout().as_fd().try_clone_to_owned()?.into(), options)?,
         false => archive::make(&data, file, options)?,
     };
+    let is_piped_without_files = manifest.contents.files_omitted > 0 && !options.without_files;
+    if is_piped_without_files {
+        terminal::print_error(
+            "node: a pipe cannot hold the attached files. Name a file, or accept that with --without-files",
+        );
+    }
+    let code = if is_piped_without_files || manifest.contents.files_missing > 0 { FAILED } else { code };
     let text = if node.json { terminal::json(&manifest) } else { report::backup(&manifest, file) };
     if let Some(doubt) = doubt {
         terminal::print_error(format_args!("node: {}", report::backup_may_be_old(doubt)));
@@ -375,8 +439,8 @@ fn serve(args: RunArgs) -> Outcome {
 /// Name of this program in packages. Another `node` may be there already.
 const PACKAGED: &str = "samira-node";
 
-/// Threads that write to a database. The node can answer nothing without any one of them.
-const STORAGE_THREADS: [&str; 4] = ["log", "apply", "log-checkpoint", "state-checkpoint"];
+/// Threads that own a database or the attached files. The node cannot work without any one of them.
+const STORAGE_THREADS: [&str; 6] = ["log", "apply", "log-checkpoint", "state-checkpoint", "file-write", "file-read"];
 
 /// Installs a panic hook that names the panicking thread. A panic in a storage thread also exits the process, because
 /// no other thread would notice it.

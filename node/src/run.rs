@@ -32,7 +32,6 @@ use crate::operator::running::RunningNode;
 use crate::operator::{admin, monitoring};
 use crate::os::signals::Signals;
 use crate::os::{arguments, systemd};
-use crate::query_pool::Queries;
 use crate::raft::monitor::forks::Fork;
 use crate::raft::{self, Consensus, Failure};
 use crate::storage::OpenFiles;
@@ -57,9 +56,6 @@ const INPUT_BATCHES_MAX: usize = 64;
 
 /// Batches of write outcomes that wait for the service.
 const COMPLETIONS_MAX: usize = 64;
-
-/// Threads that read `state.db`.
-const QUERY_THREADS: usize = 2;
 
 /// Capacity of the queue from calls to the service. Each open call reserves a slot for its close event.
 const GRPC_INPUT_BATCHES_MAX: usize = 4 * GRPC_CALLS_MAX;
@@ -389,8 +385,7 @@ async fn serve(
     let consensus = Arc::new(consensus);
     let parts = web::Parts { clock, consensus: consensus.clone(), data: data.clone(), identity: identity.clone() };
     let web = web::Web::start(parts, web::Settings::load(&config.web)?, &fault_latch);
-    let queries =
-        Queries::start(&data.file("state.db"), QUERY_THREADS, fault_latch.clone())?.beside(consensus.apply.clone());
+    let queries = consensus.queries.clone();
     let space = consensus.space.clone();
     let _indexer = start_indexer(&data.file("state.db"), clock, move || space.has_free_space())?;
 
@@ -423,6 +418,9 @@ async fn serve(
         plaintext: config.plaintext,
         files: config.web_files.clone(),
         proxies: config.web_proxy.clone(),
+        attachments: consensus.files.clone(),
+        queries: queries.clone(),
+        clock,
     });
     let parts = service::Parts {
         clock,

@@ -87,6 +87,14 @@ impl Response {
     /// When the connection fails, or the answer is not HTTP.
     pub fn to(request: &str, stream: &mut (impl Read + Write)) -> Result<Response> {
         stream.write_all(request.as_bytes())?;
+        Response::to_sent(stream)
+    }
+
+    /// Reads the response to a request that was already sent.
+    ///
+    /// # Errors
+    /// As for [`Response::to`].
+    pub fn to_sent(stream: &mut impl Read) -> Result<Response> {
         let (mut head, mut byte) = (String::new(), [0]);
         while !head.ends_with("\r\n\r\n") {
             stream.read_exact(&mut byte).with_context(|| format!("the response ends after {head:?}"))?;

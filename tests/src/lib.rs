@@ -44,6 +44,7 @@ pub mod crashes;
 pub mod device;
 pub mod dos;
 pub mod faults;
+pub mod files;
 pub mod grpc;
 pub mod gui;
 pub mod history;

@@ -262,6 +262,35 @@ pub const REPORT_REASON_BYTES_MAX: usize = 512;
 /// Rows of the audit log in each of its three classes. The oldest is removed for each further one of its class.
 pub const AUDIT_ROWS_MAX: u64 = 100_000;
 
+// ---- files. The state machine uses all but the last, so changing one needs a new cluster version -------------
+
+/// Attachments of one message.
+pub const ATTACHMENTS_MAX: usize = 10;
+
+/// Bytes of a file name, as in common file systems.
+pub const FILE_NAME_BYTES_MAX: usize = 255;
+
+/// Bytes of a media type (RFC 6838, 4.2).
+pub const MEDIA_TYPE_BYTES_MAX: usize = 127;
+
+/// Bytes of the preview of a picture. Clients download previews without asking.
+pub const FILE_PREVIEW_BYTES_MAX: u64 = 128 << 10;
+
+/// Files of one account that belong to no message yet. One more drops the oldest. A message has up to 20, with previews.
+pub const UNSENT_FILES_MAX: usize = 64;
+
+/// Milliseconds after which a file that belongs to no message may be dropped: 48 hours.
+pub const UNSENT_FILE_MS_MAX: u64 = 48 * 60 * 60 * 1000;
+
+/// Bytes of the quota that even the smallest file takes, which bounds the number of files.
+pub const FILE_QUOTA_BYTES_MIN: u64 = 64 << 10;
+
+/// Largest value of the settings for files, in MiB: 16 TiB.
+pub const POLICY_MB_MAX: u64 = 1 << 24;
+
+/// Bytes of file content in one message between nodes.
+pub const FILE_RANGE_BYTES_MAX: usize = 512 << 10;
+
 // ---- firmware and serial links -----------------------------------------------------------------------------
 
 /// Smallest transmit buffer of a device, in bytes. Its longest built-in request, `resume`, fits with any values.

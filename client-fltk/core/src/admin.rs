@@ -128,6 +128,8 @@ impl From<&reply::Policy> for Policy {
             Setting::MessageDays => policy.days,
             Setting::DeviceDays => policy.device_days,
             Setting::DefaultRoom => policy.conversation,
+            Setting::FileMaxMb => policy.file_mb,
+            Setting::FileQuotaMb => policy.quota_mb,
         });
         Self { values, expiring: policy.count, stale: policy.stale }
     }

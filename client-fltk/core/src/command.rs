@@ -7,6 +7,7 @@ use wire::v2::item;
 use zeroize::Zeroizing;
 
 use crate::admin::{AccountInfo, AuditEntry, Health, Invitation, Page, Policy, Query, Report};
+use crate::files::Location;
 use crate::model::{Delta, Message, Model, Person, Refusal, Role, RoomSettings, Target, Text, Write};
 use crate::secret::{Secret, hex_sha256};
 
@@ -232,6 +233,11 @@ pub enum Command {
         /// Time in Unix milliseconds.
         time_ms: u64,
     },
+    /// Asks where a file can be downloaded. Answered with [`Answer::Location`].
+    Fetch {
+        /// Id of the file.
+        file: u64,
+    },
 }
 
 /// A search for messages. [`wire::v2::request::Search`] describes the fields, in which 0 means no filter.
@@ -393,6 +399,8 @@ pub enum Answer {
     Audit(Page<AuditEntry>),
     /// State of the servers.
     Health(Health),
+    /// Where a file can be downloaded.
+    Location(Box<Location>),
     /// A part of the result of a search. The messages are not added to the model.
     Found {
         /// Messages with the ids of their conversations, the newest first.

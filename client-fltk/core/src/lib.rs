@@ -12,6 +12,7 @@
 //! * [`store`]: the trait that the storage of a profile implements, what its implementations share, and their tests.
 //! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
 //! * [`secret`], [`qr`]: codes of invitations, tokens of bots, and QR codes of links.
+//! * [`files`]: transfers of attachments, and their file names.
 //! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`]: limits and timeouts.
 #![forbid(unsafe_code)]
@@ -22,6 +23,7 @@ pub mod command;
 pub mod dial;
 pub mod emoji;
 pub mod engine;
+pub mod files;
 pub mod format;
 pub mod limits;
 pub mod link;

@@ -25,8 +25,10 @@ use wire::codec::Codec;
 use wire::time::Millis;
 
 use super::dns::{self, ResolveFn, Resolver};
+use super::files::Outbox;
 use super::sharing::Sharing;
 use super::socket::{Socket, SocketError};
+use super::upload::Uploads;
 use crate::env::{Clock, random};
 use crate::limits::{COMMANDS_MAX, EVENTS_MAX, READ_BYTES, SHUTDOWN_MS_MAX};
 use crate::profile::{Profile, ProfileError};
@@ -35,7 +37,7 @@ use crate::store::{Store, StoreError};
 /// Settings that a driver starts with.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// Directory of the profile; `None` keeps everything in memory, until the driver is dropped.
+    /// Directory of the profile; `None` keeps everything in memory, until the driver is dropped, and cannot send files.
     pub directory: Option<PathBuf>,
     /// Client link of the cluster. A profile that has been connected does not need it.
     pub link: Option<Link>,
@@ -160,6 +162,8 @@ impl Driver {
         let (waker, stop) = (Arc::new(Waker::new(poll.registry(), WAKE)?), Arc::new(AtomicBool::new(false)));
         let (commands, command_queue) = sync_channel(COMMANDS_MAX);
         let (event_queue, events) = sync_channel(EVENTS_MAX);
+        let uploads =
+            settings.directory.as_deref().map(|it| Uploads::new(Outbox::of_profile(it), &engine, waker.clone()));
         let worker = Worker {
             engine,
             dialler,
@@ -175,6 +179,7 @@ impl Driver {
             sockets: BTreeMap::new(),
             buffer: Vec::with_capacity(READ_BYTES),
             sharing,
+            uploads,
         };
         let thread = thread::Builder::new().name("samira-net".into()).spawn(move || {
             worker.run();
@@ -289,6 +294,8 @@ struct Worker {
     buffer: Vec<u8>,
     /// Socket for other programs that use the same profile.
     sharing: Option<Sharing>,
+    /// `None` without a directory.
+    uploads: Option<Uploads>,
 }
 
 impl Worker {
@@ -363,6 +370,7 @@ impl Worker {
     /// Does everything that is possible without waiting.
     fn turn(&mut self) -> Result<(), StoreError> {
         self.engine.tick(self.clock.now());
+        self.uploads.iter().for_each(|uploads| uploads.poll(&mut self.engine));
         self.poll_io()?;
         self.dialler.handle_timeout(&mut self.engine, self.clock.now());
         while self.start_actions() {
@@ -448,6 +456,7 @@ impl Worker {
         block_on(self.store.persist(self.engine.poll_batch(self.clock.now())))?;
         let Output { events, bytes } = self.engine.persisted(self.clock.now());
         let any = !events.is_empty();
+        self.uploads.iter_mut().for_each(|uploads| uploads.follow(&self.engine));
         for event in events {
             if self.sharing.as_mut().is_none_or(|sharing| sharing.forward(&event)) {
                 self.send_event(event);

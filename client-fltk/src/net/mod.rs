@@ -1,11 +1,14 @@
 //! Networking. [`driver`] is the thread that owns everything here: DNS resolution, sockets, server verification
 //! ([`tls`]), and access for other programs while the profile is in use ([`sharing`]). [`client_core::dial`] decides
-//! when to connect, and to which node.
+//! when to connect, and to which node. Attachments travel on connections of their own ([`http`], [`upload`]).
 
 mod dns;
 pub mod driver;
+pub mod files;
+mod http;
 pub mod sharing;
 mod socket;
 #[cfg(test)]
 mod tests;
 pub mod tls;
+mod upload;

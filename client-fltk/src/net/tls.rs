@@ -44,6 +44,15 @@ fn provider() -> Arc<CryptoProvider> {
 /// # Errors
 /// [`rustls::Error`] if the cryptography of this build does not work, or if `cluster` cannot be part of a DNS name.
 pub fn connect(pin: Pin, cluster: Option<&str>) -> Result<(ClientConnection, CertClusterId), rustls::Error> {
+    connect_for(ALPN, pin, cluster)
+}
+
+/// As [`connect`], for another application `protocol`.
+pub(super) fn connect_for(
+    protocol: &[u8],
+    pin: Pin,
+    cluster: Option<&str>,
+) -> Result<(ClientConnection, CertClusterId), rustls::Error> {
     let provider = provider();
     let seen = CertClusterId::default();
     let verifier =
@@ -53,7 +62,7 @@ pub fn connect(pin: Pin, cluster: Option<&str>) -> Result<(ClientConnection, Cer
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier))
         .with_no_client_auth();
-    config.alpn_protocols = vec![ALPN.to_vec()];
+    config.alpn_protocols = vec![protocol.to_vec()];
     // A resumed TLS session would skip the verifier, which finds the cluster's id.
     config.resumption = rustls::client::Resumption::disabled();
     // During a CA rotation, servers have a certificate from each CA, and choose by the pin in the SNI.

@@ -32,6 +32,10 @@ pub enum Step<'a> {
     SnapshotReceived,
     /// A snapshot up to this entry has replaced the state, which has this hash now.
     Installed(Option<LogId>, [u8; 32]),
+    /// This node reports that it has a durable copy of the file with this id.
+    FileHeld(u64),
+    /// This node is about to delete its copies of the file with this id.
+    FileRemoved(u64),
 }
 
 static HOOK: OnceLock<fn(Step<'_>)> = OnceLock::new();

@@ -56,6 +56,10 @@ pub struct Tunables {
     pub maintenance_poll_ms: u64,
     /// Changes that wait before the search index is updated, and the most messages in one of its transactions.
     pub search_batch: u64,
+    /// Interval at which the scrub reads one slice of the files.
+    pub scrub_interval_ms: u64,
+    /// Number of slices into which the scrub divides the files.
+    pub scrub_slices: u64,
     /// Cost of a new Argon2id hash: memory in KiB, passes, and lanes.
     pub password_cost: (u32, u32, u32),
 }
@@ -98,6 +102,9 @@ impl Tunables {
         maintenance_poll_ms: 5_000,
         // A search scans so many unindexed messages in about a millisecond.
         search_batch: 2048,
+        scrub_interval_ms: 60 * 60 * 1000,
+        // 30 days of hours. With a prime, a machine that is off every night does not always miss the same slices.
+        scrub_slices: 719,
         // One of OWASP's settings, with little memory for small machines.
         password_cost: (9 << 10, 4, 1),
     };

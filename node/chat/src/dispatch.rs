@@ -9,7 +9,7 @@ use wire::replication::op::{Auth, RawOp};
 
 use crate::dedup::{self, SeqCheck};
 use crate::features::accounts::{self, password_digest};
-use crate::features::{AnyOp, admin, audit, gaps, join_codes, nodes, retention, rooms, sessions};
+use crate::features::{AnyOp, admin, audit, files, gaps, join_codes, nodes, retention, rooms, sessions};
 use crate::rule::{Context, Rejection, RuleResult, live, refuse};
 use crate::state::{Change, Rows, State};
 
@@ -44,6 +44,7 @@ pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>)
             admin::accounts::erase(state, user, messages, is_last)
         }
         Command::SetWeb { replaces, value } => nodes::set_web(state, replaces, value),
+        Command::FileStored { file, ref holders } => files::mark_stored(state, file, holders),
     })
 }
 
@@ -60,7 +61,8 @@ fn write<S: State>(state: &mut S, at: Context, auth: Auth, raw: RawOp<'_>) -> Ru
     let is_for_nobody = auth == audit::OPERATOR && (audit::SINCE..=at.cluster_version).contains(&raw.since());
     let at = Context { user: if is_for_nobody { 0 } else { authenticate(state, auth)? }, ..at };
     // An op above the entry's cluster version counts as unknown, as it is to builds of that version.
-    let op = AnyOp::decode(raw).filter(|op| raw.since() <= at.cluster_version && op.authorize(auth));
+    let op =
+        AnyOp::decode(raw).filter(|op| raw.since().max(op.fields_since()) <= at.cluster_version && op.authorize(auth));
     match auth {
         Auth::Sequenced { device, seq } => {
             apply_once(state, Context { writer: Writer { device, epoch: EPOCH }, seq, ..at }, op)

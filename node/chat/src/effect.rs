@@ -64,7 +64,7 @@ pub enum EffectKind {
         seq: u64,
         /// What the message reports, if it is a notice.
         notice: Option<Notice>,
-        /// Reply and mentions, if it has any.
+        /// Reply, mentions and attachments, if it has any.
         references: Option<Arc<References>>,
     },
     /// A message was edited or reacted to. Members of a direct conversation who have cleared it are not in the audience.
@@ -439,6 +439,9 @@ impl Effects {
             | Change::NodeKeySet { .. }
             | Change::CaSet { .. }
             | Change::WebSet { .. }
+            | Change::FileBegun { .. }
+            | Change::FileStored(_)
+            | Change::FileDropped(_)
             | Change::JoinCodesCleared
             | Change::OrphanKeysDropped => return Ok(()),
         };

@@ -10,7 +10,7 @@
 //! Reading order:
 //!
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
-//! * [`room`], [`admin`]: the rows of rooms and of administration.
+//! * [`room`], [`admin`], [`file`](mod@file): the rows of rooms, administration and files.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
 //! * [`dispatch`]: from a command to its rule, with the authentication of writes.
 //! * [`op`]: the trait that every write implements.
@@ -43,6 +43,7 @@ pub mod dedup;
 mod dispatch;
 pub mod effect;
 pub mod features;
+pub mod file;
 pub mod op;
 pub mod records;
 pub mod resolve;

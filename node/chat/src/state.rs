@@ -15,6 +15,7 @@ use wire::v2::admin::Setting;
 
 pub use self::rows::*;
 use crate::admin::{AuditRow, Flags, ImportProgress, Invitation, InvitationFilter, Report};
+use crate::file::File;
 use crate::room::{Membership, Notice, Room};
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.
@@ -189,6 +190,24 @@ pub trait Rows: Lookup + Sized {
     /// The import of the file with this digest, if it has begun.
     fn import(&self, digest: &[u8; 32]) -> Result<Option<ImportProgress>, Self::Error>;
 
+    /// The file with this id.
+    fn file(&self, id: u64) -> Result<Option<File>, Self::Error>;
+
+    /// The file that `owner` has begun to upload under this key, at any stage.
+    fn upload(&self, owner: u64, key: u64) -> Result<Option<File>, Self::Error>;
+
+    /// The files of `owner` that belong to no message, oldest first.
+    fn unsent_files(&self, owner: u64) -> Result<Vec<File>, Self::Error>;
+
+    /// The oldest `count_max` files that belong to no message and were begun before `before_ms`.
+    fn abandoned_files(&self, before_ms: u64, count_max: u32) -> Result<Vec<File>, Self::Error>;
+
+    /// Bytes of all files of `owner`, each counted as at least [`wire::limits::FILE_QUOTA_BYTES_MIN`].
+    fn file_bytes(&self, owner: u64) -> Result<u64, Self::Error>;
+
+    /// The sets of voters at this entry, without the nodes whose removal is recorded.
+    fn remaining_voters(&self) -> Result<Vec<Vec<u64>>, Self::Error>;
+
     /// Stores one change.
     fn store(&mut self, change: &Change<'_>) -> Result<(), Self::Error>;
 }
@@ -278,11 +297,11 @@ pub enum Change<'a> {
         writer: Writer,
         /// Sequence number of the write.
         seq: u64,
-        /// Reply and mentions. Cluster version 5 had none, so the default stays out of the state hash.
+        /// Reply, mentions and attachments, whose files become sent. Cluster version 5 had none, so the default stays out of the state hash.
         #[serde(skip_serializing_if = "References::is_empty")]
         references: &'a References,
     },
-    /// A message is deleted. Its row stays as a tombstone, without the text and the details.
+    /// A message is deleted. Its row stays as a tombstone, without the text, the details and the files.
     MessageDeleted {
         /// Id of the conversation.
         conversation: u64,
@@ -658,4 +677,23 @@ pub enum Change<'a> {
         /// Number of this change.
         changed: u64,
     },
+    /// An upload has begun.
+    FileBegun {
+        /// Id of the file, taken from [`NextIds::message`].
+        id: u64,
+        /// Id of the user who uploads it.
+        owner: u64,
+        /// Number by which that user names the upload.
+        key: u64,
+        /// Size of the file in bytes.
+        size: u64,
+        /// SHA-256 of the file.
+        sha256: &'a [u8; 32],
+        /// Time of the beginning in milliseconds since 1970.
+        time_ms: u64,
+    },
+    /// A majority of the voters has the file with this id.
+    FileStored(u64),
+    /// The file with this id is removed, other than with its message.
+    FileDropped(u64),
 }

@@ -24,6 +24,7 @@ use wire::replication::command::CaStage;
 use zeroize::Zeroizing;
 
 use super::destination::{self, Temporary};
+use super::files::{self, Contents};
 use super::sealed::Sealed;
 use super::{BackupError, names};
 use crate::causes::causes;
@@ -32,6 +33,7 @@ use crate::cluster::export::{self, Exported};
 use crate::env::{Clock, Entropy, day};
 use crate::host::valid_name;
 use crate::storage::fault::{self, DAMAGED};
+use crate::storage::files::Writer;
 use crate::storage::import;
 use crate::storage::inspect::{Inspector, MessageStamp};
 use crate::storage::machine::state::{OpenError, StateFileError, write_snapshot_throttled};
@@ -81,6 +83,9 @@ pub struct Manifest {
     pub messages: Option<u64>,
     /// The message that was stored last, by which another history with the same log indexes is recognised.
     pub last_message: Option<MessageStamp>,
+    /// The attached files, which are in a directory beside the backup.
+    #[serde(default, skip_serializing_if = "Contents::is_empty")]
+    pub contents: Contents,
     /// Whether no majority confirmed that the state was up to date.
     #[serde(default)]
     pub stale: bool,
@@ -158,6 +163,8 @@ pub struct Options<'p> {
     pub force: bool,
     /// Value of [`Manifest::stale`].
     pub stale: bool,
+    /// Whether to leave out the attached files.
+    pub without_files: bool,
 }
 
 /// Makes a backup of the node in the directory `data`, and replaces `file` when it is complete and checked.
@@ -170,10 +177,12 @@ pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, 
     destination::check(directory, data)?;
     // Checked before the snapshot, to refuse early, and after it, because another backup may have finished meanwhile.
     check_replaceable(file, &source, source.index()?, options)?;
-    let (part, manifest) = write(data, directory, options)?;
+    let (part, manifest, _lock) = write(data, directory, options)?;
     check_replaceable(file, &source, manifest.index, options)?;
-    fs::rename(&part.path, file).map_err(BackupError::write(file))?;
-    destination::sync_directory(directory).map_err(BackupError::file(directory))?;
+    release(file, || {
+        fs::rename(&part.path, file).map_err(BackupError::write(file))?;
+        destination::sync_directory(directory).map_err(BackupError::file(directory))
+    })?;
     if let Err(error) = destination::remember_mount(directory, data) {
         tracing::warn!(%error, "cannot record the mount point of the backup disk");
     }
@@ -181,12 +190,12 @@ pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, 
 }
 
 /// Makes a backup like [`make`], and writes it to `output`. SQLite cannot write to a pipe, so the data directory holds
-/// a temporary snapshot.
+/// a temporary snapshot. Attached files are left out.
 ///
 /// # Errors
 /// [`BackupError`] if there is no node, if its state cannot be read, or if the snapshot or `output` cannot be written.
 pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Manifest, BackupError> {
-    let (part, manifest) = write(data, data, options)?;
+    let (part, manifest, _) = write(data, data, Options { without_files: true, ..options })?;
     let mut backup = File::open(&part.path).map_err(BackupError::file(&part.path))?;
     // Unlinked first, so that nothing is left if the pipeline is killed.
     drop(part);
@@ -199,8 +208,12 @@ pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Man
     Ok(manifest)
 }
 
-/// Writes a backup to a temporary file in `directory`, and checks it.
-fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Temporary, Manifest), BackupError> {
+/// Writes a backup to a temporary file in `directory`, and checks it. The last result is the lock on its attached files.
+fn write(
+    data: &Path,
+    directory: &Path,
+    options: Options<'_>,
+) -> Result<(Temporary, Manifest, Option<File>), BackupError> {
     let (identity, exported, state) = (export::identity(data)?, export::export(data)?, data.join("state.db"));
     let keys = options.passphrase.map(|_| Keys::read(data, &exported)).transpose()?;
     let mut part = Temporary::for_backup(directory, data, identity.node)?;
@@ -217,6 +230,12 @@ fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Tempora
     if let Some(keys) = &keys {
         keys.check_complete(&snapshot)?;
     }
+    let (listed, to) = (snapshot.files().map_err(unreadable)?, files::beside(directory, identity.node));
+    let lock = (!options.without_files && !listed.is_empty()).then(|| files::lock(&to)).transpose()?;
+    let contents = match lock {
+        Some(_) => files::copy(&listed, data, &to)?,
+        None => Contents { files_omitted: listed.len() as u64, ..Contents::default() },
+    };
     let (bytes, sha256) = digest(&part.path, u64::MAX, |_| Ok(()))?;
     let sealed = keys.zip(options.passphrase).map(|(keys, passphrase)| {
         Sealed::new(&keys.pem, &sha256, passphrase, Entropy::system()).map_err(BackupError::write(directory))
@@ -236,6 +255,7 @@ fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Tempora
         members: names(&progress.membership().nodes),
         messages: Some(snapshot.messages().map_err(unreadable)?),
         last_message: snapshot.last_message().map_err(unreadable)?,
+        contents,
         stale: options.stale,
         bytes,
         sha256,
@@ -255,7 +275,7 @@ fn write(data: &Path, directory: &Path, options: Options<'_>) -> Result<(Tempora
     // The check should read the medium, and not the page cache. This is only advice to the kernel.
     let _ = rustix::fs::fadvise(&part.file, 0, None, rustix::fs::Advice::DontNeed);
     verify(&part.path).map_err(BackupError::write(directory))?;
-    Ok((part, manifest))
+    Ok((part, manifest, lock))
 }
 
 /// Checks that a backup of `source` up to the log `index` may take the name `file`. Even with `force` it replaces nothing
@@ -481,6 +501,30 @@ fn digest(
     }
 }
 
-fn parent(file: &Path) -> &Path {
+/// Runs `remove`, which deletes or replaces the backup `file`. Then deletes the files that no other backup beside it lists.
+///
+/// Only files of that backup are candidates. A backup that was moved away does not protect those that it shares with it.
+pub(super) fn release(file: &Path, remove: impl FnOnce() -> Result<(), BackupError>) -> Result<(), BackupError> {
+    let listed = |file: &Path| {
+        let node = file.is_file().then(|| manifest(file).ok())??.node;
+        Some((node, Inspector::of_snapshot(file).and_then(|state| state.files())))
+    };
+    let Some((node, Ok(files))) = listed(file) else { return remove() };
+    remove()?;
+    let (mut unused, directory) = (BTreeSet::from_iter(files.iter().map(|file| file.id)), parent(file));
+    if unused.is_empty() {
+        return Ok(());
+    }
+    for entry in fs::read_dir(directory).map_err(BackupError::file(directory))? {
+        if let Some((_, files)) = listed(&entry.map_err(BackupError::file(directory))?.path()).filter(|it| it.0 == node)
+        {
+            files?.iter().for_each(|file| _ = unused.remove(&file.id));
+        }
+    }
+    let mut writer = Writer::beside(files::beside(directory, node));
+    unused.into_iter().try_for_each(|id| writer.remove(id)).map_err(BackupError::file(directory))
+}
+
+pub(super) fn parent(file: &Path) -> &Path {
     file.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
 }

@@ -1,6 +1,7 @@
 //! Backup, restore, and disaster recovery after the permanent loss of a majority.
 //!
 //! * [`archive`]: the backup file, which can be made while the node runs.
+//! * [`files`]: the attachments of a backup, and the commands that check and import them.
 //! * [`schedule`]: scheduled backups and their retention.
 //! * [`destination`]: the backup directory, on a removable disk or a network share.
 //! * [`sealed`]: passphrase encryption of the keys in a backup.
@@ -24,6 +25,7 @@ use crate::trust::ca::CaError;
 
 pub mod archive;
 pub mod destination;
+pub mod files;
 pub mod recover;
 pub mod restore;
 pub mod schedule;

@@ -12,7 +12,7 @@ use wire::replication::decode;
 use wire::replication::entry::{LogId, Member, Membership};
 
 use super::takeover::{self, Successor};
-use super::{BackupError, Takeover, chown_to_directory_owner, names};
+use super::{BackupError, Takeover, chown_to_directory_owner, files, names};
 use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use crate::env::{Clock, Entropy};
 use crate::storage;
@@ -45,6 +45,8 @@ pub struct RecoveryPlan {
     pub applied: Option<u64>,
     /// Names of the members.
     pub members: Vec<String>,
+    /// Number of attached files that the state lists, and that this server lacks.
+    pub files_missing: u64,
     /// Whether this server was recovered and has not started since. Its term is then new, and not comparable.
     pub recovered: bool,
     /// Data directory of the server.
@@ -136,6 +138,7 @@ pub fn plan(directory: &Path) -> Result<RecoveryPlan, BackupError> {
         state_hash: HEXLOWER.encode(&state.state_hash()),
         applied: state.applied().map(|applied| applied.index),
         members: names(&state.membership().1.nodes),
+        files_missing: files::count_missing(data.path())?,
         recovered: identity.recovered,
         data_dir: data.path().to_owned(),
     })

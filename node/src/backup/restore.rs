@@ -13,12 +13,13 @@ use wire::replication::entry::Member;
 
 use super::archive::{self, Manifest};
 use super::takeover::{self, Successor};
-use super::{BackupError, Takeover, chown_to_directory_owner};
+use super::{BackupError, Takeover, chown_to_directory_owner, files};
 use crate::cluster::addresses::own_address;
 use crate::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
 use crate::env::{Clock, Entropy};
 use crate::storage::fault::FaultLatch;
+use crate::storage::files::Directory;
 use crate::storage::inspect::Inspector;
 use crate::storage::machine::state::StateDb;
 use crate::storage::raft_log::log_store::LogStore;
@@ -68,6 +69,7 @@ pub fn restore(
     directory: &Path,
     name: Option<String>,
     ca_choice: CaChoice<'_>,
+    with_files: bool,
     approve: impl FnOnce(&Takeover) -> Result<(), String>,
 ) -> Result<Restored, BackupError> {
     let manifest = archive::manifest(file)?;
@@ -92,9 +94,12 @@ pub fn restore(
         }
         (Some(_), CaChoice::Old(Some(passphrase))) => Some(unseal(file, &manifest, passphrase)?),
     };
-    // The root of a fresh file system has `lost+found`, and an interrupted restore leaves the other two.
+    // The root of a fresh file system has `lost+found`, and an interrupted restore leaves the others.
+    let attachments = if directory.join(STAGED).exists() { "files" } else { STAGED };
     let is_used = |entry: io::Result<fs::DirEntry>| {
-        entry.is_ok_and(|entry| ["lost+found", LOCK, STAGED].iter().all(|ignored| entry.file_name() != *ignored))
+        entry.is_ok_and(|entry| {
+            ["lost+found", LOCK, STAGED, attachments].iter().all(|ignored| entry.file_name() != *ignored)
+        })
     };
     if fs::read_dir(directory).is_ok_and(|mut files| files.any(is_used)) {
         return Err(BackupError::NotEmpty { path: directory.to_owned() });
@@ -118,6 +123,10 @@ pub fn restore(
         approve(&takeover).map_err(BackupError::Declined)?;
         manifest.cluster_id.clone()
     };
+    let attachments = Directory::of_node(data.path(), &cluster_id);
+    if with_files {
+        restore_files(file, &manifest, &Inspector::of_snapshot(&staged)?.files()?, &attachments)?;
+    }
     // Without `node.json` beside it nothing starts with this state.
     fs::rename(&staged, &state_path).map_err(BackupError::file(&state_path))?;
     let same_ca = old.is_some();
@@ -152,6 +161,7 @@ pub fn restore(
     data.keep(&Identity { bootstrapped: false, begun: true, restored_ms, former_pins, superseded, ..identity })?;
     undo.0 = None;
     chown_to_directory_owner(data.path())?;
+    files::chown_to_owner_of(data.path(), &attachments)?;
     Ok(Restored {
         same_ca,
         drill,
@@ -165,8 +175,11 @@ pub fn restore(
 ///
 /// # Errors
 /// [`BackupError`] if the backup is damaged, or the passphrase is wrong.
-pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Manifest, BackupError> {
+pub fn check(file: &Path, passphrase: Option<&str>, with_files: bool) -> Result<Manifest, BackupError> {
     let manifest = archive::verify(file)?;
+    if with_files {
+        verify_files(file, &manifest)?;
+    }
     passphrase.map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
     Ok(manifest)
 }
@@ -177,9 +190,41 @@ struct Undo<'p>(Option<&'p Path>);
 impl Drop for Undo<'_> {
     fn drop(&mut self) {
         let files = self.0.into_iter().flat_map(fs::read_dir).flatten().flatten();
-        // A directory is not deleted, and there is none of ours.
         files.for_each(|file| drop(fs::remove_file(file.path())));
+        // No other directory is ours.
+        self.0.into_iter().for_each(|data| drop(fs::remove_dir_all(data.join("files"))));
     }
+}
+
+/// Checks the files of the backup `file` against their hashes.
+fn verify_files(file: &Path, manifest: &Manifest) -> Result<(), BackupError> {
+    let directory = files::beside(archive::parent(file), manifest.node);
+    let listed = Inspector::of_snapshot(file)?.files()?;
+    check_count(&directory, manifest, listed.iter().filter(|file| directory.verify(file)).count() as u64)
+}
+
+fn check_count(directory: &Directory, manifest: &Manifest, intact: u64) -> Result<(), BackupError> {
+    let expected = manifest.contents.files;
+    if intact >= expected {
+        return Ok(());
+    }
+    let why = format!(
+        "{} of the backup's {expected} attached files are missing or damaged there. Put this directory beside the backup, or \
+         go on with --without-files and add what is left with `node files import`",
+        expected - intact
+    );
+    Err(BackupError::unusable(directory.path(), &why))
+}
+
+/// Copies the files of the backup `file` into a new data directory. `listed` are those that its state lists.
+fn restore_files(
+    file: &Path,
+    manifest: &Manifest,
+    listed: &[chat_state::file::File],
+    to: &Directory,
+) -> Result<(), BackupError> {
+    let from = files::beside(archive::parent(file), manifest.node);
+    check_count(&from, manifest, files::copy_missing(listed, from.path(), to)?.files)
 }
 
 /// The CA, the key of the server that made the backup, and the new CA if a rotation was not finished.

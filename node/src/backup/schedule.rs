@@ -19,6 +19,7 @@ use super::{BackupError, sealed};
 use crate::causes::causes;
 use crate::config::resolved::BackupPlan;
 use crate::env::{Clock, utc};
+use crate::files::census::counted;
 use crate::storage::lower_thread_priority;
 
 /// Maximum delay before a failed backup is retried.
@@ -68,6 +69,12 @@ pub const ON_DATA_DISK: &str = "backups are on the same file system as the data 
 impl BackupStatus {
     /// A warning for an operator if the last attempt has failed, or if the backups do not protect the data.
     pub fn warning(&self) -> Option<String> {
+        if let (None, Some(CompletedBackup { files_missing: count @ 1.., .. })) = (&self.failure, &self.newest) {
+            return Some(format!(
+                "the newest backup lacks {}, which this server did not have. No backup is deleted until one is complete",
+                counted(*count)
+            ));
+        }
         let Some(failure) = &self.failure else { return self.on_data_disk.then(|| ON_DATA_DISK.to_owned()) };
         let since = if self.newest.is_some() { "The newest one is older than planned" } else { "There is none yet" };
         Some(format!("a backup failed: {failure}. {since}; the server keeps trying"))
@@ -83,6 +90,9 @@ pub struct CompletedBackup {
     pub time_ms: u64,
     /// Bytes of the state.
     pub bytes: u64,
+    /// Attached files that the server lacked then.
+    #[serde(default)]
+    pub files_missing: u64,
 }
 
 impl Schedule {
@@ -186,6 +196,10 @@ impl Inner {
         let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
         let manifest = archive::make(&self.data, &file, options)?;
         let made = CompletedBackup::new(file, &manifest);
+        if manifest.contents.files_missing > 0 {
+            // It stays, but replaces no older backup, which may have those files.
+            return Ok(made);
+        }
         if let Err(error) = self.prune(&made, manifest.index, options.passphrase) {
             tracing::warn!(error = causes(&error), "an old backup cannot be deleted");
         }
@@ -199,11 +213,12 @@ impl Inner {
         let opens =
             |file: &Path| archive::manifest(file).is_ok_and(|manifest| !manifest.has_other_passphrase(passphrase));
         backups.retain(|backup| backup.file != new.file && opens(&backup.file));
+        let remove = |file: &Path| archive::release(file, || fs::remove_file(file).map_err(BackupError::file(file)));
+        // These have replaced no other, so they would add up.
+        backups.extract_if(.., |backup| backup.files_missing > 0).try_for_each(|backup| remove(&backup.file))?;
         backups.push(new.clone());
         let times: Vec<u64> = backups.iter().map(|backup| backup.time_ms).collect();
-        let Some(surplus) = surplus(&times, &self.plan) else { return Ok(()) };
-        let file = &backups[surplus].file;
-        fs::remove_file(file).map_err(BackupError::file(file))
+        surplus(&times, &self.plan).map_or(Ok(()), |surplus| remove(&backups[surplus].file))
     }
 
     /// Backups that have nothing that a backup up to the log `index` lacks, or one that is made now. The oldest is first.
@@ -245,7 +260,12 @@ fn surplus(times_ms: &[u64], plan: &BackupPlan) -> Option<usize> {
 
 impl CompletedBackup {
     fn new(file: PathBuf, manifest: &Manifest) -> CompletedBackup {
-        CompletedBackup { file, time_ms: manifest.time_ms, bytes: manifest.bytes }
+        CompletedBackup {
+            file,
+            time_ms: manifest.time_ms,
+            bytes: manifest.bytes,
+            files_missing: manifest.contents.files_missing,
+        }
     }
 }
 

@@ -94,6 +94,12 @@ pub enum AdminCommand {
         #[command(subcommand)]
         command: MembersCommand,
     },
+    /// Check, import or give up attached files
+    Files {
+        /// Command for the files.
+        #[command(subcommand)]
+        command: FilesCommand,
+    },
     /// List, add, promote, suspend, reset or delete accounts
     Account {
         /// Command for the account.
@@ -164,7 +170,7 @@ pub enum AdminCommand {
         #[command(flatten)]
         node: RunningNode,
     },
-    /// Back up all cluster data into one file while the server keeps running
+    /// Back up all cluster data into one file, and the attachments into a directory beside it, while the server runs
     Backup {
         /// File to write, or `-` for standard output. An older backup is replaced when the new one is complete and checked
         #[arg(value_name = "FILE")]
@@ -181,6 +187,9 @@ pub enum AdminCommand {
         /// Replace FILE even if it is a backup of another cluster, or has data or keys that the new one lacks
         #[arg(long)]
         force: bool,
+        /// Leave out the attached files. A backup to standard output cannot hold them
+        #[arg(long)]
+        without_files: bool,
         /// Has no effect, because every backup is checked. Existing scripts give it.
         #[arg(long, hide = true)]
         verify: bool,
@@ -190,6 +199,9 @@ pub enum AdminCommand {
         /// File that `node backup` has written, or `-` for standard input
         #[arg(value_name = "FILE")]
         file: PathBuf,
+        /// Go on without the attached files, which `node files import` can add later
+        #[arg(long)]
+        without_files: bool,
         /// Empty data directory of the new server.
         #[command(flatten)]
         node: StoppedNode,
@@ -261,6 +273,41 @@ pub enum MembersCommand {
         /// Name of the server, or its id as `members list` shows it
         #[arg(value_name = "NAME")]
         member: String,
+        /// Wait until a majority of the remaining servers has all of its files
+        #[arg(long, conflicts_with = "now")]
+        wait: bool,
+        /// Remove it even if that puts files at risk, because it is lost or stolen
+        #[arg(long)]
+        now: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+}
+
+/// Commands for the attached files of one server.
+#[derive(Debug, Subcommand)]
+pub enum FilesCommand {
+    /// Verify every file on this server, which then repairs the bad ones; exits with code 1 if there are any
+    Check {
+        /// Data directory of the node.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Copy the files that this server lacks from a backup's directory of files, or from another data directory
+    Import {
+        /// Directory to read. Only files with the right SHA-256 are taken
+        #[arg(value_name = "DIR")]
+        directory: PathBuf,
+        /// Data directory of the node.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Give up the files that no server has any more. Their messages stay
+    Forget {
         /// Do not ask for confirmation
         #[arg(long)]
         yes: bool,

@@ -61,6 +61,7 @@ fn grpc_code(code: Code) -> Grpc {
         | Code::NoSuchConversation
         | Code::NoSuchDevice
         | Code::NoSuchMessage
+        | Code::NoSuchFile
         | Code::BadInvitation => Grpc::NotFound,
         Code::SignupClosed
         | Code::NotYours

@@ -148,7 +148,7 @@ fn name_of(authority: &Authority) -> String {
 fn with_security_headers(mut response: Response, secure: Security) -> Response {
     let policy = if secure == Security::Tls { POLICY_TLS } else { POLICY_PLAINTEXT };
     let headers = response.headers_mut();
-    headers.insert(CONTENT_SECURITY_POLICY, HeaderValue::from_static(policy));
+    headers.entry(CONTENT_SECURITY_POLICY).or_insert(HeaderValue::from_static(policy));
     headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
     headers.insert("cross-origin-resource-policy", HeaderValue::from_static("same-origin"));

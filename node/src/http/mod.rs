@@ -1,4 +1,4 @@
-//! The HTTP/1.1 server for browsers: the page, `/node.json`, the trust page and WebSockets (ADR 50).
+//! The HTTP/1.1 server for browsers: the page, `/node.json`, the trust page, WebSockets and files (ADR 50).
 //!
 //! It serves the connections that the poll thread hands over, on the same thread as gRPC.
 //!
@@ -8,10 +8,12 @@
 //! * `client`: the address and protection of a request's client, also behind a reverse proxy.
 //! * `guard`: the checks that every request passes, and the headers of every response.
 //! * `assets`, `node_json`, `trust`: the pages.
+//! * `files`: uploads and downloads of attachments, also for native clients.
 //! * `websocket`: relays a WebSocket to the poll thread, which serves it like any other client.
 
 mod assets;
 mod client;
+mod files;
 mod guard;
 mod node_json;
 mod trust;
@@ -37,7 +39,10 @@ use self::client::Connection;
 use self::guard::Guard;
 use crate::bridge::{HandedOver, Replies, Security};
 use crate::config::args::Plaintext;
+use crate::env::Clock;
+use crate::files::Files;
 use crate::limits::{HANDSHAKE_TIMEOUT, HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX};
+use crate::query_pool::Queries;
 use crate::raft::election::leader::Leadership;
 use crate::replayed::{Replayed, Stream};
 use crate::service::NodeNames;
@@ -72,19 +77,40 @@ pub struct Parts {
     pub files: Option<PathBuf>,
     /// Addresses of trusted reverse proxies (`--web-proxy`).
     pub proxies: Vec<IpAddr>,
+    /// The bytes of attachments.
+    pub attachments: Arc<Files>,
+    /// Readers of the state, which authorize transfers.
+    pub queries: Queries,
+    /// Clock for the intervals of transfers.
+    pub clock: Clock,
 }
 
 /// Serves connections until the poll thread has ended. Then closes them, and returns when all are closed.
 pub async fn serve(parts: Parts) {
-    let Parts { mut handed_over, transport, tls, site, leadership, node_names, plaintext, files, proxies } = parts;
+    let Parts {
+        mut handed_over,
+        transport,
+        tls,
+        site,
+        leadership,
+        node_names,
+        plaintext,
+        files,
+        proxies,
+        attachments,
+        queries,
+        clock,
+    } = parts;
     // Every task holds a receiver, so the channel closes when the last task ends.
     let stop = watch::Sender::new(());
     let pages = Router::new()
         .merge(assets::routes(files))
+        .merge(files::routes(attachments, queries, clock))
         .merge(node_json::routes(site.clone(), leadership, node_names))
         .merge(websocket::routes(transport, stop.clone()));
     let server = Arc::new(Server {
-        tls: setup::web_server(&tls, Arc::new(WebCertificate(site.clone()))).into(),
+        tls: setup::web_server(&tls, Arc::new(Certificates { site: site.clone(), cluster: tls.cert_resolver.clone() }))
+            .into(),
         guard: Guard::new(pages, trust::routes(site.clone()), site, plaintext, proxies),
     });
     // An evicted connection loses its slot at once, but keeps its memory and this permit until its task has run.
@@ -149,10 +175,17 @@ fn log_end(peer: SocketAddr, result: io::Result<()>) {
 
 /// Presents the current web certificate. Without one the handshake fails: a browser never sees the cluster CA.
 #[derive(Debug)]
-struct WebCertificate(watch::Receiver<Arc<Site>>);
+struct Certificates {
+    site: watch::Receiver<Arc<Site>>,
+    /// For native clients that transfer a file. They ask for a name that no browser can resolve.
+    cluster: Arc<dyn ResolvesServerCert>,
+}
 
-impl ResolvesServerCert for WebCertificate {
-    fn resolve(&self, _: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        self.0.borrow().certificate.clone()
+impl ResolvesServerCert for Certificates {
+    fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        if hello.server_name().is_some_and(|name| name.ends_with(".samira")) {
+            return self.cluster.resolve(hello);
+        }
+        self.site.borrow().certificate.clone()
     }
 }

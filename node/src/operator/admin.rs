@@ -25,6 +25,7 @@ use wire::replication::entry::Member;
 use crate::backup::schedule::BackupStatus;
 use crate::cluster::identity::{ADMIN_SOCKET, LOCK, remove_if_exists};
 use crate::config::listed::Setting;
+use crate::files::census::Census;
 use crate::limits::{ADMIN_TIMEOUT, GONE_AFTER};
 use crate::raft::election::leader::Quorum;
 use crate::raft::monitor::clocks::is_skewed;
@@ -107,6 +108,21 @@ pub enum Request {
     RemoveMember {
         /// Name of the member, or its id as [`MemberStatus::id`] has it.
         member: String,
+        /// Whether to go on even if it has files that no majority of the remaining voters has.
+        #[serde(default)]
+        now: bool,
+    },
+    /// Counts the copies of the files as if a member were removed. The answer is a [`Census`].
+    FilesWithout {
+        /// Name or id of the member.
+        member: String,
+    },
+    /// Compares the directory of files with the state again. The answer is a [`Census`].
+    RescanFiles,
+    /// Gives up files, unless a member has them or does not answer. The answer is a [`Census`].
+    ForgetFiles {
+        /// Ids from [`Census::unavailable_file_ids`].
+        files: Vec<u64>,
     },
 }
 
@@ -165,6 +181,9 @@ pub struct Status {
     /// Whether the cluster could have an administrator, and has none who can log in.
     #[serde(default)]
     pub needs_administrator: bool,
+    /// Replication of the attached files. It is all 0 if they could not be counted, which a warning says.
+    #[serde(flatten)]
+    pub files: Census,
     /// Status of scheduled backups, if they are configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backups: Option<BackupStatus>,

@@ -3,6 +3,7 @@
 //! * [`admin`]: the admin socket in the data directory, server and client.
 //! * [`commands`]: multi-step commands, such as those that ask before they delete.
 //! * [`manage`]: the commands for accounts, invitations, policy and the audit log.
+//! * [`files`]: the commands for attached files.
 //! * [`web`]: the commands for the web certificate.
 //! * [`running`]: a running node's implementation of the admin and monitoring interfaces.
 //! * [`remote`]: public status of a remote server.
@@ -20,6 +21,7 @@ pub mod commands;
 mod compaction;
 pub mod confirm;
 pub mod doctor;
+pub mod files;
 pub mod manage;
 pub mod manual;
 mod metrics;

@@ -4,9 +4,12 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
 
+use wire::v2::file::Size;
+
 use crate::backup::BackupError;
 use crate::backup::archive::Manifest;
 use crate::backup::destination::is_on_data_disk;
+use crate::backup::files::{self, Contents};
 use crate::backup::recover::{Recovered, RecoveryPlan};
 use crate::backup::restore::Restored;
 use crate::backup::schedule::{BackupStatus, CompletedBackup, ON_DATA_DISK};
@@ -16,6 +19,7 @@ use crate::config::listed::{Setting, settings, unknown_variables};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::utc;
+use crate::files::census::counted;
 use crate::operator::admin::{
     FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, QuorumStatus, Reloaded, Rotated, Status,
     Unconfirmed,
@@ -95,8 +99,11 @@ pub fn status(status: &Status) -> String {
         let more = if refused > 0 { &*more } else { "" };
         fact("passwords", format!("{wrong} were wrong since the start{more}"));
     }
+    if status.files.files > 0 {
+        fact("files", status.files.summary());
+    }
     if let Some(BackupStatus { newest, .. }) = &status.backups {
-        let describe = |CompletedBackup { file, time_ms, bytes }: &CompletedBackup| {
+        let describe = |CompletedBackup { file, time_ms, bytes, .. }: &CompletedBackup| {
             format!("{}, {:.1} MB, {}", moment(*time_ms), *bytes as f64 / 1e6, file.display())
         };
         fact("backup", newest.as_ref().map_or_else(|| "none yet".to_owned(), describe));
@@ -267,6 +274,7 @@ pub fn join_code(NewCode { code, expires_in_s, peers }: &NewCode) -> String {
 /// Output of `node backup` and `node restore --check`, for a backup in `file`.
 pub fn backup(manifest: &Manifest, file: &Path) -> String {
     let Manifest { cluster, index, bytes, keys, members, messages, stale, .. } = manifest;
+    let files = attached_files(manifest, file);
     let file = if file == Path::new("-") { "The piped backup".to_owned() } else { file.display().to_string() };
     let messages = messages.map(|count| format!("{count} messages, ")).unwrap_or_default();
     let stale = if *stale { " No majority confirmed that the server was up to date then." } else { "" };
@@ -276,7 +284,7 @@ pub fn backup(manifest: &Manifest, file: &Path) -> String {
     };
     format!(
         "{file} has cluster {cluster} ({}) up to entry {index}: {messages}{:.1} MB, copied on {}. It was checked.{stale}\n\
-         {ca_note}",
+         {files}{ca_note}",
         members.join(", "),
         *bytes as f64 / 1e6,
         moment(manifest.time_ms),
@@ -298,6 +306,32 @@ pub fn retention(Unconfirmed { days, before_ms }: Unconfirmed, old: u64, all: u6
          After that it deletes every message that becomes {days} days old. It takes effect as soon as every voter allows it.",
         moment(before_ms)
     )
+}
+
+/// The lines about the attached files of the backup `file`.
+fn attached_files(manifest: &Manifest, file: &Path) -> String {
+    let Contents { files, file_bytes, files_missing, files_omitted } = manifest.contents;
+    let directory = files::beside(file.parent().unwrap_or(file), manifest.node);
+    let lines = [
+        (
+            files,
+            format!(
+                "It has {} ({}) in {}: keep that directory beside it.",
+                counted(files),
+                Size(file_bytes),
+                directory.path().display()
+            ),
+        ),
+        (
+            files_missing,
+            format!(
+                "INCOMPLETE: it lacks {}, which the server did not have. See `node status`.",
+                counted(files_missing)
+            ),
+        ),
+        (files_omitted, format!("It leaves out the attachments: {}.", counted(files_omitted))),
+    ];
+    lines.into_iter().filter(|(count, _)| *count > 0).map(|(_, line)| line + "\n").collect()
 }
 
 /// Output of `node restore`.
@@ -343,6 +377,12 @@ pub fn restored(restored: &Restored) -> String {
 pub fn recovery_plan(plan: &RecoveryPlan) -> String {
     let RecoveryPlan { name, cluster, term, index, data_dir, .. } = plan;
     let newest = plan.newest_message_ms.map_or_else(|| "none".to_owned(), moment);
+    let files = match plan.files_missing {
+        0 => String::new(),
+        count => {
+            format!("  lacks           {}; add them later from another disk with `node files import`\n", counted(count))
+        }
+    };
     let advice = match plan.recovered {
         true => {
             "This server was recovered already, so its term and its last entry are new. Do not compare them with those of the \
@@ -354,7 +394,7 @@ pub fn recovery_plan(plan: &RecoveryPlan) -> String {
         }
     };
     format!(
-        "{name} of cluster {cluster} ({})\n  term            {term}\n  last entry      {index}\n  newest message  {newest}\n\n{advice} \
+        "{name} of cluster {cluster} ({})\n  term            {term}\n  last entry      {index}\n  newest message  {newest}\n{files}\n{advice} \
          Copy its directory first, and let it go on alone:\n  node recover --data-dir {}",
         plan.members.join(", "),
         data_dir.display()

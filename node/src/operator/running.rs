@@ -7,7 +7,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use chat_state::features::audit;
+use chat_state::features::{ForgetFiles, audit};
+use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
 use wire::limits::LINK_ADDRESSES_MAX;
 use wire::replication::command::{CaStage, Command, Outcome};
@@ -30,13 +31,14 @@ use crate::config::listed::{self, changed, cluster_wide};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::{Clock, Entropy};
+use crate::files::census::Census;
 use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX};
 use crate::listen;
 use crate::os::{systemd, terminal};
 use crate::query_pool::Queries;
 use crate::raft::Consensus;
 use crate::raft::membership::ca_rotation::Rotation;
-use crate::raft::membership::removal::RemovedMember;
+use crate::raft::membership::removal::{Removal, RemovedMember};
 use crate::raft::monitor::forks::Fork;
 use crate::service::admin::Operator;
 use crate::service::admin::protocol::{Action, NewInvitation};
@@ -96,7 +98,18 @@ impl Administration for RunningNode {
             Request::LogoutAll { confirm } => {
                 to_line(accounts.log_out_all(confirm).await.map(|devices| LoggedOut { devices }))
             }
-            Request::RemoveMember { member } => to_line(self.remove(&member).await),
+            Request::RemoveMember { member, now } => {
+                to_line(self.remove(&member, if now { Removal::Now } else { Removal::Safe }).await)
+            }
+            Request::FilesWithout { member } => to_line(match self.consensus.find_member(&member) {
+                Ok(member) => self.census(Some(member.id)).await,
+                Err(error) => Err(error),
+            }),
+            Request::RescanFiles => {
+                self.consensus.files.rescan();
+                to_line(self.census(None).await)
+            }
+            Request::ForgetFiles { files } => to_line(self.forget_files(files).await),
         }
     }
 }
@@ -122,6 +135,8 @@ impl RunningNode {
         let (needs_administrator, settings_warnings) =
             (self.needs_administrator().await, self.settings_warnings().await);
         let faults = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
+        let census = self.census(None).await;
+        let file_warnings = census.as_ref().map_or_else(|error| vec![error.clone()], Census::warnings);
         // The log is read after the state, which is therefore never shown ahead of the log.
         let indexes = self.consensus.indexes().await;
         let forks = self.consensus.forks.forks();
@@ -157,6 +172,7 @@ impl RunningNode {
                 .or_else(|| leader.is_none().then(|| leadership.waiting_for())),
             cluster_version: leadership.cluster_version(),
             needs_administrator,
+            files: census.unwrap_or_default(),
             backups: self.schedule.as_ref().map(Schedule::status),
             admin_http: self.admin_http,
             warnings: leadership
@@ -167,6 +183,7 @@ impl RunningNode {
                 .chain(faults)
                 .chain(forks.iter().map(Fork::warning))
                 .chain(disk)
+                .chain(file_warnings)
                 .chain(self.consensus.space.warnings(leadership))
                 .chain(self.consensus.rollback_guard.older_releases())
                 .chain(self.ca_rotation_warning())
@@ -178,6 +195,27 @@ impl RunningNode {
             leader_id: leader.map(|id| format!("{id:016x}")),
             quorum: leadership.quorum().into(),
         })
+    }
+
+    async fn census(&self, leaving: Option<u64>) -> Result<Census, String> {
+        let census = self.consensus.files.census(leaving).await;
+        census
+            .ok_or_else(|| "the copies of the files could not be counted in time, because the disk is slow".to_owned())
+    }
+
+    async fn forget_files(&self, mut files: Vec<u64>) -> Result<Census, String> {
+        let census = self.census(None).await?;
+        if census.members_unknown > 0 {
+            return Err(
+                "nothing was changed: a server does not answer, and may have the files. Start or remove it".into()
+            );
+        }
+        files.retain(|file| census.unavailable_file_ids.contains(file));
+        let (count, op) = (files.len(), EncodedOp::new(&ForgetFiles { files }));
+        self.consensus.proposer.propose(&op.command(audit::OPERATOR)).await.map_err(|error| error.to_string())?;
+        tracing::warn!(count, "an operator has given up files that no server has");
+        self.consensus.is_current().await;
+        self.census(None).await
     }
 
     /// Whether the cluster could have an administrator, and has none. It answers without a majority and while the disk hangs.
@@ -329,8 +367,8 @@ impl RunningNode {
         Ok(Reloaded { warnings: [self.settings_warnings().await, self.web.warnings()].concat(), ..reloaded })
     }
 
-    async fn remove(&self, member: &str) -> Result<MemberRemoved, String> {
-        let RemovedMember { member, voters } = self.consensus.remove(member, &self.identity.name).await?;
+    async fn remove(&self, member: &str, how: Removal) -> Result<MemberRemoved, String> {
+        let RemovedMember { member, voters } = self.consensus.remove(member, &self.identity.name, how).await?;
         let itself = member.id == self.identity.node;
         Ok(MemberRemoved { name: member.name, id: format!("{:016x}", member.id), voters, itself })
     }

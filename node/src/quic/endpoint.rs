@@ -26,7 +26,7 @@ use super::fork_probe::{self, ForkProbe, Received};
 use super::frame::{encode_frame, expect_message, read_frame, read_message, write_frame};
 use super::handshakes::{HandshakeSlot, unless_displaced};
 use super::incarnations::{HelloRejection, PeerRegistry};
-use super::peer::{self, Peer};
+use super::peer::{self, Lane, Peer};
 use crate::env::Clock;
 use crate::fairness::network::Network;
 use crate::fairness::rate::{Rate, TokenBuckets};
@@ -510,6 +510,10 @@ async fn serve_stream<H: Handler>(
         let mut abandoned = false;
         let content = Content { stream: &mut recv, abandoned: &mut abandoned };
         let Some(reply) = handler.handle(from, request, content).await else { return Ok(()) };
+        if let PeerReply::FileRange(_) = reply {
+            // The caller's priority applies only to its own direction. A failure shows in the next write.
+            let _ = send.set_priority(Lane::File.priority());
+        }
         write_frame(&mut send, &encode_frame(&reply)).await?;
         if abandoned {
             return Ok(());

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
@@ -45,6 +45,10 @@ const DIAL_BACKOFF_MIN: Duration = Duration::from_millis(50);
 /// Maximum backoff between attempts. A peer that has returned is found within this time.
 const DIAL_BACKOFF_MAX: Duration = Duration::from_millis(500);
 
+/// Time that an append may take, beside two round trips, before file traffic pauses. Its frames would count in
+/// [`Peer::moved`], and so hide an append that is stuck.
+const APPEND_OVERDUE: Duration = Duration::from_secs(1);
+
 /// Purpose of a stream. A call in one lane never waits for one in another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Lane {
@@ -64,16 +68,19 @@ pub enum Lane {
     Control,
     /// Presence and typing: frequent, never urgent.
     Gossip,
+    /// The bytes of attachments, which yield to everything else.
+    File,
 }
 
 impl Lane {
     /// Priority of the lane's data. The larger number is sent first.
-    fn priority(self) -> i32 {
+    pub(super) fn priority(self) -> i32 {
         match self {
             Lane::Vote | Lane::Heartbeat => 3,
             Lane::Append => 2,
             Lane::Forward | Lane::Read | Lane::Control => 1,
             Lane::Snapshot | Lane::Gossip => 0,
+            Lane::File => -1,
         }
     }
 }
@@ -100,6 +107,8 @@ pub struct Peer {
     shared: Arc<Shared>,
     connection: watch::Receiver<Option<Connection>>,
     streams: Mutex<HashMap<Lane, Stream>>,
+    /// Start of the latest call in [`Lane::Append`], while that call is under way.
+    append_began: Mutex<Weak<Instant>>,
     dialling: AbortHandle,
 }
 
@@ -138,7 +147,7 @@ impl Peer {
         let lost = Mutex::new(clock.now());
         let shared = Arc::new(Shared { addresses, stats: LinkStats::default(), lost, arrived: Notify::new() });
         let dialling = task::spawn(keep_connected(dialler, id, shared.clone(), connected)).abort_handle();
-        Peer { clock, id, shared, connection, streams: Mutex::default(), dialling }
+        Peer { clock, id, shared, connection, streams: Mutex::default(), append_began: Mutex::default(), dialling }
     }
 
     /// Node id of the peer.
@@ -299,6 +308,10 @@ impl Peer {
         timeout: Duration,
         write: impl AsyncFnOnce(&mut Stream) -> io::Result<()>,
     ) -> Result<PeerReply, CallError> {
+        let _append = (lane == Lane::Append).then(|| self.begin_append());
+        if lane == Lane::File && self.is_append_overdue() {
+            return Err(CallError::Unreachable);
+        }
         let mut sent = false;
         let outcome = tokio::time::timeout(timeout, async {
             let connection = self.connected().await?;
@@ -326,6 +339,18 @@ impl Peer {
             Err(_) if sent => Err(CallError::TimedOut),
             Err(_) => Err(CallError::Unreachable),
         }
+    }
+
+    /// Records an append, until the result is dropped.
+    fn begin_append(&self) -> Arc<Instant> {
+        let began = Arc::new(self.clock.now());
+        *self.append_began.lock().expect("nobody panics while holding this lock") = Arc::downgrade(&began);
+        began
+    }
+
+    fn is_append_overdue(&self) -> bool {
+        let began = self.append_began.lock().expect("nobody panics while holding this lock").upgrade();
+        began.is_some_and(|began| self.clock.now() - *began > APPEND_OVERDUE + 2 * self.round_trip())
     }
 
     async fn connected(&self) -> Result<Connection, CallError> {

@@ -52,10 +52,13 @@ use wire::replication::rpc::ClusterSettings;
 use self::server::{AnswerParts, PeerServer};
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::env::{Clock, ClusterTime, Entropy};
+use crate::files::{self, Files};
 use crate::limits::{CALL_TIMEOUT, ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, HEARTBEAT};
+use crate::query_pool::Queries;
 use crate::quic::endpoint::{self, EndpointError, Peers};
 use crate::storage;
 use crate::storage::fault::{Damage, FaultLatch};
+use crate::storage::files::Directory;
 use crate::storage::machine::apply::ApplyThread;
 use crate::storage::machine::hashes::Hashes;
 use crate::storage::machine::snapshot::{StateFiles, finish_received};
@@ -83,13 +86,16 @@ use io::read::{Freshness, Reads};
 use membership::ca_rotation::{Rotation, Rotator};
 use membership::changes::MemberAdmission;
 use membership::keys::Keys;
-use membership::removal::{RemovedMember, Remover};
+use membership::removal::{Removal, RemovedMember, Remover};
 use monitor::clocks::Clocks;
 use monitor::disk_space::Space;
 use monitor::divergence::ReceivedHashes;
 use monitor::forks::ForkDetector;
 use monitor::rollback_guard::RollbackGuard;
 use monitor::settings::Settings;
+
+/// Threads that read `state.db`.
+const QUERY_THREADS: usize = 2;
 
 /// Reasons why consensus could not be started.
 #[derive(Debug, thiserror::Error)]
@@ -187,6 +193,10 @@ pub struct Consensus {
     pub space: Space,
     /// Writer of the state, which readers ask to publish.
     pub apply: ApplyThread,
+    /// Readers of the state, which see every applied entry.
+    pub queries: Queries,
+    /// The bytes of attachments.
+    pub files: Arc<Files>,
     raft: Raft,
     log: RaftLog,
     peers: Arc<Peers>,
@@ -371,8 +381,8 @@ impl Consensus {
         let listed = state.membership().1.nodes.into_iter().find(|member| member.id == identity.node);
         state.set_listener(parts.listener);
         state.set_quota(parts.quota)?;
-        let files = Arc::new(StateFiles::open(&state_path, fault_latch.clone())?);
-        let builder = SnapshotBuilder::new(files.clone());
+        let state_files = Arc::new(StateFiles::open(&state_path, fault_latch.clone())?);
+        let (builder, changed_files) = (SnapshotBuilder::new(state_files.clone()), state.changed_files().clone());
         let applied = Arc::new(watch::Sender::new(state.applied().map(|id| id.index)));
         let (hashes, received_hashes) = (state.hashes().clone(), ReceivedHashes::default());
         let time = ClusterTime::new(clock);
@@ -422,6 +432,21 @@ impl Consensus {
         let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), fault_latch);
         let own = track_own_address(me, listed, identity, listen, &leadership, data, fault_latch);
         let space = Space::new(clock, data.path().to_owned(), parts.disk_reserve, fault_latch.clone());
+        let queries = Queries::start(&state_path, QUERY_THREADS, fault_latch.clone())?.beside(apply.clone());
+        let reserved = space.clone();
+        let file_parts = files::Parts {
+            node: identity.node,
+            data: data.path().to_owned(),
+            directory: Directory::of_node(data.path(), &identity.cluster_id),
+            clock,
+            queries: queries.clone(),
+            changed: changed_files,
+            roster: roster.clone(),
+            peers: peers.clone(),
+            reserve: Box::new(move || reserved.reserve()),
+            fault_latch: fault_latch.clone(),
+        };
+        let files = Files::start(file_parts, entropy)?;
         let clocks = Clocks::new(leadership.clone(), time.clone());
         let settings = Settings::new(leadership.clone(), parts.settings);
         let admission = MemberAdmission {
@@ -453,6 +478,7 @@ impl Consensus {
             proposer: proposer.clone(),
             reads: reads.clone(),
             data: data.clone(),
+            files: files.clone(),
             roster,
             in_progress: Arc::default(),
         };
@@ -467,10 +493,11 @@ impl Consensus {
             remover: remover.clone(),
             forks: forks.clone(),
             candidate,
-            snapshots: incoming::SnapshotGate::new(files),
+            snapshots: incoming::SnapshotGate::new(state_files),
             gossip_sink,
             received_hashes: received_hashes.clone(),
             space: space.clone(),
+            files: files.clone(),
         });
         fault_latch.guard("monitoring disk space", space.clone().monitor(raft.clone(), leadership.clone()));
         let (compared, failed) = (leadership.clone(), fault_latch.clone());
@@ -490,6 +517,8 @@ impl Consensus {
             forks,
             space,
             apply,
+            queries,
+            files,
             raft,
             log,
             peers,
@@ -505,8 +534,16 @@ impl Consensus {
     ///
     /// # Errors
     /// The text explains to an operator why the member was not removed.
-    pub async fn remove(&self, who: &str, by: &str) -> Result<RemovedMember, String> {
-        self.remover.remove(who, by).await
+    pub async fn remove(&self, who: &str, by: &str, how: Removal) -> Result<RemovedMember, String> {
+        self.remover.remove(who, by, how).await
+    }
+
+    /// The member with this name, or this id in hexadecimal.
+    ///
+    /// # Errors
+    /// The text tells an operator which members there are.
+    pub fn find_member(&self, who: &str) -> Result<Member, String> {
+        self.remover.find(who)
     }
 
     /// Generates a new CA and activates it beside the current one. Passing the pin that it `replaces` resumes an

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::sync::{Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::mpsc;
@@ -24,12 +24,13 @@ use super::io::batcher::{BatchError, Batcher};
 use super::io::{gossip, propose, read};
 use super::membership::changes::{self, MemberAdmission};
 use super::membership::key_distribution;
-use super::membership::removal::Remover;
+use super::membership::removal::{Removal, Remover};
 use super::monitor::clocks::Clocks;
 use super::monitor::disk_space::Space;
 use super::monitor::divergence::ReceivedHashes;
 use super::monitor::forks::ForkDetector;
 use super::monitor::settings::Settings;
+use crate::files::Files;
 use crate::host::is_host_port;
 use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
 use crate::quic::endpoint::{Admission, Content, Handler};
@@ -59,6 +60,7 @@ pub(super) struct AnswerParts {
     pub(super) gossip_sink: mpsc::Sender<gossip::Received>,
     pub(super) received_hashes: ReceivedHashes,
     pub(super) space: Space,
+    pub(super) files: Arc<Files>,
 }
 
 /// Answers other nodes. The endpoint needs it before openraft exists, so its parts are set later.
@@ -241,6 +243,7 @@ impl AnswerParts {
             | PeerRequest::ReadIndex
             | PeerRequest::Join { .. }
             | PeerRequest::Remove { .. }
+            | PeerRequest::RemoveNow { .. }
                 if !self.leads() || !self.is_member(from) =>
             {
                 self.not_leader()
@@ -360,11 +363,26 @@ impl AnswerParts {
                     Err(error) => PeerReply::Failed { reason: error.to_string() },
                 }
             }
-            PeerRequest::Remove { node, by } => match self.remover.remove_as_leader(node, by).await {
-                Some(Ok(voters)) => PeerReply::Removed { voters },
-                Some(Err(reason)) => PeerReply::Failed { reason },
-                None => self.not_leader(),
-            },
+            PeerRequest::Remove { node, by } => self.answer_remove(node, by, Removal::Safe).await,
+            PeerRequest::RemoveNow { node, by } => self.answer_remove(node, by, Removal::Now).await,
+            PeerRequest::FileAppend { .. } | PeerRequest::FileRange { .. } | PeerRequest::FileInventory
+                if !self.is_member(from) =>
+            {
+                PeerReply::Failed { reason: "you are not known as a member here".into() }
+            }
+            PeerRequest::FileAppend { file, offset, bytes } => self.files.answer_append(file, offset, bytes).await,
+            PeerRequest::FileRange { file, offset, count } => self.files.answer_range(file, offset, count).await,
+            PeerRequest::FileInventory => {
+                self.files.inventory().await.map_or(PeerReply::Overloaded, PeerReply::FileInventory)
+            }
+        }
+    }
+
+    async fn answer_remove(&self, node: u64, by: &str, how: Removal) -> PeerReply {
+        match self.remover.remove_as_leader(node, by, how).await {
+            Some(Ok(voters)) => PeerReply::Removed { voters },
+            Some(Err(reason)) => PeerReply::Failed { reason },
+            None => self.not_leader(),
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::future::Future;
 
+use chat_state::file::File;
 use chat_state::op::{Cost, EncodedOp};
 use chat_state::state::Lookup;
 use tokio::sync::{oneshot, watch};
@@ -17,6 +18,8 @@ use super::auth::passwords::{PasswordError, Passwords};
 use super::rate_limits::{Offenders, RateLimits};
 use crate::bridge::{Answers, Origin};
 use crate::env::{Clock, Entropy};
+use crate::files::replicate::Progress;
+use crate::files::ticket::Grant;
 use crate::query_pool::Queries;
 use crate::raft::io::propose::{ProposeError, Ticket};
 use crate::raft::io::read::Freshness;
@@ -64,6 +67,12 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
 
     /// Sends gossip to the other nodes. Delivery is best effort, and nothing is stored.
     fn send_gossip(&self, gossip: Vec<GossipEvent>);
+
+    /// See [`crate::files::Files::progress`].
+    fn file_progress(&self, file: File) -> impl Future<Output = Progress> + Send;
+
+    /// See [`crate::files::ticket::Tickets::url`].
+    fn file_url(&self, grant: Grant) -> String;
 }
 
 /// Member of the cluster, as clients receive it.

@@ -46,6 +46,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chat_state::effect::Audience;
+use chat_state::file::File;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
@@ -62,6 +63,8 @@ use self::v2::V2;
 use self::work::{Client, SessionTicket};
 use crate::bridge::{Answers, CallReplies, ConnId, Event, InputBatch, Origin, Outgoing, Replies, Security};
 use crate::env::{Clock, Entropy};
+use crate::files::replicate::Progress;
+use crate::files::ticket::Grant;
 use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
 use crate::query_pool::Queries;
 use crate::raft::Consensus;
@@ -260,6 +263,14 @@ impl Cluster for RealCluster {
 
     fn send_gossip(&self, gossip: Vec<GossipEvent>) {
         self.consensus.gossip.send(gossip);
+    }
+
+    async fn file_progress(&self, file: File) -> Progress {
+        self.consensus.files.progress(file).await
+    }
+
+    fn file_url(&self, grant: Grant) -> String {
+        self.consensus.files.tickets.url(grant)
     }
 }
 

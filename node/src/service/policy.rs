@@ -1,5 +1,6 @@
 //! The policy in effect: each replicated setting, or the nodes' flags until it is first set (docs/adr/0049).
 
+use chat_state::features::files::{FILE_MAX_MB_DEFAULT, FILE_QUOTA_MB_DEFAULT};
 use chat_state::state::Lookup;
 use wire::replication::command::AdminRefusal;
 use wire::v2::admin::{Setting, SignupMode};
@@ -25,6 +26,8 @@ impl<C: Cluster> Backend<C> {
                 days: value(Setting::MessageDays, message_days.into())?,
                 device_days: value(Setting::DeviceDays, device_days.into())?,
                 conversation: value(Setting::DefaultRoom, 0)?,
+                file_mb: value(Setting::FileMaxMb, FILE_MAX_MB_DEFAULT)?,
+                quota_mb: value(Setting::FileQuotaMb, FILE_QUOTA_MB_DEFAULT)?,
                 count: 0,
                 stale: false,
             })

@@ -80,6 +80,8 @@ pub(super) struct Dataset {
     pub(super) messages: Vec<Message>,
     /// The texts of all messages, one after the other.
     pub(super) texts: String,
+    /// Attachments by the index of their message, as [`chat_state::features::import::Item::MessageWithFiles`] has them.
+    pub(super) files: BTreeMap<usize, Vec<u8>>,
     pub(super) members: Vec<Member>,
     /// Each is a person, and the person whom they have blocked.
     pub(super) blocks: Vec<(u64, u64)>,

@@ -2,39 +2,52 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::Path;
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+use data_encoding::HEXLOWER;
 
 use super::report::Counts;
+use crate::storage::files::Directory;
 use crate::storage::query::StateReader;
 use crate::storage::query::transfer::{ExportError, Line};
+
+/// Bytes of an attached file that are copied at a time.
+const COPY_BYTES: usize = 1 << 20;
+
+/// The attached files that an export names.
+pub type Attached = Vec<chat_state::file::File>;
 
 /// Writes an export of `state` to `output`.
 ///
 /// # Errors
 /// See [`ExportError`].
-pub fn write(state: &StateReader, output: impl Write) -> Result<Counts, ExportError> {
-    let (mut output, mut counts) = (BufWriter::new(output), Counts::default());
+pub fn write(state: &StateReader, output: impl Write) -> Result<(Counts, Attached), ExportError> {
+    let (mut output, mut counts, mut attached) = (BufWriter::new(output), Counts::default(), Vec::new());
     state.export(|line| {
         match line {
             Line::Person(_) => counts.people += 1,
             Line::Room(_) => counts.rooms += 1,
             Line::Direct { .. } => counts.direct_conversations += 1,
-            Line::Message { .. } => counts.messages += 1,
+            Line::Message { files, .. } => {
+                counts.messages += 1;
+                let blobs = files.iter().flat_map(|one| [&one.content].into_iter().chain(&one.preview));
+                attached.extend(blobs.filter_map(|blob| blob.file));
+            }
             _ => {}
         }
         serde_json::to_writer(&mut output, line)?;
         output.write_all(b"\n")
     })?;
     output.flush()?;
-    Ok(counts)
+    Ok((counts, attached))
 }
 
 /// Writes an export of `state` to a new file that only its owner can read. After an error there is no such file.
 ///
 /// # Errors
 /// See [`ExportError`]. An existing file is never replaced, because it may be a key, a database or a backup.
-pub fn write_file(state: &StateReader, path: &Path) -> Result<Counts, ExportError> {
+pub fn write_file(state: &StateReader, path: &Path) -> Result<(Counts, Attached), ExportError> {
     let file = File::options().write(true).create_new(true).mode(0o600).open(path);
     let file = file.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
     let written = write(state, &file).and_then(|counts| Ok(file.sync_all().map(|()| counts)?));
@@ -43,4 +56,34 @@ pub fn write_file(state: &StateReader, path: &Path) -> Result<Counts, ExportErro
         let _ = fs::remove_file(path);
     }
     written
+}
+
+/// The directory with the attached files of the export at `path`.
+pub fn files_beside(path: &Path) -> PathBuf {
+    path.with_added_extension("files")
+}
+
+/// Copies attached files into the directory `to`, each under its SHA-256. Returns how many of them `from` lacks.
+///
+/// # Errors
+/// The directory cannot be written.
+pub fn write_files(attached: &Attached, from: &Directory, to: &Path) -> io::Result<u64> {
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(to)?;
+    let mut missing = 0;
+    for file in attached {
+        let path = to.join(HEXLOWER.encode(&file.sha256));
+        let part = path.with_extension("part");
+        let mut copy = File::create(&part)?;
+        for offset in (0..file.size).step_by(COPY_BYTES) {
+            copy.write_all(&from.read(file, offset, COPY_BYTES).bytes)?;
+        }
+        if copy.metadata()?.len() == file.size {
+            copy.sync_all()?;
+            fs::rename(part, path)?;
+        } else {
+            fs::remove_file(part)?;
+            missing += 1;
+        }
+    }
+    File::open(to)?.sync_all().map(|()| missing)
 }

@@ -16,13 +16,17 @@ use sha2::{Digest as _, Sha256};
 use wire::v2::admin::Setting;
 
 use super::dataset::{Conversation, Dataset, Malformed};
+use super::export::files_beside;
 use super::plan::{DatasetKeys, Plan, assign_names};
 use super::readers::{original, samira, slack};
-use super::report::{Imported, ProgressBar, ResetLink};
+use super::report::{Imported, ResetLink};
 use crate::config::transfer::{ImportArgs, ImportFormat};
 use crate::env::{Clock, Entropy};
+use crate::files::census::counted;
 use crate::operator::admin::{self, AskError, Barrier, Request};
 use crate::operator::confirm::{self, Declined};
+use crate::operator::files;
+use crate::os::progress::ProgressBar;
 use crate::os::terminal;
 use crate::service::admin::import::BatchAnswer;
 use crate::service::admin::protocol::{Action, Credentials, Secret};
@@ -95,8 +99,26 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
         other => other,
     };
     let finished = target.send(&Plan::new(&data, &keys)).map_err(stopped)?;
+    if !data.files.is_empty() {
+        copy_files(directory, &files_beside(&args.file)).map_err(stopped)?;
+    }
     report.reset_links = target.reset_links(finished).map_err(stopped)?;
     Ok(report)
+}
+
+/// Gives the node in `directory` the attached files in `from`, and waits until a majority has them.
+fn copy_files(directory: &Path, from: &Path) -> Result<(), ImportError> {
+    let copied = from.is_dir().then(|| files::import(directory, from)).transpose();
+    copied.map_err(|error| ImportError::Stopped(error.to_string()))?;
+    match files::wait_for_majority(directory)?.files_unavailable {
+        0 => {}
+        count => terminal::print_error(format_args!(
+            "node: warning: no server has {}. Those of the export belong in {}; add them with `node files import`",
+            counted(count),
+            from.display()
+        )),
+    }
+    Ok(())
 }
 
 /// The SHA-256 and the content of the file.

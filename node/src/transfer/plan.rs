@@ -157,7 +157,10 @@ impl<'d> Plan<'d> {
             let (conversation, time_ms, text) =
                 (message.conversation, message.time_ms, &self.data.texts[message.text.clone()]);
             Some(match message.author {
-                Author::Person(person) => Item::Message { conversation, person, time_ms, text },
+                Author::Person(person) => match self.data.files.get(&index) {
+                    Some(files) => Item::MessageWithFiles { conversation, person, time_ms, text, files },
+                    None => Item::Message { conversation, person, time_ms, text },
+                },
                 Author::Notice(ref notice) => Item::Notice { conversation, notice: **notice, time_ms, text },
             })
         })

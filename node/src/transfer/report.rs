@@ -2,15 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Write as _};
-use std::io::{self, IsTerminal as _, Write as _};
 
 use serde::{Deserialize, Serialize};
 
 /// Places that the text lists for each kind of change. JSON has all of them.
 const PLACES_SHOWN_MAX: usize = 20;
-
-/// Width of the progress bar in characters.
-const BAR_WIDTH: u64 = 30;
 
 /// Size of an export or import.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -111,36 +107,5 @@ impl Imported {
         }
         text.extend(self.reset_links.iter().map(|reset| format!("\n  {}  {}", reset.account, reset.link)));
         text
-    }
-}
-
-/// A progress bar on standard error, if that is a terminal. It is erased when it is dropped.
-pub(super) struct ProgressBar {
-    title: &'static str,
-    total: u64,
-    is_shown: bool,
-}
-
-impl ProgressBar {
-    pub(super) fn new(title: &'static str, total: u64) -> ProgressBar {
-        let bar = ProgressBar { title, total, is_shown: total != 0 && io::stderr().is_terminal() };
-        bar.set(0);
-        bar
-    }
-
-    pub(super) fn set(&self, done: u64) {
-        if self.is_shown {
-            let (filled, width) = ("#".repeat((done * BAR_WIDTH / self.total) as usize), BAR_WIDTH as usize);
-            // The import goes on without its bar.
-            let _ = write!(io::stderr(), "\r{} [{filled:<width$}] {:>3}%", self.title, done * 100 / self.total);
-        }
-    }
-}
-
-impl Drop for ProgressBar {
-    fn drop(&mut self) {
-        if self.is_shown {
-            let _ = write!(io::stderr(), "\r\x1b[K");
-        }
     }
 }

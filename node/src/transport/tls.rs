@@ -75,11 +75,11 @@ pub(super) fn route(bytes: &[u8], site: &watch::Receiver<Arc<Site>>) -> Option<R
 
 /// Chooses the server by the offered protocols (ALPN) and the server name (SNI), see ADR 50.
 fn choose(protocols: &[&[u8]], name: Option<&str>, site: &Site) -> Route {
-    let names_cluster = name.is_some_and(|name| name.ends_with(".samira"));
+    let is_grpc = protocols.contains(&ALPN_GRPC) && name.is_some_and(|name| name.ends_with(".samira"));
     let names_site = site.certificate.is_some() && site.names.iter().any(|host| Some(host.as_str()) == name);
     if protocols.contains(&ALPN_CLIENT) {
         Route::Here
-    } else if (protocols.contains(&ALPN_WEB) && !names_cluster) || (protocols.is_empty() && names_site) {
+    } else if (protocols.contains(&ALPN_WEB) && !is_grpc) || (protocols.is_empty() && names_site) {
         Route::HandOver(Http::V1)
     } else if protocols.contains(&ALPN_GRPC) {
         Route::HandOver(Http::V2)

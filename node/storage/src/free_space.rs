@@ -103,6 +103,14 @@ impl Disk {
     pub fn default_reserve(self) -> u64 {
         DISK_RESERVE_BYTES.min(self.bytes / 8)
     }
+
+    /// Bytes that attachments may still take, given the `reserve` for text (`None` for the default).
+    ///
+    /// They leave up to four times that reserve, so text goes on long after files have stopped.
+    pub fn free_for_files(self, reserve: Option<u64>) -> u64 {
+        let reserve = reserve.unwrap_or_else(|| self.default_reserve());
+        self.free.saturating_sub(reserve).saturating_sub(reserve.saturating_mul(3).min(self.bytes / 8))
+    }
 }
 
 /// Space of the file system that holds `directory`, if the system reports it.

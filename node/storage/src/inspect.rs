@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use chat_state::file::File;
 use chat_state::state::KnownCa;
 use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
@@ -11,7 +12,7 @@ use super::import;
 use super::machine::progress::Progress;
 use super::machine::state_snapshot;
 use super::schema::{self, OpenError};
-use super::tables::roster;
+use super::tables::{files, roster};
 
 /// Identifies a message across histories. After a restore or a rollback, its id may belong to a message of another time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -96,6 +97,15 @@ impl Inspector {
         let query = "SELECT EXISTS (SELECT 1 FROM rooms WHERE state = 2 AND changed > ?1)
                      AND NOT EXISTS (SELECT 1 FROM skipped_numbers WHERE after < ?1 AND next > ?1)";
         self.result(self.connection.query_row(query, [stamp.id], |row| row.get(0)))
+    }
+
+    /// All stored or sent files, by ascending id.
+    pub fn files(&self) -> Result<Vec<File>, OpenError> {
+        // An older format has no such table.
+        if !self.result(self.connection.table_exists(None, "files"))? {
+            return Ok(Vec::new());
+        }
+        self.result(files::select(&self.connection, "stored ORDER BY id", []))
     }
 
     /// The CAs recorded in the log, oldest first. Empty before the first CA rotation.

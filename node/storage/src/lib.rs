@@ -19,6 +19,7 @@
 //!
 //! * [`raft_log`]: the Raft log in `log.db`.
 //! * [`machine`], [`tables`], [`schema`]: the apply thread, and the rows and migrations of `state.db`.
+//! * [`files`]: the bytes of attachments, each in a plain file.
 //! * [`import`]: conversion of a pre-release backup.
 //! * [`original`]: reader of a database of the original system.
 //! * [`query`], [`inspect`]: read-only queries.
@@ -31,6 +32,7 @@
 //! [`LogStore`]: raft_log::log_store::LogStore
 
 pub mod fault;
+pub mod files;
 pub mod free_space;
 pub mod import;
 pub mod inspect;

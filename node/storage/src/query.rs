@@ -10,6 +10,7 @@ mod codes;
 pub mod conversations;
 pub mod devices;
 pub(crate) mod directory;
+mod files;
 pub mod maintenance;
 pub mod people;
 pub mod revisions;

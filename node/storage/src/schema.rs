@@ -28,6 +28,7 @@ pub(super) const MIGRATIONS: &[&str] = &[
     include_str!("schema/admin.sql"),
     include_str!("schema/web.sql"),
     include_str!("schema/revisions.sql"),
+    include_str!("schema/files.sql"),
 ];
 
 /// Newest format that this build knows.

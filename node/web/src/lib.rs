@@ -10,7 +10,7 @@
 //! * [`session`]: connects that to the worker.
 //! * [`shell`]: the frame, with [`login`], [`sidebar`], [`conversation`], [`panel`] and [`settings`] inside.
 //! * [`widgets`], [`strings`]: what the views are made of.
-//! * [`browser`]: history, notifications, the service worker and the window.
+//! * [`browser`]: history, notifications, files, the service worker and the window.
 
 mod browser;
 mod conversation;
@@ -37,6 +37,7 @@ pub fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker>) {
     mount_to_body(move || {
         let (ui, session) = session::start(&worker_url, worker);
         browser::window::attach(ui);
+        browser::files::attach(ui);
         browser::history::follow(ui);
         browser::history::restore_conversation(ui);
         shell::view(ui, session, browser::install::register(ui), browser::alerts::Alerts::start(ui))

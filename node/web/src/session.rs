@@ -92,6 +92,7 @@ impl Session {
                 _ = self.purposes.write_value().insert(self.connection().send(command), purpose)
             }
             Cmd::NewSecret(action) => ui.post_first(Msg::Generated(action, secret())),
+            Cmd::Files(action) => browser::files::perform(ui, action, self.connection().memory_port()),
             Cmd::Copy(text) => browser::window::copy(&text),
             Cmd::OpenUrl(url) => {
                 _ = window().open_with_url_and_target_and_features(&url, "_blank", "noopener,noreferrer")

@@ -8,6 +8,7 @@ pub(crate) use client_core::app::strings::*;
 pub(crate) const PRODUCT: &str = "Samira";
 pub(crate) const CLOSE: &str = "Close";
 pub(crate) const MENU: &str = "Menu";
+pub(crate) const VIEWER: &str = "Picture";
 pub(crate) const SHOW_PASSWORD: &str = "Show password";
 pub(crate) const HIDE_PASSWORD: &str = "Hide password";
 

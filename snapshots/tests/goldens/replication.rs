@@ -4,23 +4,24 @@ use chat_state::features::import::Item;
 use chat_state::features::messages::Recipient;
 use chat_state::features::receipts::ReceiptUpdate;
 use chat_state::features::*;
+use chat_state::file::{Attachment, Blob};
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 use chat_state::room::Notice;
-use chat_state::state::{NameKeys, References};
+use chat_state::state::NameKeys;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::dump;
 use wire::replication::command::{
-    AdminRefusal, Batch, CLUSTER_VERSION, CaStage, Command, MessageRefusal, Outcome, Reach, Refusal, RoomRefusal, Run,
-    Writer,
+    AdminRefusal, Batch, CLUSTER_VERSION, CaStage, Command, FileRefusal, MessageRefusal, Outcome, Reach, Refusal,
+    RoomRefusal, Run, Writer,
 };
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use wire::replication::op::{Auth, OPS, RawOp};
 use wire::replication::rpc::{
-    AppendOutcome, ClusterSettings, CrossSignatures, Datagram, GossipEvent, Hello, Incarnation, LastKnown, PeerReply,
-    PeerRequest, SnapshotHeader, Vote,
+    AppendOutcome, ClusterSettings, CrossSignatures, Datagram, GossipEvent, Hello, Incarnation, Inventory, LastKnown,
+    PeerReply, PeerRequest, SnapshotHeader, Vote,
 };
 use wire::replication::{VERSION, decode, decode_prefix, encode};
 use wire::v2::admin::Setting;
@@ -94,6 +95,20 @@ fn ops_match_the_goldens() {
         archived: false,
     };
     let signup = Signup { username: "Łukasz", keys, nickname: "Älice", nickname_search: "alice", password_hash };
+    let (content, preview) = (Blob { file: 300, size: 2_100_000 }, Some(Blob { file: 301, size: 40_000 }));
+    let picture = Attachment {
+        name: "a.jpg".into(),
+        media_type: "image/jpeg".into(),
+        content,
+        preview,
+        width: 4000,
+        height: 3000,
+    };
+    let message = SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "[file: a.jpg, 2.1 MB]" };
+    let captioned = PostMessage { message, reply_to: 0, mentions: Vec::new() };
+    let files = encode(&vec![files::ImportedFile { attachment: picture.clone(), hashes: vec![HASH; 2] }]);
+    let with_files =
+        Item::MessageWithFiles { conversation: 9, person: 2, time_ms: 300, text: "hello", files: &files[1..] };
     goldens! {
         signup: signup,
         password: SetPassword { password_hash },
@@ -143,12 +158,18 @@ fn ops_match_the_goldens() {
         bot_set_token: SetBot::SetToken { user: 300, password_hash: "$sha256$abab" },
         post: PostMessage {
             message: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "hello" },
-            references: References { reply_to: 300, mentions: vec![0, 2] },
+            reply_to: 300,
+            mentions: vec![0, 2],
         },
         edit: EditMessage { conversation: 9, number: 300, text: "hello", mentions: vec![0, 2] },
         react: React { conversation: 9, number: 300, emoji: "👍", on: true },
         notify: SetNotify { conversation: 9, value: 301 },
         import: Import { digest: HASH, position: 300, items: import_items(signup, settings) },
+        upload: BeginFile { key: DEVICE, size: 2_100_000, sha256: HASH },
+        discard: DiscardFile { key: DEVICE },
+        send_files: SendFiles { post: captioned, files: vec![picture.clone()] },
+        forget_files: ForgetFiles { files: vec![1, 128] },
+        import_files: Import { digest: HASH, position: 300, items: vec![with_files] },
     }
     for (tag, op) in (0..).zip(OPS) {
         assert!(op.is_none() || covered.contains(&tag), "{op:?} has no golden");
@@ -198,6 +219,7 @@ fn commands_match_the_goldens() {
         ("expire", Command::Expire { conversation: 9, now_ms: 1_795_348_800_000, default_days: 365 }),
         ("erase_messages", Command::EraseMessages { user: 300, messages: vec![1, 128], is_last: true }),
         ("set_web", Command::SetWeb { replaces: 3, value: b"\x01\x00" }),
+        ("file_stored", Command::FileStored { file: 300, holders: vec![1, LOG_ID.node] }),
     ];
     for (name, command) in &commands {
         golden(&format!("command_{name}"), command, &mut Vec::new());
@@ -303,6 +325,20 @@ fn message_refusals_match_the_goldens() {
 }
 
 #[test]
+fn file_refusals_match_the_goldens() {
+    for (name, refusal) in [
+        ("refusal_file_no_such_file", FileRefusal::NoSuchFile),
+        ("refusal_file_already_sent", FileRefusal::AlreadySent),
+        ("refusal_file_key_taken", FileRefusal::KeyTaken),
+        ("refusal_file_too_large", FileRefusal::TooLarge(1024)),
+        ("refusal_file_over_quota", FileRefusal::OverQuota(4096)),
+        ("refusal_file_no_majority", FileRefusal::NoMajority),
+    ] {
+        owned(name, &Outcome::Refused(refusal.into()));
+    }
+}
+
+#[test]
 fn admin_refusals_match_the_goldens() {
     for (name, refusal) in [
         ("refusal_admin_needs_admin", AdminRefusal::NeedsAdmin),
@@ -332,7 +368,7 @@ fn admin_refusals_match_the_goldens() {
 /// The log holds a setting as the index of its variant, so their order must not change.
 #[test]
 fn settings_keep_their_index_in_the_log() {
-    assert_eq!(Setting::ALL.map(|setting| encode(&setting)), [0, 1, 2, 3, 4].map(|index| vec![VERSION, index]));
+    assert_eq!(Setting::ALL.map(|setting| encode(&setting)), [0, 1, 2, 3, 4, 5, 6].map(|index| vec![VERSION, index]));
 }
 
 #[test]
@@ -410,6 +446,10 @@ fn peer_requests_match_the_goldens() {
         ("peer_request_disk", PeerRequest::Disk { low: true, fsync_ms: Some(250) }),
         ("peer_request_cross_sign", PeerRequest::CrossSign { request: b"\x30\x82" }),
         ("peer_request_remove", PeerRequest::Remove { node: 0x1122_3344_5566_7788, by: "alpha" }),
+        ("peer_request_remove_now", PeerRequest::RemoveNow { node: 0x1122_3344_5566_7788, by: "alpha" }),
+        ("peer_request_file_append", PeerRequest::FileAppend { file: 300, offset: 4096, bytes: b"%PDF" }),
+        ("peer_request_file_range", PeerRequest::FileRange { file: 300, offset: 4096, count: 65_536 }),
+        ("peer_request_file_inventory", PeerRequest::FileInventory),
     ] {
         golden(name, &request, &mut Vec::new());
     }
@@ -445,6 +485,10 @@ fn peer_replies_match_the_goldens() {
         ("peer_reply_settings", PeerReply::Settings(settings())),
         ("peer_reply_cross_signed", PeerReply::CrossSigned(cross_signature())),
         ("peer_reply_clock", PeerReply::Clock { time_ms: 300, stamp_ms: 1_700_000_000_000 }),
+        ("peer_reply_file_progress", PeerReply::FileProgress(4100)),
+        ("peer_reply_files_full", PeerReply::FilesFull),
+        ("peer_reply_file_range", PeerReply::FileRange(b"%PDF".to_vec())),
+        ("peer_reply_file_inventory", PeerReply::FileInventory(Inventory { upto: 300, missing: vec![1, 128] })),
     ] {
         owned(name, &reply);
     }

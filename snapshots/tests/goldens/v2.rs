@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use wire::codec::Codec;
 use wire::v2::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, NodeHealth, Report, Setting, SignupMode};
+use wire::v2::file::{Attachment, Blob};
 use wire::v2::item::{
     Conversation, Deleted, Device, Mark, Member, Message, Node, Person, Reaction, Record, Revised, Token,
 };
@@ -53,6 +54,7 @@ const HELLO: Message<'_> = Message {
     changed: 0,
     edited_ms: 0,
     reactions: Vec::new(),
+    files: Vec::new(),
 };
 
 const MARK: Mark = Mark { conversation: 3, user: 2, delivered: 9, read: 8 };
@@ -256,6 +258,9 @@ fn requests() -> Vec<Request<'static>> {
             before: 4711,
             limit: 20,
         }),
+        Request::Upload(Blob { file: 0, key: 77, size: 2_100_000, digest: DIGEST }),
+        Request::Discard(request::Discard { key: 77 }),
+        Request::Fetch(request::Fetch { file: 4709 }),
     ]
 }
 
@@ -387,6 +392,8 @@ fn admin_replies() -> Vec<Reply<'static>> {
             device_days: 90,
             conversation: 8,
             count: 5000,
+            file_mb: 1024,
+            quota_mb: 4096,
             stale: true,
         }),
         Reply::Accounts(reply::Accounts {
@@ -485,7 +492,10 @@ fn requests_match_the_goldens() {
 #[test]
 fn replies_match_the_goldens() {
     let found = reply::Found { messages: list([in_lab(), revised()]), before: 4000, indexing: 40, stale: true };
-    let replies = [replies(), admin_replies(), vec![Reply::Found(found)]].concat();
+    let url = "/f/4709?t=TICKET";
+    let transfer =
+        reply::Transfer { file: 4709, size: 2_100_000, digest: DIGEST, offset: 65_536, stored: true, url, stale: true };
+    let replies = [replies(), admin_replies(), vec![Reply::Found(found), Reply::Transfer(transfer)]].concat();
     assert_eq!(replies.iter().map(Reply::name).collect::<Vec<_>>(), Reply::NAMES);
     replies.into_iter().for_each(|body| reply(body.name(), body));
 }
@@ -542,6 +552,23 @@ fn revisions_match_the_goldens() {
     );
     let page = reply::Revisions { messages: list([revised()]), cursor: 4720, ..Default::default() };
     reply("revisions_messages", Reply::Revisions(page));
+}
+
+#[test]
+fn attachments_match_the_goldens() {
+    let picture = |content: Blob<'static>, preview: Blob<'static>| Attachment {
+        name: "gel.jpg",
+        media_type: "image/jpeg",
+        content: Blob { size: 2_100_000, ..content },
+        preview: Some(Blob { size: 40_000, ..preview }),
+        width: 4000,
+        height: 3000,
+    };
+    let (key, file) = (|key| Blob { key, ..Blob::default() }, |file| Blob { file, ..Blob::default() });
+    let files = list([picture(key(77), key(78))]);
+    request("send_files", 7, Request::Send(request::Send { conversation: 3, seq: 89, files, ..Default::default() }));
+    let files = list([picture(file(4709), file(4710))]);
+    event("message_files", Event::Message(Message { text: "[file: gel.jpg, 2.1 MB]", files, ..HELLO }));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::rc::Rc;
 use std::time::Duration;
@@ -193,6 +193,29 @@ impl Machine {
     /// Sets the wall clock, which jumps to the new value.
     pub fn set_clock(self, clock: WallClock) {
         with(|kernel| kernel.hosts[self.0].clock = clock);
+    }
+
+    /// Paths of all files below `directory`, at any depth.
+    pub fn files_below(self, directory: &Path) -> Vec<PathBuf> {
+        with(|kernel| {
+            let Disk { names, inodes, .. } = &kernel.hosts[self.0].disk;
+            let files =
+                names.iter().filter(|(path, inode)| path.starts_with(directory) && !inodes[**inode].is_directory());
+            files.map(|(path, _)| path.clone()).collect()
+        })
+    }
+
+    /// Passes the bytes of a file to `look`, without any I/O. Changing them is bit rot. `None` if there is no such file.
+    pub fn with_bytes<T>(self, path: &Path, look: impl FnOnce(&mut [u8]) -> T) -> Option<T> {
+        with(|kernel| {
+            let disk = &mut kernel.hosts[self.0].disk;
+            disk.find(path).ok().map(|inode| look(&mut disk.inodes[inode].bytes))
+        })
+    }
+
+    /// Whether a file, and the path to it, would survive a power loss as they are.
+    pub fn is_durable(self, path: &Path) -> bool {
+        with(|kernel| kernel.hosts[self.0].disk.is_durable(path))
     }
 
     /// Copies all files in one instant.

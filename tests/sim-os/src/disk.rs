@@ -230,6 +230,16 @@ impl Disk {
         self.name_changes.drain(..synced).for_each(|change| change.apply(&mut self.synced_names));
     }
 
+    /// Whether the file at `path` would survive a power loss as it is.
+    pub(crate) fn is_durable(&self, path: &Path) -> bool {
+        let Ok(inode) = self.find(path) else { return false };
+        let Inode { bytes, synced_length, overwritten, .. } = &self.inodes[inode];
+        let mut unsynced = self.name_changes.iter().filter(|change| !change.is_synced);
+        *synced_length == bytes.len()
+            && overwritten.is_empty()
+            && !unsynced.any(|change| change.paths().any(|changed| path.starts_with(changed)))
+    }
+
     fn work(&self) -> Outcome<()> {
         if self.health.fails { Err(EIO) } else { Ok(()) }
     }

@@ -14,7 +14,7 @@ use crate::run_outcome::{count, lock};
 use crate::servers::{self, Server};
 use crate::time::{POLL_INTERVAL, ms};
 use crate::users::device::Device;
-use crate::watch;
+use crate::{disks, watch};
 
 /// How long a fault waits for its trigger before it is skipped.
 const TRIGGER_TIMEOUT: Duration = ms(2000);
@@ -106,6 +106,7 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
         Kind::Removal => drop(thread::spawn(move || server.remove())),
         Kind::WipedDisk => down(&|| server.wipe()),
         Kind::LostDatabases => down(&|| server.lose_databases()),
+        Kind::BitRot => disks::rot_spare_copy(machine, rng),
         Kind::OldDisk => {
             let image = machine.image();
             sleep(time);

@@ -11,6 +11,8 @@
 #![forbid(unsafe_code)]
 
 mod checks;
+mod copies;
+mod disks;
 mod failure;
 mod faults;
 mod persistent;

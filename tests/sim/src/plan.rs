@@ -63,6 +63,9 @@ pub(crate) struct Cluster {
     /// Whether the workload includes administration ([`crate::users::admin`]). It needs `rooms`.
     #[serde(default)]
     pub(crate) admin: bool,
+    /// Whether the workload sends attachments.
+    #[serde(default)]
+    pub(crate) files: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -101,6 +104,8 @@ pub(crate) enum Kind {
     WipedDisk,
     LostDatabases,
     OldDisk,
+    /// A bit flips in the copy of an attached file.
+    BitRot,
 }
 
 /// Transient faults, which may occur any number of times. Those listed twice are more likely.
@@ -159,6 +164,8 @@ pub(crate) enum Moment {
     Joint,
     /// The final configuration, or a change of learners.
     Members,
+    /// A node reports that it has an attached file.
+    FileHeld,
 }
 
 const MOMENTS: &[Moment] = {
@@ -213,6 +220,11 @@ impl Plan {
             2 => faults.extend(Fault::returning_leader(rng)),
             _ => {}
         }
+        if cluster.files {
+            faults.extend((0..rng.usize(..3)).map(|_| Fault::draw(rng, Kind::BitRot)));
+            let crash = pick(rng, &[Kind::Kill, Kind::PowerCut, Kind::Blackout]);
+            faults.push(Fault { victim: Victim::Next(Moment::FileHeld), ..Fault::draw(rng, crash) });
+        }
         target_membership_change(&mut faults, rng);
         faults.sort_by_key(|fault| fault.at_ms);
         let recovery = (rng.u8(..10) == 0).then(|| pick(rng, &[Recovery::BesideMajority, Recovery::OnTwoSurvivors]));
@@ -256,7 +268,10 @@ impl Cluster {
         let old_version = if rooms { audit::SINCE } else { CLUSTER_VERSION } - 1;
         let cluster_version = if is_old { old_version } else { CLUSTER_VERSION };
         let admin = has_everything || (rooms && is_old);
-        Cluster { seed, nodes, cluster_version, scale: small_tunables(rng, admin), rooms, admin }
+        // In the other half, a run has time for files. The scrub then reads all of them every second or two.
+        let (files, scale) = (!rooms, small_tunables(rng, admin));
+        let scale = if files { Tunables { scrub_interval_ms: 1500, scrub_slices: 1, ..scale } } else { scale };
+        Cluster { seed, nodes, cluster_version, scale, rooms, admin, files }
     }
 }
 
@@ -383,5 +398,6 @@ fn small_tunables(rng: &mut Rng, has_admin: bool) -> Tunables {
         password_cost: (8, 1, 1),
         search_batch: run_commands_max as u64,
         maintenance_poll_ms: if has_admin { 500 } else { Tunables::DEFAULT.maintenance_poll_ms },
+        ..Tunables::DEFAULT
     }
 }

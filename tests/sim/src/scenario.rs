@@ -21,7 +21,7 @@ use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::workload::{self, PEOPLE};
-use crate::users::{admin, bot, legacy, lifecycle, rooms, test_client};
+use crate::users::{admin, bot, files, legacy, lifecycle, rooms, test_client};
 use crate::watch::{self, messages};
 use crate::{faults, persistent, recovery, rollback};
 
@@ -64,9 +64,11 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
         if cluster.admin {
             require(admin::set_up(cluster).context("an administrator can set a cluster up"));
         }
+        let file_link =
+            cluster.files.then(|| require(files::set_up(servers::all()[0].address()).context("people can sign up")));
         let plan = branch(plans);
         let rng = &mut Rng::with_seed(plan.seed).fork();
-        inject_faults(&plan, &devices, rng);
+        inject_faults(&plan, &devices, file_link, rng);
         recover(&devices);
         if web_root.is_some() {
             compare_web(web_root);
@@ -78,6 +80,9 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
         }
         require(messages().settle(&stored));
         count("messages", stored.len());
+        if cluster.files {
+            files::finish(&plan, rng);
+        }
         if plan.rolls_back {
             let shown = rollback::cause(&devices, rng);
             recover(&devices);
@@ -118,28 +123,7 @@ fn form(cluster: Cluster) {
     for number in 1..=cluster.nodes {
         Server::add(&format!("n{number}"), cluster.cluster_version);
     }
-    retry_until(sim_os::now() + STAGE_TIMEOUT, "a cluster forms", all_vote);
-}
-
-/// Succeeds if every server runs, knows a leader, and knows that exactly these servers vote.
-fn all_vote() -> Result<()> {
-    let servers = servers::all();
-    for server in servers.iter().rev() {
-        ensure!(!server.is_being_removed(), "{} is not removed yet", server.name);
-        let status = server.status()?;
-        if !status.forks.is_empty() {
-            fail(format_args!("only a fork is reported as one: {} has {:?}", server.name, status.forks));
-        }
-        let are_voters = status.members.len() == servers.len() && status.members.iter().all(|member| member.voter);
-        ensure!(
-            are_voters && status.leader.is_some(),
-            "{} has leader {:?} of {:?}",
-            server.name,
-            status.leader,
-            status.members
-        );
-    }
-    Ok(())
+    retry_until(sim_os::now() + STAGE_TIMEOUT, "a cluster forms", servers::all_vote);
 }
 
 /// Waits until all servers agree on the web CA, and returns its root. That must be the `known` one, if there is one.
@@ -172,7 +156,7 @@ fn create_accounts(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
     Ok(devices)
 }
 
-fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
+fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>, rng: &mut Rng) {
     workload::set_workload_running(true);
     devices.iter().for_each(|device| device.choose_by(rng.fork()));
     let visits: [(&str, workload::Visit); _] = [
@@ -193,6 +177,7 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
         devices.iter().for_each(|device| device.use_rooms(rng.fork()));
         rooms::start(rng);
     }
+    file_link.inspect(|link| files::start(link, &mut Rng::with_seed(plan.seed.reverse_bits()).fork()));
     if plan.persistent.is_some() {
         persistent::sign_up_probe();
     }
@@ -215,7 +200,7 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], rng: &mut Rng) {
 
 fn recover(devices: &[Arc<Device>]) {
     let deadline = sim_os::now() + STAGE_TIMEOUT;
-    retry_until(deadline, "every server is back in time", all_vote);
+    retry_until(deadline, "every server is back in time", servers::all_vote);
     retry_until(deadline, "every server takes a write in time", || {
         servers::all()
             .iter()

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::thread::{self, sleep};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use node::backup::recover::recover;
 use node::cluster::bootstrap::BootstrapError;
 use node::cluster::identity::IdentityError;
@@ -356,4 +356,25 @@ fn serve(arguments: RunArgs, signals: Signals) -> Result<(), RunError> {
     // The process exits without joining its threads.
     let runtime = ManuallyDrop::new(node::run::runtime().expect("the simulated OS has descriptors"));
     runtime.block_on(async { tokio::spawn(run_until(config, signals)).await }).expect("a panic ends the run")
+}
+
+/// Succeeds if every server runs, knows a leader, and knows that exactly these servers vote.
+pub(crate) fn all_vote() -> Result<()> {
+    let servers = all();
+    for server in servers.iter().rev() {
+        ensure!(!server.is_being_removed(), "{} is not removed yet", server.name);
+        let status = server.status()?;
+        if !status.forks.is_empty() {
+            fail(format_args!("only a fork is reported as one: {} has {:?}", server.name, status.forks));
+        }
+        let are_voters = status.members.len() == servers.len() && status.members.iter().all(|member| member.voter);
+        ensure!(
+            are_voters && status.leader.is_some(),
+            "{} has leader {:?} of {:?}",
+            server.name,
+            status.leader,
+            status.members
+        );
+    }
+    Ok(())
 }

@@ -17,9 +17,11 @@ use wire::replication::op::OPS;
 
 use crate::checks::admin::Administration;
 use crate::checks::consensus::Consensus;
+use crate::checks::files::{FileChange, Files};
 use crate::checks::messages::Messages;
 use crate::checks::rooms::Rooms;
 use crate::checks::rows::{Commands, Row, audits, groups};
+use crate::copies;
 use crate::plan::Moment;
 use crate::run_outcome::{count, fail, lock, require};
 
@@ -30,6 +32,12 @@ struct Watch {
     nodes: BTreeMap<Machine, u64>,
     /// Rows that each machine has changed for the entry that it is applying.
     rows: BTreeMap<Machine, Vec<Row>>,
+    /// The same for files.
+    file_changes: BTreeMap<Machine, Vec<FileChange>>,
+    /// Copies that the simulator has damaged, which their nodes cannot know at once.
+    rotten: BTreeSet<(Machine, u64)>,
+    /// Whether the cluster is about to lose entries on purpose.
+    files_have_ended: bool,
     triggers: Vec<Trigger>,
     /// Machines whose node has fenced itself because its data directory was rolled back.
     stale: BTreeSet<Machine>,
@@ -44,6 +52,7 @@ struct Trigger {
 static WATCH: LazyLock<Mutex<Watch>> = LazyLock::new(Mutex::default);
 static ROOMS: LazyLock<Mutex<Rooms>> = LazyLock::new(Mutex::default);
 static ADMINISTRATION: LazyLock<Mutex<Administration>> = LazyLock::new(Mutex::default);
+static FILES: LazyLock<Mutex<Files>> = LazyLock::new(Mutex::default);
 static MESSAGES: LazyLock<Mutex<Messages>> = LazyLock::new(Mutex::default);
 
 /// Names under which the commands that remove messages are counted, as if they were ops.
@@ -64,8 +73,20 @@ pub(crate) fn rooms() -> MutexGuard<'static, Rooms> {
     lock(&ROOMS)
 }
 
+/// The attached files as of the newest entry that any node has applied.
+pub(crate) fn files() -> MutexGuard<'static, Files> {
+    lock(&FILES)
+}
+
+/// Records that a copy was damaged.
+pub(crate) fn note_rot(machine: Machine, id: u64) {
+    lock(&WATCH).rotten.insert((machine, id));
+}
+
 pub(crate) fn changed(change: &Change<'_>) {
-    lock(&WATCH).rows.entry(Machine::current()).or_default().extend(Row::of(change));
+    let mut watch = lock(&WATCH);
+    watch.rows.entry(Machine::current()).or_default().extend(Row::of(change));
+    watch.file_changes.entry(Machine::current()).or_default().extend(FileChange::of(change));
 }
 
 pub(crate) fn step(step: Step<'_>) {
@@ -80,6 +101,9 @@ pub(crate) fn step(step: Step<'_>) {
         && watch.nodes.insert(machine, node).is_some_and(|before| before != node)
     {
         fail("a server starts from its own directory: this one has rejoined, and nobody has touched its files");
+    }
+    if !watch.files_have_ended {
+        require(watch.check_files(machine, step));
     }
     if matches!(step, Step::Began(_) | Step::Applied(..)) {
         let rows = watch.rows.remove(&machine).unwrap_or_default();
@@ -108,12 +132,37 @@ pub(crate) fn step(step: Step<'_>) {
         Step::SnapshotSent => Moment::SnapshotSent,
         Step::SnapshotReceived => Moment::SnapshotReceived,
         Step::Installed(..) => return count("snapshots installed", 1),
-        Step::Voted(_) | Step::Led(_) | Step::Applied(..) => return,
+        Step::FileHeld(_) => Moment::FileHeld,
+        Step::Voted(_) | Step::Led(_) | Step::Applied(..) | Step::FileRemoved(_) => return,
     };
     count(&format!("step {moment:?}"), 1);
     let mut triggers = watch.triggers.extract_if(.., |trigger| trigger.moment == moment);
     // A trigger that has timed out has no receiver.
     triggers.any(|trigger| trigger.caught.send(machine).is_ok());
+}
+
+impl Watch {
+    fn check_files(&mut self, machine: Machine, step: Step<'_>) -> Result<()> {
+        match step {
+            Step::Began(_) => _ = self.file_changes.remove(&machine),
+            Step::Applied(id, _) => {
+                let changes = self.file_changes.remove(&machine).unwrap_or_default();
+                if id.index == self.consensus.commits() as u64 {
+                    if let Ok(Entry { payload: Payload::Membership(members), .. }) = decode(self.consensus.entry(id)) {
+                        files().set_members(members);
+                    }
+                    changes.into_iter().try_for_each(|change| files().apply(change))?;
+                }
+            }
+            Step::FileHeld(id) => files().held(self.nodes[&machine], id, |content| {
+                let is_right = copies::has(machine, id, content) || self.rotten.contains(&(machine, id));
+                is_right && copies::copy_of(machine, id).is_some_and(|path| machine.is_durable(&path))
+            })?,
+            Step::FileRemoved(id) => files().removed(id)?,
+            _ => {}
+        }
+        Ok(())
+    }
 }
 
 /// Passes the rows of an entry that is applied for the first time to the oracles.
@@ -193,6 +242,7 @@ pub(crate) fn record() -> (Consensus, Rooms, Administration) {
 
 /// Replaces the record by a copy from the instant to which all disks were rolled back.
 pub(crate) fn roll_back(record: (Consensus, Rooms, Administration)) {
+    lock(&WATCH).files_have_ended = true;
     (lock(&WATCH).consensus, *rooms(), *administration()) = record;
 }
 

@@ -54,7 +54,7 @@ pub fn words(number: u64) -> String {
 /// Every fifth message is a reply with two reactions.
 fn details(number: u64) -> Option<Box<Details>> {
     let reactions = ["👍", "🎉"].map(|emoji| Reaction { emoji: emoji.into(), count: 1, own: false }).into();
-    let references = References { reply_to: number.saturating_sub(2), mentions: Vec::new() };
+    let references = References { reply_to: number.saturating_sub(2), ..References::default() };
     Details { references, reactions, ..Details::default() }.boxed().filter(|_| number.is_multiple_of(5))
 }
 

@@ -7,6 +7,7 @@ use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use tests::cluster::Cluster;
 use tests::device::link;
+use tests::files::Upload;
 use tests::gui::accessibility::Reader;
 use tests::gui::desktop::{Screen, Starting, command, held};
 use tests::gui::notifications::Notifications;
@@ -100,4 +101,30 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
     wait_until("its end", || !is_quiet());
     ann.quit();
     cluster.finish();
+}
+
+#[test]
+fn file_is_announced_and_saved_with_the_keyboard() {
+    let Some(reader) = Reader::for_test() else { return };
+    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let cluster = Cluster::start(1);
+    let (profile, home, node) = (cluster.profile("ann"), cluster.profile("home"), &cluster.nodes[0]);
+    fs::create_dir_all(&home).unwrap();
+    let mut client = command(screen, &profile, &["--connect", &link(node).to_string()]);
+    client.env("DBUS_SESSION_BUS_ADDRESS", &reader.address).env("HOME", &home).env_remove("XDG_CONFIG_HOME");
+    let ann = Starting::new(screen, &profile, &mut client).window();
+    ann.focus();
+    wait_until("the login page", || ann.picture().colours() > 16);
+    sign_up(&ann, "ann", "Ann");
+    let hear = |name: &str| wait_until(name, || reader.elements().iter().any(|element| element.name.contains(name)));
+    let (mut bob, upload) =
+        (Client::logged_in(node.address(), Codec::Samira2, "bob").unwrap(), Upload::random(1, 70_000));
+    upload.send(&mut bob, node.address(), "ann", "..profile", "").unwrap();
+    hear("[file: ..profile, 70.0 kB]");
+    ann.press("alt+Down");
+    hear("File ..profile, 70.0 kB");
+    ann.press("shift+Tab");
+    ann.press("Return");
+    hear("Saved as profile");
+    assert!(fs::read(home.join("profile")).unwrap() == upload.bytes);
 }

@@ -5,6 +5,7 @@
 mod accessibility;
 mod chat_admin;
 mod chat_binary;
+mod chat_files;
 mod chat_messaging;
 mod chat_rooms;
 mod client_devices;

@@ -215,7 +215,10 @@ fn closed_cluster_stays_closed_across_the_upgrade() {
     run(node, "account promote ann");
     assert_eq!(sign_up(node, "eve", ""), Some(Code::SignupClosed));
     assert!(legacy_client::Client::connect(node.address(), Codec::Json).unwrap().signup("eve").is_err());
-    assert_eq!(column(&run(node, "policy get")["settings"], "value"), json!(["closed", "everybody", "0", "90", "0"]));
+    assert_eq!(
+        column(&run(node, "policy get")["settings"], "value"),
+        json!(["closed", "everybody", "0", "90", "0", "1024", "4096"])
+    );
     assert!(!node.printed().contains("Welcome"), "{}", node.printed());
 
     run(node, "policy set signup open");

@@ -59,6 +59,11 @@ fn abusive_websockets_use_bounded_memory_and_lock_nobody_out() {
 }
 
 #[test]
+fn slow_and_abandoned_transfers_use_bounded_memory() {
+    withstand("slow-transfers");
+}
+
+#[test]
 fn password_change_flood_does_not_block_logins() {
     withstand("password-changes");
 }

@@ -7,6 +7,7 @@ mod compaction;
 mod crashes;
 mod disaster_recovery;
 mod disk_faults;
+mod files;
 mod forks;
 mod fsync;
 mod full_disks;

@@ -162,6 +162,13 @@ pub enum Command<'a> {
         /// The record, which apply does not interpret. At most [`crate::limits::WEB_RECORD_BYTES_MAX`] bytes.
         value: &'a [u8],
     },
+    /// Records that a file is durable. It is refused unless the holders are a majority of the voters at this entry.
+    FileStored {
+        /// Id of the file.
+        file: u64,
+        /// Ids of the nodes that have reported a complete, verified and fsynced copy.
+        holders: Vec<u64>,
+    },
 }
 
 /// Stages of a CA rotation. At most two CAs exist: the current one and its successor.
@@ -195,6 +202,7 @@ impl Command<'_> {
             Command::PurgeRoom { .. } => 3,
             Command::Expire { .. } | Command::EraseMessages { .. } => 4,
             Command::SetWeb { .. } => 5,
+            Command::FileStored { .. } => 7,
         }
     }
 }
@@ -333,6 +341,8 @@ pub enum Refusal {
     Admin(AdminRefusal),
     /// A reply, mention, edit or reaction is not possible.
     Message(MessageRefusal),
+    /// A rule of files forbids the write.
+    File(FileRefusal),
 }
 
 impl From<RoomRefusal> for Refusal {
@@ -344,6 +354,12 @@ impl From<RoomRefusal> for Refusal {
 impl From<MessageRefusal> for Refusal {
     fn from(refusal: MessageRefusal) -> Refusal {
         Refusal::Message(refusal)
+    }
+}
+
+impl From<FileRefusal> for Refusal {
+    fn from(refusal: FileRefusal) -> Refusal {
+        Refusal::File(refusal)
     }
 }
 
@@ -443,4 +459,21 @@ pub enum MessageRefusal {
     TooManyReactions,
     /// The user has [`crate::limits::REACTIONS_PER_USER_MAX`] reactions to the message.
     TooManyOwnReactions,
+}
+
+/// Reason why an upload or an attachment is refused. Variants are only ever appended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum FileRefusal {
+    /// The user has no such upload, or it is not stored.
+    NoSuchFile,
+    /// The file belongs to a message already.
+    AlreadySent,
+    /// The user has an upload with this key and another size or hash.
+    KeyTaken,
+    /// The file is larger than this many MiB; 0 if files are turned off.
+    TooLarge(u64),
+    /// The user's files would exceed this many MiB.
+    OverQuota(u64),
+    /// The holders are not a majority of the voters.
+    NoMajority,
 }

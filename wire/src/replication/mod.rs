@@ -42,6 +42,11 @@ fn serialize_as_bytes<S: serde::Serializer>(bytes: &[u8], serializer: S) -> Resu
     serializer.serialize_bytes(bytes)
 }
 
+/// Reads what [`serialize_as_bytes`] has written, also with one copy.
+fn deserialize_bytes<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::Error> {
+    <&[u8]>::deserialize(deserializer).map(Vec::from)
+}
+
 /// Decodes one value that fills `bytes`.
 ///
 /// # Errors

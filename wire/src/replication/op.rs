@@ -17,6 +17,8 @@ const OTHER_OPS: &[(&str, LogTag)] = &[
     ("set_up", LogTag { tag: 105, since: 4 }),
     ("import", LogTag { tag: 106, since: 4 }),
     ("post", LogTag { tag: 107, since: 6 }),
+    ("send_files", LogTag { tag: 108, since: 7 }),
+    ("forget_files", LogTag { tag: 109, since: 7 }),
 ];
 
 /// Newest cluster version that changed anything other than the set of ops: a cluster command, [`Auth`], or a rule.

@@ -178,6 +178,51 @@ pub enum PeerRequest<'a> {
     Settings(ClusterSettings),
     /// Asks for the vote that the receiver holds. The sender was started from a copy of its data directory.
     CurrentVote,
+    /// Replicates a part of an upload. The reply is [`PeerReply::FileProgress`] or [`PeerReply::FilesFull`].
+    FileAppend {
+        /// Id of the file.
+        file: u64,
+        /// Position of `bytes` in the file. They are ignored if the receiver has fewer than this many.
+        offset: u64,
+        /// At most [`crate::limits::FILE_RANGE_BYTES_MAX`] bytes. Without any, the request only asks for the progress.
+        #[serde(borrow, serialize_with = "super::serialize_as_bytes")]
+        bytes: &'a [u8],
+    },
+    /// Asks for a part of a file, to repair a copy or to serve a client. The reply is [`PeerReply::FileRange`].
+    FileRange {
+        /// Id of the file.
+        file: u64,
+        /// Position of the first byte.
+        offset: u64,
+        /// Most bytes in the reply. More than [`crate::limits::FILE_RANGE_BYTES_MAX`] are never sent.
+        count: u32,
+    },
+    /// Asks which files the receiver lacks. The reply is [`PeerReply::FileInventory`].
+    FileInventory,
+    /// As [`PeerRequest::Remove`], even if the member has files that a majority of the remaining voters lacks.
+    RemoveNow {
+        /// Id of the member.
+        node: u64,
+        /// Name of the server on which an operator asked for the removal.
+        by: &'a str,
+    },
+}
+
+/// The files of a node: all with an id up to `upto`, except `missing`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Inventory {
+    /// Highest id about which the inventory says anything.
+    pub upto: u64,
+    /// Ids of the files without a complete, undamaged copy, ascending.
+    pub missing: Vec<u64>,
+}
+
+impl Inventory {
+    /// Whether the node has the file with this id, given that the file exists.
+    #[must_use]
+    pub fn has(&self, file: u64) -> bool {
+        file <= self.upto && self.missing.binary_search(&file).is_err()
+    }
 }
 
 /// Settings of one node that should be the same on all nodes.
@@ -339,6 +384,17 @@ pub enum PeerReply {
     Settings(ClusterSettings),
     /// Answers [`PeerRequest::CurrentVote`]; `None` if the answering node has never voted or followed a leader.
     CurrentVote(Option<Vote>),
+    /// Answers [`PeerRequest::FileAppend`] with the bytes that the node has. If that is the size of the file, its copy is
+    /// verified and fsynced.
+    FileProgress(u64),
+    /// Answers [`PeerRequest::FileAppend`] if the node has no space for the file.
+    FilesFull,
+    /// Answers [`PeerRequest::FileRange`] with bytes that match their checksums. There may be fewer than asked for, or none.
+    FileRange(
+        #[serde(serialize_with = "super::serialize_as_bytes", deserialize_with = "super::deserialize_bytes")] Vec<u8>,
+    ),
+    /// Answers [`PeerRequest::FileInventory`].
+    FileInventory(Inventory),
 }
 
 /// Outcome of an append, in the terms of Raft.

@@ -215,6 +215,19 @@ pub const KEYS: &[&str] = &[
     "since_ms",
     "found",
     "indexing",
+    "upload",
+    "fetch",
+    "discard",
+    "transfer",
+    "file",
+    "files",
+    "stored",
+    "preview",
+    "media_type",
+    "width",
+    "height",
+    "file_mb",
+    "quota_mb",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -172,6 +172,10 @@ numbered! {
         DeviceDays = 4,
         /// Id of the room that new accounts join; 0 for none.
         DefaultRoom = 5,
+        /// Size of the largest file in MiB; 0 turns files off.
+        FileMaxMb = 6,
+        /// Quota of each account for files, in MiB; 0 for none.
+        FileQuotaMb = 7,
     }
 }
 
@@ -189,8 +193,15 @@ numbered! {
 
 impl Setting {
     /// All settings, in the order of their numbers.
-    pub const ALL: [Setting; 5] =
-        [Setting::Signup, Setting::RoomCreation, Setting::MessageDays, Setting::DeviceDays, Setting::DefaultRoom];
+    pub const ALL: [Setting; 7] = [
+        Setting::Signup,
+        Setting::RoomCreation,
+        Setting::MessageDays,
+        Setting::DeviceDays,
+        Setting::DefaultRoom,
+        Setting::FileMaxMb,
+        Setting::FileQuotaMb,
+    ];
 
     /// Name of the setting on command lines and in exports.
     #[must_use]
@@ -201,6 +212,8 @@ impl Setting {
             Setting::MessageDays => "message-days",
             Setting::DeviceDays => "device-days",
             Setting::DefaultRoom => "default-room",
+            Setting::FileMaxMb => "file-max-mb",
+            Setting::FileQuotaMb => "file-quota-mb",
         }
     }
 
@@ -214,7 +227,11 @@ impl Setting {
                 ("closed", SignupMode::Closed as u64),
             ],
             Setting::RoomCreation => &[("everybody", 0), ("administrators", 1)],
-            Setting::MessageDays | Setting::DeviceDays | Setting::DefaultRoom => &[],
+            Setting::MessageDays
+            | Setting::DeviceDays
+            | Setting::DefaultRoom
+            | Setting::FileMaxMb
+            | Setting::FileQuotaMb => &[],
         }
     }
 
@@ -227,6 +244,7 @@ impl Setting {
             // A shorter time would log out everybody who is away for a few days.
             Setting::DeviceDays => value == 0 || (7..=crate::limits::POLICY_DAYS_MAX).contains(&value),
             Setting::DefaultRoom => true,
+            Setting::FileMaxMb | Setting::FileQuotaMb => value <= crate::limits::POLICY_MB_MAX,
         }
     }
 }
@@ -313,6 +331,10 @@ impl AuditEntry<'_> {
                 write!(f, "{by} set the retention period to {value} {days}")
             }
             (Some(Setting::MessageDays), _) => write!(f, "{by} set the retention period of {room} to {value} {days}"),
+            (Some(Setting::FileMaxMb), 0) => write!(f, "{by} turned files off"),
+            (Some(Setting::FileMaxMb), _) => write!(f, "{by} limited the size of a file to {value} MiB"),
+            (Some(Setting::FileQuotaMb), 0) => write!(f, "{by} turned the quota for files off"),
+            (Some(Setting::FileQuotaMb), _) => write!(f, "{by} limited the files of each account to {value} MiB"),
             (Some(Setting::DeviceDays), 0) => write!(f, "{by} turned device expiry off"),
             (Some(Setting::DeviceDays), _) => write!(f, "{by} set unused devices to expire after {value} {days}"),
             (Some(Setting::DefaultRoom), 0) => write!(f, "{by} removed the default room"),

@@ -70,6 +70,8 @@ codes! {
     ReadFailed = 6 Retry,
     /// The client sent no complete frame within the timeout, so the connection ends.
     Silent = 7 Retry,
+    /// This node cannot take the file now, for example because its disk is full. Another one may.
+    FileUnavailable = 8 Retry,
     // 100 to 199: the client has to log in first.
     /// Nobody is logged in on this connection.
     NotLoggedIn = 100 LogIn,
@@ -121,7 +123,7 @@ codes! {
     /// No majority of the servers has free disk space. Requests that need space are refused until there is more; all
     /// others still work.
     DiskFull = 217 GiveUp,
-    /// The account's messages have reached its storage quota. Deleting some frees space.
+    /// The account's messages or files have reached their quota. Deleting some frees space.
     QuotaReached = 218 GiveUp,
     /// The device has used this sequence number for a different write, so this one was not applied. The device runs
     /// twice, or was restored from an old copy.
@@ -144,6 +146,12 @@ codes! {
     LastAdmin = 227 GiveUp,
     /// There would be too many invitations, blocks, reports or reactions. The text names the limit.
     LimitReached = 228 GiveUp,
+    /// The file does not exist, the user cannot see it, or it cannot be attached because it is not `stored`.
+    NoSuchFile = 229 GiveUp,
+    /// The file is larger than the policy allows, or files are turned off.
+    FileTooLarge = 230 GiveUp,
+    /// No majority of the servers has space for the file. Text still works.
+    FilesFull = 231 GiveUp,
 }
 
 impl Code {

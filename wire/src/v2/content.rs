@@ -91,6 +91,8 @@ pub(crate) fn is_private(message: &str, key: &str) -> bool {
             | ("Search", "pattern")
             | ("Room", "topic")
             | ("Bot", "digest")
+            | ("Attachment", "name")
+            | ("Transfer", "url")
     )
 }
 

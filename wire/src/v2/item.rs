@@ -7,6 +7,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::List;
 use super::content::{is_default, messages};
+use super::file::Attachment;
 use super::room::{Notice, Room};
 use crate::limits::TOKEN_BYTES;
 use crate::samira2::table::{Input, Output, Value};
@@ -54,6 +55,8 @@ messages! {
         edited_ms: u64,
         /// Reactions, in the order in which each emoji was first used.
         reactions: List<'a, Reaction<'a>>,
+        /// Attachments. `text` begins with a [line](super::file::FallbackLine) for each.
+        files: List<'a, Attachment<'a>>,
     }
 
     /// The reactions to a message that have the same emoji.

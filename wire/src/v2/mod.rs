@@ -10,6 +10,7 @@
 //! * [`item`]: the parts of messages, like conversations, people and nodes.
 //! * [`room`]: settings, roles and notices of rooms.
 //! * [`admin`]: what administrators see and set.
+//! * [`file`](mod@file): attachments.
 //! * [`code`]: error codes.
 //! * [`rule`]: the preconditions of a request.
 //! * [`frame`]: the envelope around a message.
@@ -41,6 +42,7 @@ pub mod admin;
 pub mod code;
 mod content;
 pub mod event;
+pub mod file;
 pub mod frame;
 pub mod item;
 pub mod notify;

@@ -60,6 +60,8 @@ super::frame::bodies! {
         health: Health(Health<'a>),
         /// Answers `search`.
         found: Found(Found<'a>),
+        /// Answers `upload` and `fetch`.
+        transfer: Transfer(Transfer<'a>),
     }
 }
 
@@ -214,6 +216,24 @@ messages! {
         stale: bool,
     }
 
+    /// Content of [`Reply::Transfer`].
+    Transfer<'a> {
+        /// Id of the file.
+        file: u64,
+        /// Size of the file in bytes.
+        size: u64,
+        /// SHA-256 of the file, in lowercase hexadecimal form.
+        digest: &'a str,
+        /// Bytes of an upload that this node has. At `size` the client asks again, until the file is `stored`.
+        offset: u64,
+        /// Whether a majority of the voters has had the file on disk, so that it can be sent.
+        stored: bool,
+        /// Path and query for HTTP on this node's port. It is a secret, and valid for an hour on this node only.
+        url: &'a str,
+        /// Whether no majority confirmed this reply.
+        stale: bool,
+    }
+
     /// Content of [`Reply::Members`].
     Members<'a> {
         /// Members by ascending user id, with their roles and without receipts.
@@ -308,6 +328,10 @@ messages! {
         device_days: u64,
         /// Id of the room that new accounts join; 0 for none.
         conversation: u64,
+        /// Size of the largest file in MiB; 0 if files are turned off.
+        file_mb: u64,
+        /// Quota of each account for files, in MiB; 0 for none.
+        quota_mb: u64,
         /// Number of messages that are older than the `days` of the request.
         count: u64,
         /// Whether no majority confirmed this reply.

@@ -3,6 +3,8 @@
 
 use super::List;
 use super::content::{listing, messages};
+use super::file::{Attachment, Blob};
+pub use super::file::{Discard, Fetch};
 use super::item::{Mark, Token};
 use super::room::Room;
 use super::rule::{Effect, Rule, Stage};
@@ -218,6 +220,13 @@ requests! {
     notify: Notify(Notify) => done, LoggedIn open IdempotentWrite, SetNotify, log 27 since 6;
     /// Searches the messages that the user may see.
     search: Search(Search<'a>) => found, LoggedIn open None, SearchMessages;
+    /// Begins or resumes the upload of a file, or waits until a majority has it. It needs no sequence number, because
+    /// the key identifies the upload.
+    upload: Upload(Blob<'a>) => transfer, LoggedIn open Write, Upload, log 28 since 7;
+    /// Cancels the upload with this key, unless the file was sent.
+    discard: Discard(Discard) => done, LoggedIn open Write, Discard, log 29 since 7;
+    /// Asks for the URL from which a file can be downloaded.
+    fetch: Fetch(Fetch) => transfer, LoggedIn open None, Fetch;
 }
 
 /// One row of the table of requests.
@@ -363,7 +372,7 @@ messages! {
         username: &'a str,
         /// User id of the recipient; 0 for none. It stays correct even if somebody else takes over the user name.
         user: u64,
-        /// Text of the message.
+        /// Text of the message. With `files` it is their caption, and may be empty.
         text: &'a str,
         /// Sequence number of the write.
         seq: u64,
@@ -372,6 +381,8 @@ messages! {
         /// Ids of the users whom the message mentions, at most [`crate::limits::MENTIONS_MAX`].
         /// [`MENTION_ALL`](super::item::MENTION_ALL) stands for everybody. The node does not read the text for them.
         mentions: List<'a, u64>,
+        /// Attachments whose uploads are `stored`, at most [`crate::limits::ATTACHMENTS_MAX`].
+        files: List<'a, Attachment<'a>>,
     }
 
     /// Content of [`Request::Edit`].

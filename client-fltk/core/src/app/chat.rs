@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
-use crate::model::{Conversation, Delivery, Message, Model, Outgoing, Spans, Write, WriteState};
+use crate::model::{Conversation, Delivery, Message, Model, Outgoing, References, Spans, Write, WriteState};
 
 /// Messages that one request fetches, which is enough for several screens.
 pub const PAGE: u64 = 200;
@@ -45,6 +45,8 @@ pub struct Chat {
     /// What the composer is used for.
     pub composing: Composing,
     pub(super) completion: Option<Completion>,
+    /// Row and index of the picture in the viewer.
+    pub(super) viewed: Option<(RowId, usize)>,
     /// Ids of those who were chosen from the completion list for the text in the composer.
     pub(super) chosen: Vec<u64>,
     /// Quoted messages that were asked for and are not in memory, by number.
@@ -341,7 +343,7 @@ pub enum RowContent<'m> {
 /// Text of a message, with everything that is shown beside it.
 #[derive(Debug, Clone, Copy)]
 pub struct MessageBody<'m> {
-    /// Text of the message.
+    /// Text of the message, without the lines that stand for its attachments.
     pub text: &'m str,
     /// Time of the message, in Unix milliseconds.
     pub time_ms: u64,
@@ -356,7 +358,7 @@ impl<'m> RowContent<'m> {
     pub fn body(&self) -> Option<MessageBody<'m>> {
         match *self {
             RowContent::Message(message, delivery, edit) => Some(MessageBody {
-                text: edit.unwrap_or(&message.text),
+                text: message.caption_in(edit.unwrap_or(&message.text)),
                 time_ms: message.time_ms,
                 by: delivery.is_none().then_some(message.sender),
                 delivery,
@@ -368,6 +370,15 @@ impl<'m> RowContent<'m> {
                 _ => None,
             },
             RowContent::Notice(..) | RowContent::Gap | RowContent::Backlog(_) => None,
+        }
+    }
+
+    /// Reply, mentions and attachments of the row, if it is a message.
+    pub(super) fn references(&self) -> Option<&'m References> {
+        match *self {
+            RowContent::Message(message, ..) => Some(&message.details().references),
+            RowContent::Outgoing(Outgoing { write: Write::Send { references, .. }, .. }, _) => Some(references),
+            _ => None,
         }
     }
 
@@ -383,7 +394,7 @@ impl<'m> RowContent<'m> {
     pub fn text(&self) -> Option<String> {
         match self {
             RowContent::Notice(_, text) => Some(text.clone()),
-            _ => self.body().map(|body| body.text.to_owned()),
+            _ => self.body().map(|body| body.text.to_owned()).filter(|text| !text.is_empty()),
         }
     }
 

@@ -72,6 +72,10 @@ pub fn actions(app: &App) -> Vec<Action> {
         actions.insert(1, show(strings::JUMP_TO_DATE_ITEM, Some('g'), Screen::Date));
         actions.insert(5, show(strings::NOTIFICATIONS_ITEM, Some('m'), Screen::Notify));
     }
+    if let Some(msg) = super::files::attach(app) {
+        actions.insert(0, Action { label: strings::ATTACH_ITEM, shortcut: Some('o'), msg });
+        actions.splice(1..1, super::files::staged_actions(app));
+    }
     if app.model.is_removable(chat.id) {
         actions.push(Action { label: strings::REMOVE_FROM_LIST_ITEM, shortcut: None, msg: Msg::RemoveRoom });
     }

@@ -63,7 +63,10 @@ impl ListEntry {
             (_, _, Some(draft)) => strings::draft_preview(&strings::one_line(draft)),
             (None, ..) if room.is_some() => app.presence(id),
             (None, ..) => String::new(),
-            (Some(body), ..) => app.preview(id, body.by, body.text),
+            (Some(body), ..) => match last.as_ref().and_then(RowContent::references).and_then(|it| it.files.first()) {
+                Some(file) if body.text.is_empty() => app.preview(id, body.by, &file.fallback_line().to_string()),
+                _ => app.preview(id, body.by, body.text),
+            },
         };
         let is_gone = app.peer(id).is_some_and(|person| person.gone);
         Some(Self {

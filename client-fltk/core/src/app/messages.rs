@@ -7,7 +7,7 @@ use super::panel::{Input, Screen};
 use super::{App, Cmd, Msg, Purpose, rooms, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::format::{BlockKind, Formatted};
-use crate::model::{BLOCKED_MESSAGE, Message, Outgoing, Reaction, References, Write};
+use crate::model::{BLOCKED_MESSAGE, Message, Reaction, References};
 
 /// Quoted messages that are fetched at once.
 const LOADING_MAX: usize = 8;
@@ -34,16 +34,12 @@ pub fn excerpt(text: &str) -> String {
     strings::one_line(&Formatted::parse(&text[..text.floor_char_boundary(EXCERPT_BYTES)]).text)
 }
 
-fn message(app: &App, number: u64) -> Option<&Message> {
+pub(super) fn message(app: &App, number: u64) -> Option<&Message> {
     app.model.conversations.get(&app.chat.as_ref()?.id)?.messages.get(&number)
 }
 
-fn references(app: &App, row_id: RowId) -> Option<&References> {
-    match app.shown(row_id)? {
-        RowContent::Message(message, ..) => Some(&message.details().references),
-        RowContent::Outgoing(Outgoing { write: Write::Send { references, .. }, .. }, _) => Some(references),
-        _ => None,
-    }
+pub(super) fn references(app: &App, row_id: RowId) -> Option<&References> {
+    app.shown(row_id)?.references()
 }
 
 /// Ids of those whom a row mentions, for [`crate::mentions::formatted`].

@@ -5,7 +5,7 @@
 //! Enter in the composer and [`navigation`] what is open. [`conversations`] has the order of the list and the menu,
 //! [`chat`] the open conversation, [`timeline`] the presentation of its rows, [`composer`] the texts below them,
 //! [`messages`] quotes, edits and reactions, [`completion`] the list for `@`, [`notifications`] when to notify,
-//! [`drafts`] the unsent texts, [`rooms`] the user's permissions in a room, [`panel`] the screens about rooms and
+//! [`drafts`] the unsent texts, [`files`] attachments, [`rooms`] the user's permissions in a room, [`panel`] the screens about rooms and
 //! administration, [`blocks`] the offers to block and report, [`ListEntry`] a row of the list, and [`strings`] the
 //! UI strings.
 
@@ -16,6 +16,7 @@ pub mod completion;
 pub mod composer;
 pub mod conversations;
 mod drafts;
+pub mod files;
 mod list;
 mod login;
 pub mod messages;
@@ -93,6 +94,8 @@ pub struct App {
     pub report_count: ReportCount,
     /// Texts that were typed and not sent.
     pub drafts: Drafts,
+    /// Files in the composer, and downloads.
+    files: files::Files,
     /// State of the settings page.
     pub settings: Settings,
     /// Open confirmation prompt.
@@ -227,6 +230,8 @@ pub enum Listed<'a> {
 /// Part of the window that [`Msg::Back`] leaves.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Top {
+    /// The picture in the viewer.
+    Viewer,
     /// The open prompt.
     Confirmation,
     /// The error notice.
@@ -253,6 +258,7 @@ impl App {
     /// Part on top of everything else; `None` if there is only the list.
     pub fn on_top(&self) -> Option<Top> {
         match () {
+            () if files::viewed(self).is_some() => Some(Top::Viewer),
             () if self.prompt.is_some() => Some(Top::Confirmation),
             () if self.notice.is_some() => Some(Top::Notice),
             () if self.server.is_some() && self.is_started => Some(Top::Server),
@@ -269,6 +275,7 @@ impl App {
     /// Number of times that [`Msg::Back`] leaves something, before there is only the list.
     pub fn depth(&self) -> usize {
         let parts = [
+            files::viewed(self).is_some(),
             self.prompt.is_some(),
             self.notice.is_some(),
             self.server.is_some() && self.is_started,

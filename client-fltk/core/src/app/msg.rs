@@ -3,9 +3,9 @@
 use super::notifications::{Notification, Preferences};
 use super::panel::admin::Action;
 use super::panel::state::{Change, Input};
-use super::{Tab, Theme};
+use super::{Tab, Theme, files};
 use crate::command::{Answer, Command, Failure};
-use crate::model::{Delta, Model};
+use crate::model::{Attachment, Delta, Model};
 use crate::secret::Secret;
 
 /// Input of [`super::update()`]: something that the driver has reported, or that the user has done.
@@ -73,6 +73,8 @@ pub enum Msg {
     Find,
     /// The user opens the panel, or has done something in it.
     Panel(Input),
+    /// The user or the program has done something with files.
+    Files(files::Input),
 
     /// The user sends a message. Its text was taken out of the composer, which belonged to this conversation.
     Send { conversation: u64, text: String },
@@ -174,6 +176,8 @@ pub enum Cmd {
     Connect(String),
     /// Generates a random code or token for this action, and posts [`Msg::Generated`] before any other input.
     NewSecret(Action),
+    /// Reads, downloads or deletes a file.
+    Files(files::Action),
     /// Puts text on the clipboard.
     Copy(String),
     /// Opens a URL.
@@ -217,13 +221,17 @@ pub enum Purpose {
     ReportFailure,
     /// The answer does not matter at all.
     Nothing,
-    /// Sends a message. Its text returns to the composer if the driver's queue is full.
+    /// Sends a message. It returns to the composer if the driver's queue is full.
     Sending {
         /// Id of the conversation.
         conversation: u64,
         /// Text of the message.
         text: String,
+        /// Its attachments.
+        files: Vec<Attachment>,
     },
+    /// Asks for the location of the download with this serial.
+    Fetch(u64),
     /// Stores the draft of this conversation.
     Draft(u64),
     /// Signs up or logs in.

@@ -3,12 +3,13 @@
 //! Text is never lost: it stays a draft until the driver has the message, and returns to the composer if the driver's
 //! queue is full.
 
+use std::mem::take;
+
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::v2::Request;
 
 use super::chat::Composing;
-use super::composer;
-use super::{App, Cmd, Confirmation, Purpose, strings};
+use super::{App, Cmd, Confirmation, Purpose, composer, files, messages, strings};
 use crate::command::Command;
 use crate::mentions;
 use crate::model::{Delta, Outgoing, References, Target, Write, WriteState};
@@ -16,11 +17,27 @@ use crate::model::{Delta, Outgoing, References, Target, Write, WriteState};
 /// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
 pub const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
 
+/// Bytes of a caption. The rest of a message is enough for the lines that stand for its attachments.
+const CAPTION_BYTES_MAX: usize = 60 << 10;
+
+/// Whether the composer can be sent without a text, because it has files or edits their caption.
+pub fn may_be_empty(app: &App) -> bool {
+    match app.chat.as_ref().map(|chat| &chat.composing) {
+        Some(&Composing::Edit(number, _)) => messages::message(app, number).is_some_and(|it| !it.files().is_empty()),
+        _ => files::is_any_staged(app),
+    }
+}
+
 /// Sends a text that was taken out of the composer, in as many messages as it needs.
 pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     let wanted = text.trim();
-    if wanted.is_empty() {
+    if wanted.is_empty() && !may_be_empty(app) {
         return Vec::new();
+    }
+    if files::is_any_staged(app) && files::is_preparing(app, conversation) {
+        app.files.waiting = Some(conversation);
+        app.drafts.write(conversation, text, app.now_ms);
+        return vec![Cmd::Write { conversation, text: text.to_owned() }];
     }
     let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) else {
         // The user has just chosen another conversation. The text stays a draft in the one where it was typed.
@@ -29,19 +46,29 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     };
     (chat.completion, chat.target, app.notice) = (None, None, None);
     if let Composing::Edit(number, _) = chat.composing {
-        let mentions = mentions::find(&app.model, conversation, wanted, &std::mem::take(&mut chat.chosen));
+        let mentions = mentions::find(&app.model, conversation, wanted, &take(&mut chat.chosen));
         let purpose = Purpose::Editing { conversation, text: wanted.to_owned() };
         let mut cmds = composer::switch(app, Composing::New);
-        cmds.push(Cmd::Ask(Command::edit(conversation, number, wanted, mentions), purpose));
+        let text = messages::message(app, number).map_or_else(|| wanted.to_owned(), |it| it.with_caption(wanted));
+        cmds.push(Cmd::Ask(Command::edit(conversation, number, &text, mentions), purpose));
         return cmds;
     }
-    let mut reply_to = if let Composing::Reply(number) = std::mem::take(&mut chat.composing) { number } else { 0 };
-    let chosen = std::mem::take(&mut chat.chosen);
+    let mut reply_to = if let Composing::Reply(number) = take(&mut chat.composing) { number } else { 0 };
+    let chosen = take(&mut chat.chosen);
     chat.new_from = None;
     let mut cmds = stop_typing(app);
-    for part in parts(wanted) {
+    app.files.waiting = None;
+    let (mut files, mut parts) = (files::take(app, conversation, &mut cmds), parts(wanted));
+    if !files.is_empty() && parts.first().is_none_or(|first| first.len() > CAPTION_BYTES_MAX) {
+        parts.insert(0, "");
+    }
+    for part in parts {
         let mentions = mentions::find(&app.model, conversation, part, &chosen);
-        cmds.push(ask(conversation, part, References { reply_to: std::mem::take(&mut reply_to), mentions }));
+        cmds.push(ask(
+            conversation,
+            part,
+            References { reply_to: take(&mut reply_to), mentions, files: take(&mut files) },
+        ));
     }
     // The draft is deleted after the message was queued. So the text may be on disk twice, but is never missing.
     app.drafts.write(conversation, "", app.now_ms);
@@ -51,17 +78,19 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
 }
 
 fn ask(conversation: u64, text: &str, references: References) -> Cmd {
+    let files = references.files.clone();
     let write = Write::Send { to: Target::Conversation(conversation), text: text.into(), references };
-    Cmd::Ask(Command::Write(write), Purpose::Sending { conversation, text: text.to_owned() })
+    Cmd::Ask(Command::Write(write), Purpose::Sending { conversation, text: text.to_owned(), files })
 }
 
 /// Replaces a refused message with a new one of the same text.
 pub(super) fn resend(app: &App, conversation: u64, key: u64) -> Vec<Cmd> {
     match app.model.outbox.get(&key) {
         Some(Outgoing { write: Write::Send { text, references, .. }, state: WriteState::Refused(_), .. }) => {
+            // In this order, the bytes of its attachments always belong to a message.
             vec![
-                Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure),
                 ask(conversation, text, references.clone()),
+                Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure),
                 Cmd::ShowNewest,
             ]
         }
@@ -114,7 +143,7 @@ pub(super) fn ask_for_parts(app: &mut App, conversation: u64) {
 pub(super) fn send_parts(app: &mut App, conversation: u64) -> Vec<Cmd> {
     let text = app.drafts.of(conversation).to_owned();
     let mut cmds = send(app, conversation, &text);
-    cmds.push(Cmd::Write { conversation, text: String::new() });
+    cmds.extend(app.files.waiting.is_none().then(|| Cmd::Write { conversation, text: String::new() }));
     cmds
 }
 

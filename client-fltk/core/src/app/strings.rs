@@ -7,6 +7,7 @@
 mod admin;
 mod common;
 mod conversations;
+mod files;
 mod login;
 mod messaging;
 mod rooms;
@@ -20,6 +21,7 @@ use crate::model::{Delivery, Link, LinkState, Model};
 pub use admin::*;
 pub use common::*;
 pub use conversations::*;
+pub use files::*;
 pub use login::*;
 pub use messaging::*;
 pub use rooms::*;

@@ -6,7 +6,7 @@ use wire::limits::ROOM_UNREAD_MAX;
 use wire::v2::notify::NotifyLevel;
 
 use super::chat::{RowContent, RowId};
-use super::{App, Chat, Msg, blocks, messages, rooms, strings};
+use super::{App, Chat, Msg, blocks, files, messages, rooms, strings};
 use crate::command::Command;
 use crate::model::{Delivery, WriteState};
 
@@ -129,6 +129,7 @@ pub fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
     let (Some(content), Some(chat)) = (app.shown(row_id), &app.chat) else { return Vec::new() };
     let item = |label: &str, msg| (label.to_owned(), msg);
     let mut items: Vec<_> = messages::actions(app, row_id).map(|(label, msg)| item(label, msg)).collect();
+    items.extend(files::actions(app, row_id));
     items.extend(content.text().map(|text| item(strings::COPY_TEXT, Msg::Copy(text))));
     match content {
         RowContent::Message(message, ..) | RowContent::Notice(message, _) => {
@@ -143,7 +144,8 @@ pub fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
             // Otherwise the text would disappear into a composer that is hidden.
             if rooms::why_read_only(app).is_none() {
                 items.extend(content.is_refused().then(|| item(strings::RESEND, Msg::Resend(outgoing.key))));
-                items.push(item(strings::EDIT_UNSENT, Msg::Rewrite(outgoing.key)));
+                let is_text = files::cards(app, row_id).is_empty();
+                items.extend(is_text.then(|| item(strings::EDIT_UNSENT, Msg::Rewrite(outgoing.key))));
             }
             items.push(item(strings::DISCARD_UNSENT, Msg::Command(Command::Discard { key: outgoing.key })));
         }
@@ -186,6 +188,6 @@ mod tests {
         let (_, msg) =
             actions(&app, RowId::Outgoing(9)).into_iter().find(|(label, _)| label == strings::RESEND).unwrap();
         let send = Command::Write(Write::send(Target::Conversation(CHAT), "again".into()));
-        assert_eq!(commands(&update(&mut app, msg, NOW)), [&Command::Discard { key: 9 }, &send]);
+        assert_eq!(commands(&update(&mut app, msg, NOW)), [&send, &Command::Discard { key: 9 }]);
     }
 }

@@ -15,7 +15,7 @@ use super::panel::state::{Input, Scope, Screen};
 use super::panel::update::{self as panel, Outcome};
 use super::{
     App, Chat, Cmd, Confirmation, Drafts, Msg, Page, Purpose, Search, Setting, Settings, TYPING_REPEAT_MS, Tab, Top,
-    completion, conversations, login, notifications, rooms, sending, strings,
+    completion, conversations, files, login, notifications, rooms, sending, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
 use crate::model::{Delta, LinkState, Message, MessageSource, Role, Summary, Write, is_orphaned};
@@ -153,6 +153,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::Escape => cmds.extend(back(app)),
         Msg::Uncover => uncover(app),
         Msg::Panel(input) => cmds.extend(panel::input(app, input)),
+        Msg::Files(input) => cmds.extend(files::update(app, input)),
         Msg::Find => {
             if app.tab == Tab::Settings {
                 app.tab = Tab::Chats;
@@ -252,6 +253,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     if app.chat.as_ref().map(|chat| chat.id) != before {
         cmds.extend(app.drafts.save());
     }
+    cmds.extend(files::release_unused(app));
     cmds.extend(app.drafts.save_due(now_ms));
     cmds.extend(app.report_count.poll(&app.model, now_ms));
     let viewed = app.chat.as_ref().map(|chat| chat.id).filter(|&id| rooms::joined(&app.model, id).is_some());
@@ -396,6 +398,7 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
 /// Leaves the part of the window that is on top.
 fn back(app: &mut App) -> Vec<Cmd> {
     match app.on_top() {
+        Some(Top::Viewer) => app.chat.iter_mut().for_each(|chat| chat.viewed = None),
         Some(Top::Confirmation) => app.prompt = None,
         Some(Top::Notice) => app.notice = None,
         Some(Top::Server) => app.server = None,
@@ -414,6 +417,7 @@ fn back(app: &mut App) -> Vec<Cmd> {
 /// Repeats requests for what is on the screen, if they failed without a connection.
 fn ask_again(app: &mut App) -> Vec<Cmd> {
     let mut cmds = vec![panel::admin::ask_policy()];
+    cmds.extend(files::retry_offline(app));
     if app.search.failure.is_some() {
         cmds.extend(search(app));
     }
@@ -599,8 +603,13 @@ fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
 fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
     match (purpose, outcome) {
         (Purpose::Draft(conversation), outcome) => app.drafts.answered(conversation, outcome.is_ok(), app.now_ms),
-        // In both cases the driver has not taken the message.
-        (Purpose::Sending { conversation, text }, Err(Failure::Busy(why) | Failure::LogInNeeded(why))) => {
+        (Purpose::Fetch(serial), outcome) => return files::fetched(app, serial, outcome),
+        // In these cases the driver has not taken the message.
+        (
+            Purpose::Sending { conversation, text, files },
+            Err(Failure::Busy(why) | Failure::LogInNeeded(why) | Failure::NotNow(why)),
+        ) => {
+            files::put_back(app, conversation, files);
             return sending::put_back(app, conversation, &text, &why);
         }
         // The room shows the reason for as long as the refused message is there.

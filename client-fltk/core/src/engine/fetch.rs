@@ -11,8 +11,8 @@ use wire::v2::{Reply, Request, reply, request};
 use super::local::Local;
 use crate::model::delta::of_revisions;
 use crate::model::{
-    Conversation, Delta, Details, Message, MessageSource, Model, Outgoing, Person, Revision, Role, Room, RoomChange,
-    Summary, Target, Write, WriteState,
+    Conversation, Delta, Details, Message, MessageSource, Model, Outgoing, Person, References, Revision, Role, Room,
+    RoomChange, Summary, Target, Text, Write, WriteState,
 };
 
 /// Error for requests that the connected node does not know.
@@ -235,8 +235,13 @@ pub(super) fn release_stored_messages(local: &mut Local) {
                 }
             }
             Some(found) if found.is_left() => {
-                let (sender, time_ms, text) = (model.me(), outgoing.created_ms, text.clone());
-                let details = Details { references: references.clone(), ..Details::default() }.boxed();
+                let (sender, time_ms, text) = (model.me(), outgoing.created_ms, Text(references.text_with(text)));
+                // The ids of its files are not known, and a former member could not fetch them.
+                let details = Details {
+                    references: References { files: Vec::new(), ..references.clone() },
+                    ..Details::default()
+                }
+                .boxed();
                 let message = Message { number, sender, time_ms, text, details, ..Message::default() };
                 deltas.push(Delta::Message { conversation, message, source: MessageSource::Outbox });
                 // Any revision may concern it, which matters if the user joins again.

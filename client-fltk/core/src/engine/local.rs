@@ -11,6 +11,7 @@ use wire::time::Millis;
 use wire::v2::reply;
 
 use crate::command::{Answer, Command, Event, Failure, Ticket};
+use crate::files::Location;
 use crate::limits::DELTAS_PER_EVENT_MAX;
 use crate::model::delta::of_history;
 use crate::model::{
@@ -97,6 +98,19 @@ impl Local {
             _ => {}
         }
         self.deltas.push(delta);
+    }
+
+    /// The location that the connected node has named.
+    pub(super) fn location(&self, transfer: &reply::Transfer<'_>) -> Location {
+        let (link, identity) = (&self.model.link, self.identity());
+        Location {
+            address: link.address.clone(),
+            pin: identity.pin.filter(|_| link.encrypted),
+            cluster: identity.cluster.clone(),
+            url: transfer.url.to_owned(),
+            size: transfer.size,
+            digest: transfer.digest.to_owned(),
+        }
     }
 
     /// Notes the unknown ones among users of a room. The summary of a direct conversation has all names.

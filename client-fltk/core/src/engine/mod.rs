@@ -26,6 +26,7 @@ mod requests;
 mod sync;
 #[cfg(test)]
 mod tests;
+mod uploader;
 mod wire;
 
 use ::wire::codec::Codec;
@@ -191,7 +192,13 @@ impl Engine {
             if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
         let session = self.wire.client.poll_timeout();
-        let retries = [self.login.due_at, self.outbox.retry_at(), self.fetcher.poll_timeout(), self.lookup.deadline];
+        let retries = [
+            self.login.due_at,
+            self.outbox.retry_at(),
+            self.fetcher.poll_timeout(),
+            self.lookup.deadline,
+            self.outbox.uploader.poll_timeout(),
+        ];
         [session, writes, receipts, probe].into_iter().chain(retries).flatten().min()
     }
 
@@ -273,6 +280,7 @@ impl Engine {
         }
         self.requests.pump(&mut self.wire, &mut self.local);
         self.fetch_missing();
+        self.outbox.uploader.follow_outbox(&mut self.local);
         if !self.wire.is_ready() || !self.may_write() {
             return;
         }
@@ -284,6 +292,11 @@ impl Engine {
         }
         if self.local.model.link.lacks_revisions {
             self.outbox.refuse_revisions(&mut self.local);
+        }
+        while self.wire.has_capacity()
+            && let Some((request, key)) = self.outbox.uploader.poll_request(&self.local.model)
+        {
+            self.requests.ask(&mut self.wire, &request, Purpose::Upload(key), now);
         }
         // A password change revokes this device, after which the outcome of its in-flight writes is unknowable.
         if !self.requests.is_changing_password() && !self.login.is_wanted() {
@@ -375,6 +388,7 @@ impl Engine {
         let commands = self.requests.lost(&self.wire.lost());
         self.local.record_error(why, true);
         self.outbox.writes.handle_lost();
+        self.outbox.uploader.lost();
         self.sync.lost();
         self.fetcher = Fetcher::default();
         self.lookup.deadline = None;
@@ -653,6 +667,7 @@ impl Engine {
     /// Handles the report of the node that this device is not logged in. `text` is the node's reason, human-readable.
     fn logged_out(&mut self, code: Code, text: &str) {
         self.outbox.writes.handle_lost();
+        self.outbox.uploader.lost();
         self.sync.logged_out();
         if code == Code::NotLoggedIn {
             return self.log_in();

@@ -15,7 +15,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use wire::limits::{ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS};
+use wire::limits::{ATTACHMENTS_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS};
 use wire::session::Writes;
 use wire::session::writes::{Disposition, blank, uses_number};
 use wire::text::{self, TextError};
@@ -28,6 +28,7 @@ use super::fetch::NO_ROOMS;
 use super::local::Local;
 use super::login::login_prompt;
 use super::pending::{NO_ADMIN, Purpose};
+use super::uploader::Uploader;
 use crate::command::{Answer, Failure, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, OUTBOX_MAX, WRITES_MAX};
 use crate::model::{Delta, EncodedRequest, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};
@@ -46,6 +47,7 @@ const REQUEST_BYTES_MAX: usize = MESSAGE_TEXT_BYTES_MAX + FIELD_BYTES_MAX;
 #[derive(Debug, Default)]
 pub(super) struct Outbox {
     pub(super) writes: Writes<WRITES_MAX>,
+    pub(super) uploader: Uploader,
     /// Tickets of writes, by outbox key.
     tickets: HashMap<u64, Ticket>,
     /// Outbox keys of unanswered writes, by sequence number.
@@ -158,6 +160,12 @@ impl Outbox {
         }
     }
 
+    /// Refuses a write that has no sequence number.
+    pub(super) fn refuse_queued(&mut self, local: &mut Local, key: u64, refusal: Refusal) {
+        self.queued.remove(&key);
+        self.refused(local, key, 0, refusal);
+    }
+
     /// Fails all in-flight writes, whose sequence numbers are no longer valid. Their outcome is unknown, so the user
     /// decides whether to resend them.
     fn give_up_unanswered(&mut self, local: &mut Local) {
@@ -204,7 +212,10 @@ impl Outbox {
         }
         match write {
             Write::Send { to: Target::Conversation(id), .. } if is_orphaned(*id) => not_now(GONE),
-            Write::Send { text, .. } => match text::check(text) {
+            Write::Send { references, .. } if references.files.len() > ATTACHMENTS_MAX => {
+                not_now(&format!("a message can have at most {ATTACHMENTS_MAX} files"))
+            }
+            Write::Send { text, references, .. } => match text::check(&references.text_with(text)) {
                 Ok(()) => Ok(()),
                 Err(TextError::Blank) => not_now("there is nothing in the message"),
                 Err(TextError::TooLong) => {
@@ -257,14 +268,14 @@ impl Outbox {
             && let Some(key) = self.next_queued(&local.model)
         {
             if is_outdated(local, key) {
-                self.queued.remove(&key);
                 let text =
                     "it was queued so long that the name may have a new owner: check the recipient and send it again";
-                self.refused(local, key, 0, Refusal { code: Code::NoSuchUser, text: text.to_owned() });
+                self.refuse_queued(local, key, Refusal { code: Code::NoSuchUser, text: text.to_owned() });
                 continue;
             }
             let Some(seq) = self.writes.assign() else { break };
             self.queued.remove(&key);
+            local.model.outbox.get(&key).inspect(|outgoing| self.uploader.sending(outgoing));
             self.numbers.insert(seq, key);
             local.change(Delta::WriteState { key, seq, state: WriteState::Sent });
         }
@@ -274,7 +285,8 @@ impl Outbox {
     fn next_queued(&self, model: &Model) -> Option<u64> {
         let holds_messages =
             self.disk_full.as_ref().is_some_and(|full| full.retry_at.is_some() || self.awaits_a_message(model));
-        self.queued.iter().copied().find(|&key| !holds_messages || !is_message(model, key))
+        let is_ready = |key| model.outbox.get(&key).is_none_or(|outgoing| self.uploader.is_ready(outgoing));
+        self.queued.iter().copied().find(|&key| (!holds_messages || !is_message(model, key)) && is_ready(key))
     }
 
     fn awaits_a_message(&self, model: &Model) -> bool {
@@ -313,6 +325,7 @@ impl Outbox {
 
     /// Allows the next attempt to send a message after a refusal for lack of disk space, if that is due.
     pub(super) fn handle_timeout(&mut self, now: Millis) {
+        self.uploader.handle_timeout(now);
         if let Some(full) = &mut self.disk_full {
             full.retry_at.take_if(|at| *at <= now);
         }
@@ -397,6 +410,12 @@ impl Outbox {
                     _ => Answer::Done,
                 };
                 self.done(local, key, seq, answer);
+            }
+            // An upload was dropped while the message waited for days.
+            (_, Some(error)) if error.code == Code::NoSuchFile => {
+                self.numbers.remove(&seq);
+                self.queued.insert(key);
+                local.change(Delta::WriteState { key, seq: 0, state: WriteState::Queued });
             }
             (_, Some(error)) => {
                 let kept = if is_disk_full { ". The message stays in the outbox" } else { "" };

@@ -51,6 +51,8 @@ pub(super) enum Purpose {
     Receipts(Vec<(u64, Receipts)>),
     Watch,
     Typing,
+    /// `upload` with this key; `None` for `discard`.
+    Upload(Option<u64>),
     Write {
         seq: u64,
         blank: bool,
@@ -235,6 +237,7 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
             Request::People(request::People { users: users.iter().copied().take(PEOPLE_PER_REPLY_MAX).collect() })
         }
         Command::OpenConversation { username } => Request::Open(request::Open { username }),
+        &Command::Fetch { file } => Request::Fetch(request::Fetch { file }),
         Command::Devices => Request::Devices(Default::default()),
         Command::Revoke { device } => Request::Revoke(request::Revoke { device: *device }),
         Command::ChangePassword { old, new } => {
@@ -292,6 +295,7 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
             Answer::Members { members, total: list.total, more: list.more, stale: list.stale }
         }
         (_, Some(Reply::Devices(devices))) => Answer::Devices(devices.devices.iter().map(ListedDevice::from).collect()),
+        (_, Some(Reply::Transfer(transfer))) => Answer::Location(Box::new(local.location(transfer))),
         (_, Some(Reply::Policy(policy))) => Answer::Policy(policy.into()),
         (_, Some(Reply::Accounts(list))) => Answer::Accounts(Page::of(&list.accounts, list.more, list.stale)),
         (_, Some(Reply::Invitations(list))) => Answer::Invitations(Page::of(&list.invitations, list.more, list.stale)),

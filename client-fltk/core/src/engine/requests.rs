@@ -6,8 +6,10 @@ use wire::v2::{Code, Reply, Request, request};
 use super::login::LoginKind;
 use super::outbox::GONE;
 use super::pending::{self, Purpose};
+use super::uploader::Next;
 use super::{Engine, Now, fetch, sync};
 use crate::command::{Answer, Command, Ticket};
+use crate::files::Put;
 use crate::limits::FIELD_BYTES_MAX;
 use crate::model::delta::of_changes;
 use crate::model::{Delta, Link, Write, is_orphaned};
@@ -120,7 +122,11 @@ impl Engine {
                     }
                 }
             }
-            (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing, _) => {}
+            (Purpose::Upload(Some(key)), reply) => {
+                let next = self.outbox.uploader.handle_reply(&mut self.local, key, reply);
+                self.after_upload(next);
+            }
+            (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing | Purpose::Upload(None), _) => {}
             (Purpose::Next { ticket, conversation, after }, Some(Reply::Messages(messages))) => {
                 self.set_stale_if_changed(messages.stale);
                 let answer = pending::next_of(&mut self.local, conversation, after, messages);
@@ -160,6 +166,42 @@ impl Engine {
         }
         let outcome = pending::answer_of(&mut self.local, &command, reply);
         self.local.answer(ticket, outcome);
+    }
+
+    // ---- uploads -----------------------------------------------------------------------------------------------
+
+    /// The HTTP upload that should be running. After each turn the caller cancels any other, and starts this one if it is new.
+    pub fn upload(&self) -> Option<&Put> {
+        self.outbox.uploader.put()
+    }
+
+    /// Handles the progress of an upload, which has sent the bytes below `position`.
+    pub fn upload_progressed(&mut self, attempt: u64, position: u64) {
+        self.outbox.uploader.handle_progress(&mut self.local, attempt, position);
+    }
+
+    /// Handles the end of an upload: whether the node has taken all bytes, or else why it can never succeed. That is so
+    /// if the bytes cannot be read, or the node has answered with status 422.
+    pub fn upload_ended(&mut self, attempt: u64, outcome: Result<bool, String>) {
+        let next = self.outbox.uploader.handle_ended(&self.local, attempt, outcome);
+        self.after_upload(next);
+    }
+
+    fn after_upload(&mut self, next: Next) {
+        match next {
+            Next::Nothing => {}
+            Next::Refuse(key, refusal) => self.outbox.refuse_queued(&mut self.local, key, refusal),
+            Next::FailOver(why) => self.wire.hang_up(&why),
+        }
+    }
+
+    /// Keys of the uploads in the outbox, whose bytes the program must keep.
+    pub fn upload_keys(&self) -> impl Iterator<Item = u64> {
+        let references = self.local.model.outbox.values().filter_map(|outgoing| match &outgoing.write {
+            Write::Send { references, .. } => Some(references),
+            Write::Request { .. } => None,
+        });
+        references.flat_map(|references| references.blobs()).map(|blob| blob.key)
     }
 
     // ---- sync --------------------------------------------------------------------------------------------------

@@ -218,6 +218,8 @@ pub enum Delta {
     FailedLogins(u64),
     /// Replaces [`Model::reset_ms`](super::Model::reset_ms).
     PasswordReset(u64),
+    /// Sets [`Model::upload`](super::Model::upload).
+    Upload(Option<super::UploadProgress>),
     /// Replaces the list of the cluster's nodes.
     Nodes(Vec<Node>),
     /// Reports that somebody types, or has stopped.

@@ -4,8 +4,10 @@ use std::fmt;
 use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
-use wire::limits::REACTIONS_MAX;
+use wire::limits::{ATTACHMENTS_MAX, REACTIONS_MAX};
 use wire::v2::{item, reply, room};
+
+use super::Attachment;
 
 /// User-written text. Debug output shows only its length, to keep it out of logs and test reports.
 #[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -176,12 +178,15 @@ pub struct References {
     pub reply_to: u64,
     /// Ids of the users whom it mentions, and [`item::MENTION_ALL`].
     pub mentions: Vec<u64>,
+    /// Attachments.
+    #[serde(default)]
+    pub files: Vec<Attachment>,
 }
 
 /// See [`Message::details`].
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Details {
-    /// Reply and mentions.
+    /// Reply, mentions and attachments.
     pub references: References,
     /// Change number of the latest edit or reaction; 0 if there was none.
     pub changed: u64,
@@ -214,7 +219,7 @@ impl Message {
     /// Reply, mentions, edit and reactions, as the cluster has reported them.
     #[must_use]
     pub fn details(&self) -> &Details {
-        const REFERENCES: References = References { reply_to: 0, mentions: Vec::new() };
+        const REFERENCES: References = References { reply_to: 0, mentions: Vec::new(), files: Vec::new() };
         static NONE: Details = Details { references: REFERENCES, changed: 0, edited_ms: 0, reactions: Vec::new() };
         self.details.as_deref().unwrap_or(&NONE)
     }
@@ -247,8 +252,9 @@ impl From<&item::Message<'_>> for Message {
     fn from(message: &item::Message<'_>) -> Self {
         let reaction =
             |one: &item::Reaction<'_>| Reaction { emoji: one.emoji.to_owned(), count: one.count, own: one.own };
+        let files = message.files.iter().take(ATTACHMENTS_MAX).map(Attachment::from).collect();
         let details = Details {
-            references: References { reply_to: message.reply_to, mentions: message.mentions.clone() },
+            references: References { reply_to: message.reply_to, mentions: message.mentions.clone(), files },
             changed: message.changed,
             edited_ms: message.edited_ms,
             reactions: message.reactions.iter().take(REACTIONS_MAX).map(reaction).collect(),

@@ -27,6 +27,7 @@
 mod admin;
 pub mod conversation;
 pub mod delta;
+pub mod file;
 pub mod hash;
 pub mod item;
 pub mod link;
@@ -46,6 +47,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use admin::{BLOCKED_MESSAGE, reset_warning};
 pub use conversation::{Conversation, Delivery};
 pub use delta::{Delta, MessageSource, Summary};
+pub use file::{Attachment, Blob, UploadProgress};
 pub use item::{Account, Details, Message, Node, Notice, Person, Reaction, Receipts, Record, References, Text};
 pub use link::{Link, LinkState, Outage};
 pub use orphaned::is_orphaned;
@@ -91,6 +93,8 @@ pub struct Model {
     /// Time at which the password of the last login was set with a reset link, in Unix milliseconds; otherwise 0. See
     /// [`reset_warning`].
     pub reset_ms: u64,
+    /// Progress of the upload that is under way, if there is one.
+    pub upload: Option<UploadProgress>,
     online: BTreeSet<u64>,
     #[serde(skip)]
     typing: BTreeMap<(u64, u64), u64>,
@@ -343,6 +347,7 @@ impl Model {
                 }
                 self.link = link.clone();
             }
+            Delta::Upload(progress) => self.upload = *progress,
             Delta::FailedLogins(count) => self.failed_logins += count,
             Delta::PasswordReset(time_ms) => self.reset_ms = *time_ms,
             Delta::Nodes(nodes) => self.nodes.clone_from(nodes),
@@ -435,7 +440,7 @@ impl Model {
                     false
                 }
                 Write::Send { text, .. } => {
-                    message.deleted || message.details().edited_ms != 0 || *text == message.text
+                    message.deleted || message.details().edited_ms != 0 || **text == *message.caption()
                 }
                 _ => false,
             };

@@ -98,12 +98,12 @@ impl Model {
     fn adopt_stored_messages(&mut self) {
         let (me, mut stored) = (self.me(), Vec::new());
         self.outbox.retain(|_, outgoing| {
-            let (&WriteState::Stored { conversation, number }, Write::Send { to, text, .. }) =
+            let (&WriteState::Stored { conversation, number }, Write::Send { to, text, references }) =
                 (&outgoing.state, &outgoing.write)
             else {
                 return true;
             };
-            let (sender, time_ms, text) = (me, outgoing.created_ms, text.clone());
+            let (sender, time_ms, text) = (me, outgoing.created_ms, super::Text(references.text_with(text)));
             let message = Message { number, sender, time_ms, text, ..Message::default() };
             // The conversation itself may not have come either.
             let other = if let Target::Account { user, .. } = to { Some(*user) } else { None };

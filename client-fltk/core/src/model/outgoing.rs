@@ -7,7 +7,7 @@ use wire::codec::Codec;
 use wire::samira2::table;
 use wire::v2::{Code, FromClient, Request, reply, request};
 
-use super::{Delivery, Model, Record, References, Text};
+use super::{Attachment, Delivery, Model, Record, References, Text};
 
 /// Recipient of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,9 +27,10 @@ pub enum Target {
 }
 
 impl Target {
-    fn send<'a>(&'a self, text: &'a str, references: &References) -> request::Send<'a> {
-        let References { reply_to, mentions } = references.clone();
-        let send = request::Send { text, reply_to, mentions, ..request::Send::default() };
+    fn send<'a>(&'a self, text: &'a str, references: &'a References) -> request::Send<'a> {
+        let (reply_to, mentions) = (references.reply_to, references.mentions.clone());
+        let files = references.files.iter().map(Attachment::wire).collect();
+        let send = request::Send { text, reply_to, mentions, files, ..request::Send::default() };
         match self {
             Self::Conversation(conversation) => request::Send { conversation: *conversation, ..send },
             Self::Username(username) => request::Send { username, ..send },
@@ -45,9 +46,9 @@ pub enum Write {
     Send {
         /// Recipient of the message.
         to: Target,
-        /// Text of the message.
+        /// Text of the message, or the caption of its attachments.
         text: Text,
-        /// Reply and mentions.
+        /// Reply, mentions and attachments. The program stores the bytes of each under its key.
         #[serde(default)]
         references: References,
     },
@@ -128,7 +129,11 @@ impl Write {
         Self::Send {
             to,
             text: send.text.into(),
-            references: References { reply_to: send.reply_to, mentions: send.mentions },
+            references: References {
+                reply_to: send.reply_to,
+                mentions: send.mentions,
+                files: send.files.iter().map(Attachment::from).collect(),
+            },
         }
     }
 

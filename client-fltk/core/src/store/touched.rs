@@ -129,6 +129,7 @@ impl Touched {
             Delta::Draft { conversation, .. } => _ = self.drafts.insert(*conversation),
             // Every connection reports these again, so they are not stored.
             Delta::Link(_)
+            | Delta::Upload(_)
             | Delta::FailedLogins(_)
             | Delta::PasswordReset(_)
             | Delta::Nodes(_)

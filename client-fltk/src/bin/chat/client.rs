@@ -268,6 +268,18 @@ impl Client {
         matches!(self.answers.get(&ticket), Some(Err(Failure::Refused(refusal))) if refusal.code == code)
     }
 
+    /// The message with this number, if the user can see it.
+    pub(crate) fn message(
+        &mut self,
+        conversation: u64,
+        number: u64,
+    ) -> Result<Option<client_core::model::Message>, CliError> {
+        match self.ask(Command::History { conversation, before: number.saturating_add(1), limit: 1 })? {
+            Answer::Messages { messages, .. } => Ok(messages.into_iter().find(|message| message.number == number)),
+            _ => Err(unexpected_answer()),
+        }
+    }
+
     /// Sends a command and waits for its answer.
     pub(crate) fn ask(&mut self, command: Command) -> Result<Answer, CliError> {
         let ticket = self.send(command)?;

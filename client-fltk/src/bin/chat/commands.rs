@@ -8,10 +8,12 @@ use client_core::command::{Answer, Command, ListedDevice};
 use client_core::format::mention_starts;
 use client_core::link::Link;
 use client_core::model::{
-    BLOCKED_MESSAGE, LinkState, Model, References, Role, Target, Write, WriteState, is_orphaned, reset_warning,
+    Attachment, BLOCKED_MESSAGE, LinkState, Model, References, Role, Target, Write, WriteState, is_orphaned,
+    reset_warning,
 };
 use client_core::sanitize::{for_line, for_terminal};
 use client_fltk::net::driver::Settings;
+use client_fltk::net::files::Outbox;
 use wire::limits::{MESSAGES_PER_REPLY_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;
 
@@ -21,7 +23,7 @@ use crate::password::Source;
 use crate::show::{self, Screen, listed, local};
 use crate::who::{Who, room_hint};
 use crate::{
-    AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, admin, blocks, input, invited, json,
+    AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, admin, blocks, files, input, invited, json,
     messaging, room, tail,
 };
 
@@ -96,11 +98,15 @@ pub(crate) fn run(
             }
             out.done("logged out; local data deleted");
         }
-        ChatCommand::Send { who, text, strip_controls, queue, reply_to } => {
+        ChatCommand::Send { who, text, strip_controls, queue, reply_to, file } => {
             // Before the profile is opened, because the writer of the pipe may be another `chat`.
-            let text = input::message(&text, strip_controls)?;
-            send(open()?, &who, text, (queue, reply_to), out)?;
+            let has_text = file.is_empty() || !text.is_empty();
+            let text = if has_text { input::message(&text, strip_controls)? } else { String::new() };
+            let client = open()?;
+            let files = files::attach(&Outbox::of_profile(&settings.directory.clone().unwrap_or_default()), &file)?;
+            send(client, &who, (text, files), (queue, reply_to), out)?;
         }
+        ChatCommand::Get { who, number, output } => files::get(connected()?, &who, number, &output, out)?,
         ChatCommand::Tail { who, keep_unread } => {
             let open = || Client::open(Settings { shares_profile: true, ..settings.clone() }, timeout);
             tail::run(open, who.as_deref(), keep_unread, out)?;
@@ -217,7 +223,8 @@ fn unsent(model: &Model) -> usize {
 fn outbox(client: &Client, out: &mut Output) {
     let model = &client.model;
     for outgoing in model.outbox.values() {
-        let Write::Send { to, text, .. } = &outgoing.write else { continue };
+        let Write::Send { to, text, references } = &outgoing.write else { continue };
+        let text = &client_core::model::Text(references.text_with(text));
         let to = match to {
             Target::Conversation(id) if model.room(*id).is_some() => format!("#{}", model.title(*id)),
             Target::Conversation(id) => model.title(*id),
@@ -289,7 +296,7 @@ fn refused(model: &Model, who: &str, why: String) -> CliError {
 fn send(
     mut client: Client,
     who: &str,
-    text: String,
+    (text, files): (String, Vec<Attachment>),
     (queue, reply_to): (bool, Option<u64>),
     out: &mut Output,
 ) -> Result<(), CliError> {
@@ -307,15 +314,13 @@ fn send(
     if !queue && (reply_to.is_some() || mention_starts(&text).next().is_some()) {
         client.connect_unless(true)?;
     }
-    let (to, references) = match reply_to {
-        Some(reply_to) => {
-            (Target::Conversation(client.conversation(who)?.id), References { reply_to, mentions: Vec::new() })
-        }
-        None => (client.target(who)?, References::default()),
+    let to = match reply_to {
+        Some(_) => Target::Conversation(client.conversation(who)?.id),
+        None => client.target(who)?,
     };
     let conversation = client.conversation(who).ok().map(|found| found.id);
     let mentions = conversation.map(|id| messaging::mentioned(&mut client, id, &text)).unwrap_or_default();
-    let references = References { mentions, ..references };
+    let references = References { reply_to: reply_to.unwrap_or(0), mentions, files };
     let ticket = client.send(Command::Write(Write::Send { to: to.clone(), text: text.into(), references }))?;
     if queue {
         let kept = client.wait(|client| Ok(client.has_answer(ticket) || client.key(ticket).is_some()))?;
@@ -327,7 +332,7 @@ fn send(
         out.done("queued");
         return Ok(());
     }
-    let answered = client.wait(|client| match &client.model.link.state {
+    let answered = files::wait_for_upload(&mut client, ticket, |client| match &client.model.link.state {
         LinkState::LogInNeeded { why } if !client.has_answer(ticket) => {
             Err(CliError::NotLoggedIn(format!("{why}; the message waits in the outbox (chat login NAME sends it)")))
         }

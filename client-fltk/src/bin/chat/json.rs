@@ -3,8 +3,8 @@
 use client_core::app::conversations::is_pinned;
 use client_core::command::{ListedDevice, ListedMember};
 use client_core::model::{
-    Act, Conversation, Delivery, Details, LinkState, Message, Model, Notice, Person, Reaction, Revision, Role,
-    RoomSettings,
+    Act, Attachment, Conversation, Delivery, Details, LinkState, Message, Model, Notice, Person, Reaction, Revision,
+    Role, RoomSettings,
 };
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
@@ -48,6 +48,12 @@ pub(crate) fn message(model: &Model, conversation: u64, message: &Message) -> Va
         value["mentions_me"] = json!(is_mentioned(&references.mentions, model.me()));
         value["edited_ms"] = json!(edited_ms);
         value["reactions"] = reactions.iter().map(reaction).collect();
+    }
+    if !message.files().is_empty() {
+        let file =
+            |one: &Attachment| json!({"name": &*one.name, "size": one.content.size, "media_type": one.media_type});
+        value["files"] = message.files().iter().map(file).collect();
+        value["caption"] = json!(message.caption());
     }
     value
 }

@@ -1,7 +1,7 @@
 //! `chat`: a client for terminals, scripts and bots, on the same library as the desktop client.
 //!
 //! `main` reads the command line and sets the exit code. `client` waits for the driver, `commands` runs the commands,
-//! `room` manages rooms, `admin` has the commands of administrators, and `tail` follows conversations. `show` prints for
+//! `room` manages rooms, `admin` has the commands of administrators, `files` transfers attachments, and `tail` follows conversations. `show` prints for
 //! people, `json` for programs. `password` reads passwords, `input` reads messages, `who` reads names, `confirm` asks
 //! before a loss, and `output` owns standard output and standard error.
 
@@ -13,6 +13,7 @@ mod board;
 mod client;
 mod commands;
 mod confirm;
+mod files;
 mod input;
 mod invited;
 mod json;
@@ -25,6 +26,7 @@ mod show;
 mod tail;
 mod who;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -112,6 +114,19 @@ enum ChatCommand {
         /// Reply to the message with this number, as shown by history
         #[arg(long, value_name = "NUMBER")]
         reply_to: Option<u64>,
+        /// Attach a file, up to 10 times. The text is then optional, and standard input is read only with -
+        #[arg(long, value_name = "PATH")]
+        file: Vec<PathBuf>,
+    },
+    /// Download the files of a message and verify them; an existing file is never replaced
+    Get {
+        /// User name, room:NAME, or '#N' for conversation N
+        who: String,
+        /// Message number, as shown by history
+        number: u64,
+        /// Directory to save in, or - for standard output
+        #[arg(short, long, value_name = "DIR", default_value = ".")]
+        output: PathBuf,
     },
     /// Print unread messages, then follow new ones
     Tail {

@@ -89,6 +89,7 @@ pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Outpu
         MessagingCommand::Edit { who, number, text } => {
             let (id, text) = (client.conversation(&who)?.id, input::message(&text, false)?);
             let mentions = mentioned(&mut client, id, &text);
+            let text = client.message(id, number)?.map_or_else(|| text.clone(), |message| message.with_caption(&text));
             client.write(Command::edit(id, number, &text, mentions))?;
             out.done(&format!("edited #{number}"));
         }

@@ -3,16 +3,19 @@
 //! [`client_core::app`] has the state and its logic, `look` the colours, shapes and text layout, and `view` the
 //! widgets. This file parses the command line and runs the event loop: driver events and user actions become messages,
 //! messages update the state and return commands, and then the views are synced. `frames` measures how
-//! long that takes.
+//! long that takes. `transfers` and `pictures` do the slow work for attachments.
 #![forbid(unsafe_code)]
 
 mod frames;
 mod look;
 mod notify;
+mod pictures;
+mod transfers;
 mod view;
 
 use std::cell::{Cell, RefCell};
 use std::collections::{HashMap, VecDeque};
+use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::rc::Rc;
@@ -29,6 +32,7 @@ use client_fltk::options::Options;
 use fltk::prelude::*;
 
 use frames::Frames;
+use transfers::Transfers;
 use view::Ui;
 use view::shell::Shell;
 
@@ -112,6 +116,7 @@ struct Program {
     tick_at: Rc<Cell<Option<(u64, fltk::app::TimeoutHandle)>>>,
     frames: Frames,
     notifier: notify::Notifier,
+    transfers: Transfers,
 }
 
 impl Program {
@@ -119,7 +124,8 @@ impl Program {
         let fltk = fltk::app::App::default();
         let app = Rc::new(RefCell::new(App::default()));
         let posted = Rc::new(RefCell::new(VecDeque::new()));
-        let ui = Ui::new(Rc::clone(&app), Rc::clone(&posted));
+        let transfers = Transfers::new(settings.directory.as_deref(), fltk::app::awake);
+        let ui = Ui::new(Rc::clone(&app), Rc::clone(&posted), transfers.reporter.clone());
         let shell = Shell::new(&ui, "Samira", frames.clone());
         let (driver, purposes, clock) = (None, HashMap::new(), Clock::start());
         let (for_views, tick_at) = (Vec::new(), Rc::default());
@@ -137,6 +143,7 @@ impl Program {
             tick_at,
             frames,
             notifier: notify::Notifier::new(fltk::app::awake),
+            transfers,
         };
         let saved = |name| std::fs::read_to_string(program.setting_path(name)?).ok();
         program.app.borrow_mut().settings.notifications =
@@ -255,12 +262,12 @@ impl Program {
         self.set_tick();
     }
 
-    /// Handles the messages that views have posted. Returns whether there were any.
+    /// Handles the messages that views and transfers have posted. Returns whether there were any.
     fn take_posted(&mut self) -> bool {
         let mut any = false;
         loop {
             let msg = self.posted.borrow_mut().pop_front();
-            let Some(msg) = msg else { return any };
+            let Some(msg) = msg.or_else(|| self.transfers.poll(&mut self.shell.ui.images())) else { return any };
             any = true;
             self.handle(msg);
         }
@@ -305,7 +312,8 @@ impl Program {
                     self.handle(Msg::Generated(action, client_fltk::env::secret().map_err(|error| error.to_string())));
                 }
                 Cmd::Copy(text) => look::toolkit::copy(&text),
-                Cmd::OpenUrl(address) => open_url(&address),
+                Cmd::OpenUrl(address) => open_url(address.as_ref()),
+                Cmd::Files(action) => self.transfers.perform(action, fltk::app::screen_scale(0)),
                 // Losing the choice of colours is no reason for an error. The next start is dark then.
                 Cmd::SaveTheme(theme) => drop(self.setting_path(THEME).map(|path| std::fs::write(path, theme.name()))),
                 Cmd::SaveNotifications(chosen) => {
@@ -342,8 +350,8 @@ impl Program {
 }
 
 /// Opens a URL with the desktop's own program. Callers pass only addresses that were found in a message and begin with
-/// http.
-fn open_url(address: &str) {
+/// http, and the directory of downloads.
+fn open_url(address: &OsStr) {
     let opened = std::process::Command::new("xdg-open").arg(address).spawn();
     if let Ok(mut child) = opened {
         // Waiting for the process keeps it from staying behind as a zombie.

@@ -6,7 +6,7 @@ use wire::replication::command::{AdminRefusal, Outcome};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 
-use super::{addresses, audit, devices, rooms};
+use super::{addresses, audit, devices, files, rooms};
 use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::op::{Cost, Op};
 use crate::rule::{Context, Rejection, RuleResult, change_number, live, require};
@@ -97,6 +97,8 @@ pub(crate) fn delete<S: State>(state: &mut S, at: Context, user: u64) -> Result<
     drop_invitations(state, at, InvitationFilter::ResetOf(user))?;
     drop_invitations(state, at, InvitationFilter::MadeBy(user))?;
     rooms::roles::leave_all(state, user)?;
+    let unsent = state.unsent_files(user)?;
+    files::drop_all(state, unsent)?;
     let changed = change_number(state);
     state.write(&Change::UserDeleted { id: user, time_ms: at.time_ms, changed })
 }

@@ -25,6 +25,7 @@ use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
 use super::admin::bots::TOKEN_PREFIX;
 use super::audit::{self, OPERATOR};
 use super::blocks::BLOCKS;
+use super::files::{self, ImportedFile};
 use super::pins::PINS;
 use super::rooms::settings::Settings;
 use super::signup::Signup;
@@ -33,7 +34,7 @@ use crate::op::{Cost, Op};
 use crate::resolve::free_id;
 use crate::room::{Membership, Notice, Retention, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, change_number, require};
-use crate::state::{Change, Lookup, Rows, State};
+use crate::state::{Change, Lookup, References, Rows, State};
 
 /// Most items in one [`Import`]. It bounds the time for which one command delays all other writes.
 pub const ITEMS_MAX: usize = 2048;
@@ -185,6 +186,16 @@ pub enum Item<'a> {
         /// See [`Flags::reset_ms`](crate::admin::Flags::reset_ms).
         reset_ms: u64,
     },
+    /// Appends a message with attachments. The other fields are those of [`Item::Message`].
+    #[expect(missing_docs)]
+    MessageWithFiles {
+        conversation: u64,
+        person: u64,
+        time_ms: u64,
+        text: &'a str,
+        /// A list of [`ImportedFile`], in postcard.
+        files: &'a [u8],
+    },
 }
 
 impl Op for Import<'_> {
@@ -198,6 +209,10 @@ impl Op for Import<'_> {
 
     fn validate(&self) -> bool {
         self.items.len() <= ITEMS_MAX && self.items.iter().all(Item::validate)
+    }
+
+    fn fields_since(&self) -> u16 {
+        if self.items.iter().any(Item::mentions_files) { files::SINCE } else { 0 }
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
@@ -243,6 +258,11 @@ impl Op for Import<'_> {
 }
 
 impl Item<'_> {
+    fn mentions_files(&self) -> bool {
+        matches!(self, Item::MessageWithFiles { .. })
+            || matches!(*self, Item::Policy { setting, .. } if files::is_setting(setting))
+    }
+
     /// Whether all fields are within their bounds. References are checked against the state.
     pub fn validate(&self) -> bool {
         match *self {
@@ -256,6 +276,10 @@ impl Item<'_> {
             Item::Direct { created_ms, .. } => created_ms <= TIME_MS_MAX,
             Item::Message { time_ms, text, .. } => {
                 time_ms <= TIME_MS_MAX && (1..=MESSAGE_TEXT_BYTES_MAX).contains(&text.len())
+            }
+            Item::MessageWithFiles { conversation, person, time_ms, text, files } => {
+                Item::Message { conversation, person, time_ms, text }.validate()
+                    && ImportedFile::decode_all(files).is_some()
             }
             Item::Notice { time_ms, text, .. } => time_ms <= TIME_MS_MAX && text.len() <= TOPIC_BYTES_MAX,
             Item::Member { .. } => true,
@@ -297,26 +321,13 @@ impl<S: State> Importer<'_, S> {
             }
             Item::Direct { conversation, people, created_ms } => self.add_direct(conversation, people, created_ms),
             Item::Message { conversation, person, time_ms, text } => {
-                let (conversation, sender) = (self.conversation_id(conversation)?, self.user(person)?);
-                match self.state.conversation(conversation)? {
-                    Some(direct) => require(direct.members.contains(&sender), Refusal::NoSuchConversation)?,
-                    None => drop(self.room(conversation)?),
-                }
-                let (id, number) = (change_number(self.state), self.state.last_number(conversation)? + 1);
-                // No device has written it, so none may take it for its own write.
-                let writer = Writer { device: 0, epoch: 0 };
-                self.write(&Change::MessageAdded {
-                    id,
-                    conversation,
-                    number,
-                    sender,
-                    time_ms,
-                    text,
-                    writer,
-                    references: &Default::default(),
-                    seq: 0,
-                })
+                self.add_message([conversation, person, time_ms], text, Vec::new())
             }
+            Item::MessageWithFiles { conversation, person, time_ms, text, files } => self.add_message(
+                [conversation, person, time_ms],
+                text,
+                ImportedFile::decode_all(files).unwrap_or_default(),
+            ),
             Item::Notice { conversation, notice, time_ms, text } => {
                 let room = self.conversation_id(conversation)?;
                 self.room(room)?;
@@ -422,6 +433,34 @@ impl<S: State> Importer<'_, S> {
             time_ms,
         })?;
         Ok(id)
+    }
+
+    fn add_message(
+        &mut self,
+        [conversation, person, time_ms]: [u64; 3],
+        text: &str,
+        files: Vec<ImportedFile>,
+    ) -> Step<S> {
+        let (conversation, sender) = (self.conversation_id(conversation)?, self.user(person)?);
+        match self.state.conversation(conversation)? {
+            Some(direct) => require(direct.members.contains(&sender), Refusal::NoSuchConversation)?,
+            None => drop(self.room(conversation)?),
+        }
+        let files = files.into_iter().map(|file| file.add(self.state, sender, time_ms)).collect::<Result<_, _>>()?;
+        let (id, number) = (change_number(self.state), self.state.last_number(conversation)? + 1);
+        // No device has written it, so none may take it for its own write.
+        let writer = Writer { device: 0, epoch: 0 };
+        self.write(&Change::MessageAdded {
+            id,
+            conversation,
+            number,
+            sender,
+            time_ms,
+            text,
+            writer,
+            references: &References { files, ..References::default() },
+            seq: 0,
+        })
     }
 
     fn add_direct(&mut self, number: u64, [one, other]: [u64; 2], time_ms: u64) -> Step<S> {

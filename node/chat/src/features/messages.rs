@@ -1,19 +1,21 @@
 //! Messages: sending and deletion. Deleting a message leaves a tombstone, which sync passes on to clients.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{DELETE_INDICES_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX};
+use wire::limits::{ATTACHMENTS_MAX, DELETE_INDICES_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX};
 use wire::names::{found_by, looks_like};
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
+use wire::v2::file::{FallbackLine, with_fallback};
 use wire::v2::{Code, request};
 
 use super::conversations::{check_peer, check_peer_name, direct_with};
 use super::rooms::timeline;
-use super::{audit, revisions};
+use super::{audit, files, revisions};
 use crate::admin::Subject;
+use crate::file::{Attachment, Stage};
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::resolve::{Chat, Resolved, resolve};
 use crate::rule::{Context, Rejection, RuleResult, bounded, change_number, live};
@@ -50,9 +52,11 @@ pub struct SendMessage<'a> {
 
 impl Prepare for request::Send<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        let mut spare = String::new();
-        let text = revisions::accept_text(self.text, &mut spare)?;
-        let references = References { reply_to: self.reply_to, mentions: revisions::accept_mentions(&self.mentions)? };
+        let (files, mut spare) = (files::accept(&self.files)?, String::new());
+        let lines = files.iter().map(|one| FallbackLine(&one.name, one.content.size));
+        let with_lines = (!files.is_empty()).then(|| with_fallback(lines, self.text));
+        let text = revisions::accept_text(with_lines.as_deref().unwrap_or(self.text), &mut spare)?;
+        let mentions = revisions::accept_mentions(&self.mentions)?;
         if self.reply_to != 0 && self.conversation == 0 {
             return Err(Invalid::new(Code::Malformed, "a reply needs the id of its conversation"));
         }
@@ -70,11 +74,13 @@ impl Prepare for request::Send<'_> {
             (0, account, _) => Recipient::Account(account),
             (conversation, _, _) => Recipient::Chat(Chat::Id(conversation)),
         };
-        let message = SendMessage { to, text };
-        Ok(if references.is_empty() {
-            EncodedOp::new(&message)
+        let post = PostMessage { message: SendMessage { to, text }, reply_to: self.reply_to, mentions };
+        Ok(if !files.is_empty() {
+            EncodedOp::new(&SendFiles { post, files })
+        } else if post.reply_to != 0 || !post.mentions.is_empty() {
+            EncodedOp::new(&post)
         } else {
-            EncodedOp::new(&PostMessage { message, references })
+            EncodedOp::new(&post.message)
         })
     }
 }
@@ -116,7 +122,7 @@ impl Op for SendMessage<'_> {
 }
 
 impl SendMessage<'_> {
-    fn store<S: State>(&self, state: &mut S, at: Context, references: &References) -> RuleResult<S> {
+    pub(super) fn store<S: State>(&self, state: &mut S, at: Context, references: &References) -> RuleResult<S> {
         let (conversation, reach) = match self.to {
             Recipient::Chat(Chat::Id(id)) if state.conversation(id)?.is_none() => {
                 (id, Some(timeline::check_post(state, id, at.user)?))
@@ -152,15 +158,21 @@ pub struct PostMessage<'a> {
     /// Destination and text.
     #[serde(borrow)]
     pub message: SendMessage<'a>,
-    /// Reply and mentions. A reply needs [`Recipient::Chat`].
-    pub references: References,
+    /// See [`References::reply_to`]. A reply needs [`Recipient::Chat`].
+    pub reply_to: u64,
+    /// See [`References::mentions`].
+    pub mentions: Vec<u64>,
 }
 
 impl PostMessage<'_> {
     /// For a message that has mentions and is no reply, the op that stores only its text.
     pub fn without_mentions(op: &EncodedOp) -> Option<EncodedOp> {
-        let post = op.decode::<PostMessage<'_>>().filter(|post| post.references.reply_to == 0)?;
+        let post = op.decode::<PostMessage<'_>>().filter(|post| post.reply_to == 0)?;
         Some(EncodedOp::new(&post.message))
+    }
+
+    pub(super) fn references(&self) -> References {
+        References { reply_to: self.reply_to, mentions: self.mentions.clone(), files: Vec::new() }
     }
 }
 
@@ -177,12 +189,12 @@ impl Op for PostMessage<'_> {
         // Other recipients may create the conversation, after which the reply could no longer be refused.
         let has_conversation = matches!(self.message.to, Recipient::Chat(Chat::Id(_)));
         self.message.validate()
-            && revisions::are_valid_mentions(&self.references.mentions)
-            && (has_conversation || self.references.reply_to == 0)
+            && revisions::are_valid_mentions(&self.mentions)
+            && (has_conversation || self.reply_to == 0)
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        self.message.store(state, at, &self.references)
+        self.message.store(state, at, &self.references())
     }
 
     fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
@@ -244,6 +256,51 @@ fn has_deleted_member<R: Rows>(rows: &R, conversation: u64) -> Result<bool, R::E
         }
     }
     Ok(false)
+}
+
+/// Stores a message with attachments. Its text already begins with their fallback lines.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SendFiles<'a> {
+    /// Destination, text, reply and mentions.
+    #[serde(borrow)]
+    pub post: PostMessage<'a>,
+    /// From 1 to [`ATTACHMENTS_MAX`] attachments, which name distinct uploads of the user by their keys.
+    pub files: Vec<Attachment>,
+}
+
+impl Op for SendFiles<'_> {
+    fn cost(&self) -> Cost {
+        self.post.cost()
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        self.post.authorize(auth)
+    }
+
+    fn validate(&self) -> bool {
+        let mut keys = BTreeSet::new();
+        self.post.validate()
+            && (1..=ATTACHMENTS_MAX).contains(&self.files.len())
+            && self.files.iter().all(|one| one.is_bounded() && one.blobs().all(|blob| keys.insert(blob.file)))
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let mut files = self.files.clone();
+        for blob in files.iter_mut().flat_map(Attachment::blobs_mut) {
+            blob.file = files::stored_upload(state, at.user, *blob)?;
+        }
+        self.post.message.store(state, at, &References { files, ..self.post.references() })
+    }
+
+    fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
+        for attachment in &self.files {
+            // The upload is gone if the message was deleted, and otherwise it is sent.
+            if rows.upload(user, attachment.content.file)?.is_some_and(|file| file.stage == Stage::Stored) {
+                return Ok(false);
+            }
+        }
+        self.post.is_retry_of(rows, user, first)
+    }
 }
 
 /// Deletes messages, either all of them or none: those that the user has sent, or moderates in a room.

@@ -9,6 +9,7 @@ pub mod audit;
 pub mod blocks;
 pub mod conversations;
 pub mod devices;
+pub mod files;
 pub(crate) mod gaps;
 pub mod import;
 pub(crate) mod join_codes;
@@ -43,9 +44,13 @@ crate::op::ops! {
     login: devices::LoginDevice<'a>,
     resume: devices::ResumeDevice,
     revoke: devices::RevokeDevice,
+    upload: files::BeginFile,
+    discard: files::DiscardFile,
+    forget_files: files::ForgetFiles,
     import: import::Import<'a>,
     send: messages::SendMessage<'a>,
     post: messages::PostMessage<'a>,
+    send_files: messages::SendFiles<'a>,
     delete: messages::DeleteMessages<'a>,
     notify: notifications::SetNotify,
     pin: pins::SetPinned,

@@ -191,7 +191,7 @@ pub(super) fn check_references<S: State>(
     state: &S,
     conversation: u64,
     user: u64,
-    References { reply_to, mentions }: &References,
+    References { reply_to, mentions, .. }: &References,
 ) -> Result<(), Rejection<S::Error>> {
     if *reply_to != 0 {
         let visible = floor(state, conversation, user)? + 1..=state.last_number(conversation)?;

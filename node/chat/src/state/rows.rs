@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use wire::replication::command::{CaStage, Outcome};
 
 use crate::admin::Flags;
+use crate::file::Attachment;
 
 /// The parts of an account that the rules need.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,25 +69,28 @@ pub struct MessageLocation {
 }
 
 /// What a message refers to beside its text.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct References {
     /// Number of the message that it replies to; 0 for none.
     pub reply_to: u64,
     /// Ids of the users whom it mentions, ascending, and [`wire::v2::item::MENTION_ALL`].
     pub mentions: Vec<u64>,
+    /// Attachments. Cluster version 6 had none, so an empty list stays out of the state hash.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<Attachment>,
 }
 
 impl References {
-    /// Whether the message is neither a reply nor mentions anybody.
+    /// Whether the message is no reply, and has neither mentions nor attachments.
     pub fn is_empty(&self) -> bool {
-        self.reply_to == 0 && self.mentions.is_empty()
+        self.reply_to == 0 && self.mentions.is_empty() && self.files.is_empty()
     }
 }
 
 /// What few messages have: references, an edit or reactions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Details {
-    /// Reply and mentions.
+    /// Reply, mentions and attachments.
     pub references: References,
     /// Change number of the latest edit or reaction; 0 if there was none.
     pub changed: u64,

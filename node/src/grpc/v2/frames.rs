@@ -55,6 +55,7 @@ pub(super) struct FromService<'a> {
     pub(super) audit: Option<pb::AuditLog>,
     pub(super) health: Option<pb::Health>,
     pub(super) found: Option<pb::Found>,
+    pub(super) transfer: Option<pb::Transfer>,
     pub(super) message: Option<pb::Message>,
     pub(super) deleted: Option<pb::Deleted>,
     pub(super) mark: Option<pb::Moved>,

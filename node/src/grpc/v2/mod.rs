@@ -231,6 +231,20 @@ impl pb::chat_server::Chat for Service {
         self.ask("typing", request, |reply| reply.done).await
     }
 
+    // ---- files ----
+
+    async fn upload(&self, request: Request<pb::Blob>) -> Answer<pb::Transfer> {
+        self.ask("upload", request, |reply| reply.transfer).await
+    }
+
+    async fn discard(&self, request: Request<pb::DiscardRequest>) -> Answer<pb::Done> {
+        self.ask("discard", request, |reply| reply.done).await
+    }
+
+    async fn fetch(&self, request: Request<pb::FetchRequest>) -> Answer<pb::Transfer> {
+        self.ask("fetch", request, |reply| reply.transfer).await
+    }
+
     // ---- rooms ----
 
     async fn create_room(&self, request: Request<pb::CreateRoomRequest>) -> Answer<pb::Sent> {

@@ -45,6 +45,7 @@ fn is_leader_only(command: &Command<'_>) -> bool {
         | Command::Expire { .. }
         | Command::EraseMessages { .. }
         | Command::SetWeb { .. }
+        | Command::FileStored { .. }
         | Command::LogOutAll => false,
     }
 }

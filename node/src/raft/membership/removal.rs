@@ -15,6 +15,7 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use super::ca_rotation::holds_key;
 use crate::cluster::identity::DataDir;
+use crate::files::Files;
 use crate::limits::MEMBERSHIP_CHECK_INTERVAL;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::propose::Proposer;
@@ -23,6 +24,15 @@ use crate::storage::tables::roster::Roster;
 
 /// Time that an operator waits for the removal of a member, which takes an election and two changes of the members.
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Whether a removal may put files at risk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Removal {
+    /// It is refused while the member has a file that no majority of the remaining voters has.
+    Safe,
+    /// It does not wait for files, because the member is lost or stolen.
+    Now,
+}
 
 /// Result of a removal.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,6 +50,7 @@ pub(in crate::raft) struct Remover {
     pub(in crate::raft) proposer: Proposer,
     pub(in crate::raft) reads: Reads,
     pub(in crate::raft) data: Arc<DataDir>,
+    pub(in crate::raft) files: Arc<Files>,
     pub(in crate::raft) roster: watch::Receiver<Roster>,
     /// Held from the check of a removal until it is applied, so that the next check knows of it.
     pub(in crate::raft) in_progress: Arc<Mutex<()>>,
@@ -48,7 +59,7 @@ pub(in crate::raft) struct Remover {
 impl Remover {
     /// Removes a member, on any node. `who` is its name, or its id in hexadecimal. `by` is the name of the server that
     /// the operator asked.
-    pub(in crate::raft) async fn remove(&self, who: &str, by: &str) -> Result<RemovedMember, String> {
+    pub(in crate::raft) async fn remove(&self, who: &str, by: &str, how: Removal) -> Result<RemovedMember, String> {
         let deadline = self.leadership.clock().now() + REMOVAL_TIMEOUT;
         // In an old list of members the name could belong to a node that was replaced.
         if self.reads.barrier().await == Freshness::Stale {
@@ -57,7 +68,7 @@ impl Remover {
         let member = self.find(who)?;
         loop {
             let attempt = tokio::select! {
-                attempt = tokio::time::timeout_at(deadline, self.attempt(member.id, by)) => attempt,
+                attempt = tokio::time::timeout_at(deadline, self.attempt(member.id, by, how)) => attempt,
                 // A node that removes itself learns of its success when it is locked out.
                 _ = self.removed(), if member.id == self.leadership.node() => {
                     return Ok(RemovedMember { voters: self.voters_without(member.id), member });
@@ -80,7 +91,7 @@ impl Remover {
         }
     }
 
-    fn find(&self, who: &str) -> Result<Member, String> {
+    pub(in crate::raft) fn find(&self, who: &str) -> Result<Member, String> {
         let members = self.leadership.members();
         let called = |member: &Member| member.name == who || format!("{:016x}", member.id) == who;
         let found: Vec<&Member> = members.iter().map(|(member, _)| member).filter(|member| called(member)).collect();
@@ -110,12 +121,19 @@ impl Remover {
     }
 
     /// Asks the leader once. `None` if there is no leader; a refusal is final.
-    async fn attempt(&self, node: u64, by: &str) -> Option<Result<u32, String>> {
+    async fn attempt(&self, node: u64, by: &str, how: Removal) -> Option<Result<u32, String>> {
         let leader = self.leadership.leader()?;
         if leader == self.leadership.node() {
-            return self.remove_as_leader(node, by).await;
+            return self.remove_as_leader(node, by, how).await;
         }
-        match self.leadership.ask(leader, &PeerRequest::Remove { node, by }, REMOVAL_TIMEOUT).await? {
+        let request = match how {
+            // An older leader does not know this request, and its cluster has no files.
+            Removal::Now if self.leadership.cluster_version() >= chat_state::features::files::SINCE => {
+                PeerRequest::RemoveNow { node, by }
+            }
+            Removal::Now | Removal::Safe => PeerRequest::Remove { node, by },
+        };
+        match self.leadership.ask(leader, &request, REMOVAL_TIMEOUT).await? {
             PeerReply::Removed { voters } => Some(Ok(voters)),
             PeerReply::Failed { reason } => Some(Err(reason)),
             _ => None,
@@ -124,7 +142,12 @@ impl Remover {
 
     /// On the leader, removes a member and returns the number of voters left. `None` if this node does not lead any
     /// more, or the removal takes too long.
-    pub(in crate::raft) async fn remove_as_leader(&self, node: u64, by: &str) -> Option<Result<u32, String>> {
+    pub(in crate::raft) async fn remove_as_leader(
+        &self,
+        node: u64,
+        by: &str,
+        how: Removal,
+    ) -> Option<Result<u32, String>> {
         let in_progress = self.in_progress.lock().await;
         // A new leader may not have applied the removals of the one before.
         if self.reads.barrier().await == Freshness::Stale || !self.leadership.has_leader_role() {
@@ -138,6 +161,13 @@ impl Remover {
             };
             if *voter && let Err(objection) = self.could_go_on_without(member, &members).await {
                 return Some(Err(objection));
+            }
+            if how == Removal::Safe
+                && let Some(objection) = self.files.census(Some(node)).await?.objection(&member.name)
+            {
+                return Some(Err(format!(
+                    "nothing was changed: {objection}. Add --wait, or --now if it is lost or stolen"
+                )));
             }
             match self.proposer.propose(&Command::RemoveNode { node, name: &member.name, by }).await {
                 Ok(Outcome::Done) => {}

@@ -173,6 +173,11 @@ impl Space {
         self.0.reported.notify_one();
     }
 
+    /// Bytes that the operator wants to stay free; `None` for the default.
+    pub fn reserve(&self) -> Option<u64> {
+        self.lock().reserve
+    }
+
     /// Whether the databases may grow.
     pub fn has_free_space(&self) -> bool {
         !self.0.refuses.load(Ordering::Relaxed)

@@ -4,7 +4,7 @@ use chat_state::features::admin::SetPolicy;
 use chat_state::features::retention::expired_before_ms;
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
-use wire::limits::POLICY_DAYS_MAX;
+use wire::limits::{POLICY_DAYS_MAX, POLICY_MB_MAX};
 use wire::v2::admin::Setting;
 
 use super::protocol::{PolicyChange, PolicyValue, PolicyValues};
@@ -17,9 +17,11 @@ fn parse(setting: Setting, text: &str, rooms: &Rooms) -> Result<u64, String> {
     }
     let (name, named) = (setting.name(), setting.named_values());
     if named.is_empty() {
-        let least = (1..).find(|&days| setting.accepts(days)).unwrap_or(1);
-        let days = text.parse().ok().filter(|&days| setting.accepts(days));
-        return days.ok_or_else(|| format!("{name} is a number from {least} to {POLICY_DAYS_MAX}, or 0 for no limit"));
+        let least = (1..).find(|&number| setting.accepts(number)).unwrap_or(1);
+        let most = if setting.accepts(POLICY_MB_MAX) { POLICY_MB_MAX } else { POLICY_DAYS_MAX };
+        let zero = if setting == Setting::FileMaxMb { "no files" } else { "no limit" };
+        let number = text.parse().ok().filter(|&number| setting.accepts(number));
+        return number.ok_or_else(|| format!("{name} is a number from {least} to {most}, or 0 for {zero}"));
     }
     let words: Vec<_> = named.iter().map(|(word, _)| *word).collect();
     let found = named.iter().find(|(word, _)| *word == text).map(|&(_, value)| value);
@@ -47,6 +49,8 @@ impl Operator<'_> {
                 Setting::MessageDays => now.days,
                 Setting::DeviceDays => now.device_days,
                 Setting::DefaultRoom => now.conversation,
+                Setting::FileMaxMb => now.file_mb,
+                Setting::FileQuotaMb => now.quota_mb,
             };
             let is_set = self.query(move |reader| reader.policy(setting)).await?.is_some();
             settings.push(PolicyValue { is_set, ..describe(setting, value, 0, &rooms) });

@@ -94,6 +94,7 @@ fn refusal_text(refusal: &Refusal) -> ErrorText {
         | Refusal::PasswordChanged
         | Refusal::Room(_)
         | Refusal::Message(_)
+        | Refusal::File(_)
         | Refusal::DeviceSequenceGap => text::REFUSED.into(),
     }
 }

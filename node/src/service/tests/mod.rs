@@ -88,6 +88,14 @@ impl Inner {
 }
 
 impl Cluster for FakeCluster {
+    async fn file_progress(&self, _: chat_state::file::File) -> crate::files::replicate::Progress {
+        crate::files::replicate::Progress::Bytes(0)
+    }
+
+    fn file_url(&self, grant: crate::files::ticket::Grant) -> String {
+        format!("/f/{}", grant.file)
+    }
+
     fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError> {
         let mut inner = self.inner.lock().unwrap();
         if matches!(command, Command::Write { op, .. } if Some(op.tag) == inner.unsupported) {

@@ -1,8 +1,8 @@
 //! Request dispatch for the v2 dialect: maps each request to a [`Plan`]. The table [`wire::v2::request::REQUESTS`]
 //! defines when a client may send each of them.
 
-use chat_state::features::Void;
 use chat_state::features::conversations::check_peer_name;
+use chat_state::features::{DiscardFile, Void};
 use chat_state::op::{EncodedOp, Prepare, check_list};
 use wire::limits::{CONVERSATIONS_PER_REPLY_MAX, ITEMS_PER_REQUEST_MAX, PEOPLE_PER_REPLY_MAX, WATCHED_MAX};
 use wire::v2::item::Mark;
@@ -10,6 +10,7 @@ use wire::v2::{Code, Request, request};
 
 use super::accounts::{AccountJob, Authenticate};
 use super::admin::{AdminJob, CodeDigest};
+use super::files::FileJob;
 use super::job::V2Job;
 use super::queries::{QueryJob, at_most, pattern};
 use super::rejection::Rejection;
@@ -84,6 +85,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
     let account = |job| Ok(Plan::Job(V2Job::Account(job)));
     let query = |job| Ok(Plan::Job(V2Job::Query(job)));
     let admin = |job| Ok(Plan::Job(V2Job::Admin(job)));
+    let file = |job| Ok(Plan::Job(V2Job::File(job)));
     match request {
         &Request::Hello(request::Hello { frame_max, all, lean, rooms, admin, revisions, .. }) => {
             Ok(Plan::Welcome { frame_max, all, lean, rooms, admin, revisions })
@@ -173,5 +175,8 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
         Request::Reports(page) => admin(AdminJob::Reports(page.clone())),
         Request::Audit(page) => admin(AdminJob::Audit(page.clone())),
         Request::Health(_) => admin(AdminJob::Health),
+        Request::Upload(blob) => file(FileJob::upload(blob)?),
+        Request::Discard(discard) => file(FileJob::Discard(DiscardFile { key: discard.key })),
+        Request::Fetch(fetch) => file(FileJob::Fetch(fetch.file)),
     }
 }

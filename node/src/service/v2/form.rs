@@ -61,6 +61,8 @@ impl Form {
         while !self.fits(&message) && halve_list(&mut message) {}
         if !self.fits(&message) {
             leave_out_topics(&mut message);
+            // The text has a line for each attachment.
+            messages(&mut message).iter_mut().for_each(|one| one.files.clear());
         }
         if !self.fits(&cut(&message, max / TEXT_SHARE)) {
             leave_out_reactions_and_mentions(&mut message);
@@ -249,6 +251,7 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
 mod tests {
     use wire::limits::{FRAME_BYTES_MIN, TOPIC_BYTES_MAX};
     use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, NodeHealth, Report};
+    use wire::v2::file::Attachment;
     use wire::v2::item::{Member, Node, Reaction, Record};
     use wire::v2::reply::{Accounts, Audit, Changes, Found, Health, Invitations, Reports, Revisions};
     use wire::v2::room::{Notice, Room};
@@ -274,6 +277,7 @@ mod tests {
             changed: big,
             edited_ms: 1000 * big,
             reactions: vec![Reaction { emoji: &name[..40], count: 5000, own: true }; wire::limits::REACTIONS_MAX],
+            files: vec![Attachment { name, ..Attachment::default() }; wire::limits::ATTACHMENTS_MAX],
         };
         let summary = Conversation {
             conversation: big,

@@ -12,7 +12,7 @@
 //! * [`receipts`]: batches receipts before they are written.
 //! * [`retries`]: retried messages while the disk or quota is full.
 //! * [`presence`]: who is online, over all nodes; never stored.
-//! * [`job`], [`accounts`], [`queries`], [`admin`]: requests that run as tasks of their own.
+//! * [`job`], [`accounts`], [`queries`], [`admin`], [`files`]: requests that run as tasks of their own.
 //! * [`render`], [`answer`]: convert rows and outcomes to messages.
 //! * [`form`]: encodes messages within the client's maximum frame size.
 //! * [`rejection`]: error codes and texts for failed requests.
@@ -26,6 +26,7 @@ mod answer;
 mod checks;
 mod dispatch;
 mod feed;
+mod files;
 mod form;
 mod job;
 mod presence;

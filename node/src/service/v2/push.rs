@@ -230,7 +230,10 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
         } => {
             let (text, length) = pushed_text(text, is_whole);
             let (seq, notice) = (if device == who.device { seq } else { 0 }, notice.map(render::notice));
-            let References { reply_to, mentions } = references.as_deref().cloned().unwrap_or_default();
+            let (reply_to, mentions, files) = references.as_deref().map_or_else(Default::default, |references| {
+                let References { reply_to, mentions, files } = references;
+                (*reply_to, mentions.clone(), render::attachments(files))
+            });
             let unrevised = Message::default();
             Event::Message(Message {
                 id,
@@ -243,6 +246,7 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
                 length,
                 notice,
                 reply_to,
+                files,
                 mentions,
                 ..unrevised
             })

@@ -9,7 +9,7 @@ use wire::limits::{
     BLOCKS_PER_USER_MAX, DEVICES_PER_USER_MAX, INVITATIONS_MAX, REACTIONS_MAX, REACTIONS_PER_USER_MAX, REPORTS_MAX,
     REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX,
 };
-use wire::replication::command::{AdminRefusal, MessageRefusal, Refusal, RoomRefusal};
+use wire::replication::command::{AdminRefusal, FileRefusal, MessageRefusal, Refusal, RoomRefusal};
 use wire::v2::reply::Error;
 use wire::v2::{Code, Reply};
 
@@ -133,6 +133,7 @@ impl From<&Refusal> for Rejection {
             Refusal::Room(refusal) => return refusal.into(),
             Refusal::Admin(refusal) => return refusal.into(),
             Refusal::Message(refusal) => return refusal.into(),
+            Refusal::File(refusal) => return (*refusal).into(),
             Refusal::NotYours => {
                 (Code::NotYours, "you can delete only your own messages, or as a moderator those of lower roles".into())
             }
@@ -227,6 +228,26 @@ impl From<&MessageRefusal> for Rejection {
                 Code::LimitReached,
                 format!("you can add {REACTIONS_PER_USER_MAX} reactions to a message: remove one first"),
             ),
+        };
+        Rejection::new(code, text)
+    }
+}
+
+impl From<FileRefusal> for Rejection {
+    fn from(refusal: FileRefusal) -> Rejection {
+        let (code, text) = match refusal {
+            FileRefusal::NoSuchFile => {
+                (Code::NoSuchFile, "a file of this message is not stored: upload it again".into())
+            }
+            FileRefusal::AlreadySent => (Code::NotAllowed, "this file was sent already".into()),
+            FileRefusal::KeyTaken => (Code::Malformed, "the upload with this key has another size or digest".into()),
+            FileRefusal::TooLarge(0) => (Code::FileTooLarge, "an administrator has turned files off".into()),
+            FileRefusal::TooLarge(mb) => (Code::FileTooLarge, format!("a file can have at most {mb} MiB")),
+            FileRefusal::OverQuota(mb) => (
+                Code::QuotaReached,
+                format!("your files would exceed your quota of {mb} MiB: delete some messages with files first"),
+            ),
+            FileRefusal::NoMajority => (Code::Unavailable, "no majority of the servers has the file yet".into()),
         };
         Rejection::new(code, text)
     }

@@ -1,8 +1,10 @@
 //! Conversion of rows into messages of the protocol, which borrow their texts from the rows.
 
+use chat_state::file;
 use chat_state::room::RoomState;
 use chat_state::state::Details;
 use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, Report};
+use wire::v2::file::{Attachment, Blob};
 use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Person, Reaction, Record, Revised};
 use wire::v2::reply::{Account, Changes, Conversations, Devices, Found, Members, Messages, Revisions, Users};
 use wire::v2::room::{Notice, Role, Room};
@@ -239,7 +241,21 @@ fn message(message: &StoredMessage, device: u64) -> Message<'_> {
         changed: *changed,
         edited_ms: *edited_ms,
         reactions: reactions.iter().map(|one| Reaction { emoji: &one.emoji, count: one.count, own: one.own }).collect(),
+        files: attachments(&references.files),
     }
+}
+
+pub(super) fn attachments(files: &[file::Attachment]) -> Vec<Attachment<'_>> {
+    let blob = |file::Blob { file, size }| Blob { file, size, ..Blob::default() };
+    let attachments = files.iter().map(|one| Attachment {
+        name: &one.name,
+        media_type: &one.media_type,
+        content: blob(one.content),
+        preview: one.preview.map(blob),
+        width: one.width,
+        height: one.height,
+    });
+    attachments.collect()
 }
 
 /// Converts a page of messages. The first text begins at the character that holds the byte `offset`.

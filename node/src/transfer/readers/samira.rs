@@ -4,13 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, Read as _};
 
 use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::features::files::ImportedFile;
 use chat_state::features::import::TIME_MS_MAX;
+use chat_state::file::{Attachment, Blob};
 use chat_state::room::Notice;
+use data_encoding::HEXLOWER;
 use wire::limits::{BLOCKS_PER_USER_MAX, MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
 use wire::v2::admin::Setting;
+use wire::v2::file::{is_valid_media_type, is_valid_name};
 use wire::v2::room::{Act, Role};
 
-use crate::storage::query::transfer::{FORMAT_VERSION, Line, MemberLine, PersonLine, ROLES};
+use crate::storage::query::transfer::{BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, PersonLine, ROLES};
 use crate::transfer::dataset::{Author, Conversation, Dataset, Malformed, Member};
 
 /// Longest line in bytes. JSON takes up to six for one byte of text.
@@ -41,6 +45,18 @@ fn parse(line: &[u8]) -> Result<Line, String> {
 
 fn require(condition: bool, otherwise: &str) -> Result<(), String> {
     if condition { Ok(()) } else { Err(otherwise.to_owned()) }
+}
+
+fn attachment(
+    FileLine { name, media_type, content, preview, width, height }: FileLine,
+) -> Result<ImportedFile, String> {
+    require(is_valid_name(&name) && is_valid_media_type(&media_type), "a file has an invalid name or type")?;
+    let hash = |line: &BlobLine| HEXLOWER.decode(line.sha256.as_bytes()).ok()?.try_into().ok();
+    let hashes =
+        [&content].into_iter().chain(&preview).map(hash).collect::<Option<_>>().ok_or("sha256 is malformed")?;
+    let blob = |line: BlobLine| Blob { file: 0, size: line.size };
+    let attachment = Attachment { name, media_type, content: blob(content), preview: preview.map(blob), width, height };
+    Ok(ImportedFile { attachment, hashes })
 }
 
 #[derive(Default)]
@@ -86,8 +102,13 @@ impl Reader {
                 self.require_people(people)?;
                 require(self.data.direct(people, created_ms) == id, "these people already have a direct conversation")
             }
-            Line::Message { conversation, person, time_ms, text } => {
+            Line::Message { conversation, person, time_ms, text, files } => {
                 require(self.data.admits(conversation, person), "unknown conversation, or a person who is not in it")?;
+                if !files.is_empty() {
+                    let files = files.into_iter().map(attachment).collect::<Result<Vec<_>, _>>()?;
+                    let encoded = postcard::to_allocvec(&files).expect("texts and numbers always encode");
+                    self.data.files.insert(self.data.messages.len(), encoded);
+                }
                 self.add_message(conversation, Author::Person(person), time_ms, &text)
             }
             Line::Notice { conversation, time_ms, act, by, person, count, text } => {

@@ -2,6 +2,7 @@
 
 pub mod apply;
 pub mod change_hook;
+pub mod changed_files;
 pub(super) mod commit_wait;
 pub mod hashes;
 pub(super) mod progress;

@@ -16,6 +16,7 @@ use chat_state::effect::{Applied, Effects, Listener};
 use rusqlite::Connection;
 use wire::replication::entry::{Entry, LogId, Membership, Payload};
 
+use super::changed_files::ChangedFiles;
 use super::hashes::{Hashes, StateHash};
 use super::progress::Progress;
 use super::state_snapshot;
@@ -94,7 +95,8 @@ impl StateDb {
         let roster = Roster::load(&connection, &progress.membership, progress.cluster_version)?;
         let hashes = Hashes::default();
         hashes.replaced(applied_hash(&progress));
-        let watchers = Watchers { roster, observer: None, listener: None, hashes, usage: Usage::default() };
+        let (usage, files) = Default::default();
+        let watchers = Watchers { roster, observer: None, listener: None, hashes, usage, files };
         Ok(StateDb { connection, path, progress, watchers, checkpoints: None, erase: SecureErase::new() })
     }
 
@@ -146,6 +148,11 @@ impl StateDb {
     /// Hashes for the divergence check. The returned value is updated by later entries.
     pub fn hashes(&self) -> &Hashes {
         &self.watchers.hashes
+    }
+
+    /// The set to which the ids of changed files are added.
+    pub fn changed_files(&self) -> &ChangedFiles {
+        &self.watchers.files
     }
 
     /// Members of the cluster, and the nodes that were removed.
@@ -271,6 +278,7 @@ impl StateDb {
         self.watchers.hashes.replaced(applied_hash(&self.progress));
         self.watchers.reload_roster(&self.connection, &self.progress).map_err(StateFileError::Sqlite)?;
         self.watchers.usage.reload(&self.connection).map_err(StateFileError::Sqlite)?;
+        self.watchers.files.note_all();
         self.erase.schedule();
         if let Some(listener) = &self.watchers.listener {
             (listener.notify)(Applied::Replaced);
@@ -305,6 +313,9 @@ impl OpenState<'_, '_> {
             kept.extend(applied_hash(&tx.progress).filter(|(index, _)| Hashes::is_kept(*index)));
         }
         watchers.usage.count(connection, &mem::take(&mut tx.texts))?;
+        if !tx.files.is_empty() {
+            watchers.files.note(tx.files.drain(..));
+        }
         watchers.hashes.applied(kept, applied_hash(&tx.progress));
         if mem::take(&mut tx.nodes) || before != (tx.progress.membership_log_id, tx.progress.cluster_version) {
             watchers.reload_roster(connection, &tx.progress)?;
@@ -340,6 +351,7 @@ struct Watchers {
     listener: Option<Listener>,
     hashes: Hashes,
     usage: Usage,
+    files: ChangedFiles,
 }
 
 impl Watchers {

@@ -44,9 +44,10 @@ impl StoredMessage {
         if self.device == device { self.seq } else { 0 }
     }
 
-    /// Upper bound of the bytes that the text, the mentions and the reactions take in a reply.
+    /// Upper bound of the bytes that the text, the mentions, the reactions and the attachments take in a reply.
     pub(crate) fn content_bytes(&self) -> usize {
-        self.text.len() + 21 * self.details.references.mentions.len() + 96 * self.details.reactions.len()
+        let Details { references, reactions, .. } = &self.details;
+        self.text.len() + 21 * references.mentions.len() + 96 * reactions.len() + 1024 * references.files.len()
     }
 }
 

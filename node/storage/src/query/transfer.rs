@@ -8,7 +8,9 @@ use std::io;
 
 use chat_state::admin::ImportProgress;
 use chat_state::features::admin::bots::TOKEN_PREFIX;
+use chat_state::file::{Attachment, Blob, File};
 use chat_state::room::{Notice, RoomState};
+use data_encoding::HEXLOWER;
 use rusqlite::{Connection, Row};
 use serde::{Deserialize, Serialize};
 use wire::limits::VIEW_LIMIT_DEFAULT;
@@ -17,6 +19,8 @@ use wire::v2::request::{Block, Pin};
 use wire::v2::room::Role;
 
 use super::{QueryError, StateReader};
+use crate::tables::details::list_at;
+use crate::tables::files;
 use crate::tables::rooms::{MEMBERSHIP, ROOM, membership_at, room_at};
 use crate::tables::rows::{FLAGS, Prepared as _, flags_at, postcard_at, u64_at};
 use crate::tables::{admin, imports};
@@ -38,16 +42,73 @@ pub const ROLES: [(&str, Role); 5] = [
 #[serde(tag = "type", rename_all = "kebab-case", deny_unknown_fields)]
 #[expect(missing_docs, reason = "the fields are specified with the format")]
 pub enum Line {
-    Samira { version: u32 },
+    Samira {
+        version: u32,
+    },
     Person(PersonLine),
-    Block { person: u64, blocked: u64 },
+    Block {
+        person: u64,
+        blocked: u64,
+    },
     Room(RoomLine),
-    Direct { id: u64, people: [u64; 2], created_ms: u64 },
-    Message { conversation: u64, person: u64, time_ms: u64, text: String },
-    Notice { conversation: u64, time_ms: u64, act: u64, by: u64, person: u64, count: u64, text: String },
+    Direct {
+        id: u64,
+        people: [u64; 2],
+        created_ms: u64,
+    },
+    Message {
+        conversation: u64,
+        person: u64,
+        time_ms: u64,
+        text: String,
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        files: Vec<FileLine>,
+    },
+    Notice {
+        conversation: u64,
+        time_ms: u64,
+        act: u64,
+        by: u64,
+        person: u64,
+        count: u64,
+        text: String,
+    },
     Member(MemberLine),
-    Policy { setting: String, value: u64 },
-    End { lines: u64 },
+    Policy {
+        setting: String,
+        value: u64,
+    },
+    End {
+        lines: u64,
+    },
+}
+
+/// An attachment.
+#[derive(Serialize, Deserialize)]
+#[expect(missing_docs, reason = "the fields are those of the wire's attachment")]
+pub struct FileLine {
+    pub name: String,
+    #[serde(default)]
+    pub media_type: String,
+    pub content: BlobLine,
+    #[serde(default)]
+    pub preview: Option<BlobLine>,
+    #[serde(default)]
+    pub width: u64,
+    #[serde(default)]
+    pub height: u64,
+}
+
+/// The bytes of an attachment or a preview, which are in a directory beside the export.
+#[derive(Serialize, Deserialize)]
+pub struct BlobLine {
+    /// Size in bytes.
+    pub size: u64,
+    /// SHA-256 in lowercase hexadecimal form, which is also the name in that directory.
+    pub sha256: String,
+    /// The row from which it was exported.
+    #[serde(skip)]
+    pub file: Option<File>,
 }
 
 /// An account, deleted or not.
@@ -285,7 +346,9 @@ impl<'c> Export<'c> {
     /// In the order of the whole cluster, by which clients sort their lists of conversations.
     fn messages(&self, emit: Emit<'_>) -> Result<(), ExportError> {
         let query = format!(
-            "SELECT conversation, sender, time_ms, text, notice FROM messages NOT INDEXED WHERE {KEPT} ORDER BY id"
+            "SELECT conversation, sender, time_ms, text, notice,
+                    (SELECT files FROM details WHERE (conversation, number) = (messages.conversation, messages.number))
+             FROM messages NOT INDEXED WHERE {KEPT} ORDER BY id"
         );
         self.each(emit, &query, |row| {
             let conversation = number_in(&self.conversations, u64_at(row, 0)?);
@@ -295,10 +358,25 @@ impl<'c> Export<'c> {
                 let [by, person] = [by, user].map(|user| number_in(&self.users, user));
                 Line::Notice { conversation, time_ms, act: act.number(), by, person, count, text }
             } else {
-                Line::Message { conversation, person, time_ms, text }
+                Line::Message { conversation, person, time_ms, text, files: self.files(list_at(row, 5)?)? }
             };
             Ok((conversation != 0).then_some(line))
         })
+    }
+
+    /// The attachments whose files were not given up.
+    fn files(&self, attachments: Vec<Attachment>) -> rusqlite::Result<Vec<FileLine>> {
+        let blob = |blob: Blob| {
+            let line =
+                |file: File| BlobLine { size: file.size, sha256: HEXLOWER.encode(&file.sha256), file: Some(file) };
+            files::file(self.connection, blob.file).map(|file| file.map(line))
+        };
+        let mut lines = Vec::new();
+        for Attachment { name, media_type, content, preview, width, height } in attachments {
+            let preview = preview.map_or(Ok(None), blob)?;
+            lines.extend(blob(content)?.map(|content| FileLine { name, media_type, content, preview, width, height }));
+        }
+        Ok(lines)
     }
 
     /// Members of a room are in the order in which they joined, which decides who succeeds an owner.

@@ -30,11 +30,11 @@ pub(crate) fn read(connection: &Connection, (conversation, number): Key, user: u
         Ok(Reaction { emoji, count, own })
     };
     let found = connection.find_one(
-        "SELECT reply_to, mentions, changed, edited_ms, counts FROM details WHERE conversation = ?1 AND number = ?2",
+        "SELECT reply_to, mentions, changed, edited_ms, counts, files FROM details WHERE conversation = ?1 AND number = ?2",
         [conversation, number].map(sql),
         |row| {
             Ok(Details {
-                references: References { reply_to: u64_at(row, 0)?, mentions: list_at(row, 1)? },
+                references: References { reply_to: u64_at(row, 0)?, mentions: list_at(row, 1)?, files: list_at(row, 5)? },
                 changed: u64_at(row, 2)?,
                 edited_ms: u64_at(row, 3)?,
                 reactions: list_at(row, 4)?.into_iter().map(reaction).collect::<rusqlite::Result<_>>()?,
@@ -49,10 +49,12 @@ pub(crate) fn add(
     (conversation, number): Key,
     references: &References,
 ) -> rusqlite::Result<()> {
+    let References { reply_to, mentions, files } = references;
     connection.write(
-        "INSERT INTO details (conversation, number, reply_to, mentions) VALUES (?1, ?2, ?3, ?4)",
-        params![sql(conversation), sql(number), sql(references.reply_to), encode(&references.mentions)],
-    )
+        "INSERT INTO details (conversation, number, reply_to, mentions, files) VALUES (?1, ?2, ?3, ?4, ?5)",
+        params![sql(conversation), sql(number), sql(*reply_to), encode(mentions), encode(files)],
+    )?;
+    super::files::attach(connection, (conversation, number), files)
 }
 
 pub(crate) fn edit(

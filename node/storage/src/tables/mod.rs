@@ -4,6 +4,7 @@ pub(super) mod admin;
 pub(super) mod details;
 pub(super) mod device_rows;
 pub(super) mod expiry;
+pub(super) mod files;
 pub(crate) mod imports;
 pub(super) mod name_keys;
 pub(super) mod new_messages;

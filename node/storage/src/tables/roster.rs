@@ -20,6 +20,8 @@ pub struct Roster {
     pub removed: BTreeMap<u64, RemovedNode>,
     /// Ids of the members, learners too.
     pub members: BTreeSet<u64>,
+    /// See [`chat_state::state::Rows::remaining_voters`].
+    pub remaining_voters: Vec<Vec<u64>>,
     /// SHA-256 of each recorded node public key, by node id. Empty in a cluster that has never reached the cluster
     /// version that records keys.
     pub keys: BTreeMap<u64, [u8; 32]>,
@@ -46,6 +48,7 @@ impl Roster {
         Ok(Roster {
             removed: removed.into_iter().collect(),
             members: membership.nodes.iter().map(|member| member.id).collect(),
+            remaining_voters: remaining_voters(connection, membership)?,
             keys: keys.into_iter().collect(),
             known_cas: known_cas(connection)?,
             web: web(connection)?,
@@ -57,6 +60,12 @@ impl Roster {
     pub fn completed_removal(&self, node: u64) -> Option<&RemovedNode> {
         self.removed.get(&node).filter(|_| !self.members.contains(&node))
     }
+}
+
+pub(crate) fn remaining_voters(connection: &Connection, membership: &Membership) -> rusqlite::Result<Vec<Vec<u64>>> {
+    let removed = connection.find_all("SELECT node FROM removed_nodes", [], |row| rows::u64_at(row, 0))?;
+    let remaining = |voters: &Vec<u64>| voters.iter().copied().filter(|node| !removed.contains(node)).collect();
+    Ok(membership.configs.iter().map(remaining).collect())
 }
 
 /// The CAs, oldest first.

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
-use chat_state::features::PostMessage;
 use chat_state::features::accounts::password_digest;
+use chat_state::features::{PostMessage, SendFiles};
 use chat_state::op::{EncodedOp, Tagged as _};
 use node_base::env::{Clock, Entropy};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, RUN_COMMANDS_MAX};
@@ -178,7 +178,9 @@ impl Machine {
     /// idempotent write.
     pub fn write(&mut self, user: u64, op: EncodedOp) -> Outcome {
         let row = REQUESTS.iter().find(|row| row.log.is_some_and(|log| log.tag == op.raw().tag));
-        if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite) && op.raw().tag != PostMessage::TAG {
+        if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite)
+            && ![PostMessage::TAG, SendFiles::TAG].contains(&op.raw().tag)
+        {
             return self.apply(as_device(user, op));
         }
         let seq = *self.last_seqs.entry(user).and_modify(|seq| *seq += 1).or_insert(1);

@@ -1,7 +1,7 @@
 //! The field for writing messages, and its button.
 
-use client_core::app::sending::FIELD_BYTES_MAX;
-use client_core::app::{Cmd, Msg, Tab, completion, composer, rooms};
+use client_core::app::sending::{self, FIELD_BYTES_MAX};
+use client_core::app::{Cmd, Msg, Tab, completion, composer, files, rooms};
 use leptos::prelude::*;
 use leptos::{ev, html};
 use web_sys::KeyboardEvent;
@@ -85,7 +85,10 @@ impl Composer {
             .on(ev::click, move |_| self.send())
             .child(icon(Icon::Send));
         let field = html::div().class("composer-field").attr("data-text", move || self.mirror.get()).child(field);
-        html::div().class("composer").attr("hidden", move || is_hidden.get()).child(field).child(send).into_any()
+        let attach = move |_| ui.with(files::attach).into_iter().for_each(|msg| ui.post(msg));
+        let parts =
+            vec![widgets::icon_button(Icon::Paperclip, strings::ATTACH, attach), field.into_any(), send.into_any()];
+        html::div().class("composer").attr("hidden", move || is_hidden.get()).child(parts).into_any()
     }
 
     /// Takes focus if no visible element has it.
@@ -161,8 +164,8 @@ impl Composer {
     fn send(self) {
         let (conversation, text) = (self.recipient.get_value(), self.text());
         match text.trim().len() {
-            0 => {}
-            1..=MESSAGE_TEXT_BYTES_MAX => {
+            0 if !self.ui.with(sending::may_be_empty) => {}
+            0..=MESSAGE_TEXT_BYTES_MAX => {
                 self.set_text("");
                 self.ui.post(Msg::Send { conversation, text });
             }

@@ -29,7 +29,14 @@ pub(super) fn view(ui: Ui, field: Composer) -> AnyView {
         false,
     );
     let notice = html::p().class("footer-notice").attr("role", "alert").child(widgets::show(move || notice.get()));
-    let parts = [notice.into_any(), widgets::show(replacement), people(ui), context(ui), field.view(is_replaced)];
+    let parts = [
+        notice.into_any(),
+        widgets::show(replacement),
+        people(ui),
+        context(ui),
+        super::files::staged(ui),
+        field.view(is_replaced),
+    ];
     html::div().class("footer").child(parts).into_any()
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client_core::app::chat::RowId;
 use client_core::app::panel::{Input, Screen};
-use client_core::app::{App, Cmd, Msg, blocks, messages, timeline};
+use client_core::app::{App, Cmd, Msg, blocks, files, messages, timeline};
 use leptos::prelude::*;
 use leptos::{ev, html};
 use wasm_bindgen::JsCast;
@@ -13,6 +13,7 @@ use wasm_bindgen::closure::Closure;
 use web_sys::{Element, Event, HtmlElement, KeyboardEvent, MouseEvent, ResizeObserver};
 use web_sys::{ScrollIntoViewOptions, ScrollLogicalPosition};
 
+use super::files::{PRESS_FILE, VIEW_PICTURE};
 use super::list::{Entry, focus_in_place};
 use super::row::{COPY_CODE, OPEN_MENU, REACT, SHOW_NEWEST, SHOW_NEXT, SHOW_QUOTED};
 use super::scroller::{Anchor, Scroller};
@@ -236,6 +237,14 @@ impl Log {
                 ui.post(Msg::Toggle(number));
             }
             (Some(SHOW_QUOTED), _) => self.post_for(id, jump_to_quoted),
+            (Some(VIEW_PICTURE), _) => ui.post(files::Input::View(id, attachment_at(&target)).into()),
+            (Some(PRESS_FILE), _) => {
+                ui.with(|app| files::cards(app, id))
+                    .into_iter()
+                    .nth(attachment_at(&target))
+                    .into_iter()
+                    .for_each(|card| ui.post(card.press()));
+            }
             (Some(COPY_CODE), _) => {
                 button.iter().for_each(|button| button.set_text_content(Some(strings::CODE_COPIED)));
                 let code = button.and_then(|button| button.previous_element_sibling()?.text_content());
@@ -339,6 +348,12 @@ fn reactors(number: u64, emoji: String) -> Msg {
 /// Emoji of the reaction that contains an element.
 fn emoji_at(element: &Element) -> Option<String> {
     closest(element, ".chip")?.first_element_child()?.text_content()
+}
+
+/// Index of the attachment that contains an element.
+fn attachment_at(element: &Element) -> usize {
+    let before = std::iter::successors(closest(element, ".attachment"), Element::previous_element_sibling).skip(1);
+    before.filter(|sibling| sibling.class_list().contains("attachment")).count()
 }
 
 fn closest(element: &Element, selector: &str) -> Option<Element> {

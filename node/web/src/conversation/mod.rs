@@ -1,10 +1,11 @@
 //! The open conversation: header, messages and composer. Its styles are in `conversation.css`.
 //!
-//! [`header`] and [`footer`] are ordinary reactive views. The messages are not, because the scroll position has to be
+//! [`header`], [`footer`] and the viewer in [`files`] are ordinary reactive views. The messages are not, because the scroll position has to be
 //! measured right before the DOM changes and restored right after: [`row`] describes and builds one row, [`list`] keeps
 //! rows in the DOM, [`scroller`] decides which ones and where, and [`log`] connects that to the mouse, touch and keys.
 
 mod composer;
+mod files;
 mod footer;
 mod header;
 mod list;
@@ -24,7 +25,8 @@ use log::Log;
 /// View of whichever conversation is open. It stays mounted, and may be hidden with `display: none`.
 pub(crate) fn view(ui: Ui) -> AnyView {
     let log = Log::new(ui);
-    let parts = [header::view(ui), log.view(), footer::view(ui, Composer::new(ui, log)), announcer(ui)];
+    let parts =
+        [header::view(ui), log.view(), footer::view(ui, Composer::new(ui, log)), files::viewer(ui), announcer(ui)];
     html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION).child(parts).into_any()
 }
 

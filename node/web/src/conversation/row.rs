@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::timeline::{self, Heading};
-use client_core::app::{App, Avatar, Confirmation, blocks, messages};
+use client_core::app::{App, Avatar, Confirmation, blocks, files, messages};
 use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style};
 use client_core::mentions;
 use client_core::model::{Delivery, Reaction};
@@ -15,8 +15,9 @@ use leptos::html;
 use leptos::prelude::*;
 use wire::v2::item::is_mentioned;
 
+use crate::browser::files::picture_url;
 use crate::strings;
-use crate::widgets::{self, Icon, icon, text};
+use crate::widgets::{self, Icon, action, icon, text};
 
 /// Values of `data-action`.
 pub(super) const OPEN_MENU: &str = "menu";
@@ -60,6 +61,8 @@ struct Bubble {
     /// Ids of those whom it mentions, and how many of their names are known.
     mentions: (Vec<u64>, usize),
     quote: Option<messages::Quote>,
+    /// With the URL of each preview that is loaded.
+    cards: Vec<(files::Card, Option<String>)>,
     reactions: Vec<Reaction>,
     edit_label: Option<&'static str>,
     time_ms: u64,
@@ -113,10 +116,15 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
             };
             let mentions = messages::mentions(app, id);
             let named = mentions::named(&app.model, &mentions);
+            let with_preview = |card: files::Card| {
+                let url = card.picture.and_then(|picture| picture_url(picture.preview));
+                (card, url)
+            };
             Content::Bubble(Box::new(Bubble {
                 text: body.text.to_owned(),
                 mentions: (mentions, named),
                 quote: messages::quote(app, id),
+                cards: files::cards(app, id).into_iter().map(with_preview).collect(),
                 reactions: messages::reactions(app, id),
                 edit_label: messages::edit_label(app, id),
                 time_ms: body.time_ms,
@@ -210,7 +218,9 @@ impl Bubble {
             .class("text")
             .child(formatted(&mentions::formatted(&app.model, &self.text, &self.mentions.0), app.model.me()));
         let meta = html::span().class("meta").attr("dir", "ltr").attr("title", tooltip).child(meta);
-        parts.push(html::div().class("bubble").attr("dir", "auto").child(quote).child(body).child(meta).into_any());
+        let cards = self.cards.iter().map(|(card, preview)| super::files::card(card, preview.as_ref()));
+        let content = Vec::from_iter(quote.into_iter().chain(cards).chain([body.into_any(), meta.into_any()]));
+        parts.push(html::div().class("bubble").attr("dir", "auto").child(content).into_any());
         if !self.reactions.is_empty() {
             let chip = |Reaction { emoji, count, own }: &Reaction| {
                 let (pressed, content) = (widgets::aria(*own), vec![text("", emoji), text("count", count.to_string())]);
@@ -241,17 +251,6 @@ fn checkbox(is_checked: bool) -> AnyView {
 
 fn displayed(text: &str) -> String {
     sanitize::plain(text).replace(OVERRIDES, "")
-}
-
-/// A button inside a message. Like the menu, Tab skips it: the keyboard has the row's menu.
-fn action(name: &'static str, class: &'static str, content: Vec<AnyView>) -> AnyView {
-    html::button()
-        .class(class)
-        .attr("type", "button")
-        .attr("tabindex", "-1")
-        .attr("data-action", name)
-        .child(content)
-        .into_any()
 }
 
 /// Turns a message into elements. `me` is the user's own id.

@@ -16,6 +16,9 @@ use web_sys::HtmlElement;
 
 use super::list::{Entry, List};
 
+/// Rows beyond each edge of the viewport whose previews are loaded.
+const PREVIEW_MARGIN: usize = 3;
+
 /// Rows in the DOM at which those far from the viewport are removed. Each costs time in every frame that adds one.
 const ROWS_MAX: usize = 112;
 
@@ -254,6 +257,13 @@ impl Scroller {
             inputs
                 .extend(self.missing_target(app, chat).or_else(|| self.gap_bound()).map(|before| Msg::Need { before }));
         }
+        let Range { start, end } = self.visible();
+        let near =
+            &self.list.entries[start.saturating_sub(PREVIEW_MARGIN)..self.list.entries.len().min(end + PREVIEW_MARGIN)];
+        let mut near = near.iter().rev().map(|entry| entry.id());
+        inputs.extend(client_core::app::files::missing_previews(app, &mut near, &|id| {
+            crate::browser::files::picture_url(id).is_some()
+        }));
         inputs
     }
 

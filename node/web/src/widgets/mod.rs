@@ -52,6 +52,17 @@ pub(crate) fn icon_button(symbol: Icon, label: &'static str, pressed: impl Fn(Mo
     button.on(ev::click, pressed).child(icon(symbol)).into_any()
 }
 
+/// A button inside a message. Like the menu, Tab skips it: the keyboard has the row's menu.
+pub(crate) fn action(name: &'static str, class: &'static str, content: Vec<AnyView>) -> AnyView {
+    html::button()
+        .class(class)
+        .attr("type", "button")
+        .attr("tabindex", "-1")
+        .attr("data-action", name)
+        .child(content)
+        .into_any()
+}
+
 /// Text in a `span` of this class.
 pub(crate) fn text(class: &'static str, text: impl Into<String>) -> AnyView {
     html::span().class(class).child(text.into()).into_any()

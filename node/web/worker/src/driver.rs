@@ -26,6 +26,7 @@ use crate::net::{self, Socket};
 use crate::protocol::{IN_MEMORY, Stop, ToWorker};
 use crate::store::Store;
 use crate::tabs::Tabs;
+use crate::upload::Uploads;
 
 /// Name of the profile's database. Browsers keep one for each origin.
 const DATABASE: &str = "samira";
@@ -82,6 +83,7 @@ struct Driver<'a> {
     clock: Clock,
     is_https: bool,
     sockets: HashMap<Id, Socket>,
+    uploads: Uploads,
     /// Token that probes hold weakly. Once it is gone they report nothing, because the next dialler reuses their ids.
     alive: Rc<()>,
     inbox: &'a Rc<Inbox>,
@@ -108,7 +110,9 @@ impl<'a> Driver<'a> {
         let mut clock = Clock::default();
         let engine = Engine::new(options, identity, &addresses, model, clock.now());
         let (dialler, sockets) = (Dialler::new(LinkPin::Same, ""), HashMap::new());
-        let mut driver = Self { engine, dialler, store, clock, is_https, sockets, alive: Rc::new(()), inbox, tabs };
+        let uploads = Uploads::new(&engine, matches!(store, Store::IndexedDb(_)));
+        let mut driver =
+            Self { engine, dialler, store, clock, is_https, sockets, uploads, alive: Rc::new(()), inbox, tabs };
         loop {
             driver.turn().await?;
             let deadline = Millis::earlier(driver.engine.deadline(), driver.dialler.poll_timeout(&driver.engine));
@@ -149,6 +153,8 @@ impl<'a> Driver<'a> {
             Input::Fetched(id, body) => self.dialler.handle_fetched(engine, id, body, now),
             Input::Connected(id) => self.dialler.handle_connected(engine, id, self.is_https, None, now),
             Input::Received(id, mut bytes) => self.dialler.handle_received(engine, id, &mut bytes, now),
+            Input::Uploading(attempt, position) => engine.upload_progressed(attempt, position),
+            Input::Uploaded(attempt, outcome) => engine.upload_ended(attempt, outcome),
             Input::Closed(id) => {
                 self.dialler.handle_error(engine, id, ErrorKind::Network, "the connection was closed", now);
             }
@@ -211,6 +217,7 @@ impl<'a> Driver<'a> {
         self.engine.read_pages(&self.store).await?;
         self.store.persist(self.engine.poll_batch(self.clock.now())).await?;
         let Output { events, bytes } = self.engine.persisted(self.clock.now());
+        self.uploads.follow(&self.engine, self.inbox);
         events.into_iter().for_each(|event| self.tabs.forward(event));
         self.tabs.send_model(|| self.engine.first_event());
         if let Some(socket) = self.dialler.connection().and_then(|id| self.sockets.get(&id))

@@ -25,6 +25,10 @@ pub(crate) enum Input {
     Connected(Id),
     Received(Id, Vec<u8>),
     Closed(Id),
+    /// The upload with this attempt has come to a position.
+    Uploading(u64, u64),
+    /// It has ended.
+    Uploaded(u64, Result<bool, String>),
 }
 
 #[derive(Default)]

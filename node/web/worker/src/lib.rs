@@ -10,6 +10,7 @@
 //! * `driver`: the worker's loop, which does the I/O of the engine and the dialler, and commits before it sends.
 //! * `tabs`: the tabs that share one engine.
 //! * `store`: IndexedDB, with the fencing between engines.
+//! * `upload`: sends the bytes of attachments.
 //! * `net`, `inbox`, `env`: WebSockets and probes, the queue of inputs, and time and randomness.
 
 mod driver;
@@ -22,6 +23,7 @@ mod store;
 #[cfg(feature = "store-suite")]
 mod store_suite;
 mod tabs;
+mod upload;
 
 pub use driver::start_worker;
 pub use page::{Connection, Update};

@@ -136,6 +136,12 @@ impl Connection {
         self.0.state.borrow_mut().wants_memory = is_shared;
     }
 
+    /// The port to the worker, if that keeps everything in memory and so has to be given the bytes of attachments.
+    pub fn memory_port(&self) -> Option<MessagePort> {
+        let state = self.0.state.borrow();
+        state.channel.as_ref().filter(|_| state.in_memory).map(|channel| channel.port.clone())
+    }
+
     /// Starts the engine again after [`Update::Stopped`], which stops any other engine on the profile.
     pub fn restart(&self) {
         {

@@ -77,6 +77,9 @@ calls! {
         observer(&path);
         Ok(0)
     };
+    // There is no page cache to drop.
+    fn posix_fadvise64(fd: i32, offset: i64, count: i64, advice: i32) -> i32, if is_ours(fd) => Ok(0);
+    fn posix_fadvise(fd: i32, offset: i64, count: i64, advice: i32) -> i32, if is_ours(fd) => Ok(0);
     fn flock(fd: i32, operation: i32) -> i32, if is_ours(fd) => Ok(0);
     // Only SQLite maps a file: the WAL index, which the first connection of a process rebuilds.
     fn mmap64(at: *mut c_void, count: usize, access: i32, flags: i32, fd: i32, offset: i64) -> *mut c_void, if is_ours(fd) =>

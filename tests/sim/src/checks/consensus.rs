@@ -73,7 +73,7 @@ impl Consensus {
                 log.last_applied = id.map(|id| id.index);
                 return id.map_or(Ok(()), |id| self.compare(id, hash));
             }
-            Step::SnapshotSent | Step::SnapshotReceived => {}
+            Step::SnapshotSent | Step::SnapshotReceived | Step::FileHeld(_) | Step::FileRemoved(_) => {}
         }
         Ok(())
     }

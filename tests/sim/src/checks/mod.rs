@@ -6,6 +6,7 @@ pub(crate) mod accounts;
 pub(crate) mod admin;
 pub(crate) mod caches;
 pub(crate) mod consensus;
+pub(crate) mod files;
 pub(crate) mod messages;
 pub(crate) mod revisions;
 pub(crate) mod rooms;

@@ -7,12 +7,14 @@
 //! * [`bot`]: a v2 client that stores only its cursor.
 //! * [`rooms`]: what devices do in rooms, and further raw clients for them.
 //! * [`admin`]: an operator, administrators, invited guests, and users who block and report.
+//! * [`files`]: a client library that sends attachments, and a raw client that downloads them.
 //! * [`audit`]: the final comparison of all clients with the cluster.
 
 pub(crate) mod admin;
 pub(crate) mod audit;
 pub(crate) mod bot;
 pub(crate) mod device;
+pub(crate) mod files;
 pub(crate) mod legacy;
 pub(crate) mod lifecycle;
 pub(crate) mod rooms;

@@ -9,6 +9,7 @@ pub mod joins;
 mod largest_room;
 mod passwords;
 mod request_floods;
+mod transfers;
 mod typing;
 mod unread_events;
 mod unread_replies;
@@ -47,6 +48,7 @@ pub const ALL: &[Attack] = &[
     connection_slots::HALF_HEADERS,
     connection_slots::HALF_REQUESTS,
     websockets::ATTACK,
+    transfers::ATTACK,
     request_floods::WATCHING,
     typing::ATTACK,
     request_floods::SIGN_UPS,

@@ -18,16 +18,14 @@ pub(super) fn run(command: PolicyCommand, client: &mut Client, out: &mut Output)
             let room = room.map(|room| lookup::room(client, &room)).transpose()?;
             retention::set(client, room.as_ref().map(|room| (room.conversation, &room.settings)), days, yes)?;
         }
-        (Setting::Signup | Setting::RoomCreation | Setting::DeviceDays | Setting::DefaultRoom, Some(_)) => {
+        (_, Some(_)) => {
             return Err(CliError::Usage("--room applies only to message-days".to_owned()));
         }
         (Setting::DefaultRoom, None) if value != "0" => {
             let id = lookup::room(client, &value)?.conversation;
             client.write(Command::set_policy(setting, id))?;
         }
-        (Setting::Signup | Setting::RoomCreation | Setting::DeviceDays | Setting::DefaultRoom, None) => {
-            _ = client.write(Command::set_policy(setting, parse(setting, &value)?))?
-        }
+        (_, None) => _ = client.write(Command::set_policy(setting, parse(setting, &value)?))?,
     }
     out.done("changed");
     Ok(())
@@ -47,10 +45,9 @@ fn get(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
             (Some(word), ..) => word.to_owned(),
             (None, Setting::DefaultRoom, 0) => "0 (none)".to_owned(),
             (None, Setting::DefaultRoom, id) => format!("#{id}"),
-            (None, Setting::MessageDays | Setting::DeviceDays, 0) => "0 (no limit)".to_owned(),
-            (None, Setting::MessageDays | Setting::DeviceDays | Setting::Signup | Setting::RoomCreation, _) => {
-                value.to_string()
-            }
+            (None, Setting::MessageDays | Setting::DeviceDays | Setting::FileQuotaMb, 0) => "0 (no limit)".to_owned(),
+            (None, Setting::FileMaxMb, 0) => "0 (no files)".to_owned(),
+            (None, ..) => value.to_string(),
         };
         lines.push(format!("{:<14} {text}", setting.name()));
     }

@@ -305,6 +305,20 @@ pub(crate) fn cross(x: i32, middle: i32, rgb: Rgb) {
     draw::set_line_style(draw::LineStyle::Solid, 0);
 }
 
+/// Draws a paperclip in the middle of `rect`.
+pub(crate) fn paperclip(rect: Rect, rgb: Rgb) {
+    let (x, y) = (rect.x + rect.w / 2 - 6, rect.y + rect.h / 2 - 11);
+    color(rgb);
+    draw::set_line_style(draw::LineStyle::Solid | draw::LineStyle::CapRound, 2);
+    for (left, top, diameter, from) in [(0, 10, 13, 180.0), (0, 0, 9, 0.0), (4, 11, 5, 180.0)] {
+        draw::draw_arc(x + left, y + top, diameter, diameter, from, from + 180.0);
+    }
+    for (left, top, bottom) in [(12, 6, 16), (0, 4, 16), (8, 4, 13), (4, 6, 13)] {
+        draw::draw_line(x + left, y + top, x + left, y + bottom);
+    }
+    draw::set_line_style(draw::LineStyle::Solid, 0);
+}
+
 /// Width of a [`bell`], in pixels.
 pub(crate) const BELL: i32 = 13;
 

@@ -105,9 +105,19 @@ pub(crate) fn fill(buffer: &mut TextBuffer, text: &str) {
     buffer.set_text(&sanitize::plain(text));
 }
 
+/// Lets the user choose files in the desktop's own dialog, and waits until that is closed.
+pub(crate) fn choose_files(title: &'static str) -> Vec<std::path::PathBuf> {
+    let mut chooser = fltk::dialog::NativeFileChooser::new(fltk::dialog::NativeFileChooserType::BrowseMultiFile);
+    chooser.set_title(title);
+    chooser.show();
+    chooser.filenames()
+}
+
 /// Adds an item to a menu.
 pub(crate) fn add_to_menu(menu: &mut MenuButton, label: &str, mut chosen: impl FnMut() + 'static) {
-    menu.add(&sanitize::for_line(label), Shortcut::None, MenuFlag::Normal, move |_| chosen());
+    // A file name may have the characters with which FLTK marks a symbol or a shortcut.
+    let label = sanitize::for_line(label).replace('@', "@@").replace('&', "&&");
+    menu.add(&label, Shortcut::None, MenuFlag::Normal, move |_| chosen());
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
-//! The strip above the composer: the list of people to mention, and the message that is answered or edited.
+//! The strip above the composer: the list of people to mention, the message that is answered or edited, and the files to send.
 
 use accesskit::Role;
-use client_core::app::{App, Msg, completion, composer};
+use client_core::app::{App, Msg, completion, composer, files, strings};
 use fltk::app;
 use fltk::enums::Event;
 use fltk::prelude::*;
@@ -10,7 +10,7 @@ use fltk::widget::Widget;
 use super::accessibility::AccessibleText;
 use super::{Ui, canvas};
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
-use crate::look::sizes;
+use crate::look::{Palette, sizes};
 
 /// Heights of a row of the list, and of the bar for a reply or an edit.
 const ROW: i32 = 28;
@@ -19,6 +19,10 @@ const BAR: i32 = 48;
 /// Space around the rows of the list.
 const EDGE: i32 = 4;
 
+/// Width and height of a file with the space around it, and the width at its right end in which a click removes it.
+const FILE: (i32, i32) = (168, 48);
+const REMOVE: i32 = 28;
+
 /// Width at the right end of the bar in which a click closes it.
 const CLOSE: i32 = 56;
 
@@ -26,23 +30,79 @@ pub(super) fn new(ui: &Ui) -> Widget {
     let mut widget = canvas(ui, draw);
     AccessibleText::add(ui, &widget, Role::Status, true, |app| match completion::shown(app) {
         Some(list) => list.candidates.get(list.selected).map(|one| format!("{} {}", one.mention, one.detail)),
-        None => composer::context(app).map(|(title, text)| format!("{title}: {text}")),
+        None => {
+            let context = composer::context(app).map(|(title, text)| format!("{title}: {text}"));
+            let files = files::staged(app).into_iter().map(|(_, name, detail)| format!("Attached: {name}, {detail}"));
+            context.into_iter().chain(files).reduce(|all, next| format!("{all}. {next}"))
+        }
     });
     let ui = ui.clone();
     widget.handle(move |widget, event| {
-        if event == Event::Push && app::event_y() < widget.y() + list_height(&ui.app()) {
-            ui.post(Msg::Complete(usize::try_from((app::event_y() - widget.y() - EDGE) / ROW).ok()));
-        } else if event == Event::Push && app::event_x() >= widget.x() + widget.w() - CLOSE {
-            ui.post(Msg::CancelComposing);
+        if event == Event::Push {
+            click(&ui.app(), Rect::of(widget), app::event_x(), app::event_y()).into_iter().for_each(|msg| ui.post(msg));
         }
         event == Event::Push
     });
     widget
 }
 
-/// Height that the strip needs; 0 if it has nothing to show.
-pub(super) fn height(app: &App) -> i32 {
+fn click(app: &App, rect: Rect, x: i32, y: i32) -> Option<Msg> {
+    let is_removed = |(_, place): &(_, Rect)| place.contains(x, y) && x >= place.x + place.w - REMOVE;
+    match y - rect.y {
+        below if below < list_height(app) => Some(Msg::Complete(usize::try_from((below - EDGE) / ROW).ok())),
+        below if below < files_top(app) => (x >= rect.x + rect.w - CLOSE).then_some(Msg::CancelComposing),
+        below if below >= rect.h - ROW && files::picture_choice(app).is_some() => {
+            Some(files::Input::ToggleAsFiles.into())
+        }
+        _ => placed_files(app, rect)
+            .into_iter()
+            .find(is_removed)
+            .map(|((source, ..), _)| files::Input::Remove(source).into()),
+    }
+}
+
+/// Height that the strip needs at this width; 0 if it has nothing to show.
+pub(super) fn height(app: &App, width: i32) -> i32 {
+    let last = placed_files(app, Rect::new(0, 0, width, 0)).pop().map(|(_, place)| place.y + place.h + 2 * EDGE);
+    last.unwrap_or_else(|| files_top(app)) + files::picture_choice(app).map_or(0, |_| ROW - EDGE)
+}
+
+fn files_top(app: &App) -> i32 {
     list_height(app) + composer::context(app).map_or(0, |_| BAR)
+}
+
+/// The files to send, in lines.
+fn placed_files(app: &App, rect: Rect) -> Vec<((u64, String, String), Rect)> {
+    let (columns, top) = (((rect.w - 24) / FILE.0).max(1), rect.y + files_top(app) + 2 * EDGE);
+    let place =
+        |at: i32| Rect::new(rect.x + 16 + at % columns * FILE.0, top + at / columns * FILE.1, FILE.0 - 8, FILE.1 - 6);
+    files::staged(app).into_iter().zip((0..).map(place)).collect()
+}
+
+fn draw_files(app: &App, rect: Rect, palette: &Palette) {
+    for ((_, name, detail), place) in placed_files(app, rect) {
+        paint::rounded(place, sizes::FIELD_RADIUS, palette.raised);
+        paint::rounded_line(place, sizes::FIELD_RADIUS, 1, palette.line);
+        let line = Rect::new(place.x + 10, place.y + 4, place.w - 10 - REMOVE, 17);
+        paint::line(&name, line, SMALL_BOLD, palette.text);
+        paint::line(&detail, Rect { y: line.y + 17, ..line }, SMALL, palette.text_dim);
+        paint::centered(
+            "×",
+            Rect { x: line.x + line.w, w: REMOVE, ..place },
+            Face { bold: false, size: 18 },
+            palette.text_dim,
+        );
+    }
+    let Some((is_on, about)) = files::picture_choice(app) else { return };
+    let line = Rect::new(rect.x + 40, rect.y + rect.h - ROW - 2, rect.w - 56, ROW);
+    let check = Rect::new(rect.x + 18, line.y + (ROW - 14) / 2, 14, 14);
+    paint::rounded_line(check, 3, 1, if is_on { palette.accent } else { palette.text_dim });
+    if is_on {
+        paint::rounded(check.inset(3), 2, palette.accent);
+    }
+    let used = paint::line(strings::SEND_AS_FILES, line, SMALL, palette.text) + 12;
+    let rgb = if is_on { palette.warning_text } else { palette.text_dim };
+    paint::line(about, Rect { x: line.x + used, w: line.w - used, ..line }, SMALL, rgb);
 }
 
 fn list_height(app: &App) -> i32 {
@@ -53,6 +113,7 @@ fn draw(widget: &Widget, ui: &Ui) {
     let (app, palette, rect) = (ui.app(), ui.palette(), Rect::of(widget));
     paint::fill(rect, palette.panel);
     paint::horizontal(rect.x, rect.y, rect.w, palette.line);
+    draw_files(&app, rect, palette);
     if let Some(list) = completion::shown(&app) {
         for (at, candidate) in list.candidates.iter().enumerate() {
             let row = Rect::new(rect.x + 12, rect.y + EDGE + at as i32 * ROW, rect.w - 24, ROW);

@@ -36,6 +36,8 @@ pub(super) enum Style {
     Choice,
     /// Switch for do not disturb, drawn as a bell. Only screen readers get the label.
     Bell,
+    /// Attaches files, drawn as a paperclip. Only screen readers get the label.
+    Paperclip,
 }
 
 /// Button that is pressed by the mouse, by Space or by Enter.
@@ -203,6 +205,10 @@ fn draw(button: &mut button::Button, style: Style, ui: &Ui) {
             let at = (rect.x + (rect.w - paint::BELL) / 2, rect.y + (rect.h - paint::BELL) / 2);
             paint::fill(rect, palette.panel);
             paint::bell(at, chosen, rgb, palette);
+        }
+        Style::Paperclip => {
+            paint::fill(rect, palette.surface);
+            paint::paperclip(rect, if hover { palette.text } else { palette.text_dim });
         }
         Style::Quiet => paint::centered(&label, rect, PLAIN, if hover { palette.text } else { palette.text_dim }),
         Style::Link => paint::centered(&label, rect, if hover { BOLD } else { PLAIN }, palette.accent),

@@ -11,7 +11,7 @@ use client_core::app::panel::{Input, Screen};
 use client_core::app::rooms::why_disabled;
 use client_core::app::sending::notice;
 use client_core::app::timeline::{selection_title, subtitle};
-use client_core::app::{App, Avatar, Msg, completion, messages, rooms, strings};
+use client_core::app::{App, Avatar, Msg, completion, files, messages, rooms, strings};
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::menu::MenuButton;
@@ -50,6 +50,9 @@ const FIELD_MIN: i32 = 120;
 /// Height of the line above the composer, which shows who types.
 const TYPING: i32 = 24;
 
+/// Width of the button that attaches files.
+const ATTACH: i32 = 32;
+
 /// Width of the button beside the reason why the user cannot post.
 const INSTEAD: i32 = 104;
 
@@ -78,6 +81,7 @@ pub(super) struct Chat {
     pub(super) composer: Composer,
     /// Conversation that the text in the composer is for.
     recipient: Rc<Cell<u64>>,
+    attach: Button,
     send: Button,
     /// Button beside the reason why the user cannot post.
     instead: Button,
@@ -172,6 +176,7 @@ impl Chat {
                 sent()
             })
         };
+        let attach = Button::new(ui, Style::Paperclip, strings::ATTACH, || files::Input::Choose.into());
         let action = |app: &App| rooms::read_only_action(app).map_or(Msg::Tick, |(_, msg)| msg);
         let instead = Button::with_state(ui, Style::Plain, "", action);
         let confirm = Button::new(ui, Style::Danger, "", || Msg::Confirm);
@@ -206,6 +211,7 @@ impl Chat {
             foot,
             composer,
             recipient,
+            attach,
             send,
             instead,
             confirm,
@@ -294,7 +300,7 @@ impl Chat {
         let half = (w - 50) / 2;
         let (confirm, cancel) = (self.confirm.text_width().max(90).min(half), 90.min(half));
         let send = self.send.text_width().max(70);
-        let beside = w - 50 - send;
+        let beside = w - 50 - send - ATTACH;
         let has_send = beside >= FIELD_MIN;
         let field = if has_send { beside } else { w - 40 };
         let is_read_only = rooms::why_read_only(app).is_some();
@@ -308,7 +314,7 @@ impl Chat {
         // An error takes as many lines as it needs.
         let notice = notice(app).map_or(0, |notice| paint::height_of_lines(&notice, w - 40, SMALL) + 4);
         let typing = if is_open { notice.max(TYPING) } else { 0 };
-        let strip = if has_prompt || is_read_only { 0 } else { above_composer::height(app) };
+        let strip = if has_prompt || is_read_only { 0 } else { above_composer::height(app, w) };
         let bottom = y + h - foot - strip;
         self.above_composer.resize(x, bottom, w, strip);
         show(&mut self.above_composer, strip > 0);
@@ -320,7 +326,8 @@ impl Chat {
         self.to_newest.resize(middle, bottom - typing.max(TYPING) - 40, pill, 32);
         self.to_mention.resize(middle, self.to_newest.y() - 40, pill, 32);
         self.to_new.resize(middle, top + 10, pill, 32);
-        self.composer.place(x + 20, y + h - foot + 13, field, foot - 26);
+        self.attach.resize(x + 12, y + h - 13 - 46, ATTACH + 4, 46);
+        self.composer.place(x + 20 + if has_send { ATTACH } else { 0 }, y + h - foot + 13, field, foot - 26);
         self.send.resize(x + w - 20 - send, y + h - 13 - 46, send, 46);
         let id = app.chat.as_ref().map_or(0, |chat| chat.id);
         let gone = why_disabled(app, id).is_some();
@@ -342,6 +349,8 @@ impl Chat {
         self.composer.enable(!gone);
         self.send.enable(!gone);
         show(&mut *self.send, can_write && has_send);
+        show(&mut *self.attach, can_write && has_send);
+        self.attach.enable(files::attach(app).is_some());
         self.confirm.resize(x + w - 20 - confirm, y + h - 13 - 46, confirm, 46);
         self.cancel.resize(x + w - 30 - confirm - cancel, y + h - 13 - 46, cancel, 46);
         let had_prompt = self.confirm.visible();

@@ -79,8 +79,20 @@ impl Composer {
     /// true, nothing else is done.
     pub(super) fn on_event(&mut self, ui: &Ui, handle: impl Fn(bool, Event) -> bool + 'static) {
         let (ui, mut group, buffer) = (ui.clone(), self.group.clone(), self.buffer.clone());
+        let mut is_dropping = false;
         self.editor.super_handle_first(false);
         self.editor.handle(move |_, event| {
+            is_dropping |= event == Event::DndRelease;
+            if event == Event::Paste && ui.files.offer_listed(&app::event_text(), std::mem::take(&mut is_dropping)) {
+                return true;
+            }
+            // Some programs hand out their picture even when they are asked for text.
+            if event == Event::Paste && app::event_text().contains("\n\u{1a}\n") {
+                return true;
+            }
+            if event == Event::KeyDown && super::keys::is_paste() {
+                ui.files.offer_clipboard();
+            }
             if matches!(event, Event::Focus | Event::Unfocus) {
                 group.redraw();
             }

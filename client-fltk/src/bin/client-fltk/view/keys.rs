@@ -16,6 +16,7 @@ const A: Key = Key::from_char('a');
 const N: Key = Key::from_char('n');
 const Q: Key = Key::from_char('q');
 const R: Key = Key::from_char('r');
+const V: Key = Key::from_char('v');
 const ONE: Key = Key::from_char('1');
 const TWO: Key = Key::from_char('2');
 const THREE: Key = Key::from_char('3');
@@ -199,4 +200,9 @@ pub(super) fn in_messages() -> Option<InMessages> {
 /// Whether the key is Enter, which also presses the button that has focus.
 pub(super) fn is_enter() -> bool {
     matches!(app::event_key(), Key::Enter | Key::KPEnter)
+}
+
+/// Whether the key pastes the clipboard.
+pub(super) fn is_paste() -> bool {
+    (app::event_key() == V && app::is_event_ctrl()) || (app::event_key() == Key::Insert && app::is_event_shift())
 }

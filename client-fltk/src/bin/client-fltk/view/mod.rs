@@ -1,7 +1,7 @@
 //! Widgets of the window. Each view is created once, and its `sync` updates it from the state. Callbacks change nothing
 //! themselves, but report what the user has done ([`Ui::post`]).
 //!
-//! [`shell`] has the window, and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`], [`panel`] and
+//! [`shell`] has the window, and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`], [`viewer`], [`panel`] and
 //! [`settings`] are its parts, made of [`button`] and [`field`]. [`timeline`] and [`list`] draw their own rows. [`keys`]
 //! says what each key does, and [`accessibility`] describes everything to screen readers.
 
@@ -23,6 +23,7 @@ pub(crate) mod shell;
 mod sidebar;
 mod timeline;
 mod ui;
+mod viewer;
 
 use client_core::app::Msg;
 use fltk::app;

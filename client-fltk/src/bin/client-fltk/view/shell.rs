@@ -2,7 +2,7 @@
 
 use accesskit::Role;
 use client_core::app::panel::{Input, Screen};
-use client_core::app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top};
+use client_core::app::{Cmd, Confirmation, Msg, Page, Tab, Theme, Top, files};
 use fltk::app;
 use fltk::enums::{Event, FrameType};
 use fltk::prelude::*;
@@ -19,6 +19,7 @@ use super::panel::Panel;
 use super::server::Server;
 use super::settings::Settings;
 use super::sidebar::Sidebar;
+use super::viewer::Viewer;
 use super::{Ui, canvas, is_narrow, show};
 use crate::frames::Frames;
 use crate::look::{Rgb, paint, sizes, toolkit};
@@ -38,7 +39,7 @@ const BLANK_MARGIN: i32 = 20;
 
 /// Window with all its parts.
 pub(crate) struct Shell {
-    ui: Ui,
+    pub(crate) ui: Ui,
     window: Window,
     server: Server,
     login: LoginPage,
@@ -47,6 +48,7 @@ pub(crate) struct Shell {
     chat: Chat,
     settings: Settings,
     blank: Widget,
+    viewer: Viewer,
     /// The panel with the line at its left edge. They are created when it is first opened.
     panel: Option<(Panel, Widget)>,
     page: Option<Page>,
@@ -81,6 +83,7 @@ impl Shell {
             paint::paragraph(words, rect.inset(BLANK_MARGIN), paint::PLAIN, palette.text_dim);
         });
         AccessibleText::add(ui, &blank, Role::Status, true, |app| app.notice.clone().or_else(|| app.why_login()));
+        let viewer = Viewer::new(ui);
         window.end();
         window.make_resizable(true);
         window.resizable(&Widget::default());
@@ -105,6 +108,11 @@ impl Shell {
                     false
                 }
                 Event::KeyDown | Event::Shortcut => key(&ui, is_narrow(window.w()), &mut composer),
+                // The drop then arrives as a paste. Fields take dropped text themselves.
+                Event::DndEnter | Event::DndDrag | Event::DndLeave | Event::DndRelease => {
+                    files::attach(&ui.app()).is_some()
+                }
+                Event::Paste => ui.files.offer_listed(&app::event_text(), true),
                 _ => false,
             });
         }
@@ -118,6 +126,7 @@ impl Shell {
             chat,
             settings,
             blank,
+            viewer,
             panel: None,
             page: None,
             theme: None,
@@ -183,6 +192,7 @@ impl Shell {
             Cmd::Reveal(number) => self.chat.timeline.reveal(*number),
             Cmd::Caret(at) => self.chat.composer.set_caret(*at),
             Cmd::Ask(..)
+            | Cmd::Files(_)
             | Cmd::Connect(_)
             | Cmd::NewSecret(_)
             | Cmd::Copy(_)
@@ -244,7 +254,10 @@ impl Shell {
         let (w, h) = (self.window.w(), self.window.h());
         let (is_open, tab) = (self.ui.app().chat.is_some(), self.ui.app().tab);
         let is_narrow = is_narrow(w);
-        let is_main = page == Page::Main;
+        let viewed = files::viewed(&self.ui.app()).filter(|_| page == Page::Main);
+        let has_closed = viewed.is_none() && self.viewer.group.visible();
+        self.viewer.sync(viewed.as_ref(), (w, h));
+        let is_main = page == Page::Main && viewed.is_none();
         let is_of_chat = self.ui.app().panel.screen().map(Screen::is_of_chat);
         let has_panel = is_main && is_of_chat.is_some();
         let settings = is_main && tab == Tab::Settings && !has_panel;
@@ -296,6 +309,11 @@ impl Shell {
                 self.blank.redraw();
             }
         }
+        if has_closed {
+            self.ui.images().viewed = None;
+            self.window.redraw();
+            self.focus();
+        }
     }
 }
 
@@ -306,7 +324,7 @@ fn divider(ui: &Ui) -> Widget {
 
 /// Handles a key that works in the whole window. Returns whether there was one.
 fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
-    let is_main = ui.app().page() == Page::Main;
+    let is_main = ui.app().page() == Page::Main && ui.app().on_top() != Some(Top::Viewer);
     let action = keys::in_conversation(&ui.app());
     if let Some(msg) = action.filter(|_| is_main) {
         ui.post(msg);

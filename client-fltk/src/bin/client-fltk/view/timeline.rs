@@ -5,6 +5,7 @@
 //! not move the viewport.
 
 mod accessibility;
+mod cards;
 mod input;
 mod layout;
 mod paint;
@@ -14,7 +15,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use client_core::app::chat::{PAGE, RowContent, RowId};
-use client_core::app::{App, Msg};
+use client_core::app::{App, Msg, files};
 use client_core::model::LinkState;
 use fltk::menu::MenuButton;
 use fltk::prelude::*;
@@ -201,7 +202,16 @@ impl Timeline {
         let frames = state.frames.clone();
         frames.measure("layout", || state.lay_out(&app, self.widget.w(), self.widget.h()));
         self.widget.redraw();
-        state.wants(&app, self.widget.h())
+        let mut wants = state.wants(&app, self.widget.h());
+        // Those of the rows at the bottom come first, because the user starts there.
+        let mut near = state
+            .rows
+            .iter()
+            .rev()
+            .filter(|row| row.top + row.h > -GAP && row.top < self.widget.h() + GAP)
+            .map(|row| row.id);
+        wants.extend(files::missing_previews(&app, &mut near, &|id| ui.images().preview(id).is_some()));
+        wants
     }
 
     /// Whether the newest message is visible and stays so.

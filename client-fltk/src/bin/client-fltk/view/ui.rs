@@ -1,6 +1,6 @@
 //! The views' handle to the application state, and the registry of accessible widgets.
 
-use std::cell::{Ref, RefCell};
+use std::cell::{Ref, RefCell, RefMut};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -10,7 +10,9 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use crate::look::Palette;
+use crate::look::images::Images;
 use crate::look::palette::{CONTRAST, DARK, LIGHT};
+use crate::transfers::Reporter;
 
 /// Handle that every view has. It reads the state, and reports what the user has done.
 #[derive(Clone)]
@@ -18,11 +20,18 @@ pub(crate) struct Ui {
     app: Rc<RefCell<App>>,
     posted: Rc<RefCell<VecDeque<Msg>>>,
     accessible_parts: Parts,
+    images: Rc<RefCell<Images>>,
+    /// Takes the files that are dropped or pasted.
+    pub(super) files: Reporter,
 }
 
 impl Ui {
-    pub(crate) fn new(app: Rc<RefCell<App>>, posted: Rc<RefCell<VecDeque<Msg>>>) -> Self {
-        Self { app, posted, accessible_parts: Parts::default() }
+    pub(crate) fn new(app: Rc<RefCell<App>>, posted: Rc<RefCell<VecDeque<Msg>>>, files: Reporter) -> Self {
+        Self { app, posted, accessible_parts: Parts::default(), images: Rc::default(), files }
+    }
+
+    pub(crate) fn images(&self) -> RefMut<'_, Images> {
+        self.images.borrow_mut()
     }
 
     /// Adds a part of the window for screen readers. They read it while `widget` is visible.

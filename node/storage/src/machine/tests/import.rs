@@ -78,7 +78,7 @@ fn exported(reader: &StateReader) -> Vec<String> {
     let mut lines = Vec::new();
     let describe = |line: &Line| match line {
         Line::Room(room) => Some(format!("{} is {}, public {}", room.id, room.name, room.public)),
-        Line::Message { conversation, person, time_ms, text } => {
+        Line::Message { conversation, person, time_ms, text, .. } => {
             Some(format!("{conversation} {person}@{time_ms} {text}"))
         }
         Line::Member(one) => {

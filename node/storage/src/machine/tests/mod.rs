@@ -5,6 +5,7 @@ mod admin;
 mod devices;
 mod effects;
 mod exactly_once;
+mod files;
 mod import;
 mod names;
 mod pins;

@@ -37,7 +37,7 @@ impl Actor {
             }
             3..7 => {
                 let text = messages().write(self.device, [self.account, peer], 0).into();
-                let references = References { reply_to: pick(rng, &[0, number]), mentions };
+                let references = References { reply_to: pick(rng, &[0, number]), mentions, files: Vec::new() };
                 Command::Write(Write::Send { to: Target::Conversation(id), text, references })
             }
             7..11 => {

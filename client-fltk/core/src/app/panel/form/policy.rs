@@ -43,7 +43,15 @@ pub(super) fn all(model: &Model, listing: &Listing) -> Vec<Row> {
         0 => strings::NONE.to_owned(),
         id => model.room(id).map_or_else(|| strings::unknown_room(&id), |room| room.settings.name.clone()),
     };
-    vec![
+    let sizes = |heading, setting, zero: &str, offered: [u64; 4]| {
+        let current = policy.value(setting);
+        // `chat admin policy` can set any size.
+        let values = offered.into_iter().chain((!offered.contains(&current)).then_some(current));
+        let label = |mb| if mb == 0 { zero.to_owned() } else { strings::mebibytes(mb) };
+        let choices = values.map(|mb| choice(&label(mb), "", setting, mb, current));
+        Vec::from_iter([Row::new(RowKind::Heading, heading)].into_iter().chain(choices))
+    };
+    let mut rows = vec![
         Row::new(RowKind::Heading, strings::SIGNUP_HEADING),
         signup(strings::OPEN, strings::SIGNUP_OPEN_ABOUT, SignupMode::Open),
         signup(strings::BY_INVITATION, strings::SIGNUP_INVITATION_ABOUT, SignupMode::Invitation),
@@ -55,7 +63,20 @@ pub(super) fn all(model: &Model, listing: &Listing) -> Vec<Row> {
         Row::new(RowKind::Heading, strings::EXPIRY),
         period_item(Period::Messages, policy.value(Setting::MessageDays)),
         period_item(Period::Devices, policy.value(Setting::DeviceDays)),
-    ]
+    ];
+    rows.extend(sizes(
+        strings::FILES_HEADING,
+        Setting::FileMaxMb,
+        strings::FILES_OFF_CHOICE,
+        [0, 100, 1 << 10, 16 << 10],
+    ));
+    rows.extend(sizes(
+        strings::QUOTA_HEADING,
+        Setting::FileQuotaMb,
+        strings::NO_QUOTA,
+        [1 << 10, 4 << 10, 32 << 10, 0],
+    ));
+    rows
 }
 
 pub(super) fn default_room(app: &App, page: &Page) -> Vec<Row> {

@@ -44,7 +44,7 @@ fn page<T>(items: Vec<T>, more: bool) -> Page<T> {
 }
 
 fn policy(signup: SignupMode, room_creation: u64) -> Policy {
-    Policy { values: [signup.number(), room_creation, 0, 0, 0], ..Policy::default() }
+    Policy { values: [signup.number(), room_creation, 0, 0, 0, 1024, 4096], ..Policy::default() }
 }
 
 fn set_policy(app: &mut App, policy: Policy) {
@@ -186,7 +186,8 @@ fn each_action_sends_its_write_and_reports_the_result() {
     let report = listed("Reports", Answer::Reports(page(vec![report], false)), "@u2");
     // Messages are kept for 30 days.
     let period = |row, days| {
-        let mut app = listed("Policy", Answer::Policy(Policy { values: [1, 0, 30, 0, 0], ..Policy::default() }), row);
+        let mut app =
+            listed("Policy", Answer::Policy(Policy { values: [1, 0, 30, 0, 0, 1024, 4096], ..Policy::default() }), row);
         type_in(&mut app, Field::Days, days);
         app
     };

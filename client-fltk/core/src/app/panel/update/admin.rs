@@ -128,6 +128,7 @@ pub(super) fn store(listing: &mut Listing, answer: Answer, is_next: bool) {
         | Answer::Members { .. }
         | Answer::People { .. }
         | Answer::Devices(_)
+        | Answer::Location(_)
         | Answer::Invitation(_) => {}
     }
 }

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::chat::{RowContent, RowId};
-use client_core::app::{App, Msg, blocks, messages, strings};
+use client_core::app::{App, Msg, blocks, files, messages, strings};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -49,6 +49,7 @@ fn accessible_label(app: &App, row_id: RowId) -> Option<String> {
     };
     let edited = messages::edit_label(app, row_id).map(|word| format!(", {word}")).unwrap_or_default();
     let mut label = format!("{who}, {}{how_far}{edited}: {}", strings::clock(body.time_ms), body.text);
+    label.extend(files::cards(app, row_id).iter().map(|card| format!(". File {}, {}", card.name, card.detail)));
     label.extend(messages::quote(app, row_id).map(|quote| format!(". In reply to: {}", quote.text)));
     label.extend(messages::reactions(app, row_id).iter().map(|one| format!(". {} {}", one.emoji, one.count)));
     Some(label)

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::panel::{Input, Screen};
-use client_core::app::{App, Msg, blocks, messages, rooms, strings, timeline};
+use client_core::app::{App, Msg, blocks, files, messages, rooms, strings, timeline};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -232,6 +232,12 @@ fn quick_reactions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
     offered.map(|(emoji, msg)| (format!("React with {emoji}"), msg)).collect()
 }
 
+/// Input that views or saves the first attachment of a message. Its menu has the others.
+fn open_attachment(app: &App, row_id: RowId) -> Option<Msg> {
+    let card = files::cards(app, row_id).into_iter().next().filter(|_| row_id.number().is_some())?;
+    Some(if card.picture.is_some() { files::Input::View(row_id, 0).into() } else { card.press() })
+}
+
 fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &mut Widget) -> bool {
     let h = widget.h();
     let cursor = state.borrow().cursor;
@@ -269,6 +275,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
             match cursor.and_then(|row_id| app.shown(row_id)) {
                 Some(RowContent::Backlog(_)) => ui.post(Msg::Next),
                 _ if let Some(msg) = cursor.and_then(|row_id| blocks::expand(&app, row_id)) => ui.post(msg),
+                _ if let Some(msg) = cursor.and_then(|row_id| open_attachment(&app, row_id)) => ui.post(msg),
                 _ if let Some((quote, chat)) =
                     cursor.and_then(|row_id| messages::quote(&app, row_id)).zip(app.chat.as_ref()) =>
                 {

@@ -5,11 +5,12 @@ use std::hash::BuildHasher as _;
 
 use client_core::app::chat::{MessageBody, RowContent, RowId};
 use client_core::app::timeline::{Heading, delivery_label};
-use client_core::app::{App, Msg, messages, strings};
+use client_core::app::{App, Msg, files, messages, strings};
 use client_core::format::{BlockKind, Formatted};
 use client_core::mentions;
 use client_core::model::Reaction;
 
+use super::cards;
 use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL, SMALL_BOLD, height_of_lines, run_width};
 use crate::look::sizes;
 use crate::look::text::{Block, TextLine, lay_out_formatted};
@@ -62,7 +63,7 @@ pub(super) struct Row {
     pub(super) name: bool,
     /// Place of the bubble; empty for a gap.
     pub(super) bubble: Rect,
-    /// Distance from the top of the bubble to its text, which is below the quote.
+    /// Distance from the top of the bubble to its text, which is below the quote and the attachments.
     pub(super) text_top: i32,
     /// True if the bubble is on the right.
     pub(super) is_own: bool,
@@ -89,6 +90,16 @@ impl Row {
         }
         let [next, newest] = self.buttons();
         if next.contains(x, y) { Some(true) } else { newest.contains(x, y).then_some(false) }
+    }
+
+    /// Place of the first line of text, from the upper left corner of the window.
+    pub(super) fn text_area(&self) -> Rect {
+        Rect::new(
+            self.bubble.x + BUBBLE_X,
+            self.top + self.bubble.y + self.text_top,
+            self.bubble.w - 2 * BUBBLE_X,
+            sizes::LINE,
+        )
     }
 
     /// Left edge of a line of text, from the left edge of the window.
@@ -129,9 +140,9 @@ impl Row {
         reactions.into_iter().nth(at)
     }
 
-    /// Index of the line of text at a height, negative above the first. `None` if there is no text.
-    fn text_line(&self, y: i32, block: &Block) -> Option<i32> {
-        (!block.lines.is_empty()).then(|| (y - self.top - self.bubble.y - self.text_top).div_euclid(sizes::LINE))
+    /// Index of the line of text at a height, negative above the first.
+    fn text_line(&self, y: i32) -> i32 {
+        (y - self.top - self.bubble.y - self.text_top).div_euclid(sizes::LINE)
     }
 
     /// Positions of the two buttons of a backlog row.
@@ -227,9 +238,11 @@ impl Cache {
             SMALL.width(&quote.text).max(SMALL_BOLD.width(quote.sender.as_deref().unwrap_or(""))) + 12.0
         });
         let widest = (block.width.ceil() as i32).max((quoted.ceil() as i32).min(QUOTE_WIDTH_MAX).min(inner));
-        (row.text_top, row.is_own) = (BUBBLE_Y + quote.map_or(0, |_| QUOTE), own);
+        let attached = cards::size(&files::cards(app, row_id), inner);
+        let widest = widest.max(attached.0);
+        (row.text_top, row.is_own) = (BUBBLE_Y + quote.map_or(0, |_| QUOTE) + attached.1, own);
         let width = if beside { widest.max(last + META_GAP + meta) } else { widest.max(meta) };
-        let lines = block.lines.len() as i32 + i32::from(!beside);
+        let lines = (block.lines.len() as i32 + i32::from(!beside)).max(1);
         let mut y = match () {
             () if row.day || row.new => 0,
             () if heading.is_continued => sizes::GAP,
@@ -244,17 +257,17 @@ impl Cache {
         row
     }
 
-    /// Input for a click at a position that is on a reaction, a quote, the button of a code block or a URL.
+    /// Input for a click at a position that is on a reaction, a quote, an attachment, the button of a code block or a URL.
     pub(super) fn click(&self, app: &App, row: &Row, x: i32, y: i32) -> Option<Msg> {
         if let Some(Reaction { emoji, .. }) = row.reaction(app, x, y) {
             return messages::react(app, row.id).and(row.number()).map(|number| Msg::React { number, emoji });
         }
         let (text, block) = self.laid_out(row.id).filter(|_| row.bubble.contains(x, y - row.top))?;
-        let Ok(at) = usize::try_from(row.text_line(y, block)?) else {
-            return Some(Msg::Jump {
-                conversation: app.chat.as_ref()?.id,
-                number: messages::quote(app, row.id)?.number,
-            });
+        let Ok(at) = usize::try_from(row.text_line(y)) else {
+            return match messages::quote(app, row.id).filter(|_| y - row.top - row.bubble.y < BUBBLE_Y + QUOTE) {
+                Some(quote) => Some(Msg::Jump { conversation: app.chat.as_ref()?.id, number: quote.number }),
+                None => cards::click(app, row.id, row.text_area(), x, y),
+            };
         };
         let line = block.lines.get(at)?;
         if line.is_header {
@@ -267,7 +280,7 @@ impl Cache {
     /// Position in the text that is nearest to the mouse.
     pub(super) fn caret(&self, row: &Row, x: i32, y: i32) -> Option<usize> {
         let (text, block) = self.laid_out(row.id)?;
-        match row.text_line(y, block)? {
+        match row.text_line(y) {
             ..0 => Some(0),
             at => match block.lines.get(usize::try_from(at).ok()?) {
                 Some(line) => Some(line.caret(text, f64::from(x) - row.text_left(line), run_width)),

@@ -9,7 +9,7 @@ use fltk::widget::Widget;
 use wire::v2::item::is_mentioned;
 
 use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, MARGIN, NAME, QUOTE, Row, time_label};
-use super::{BAR, BAR_REACH, TimelineState, Ui};
+use super::{BAR, BAR_REACH, TimelineState, Ui, cards};
 use crate::look::paint::{self, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::text::TextLine;
 use crate::look::{Palette, Rgb, sizes};
@@ -26,6 +26,7 @@ impl TimelineState {
             }
             for row in self.rows.iter().filter(|row| row.top + row.h > 0 && row.top < window.h) {
                 self.row(row, &app, window, palette, widget.has_focus());
+                cards::draw(&app, row.id, row.text_area(), window, palette, &mut ui.images());
             }
             if let Some((top, height)) = self.thumb(&app, window.h) {
                 let wide = self.dragged.is_some() || self.hover.is_some_and(|(x, _)| x >= window.w - BAR_REACH);

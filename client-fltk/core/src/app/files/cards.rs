@@ -1,0 +1,166 @@
+//! What a message shows of its attachments.
+
+use wire::v2::file::Size;
+
+use super::downloads::{self, Download, State, Use};
+use super::{Input, attachments, id_of, preview_of};
+use crate::app::chat::RowId;
+use crate::app::{App, Msg, strings};
+use crate::command::Command;
+use crate::model::{Attachment, WriteState};
+
+/// Largest and smallest box of a picture in the timeline, in pixels.
+const BOX_MAX: (u64, u64) = (320, 240);
+const BOX_MIN: (u64, u64) = (160, 64);
+
+/// One attachment in the timeline or in the viewer.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Card {
+    /// Name of the file.
+    pub name: String,
+    /// Its size, or how far its transfer is, or why that has failed.
+    pub detail: String,
+    /// Whether the detail says more than the size. Only then does a picture show it.
+    pub has_status: bool,
+    /// Progress of a transfer, from 0 to 100.
+    pub percent: Option<u8>,
+    /// Label of its button, if it has one. [`Card::press`] gives the input.
+    pub button: Option<&'static str>,
+    /// The picture, which [`Input::View`] opens.
+    pub picture: Option<Picture>,
+    press: Press,
+}
+
+/// A picture, whose box is known before its bytes are, so that nothing moves when they arrive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Picture {
+    /// Number under which the program caches the preview.
+    pub preview: u64,
+    /// The same for the picture itself.
+    pub content: u64,
+    /// Width and height of its box, in pixels.
+    pub size: (u32, u32),
+}
+
+#[derive(Debug, Clone, PartialEq)]
+enum Press {
+    Input(Input),
+    /// Discards the message with this key.
+    Discard(u64),
+}
+
+impl Card {
+    /// Input for its button.
+    pub fn press(self) -> Msg {
+        match self.press {
+            Press::Input(input) => input.into(),
+            Press::Discard(key) => Msg::Command(Command::Discard { key }),
+        }
+    }
+
+    fn with_status(self, detail: String, button: &'static str, press: Press) -> Card {
+        Card { detail, has_status: true, button: Some(button), press, ..self }
+    }
+
+    fn with_progress(self, done: u64, total: u64, press: Press) -> Card {
+        let percent = Some((done.saturating_mul(100) / total.max(1)).min(100) as u8);
+        Card { percent, ..self.with_status(strings::bytes_of(&Size(done), &Size(total)), strings::CANCEL, press) }
+    }
+
+    fn with_download(self, Download { job, bytes, state, .. }: &Download) -> Card {
+        let (cancel, again) = (Press::Input(Input::Cancel(job.serial)), self.press.clone());
+        match state {
+            State::Running => self.with_progress(*bytes, job.size, cancel),
+            State::Offline => self.with_status(strings::FILE_OFFLINE.to_owned(), strings::CANCEL, cancel),
+            State::Failed(why) => self.with_status(why.clone(), strings::SAVE, again),
+            State::Saved(path) => {
+                let (name, show) = (path.rsplit('/').next().unwrap_or(path), Input::ShowFolder(path.clone()));
+                self.with_status(strings::saved_as(&name), strings::SHOW_FOLDER, Press::Input(show))
+            }
+        }
+    }
+}
+
+/// Scales a picture down into [`BOX_MAX`]. Views crop it if the box is then too narrow or too low.
+fn box_of(width: u64, height: u64) -> (u32, u32) {
+    let w = width.min(BOX_MAX.0).min(width * BOX_MAX.1 / height).max(BOX_MIN.0);
+    (w as u32, (height * w / width).clamp(BOX_MIN.1, BOX_MAX.1) as u32)
+}
+
+fn card(app: &App, row_id: RowId, attachment: &Attachment) -> Card {
+    let picture = preview_of(attachment).map(|preview| Picture {
+        preview: id_of(preview),
+        content: id_of(&attachment.content),
+        size: box_of(attachment.width, attachment.height),
+    });
+    let card = Card {
+        name: attachment.name.to_string(),
+        detail: Size(attachment.content.size).to_string(),
+        has_status: false,
+        percent: None,
+        button: Some(strings::SAVE),
+        picture,
+        press: Press::Input(Input::Save(attachment.clone())),
+    };
+    if let RowId::Outgoing(key) = row_id {
+        let is_queued = app.model.outbox.get(&key).is_some_and(|outgoing| outgoing.state == WriteState::Queued);
+        return match app.model.upload.filter(|upload| upload.key == key) {
+            _ if !is_queued => Card { button: None, ..card },
+            Some(upload) if upload.sent < upload.total => {
+                card.with_progress(upload.sent, upload.total, Press::Discard(key))
+            }
+            Some(_) => card.with_status(strings::FILE_REPLICATING.to_owned(), strings::CANCEL, Press::Discard(key)),
+            None => card.with_status(strings::FILE_WAITING.to_owned(), strings::CANCEL, Press::Discard(key)),
+        };
+    }
+    let preview = picture.and_then(|picture| downloads::find(app, Use::Preview, picture.preview));
+    match (downloads::find(app, Use::Save, attachment.content.file), preview) {
+        (Some(download), _) => card.with_download(download),
+        (None, Some(preview)) if preview.state != State::Running => {
+            Card { detail: strings::dotted([&*card.detail, strings::NO_PREVIEW]), has_status: true, ..card }
+        }
+        (None, _) => card,
+    }
+}
+
+/// The attachments of a row.
+pub fn cards(app: &App, row_id: RowId) -> Vec<Card> {
+    attachments(app, row_id).iter().map(|attachment| card(app, row_id, attachment)).collect()
+}
+
+pub(super) fn viewed_attachment(app: &App) -> Option<&Attachment> {
+    let (row_id, index) = app.chat.as_ref()?.viewed?;
+    attachments(app, row_id).get(index).filter(|attachment| preview_of(attachment).is_some())
+}
+
+/// The picture in the viewer, if that is open. It closes by itself when its message is deleted.
+pub fn viewed(app: &App) -> Option<Card> {
+    let (attachment, (row_id, _)) = (viewed_attachment(app)?, app.chat.as_ref()?.viewed?);
+    let card = card(app, row_id, attachment);
+    Some(match downloads::find(app, Use::View, id_of(&attachment.content)).filter(|_| !card.has_status) {
+        Some(download) => Card { button: card.button, press: card.press.clone(), ..card.with_download(download) },
+        None => card,
+    })
+}
+
+/// Items for the menu of a row, so that the keyboard reaches every attachment.
+pub(in crate::app) fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
+    let mut items = Vec::new();
+    for (index, card) in cards(app, row_id).into_iter().enumerate().filter(|_| row_id.number().is_some()) {
+        items.extend(card.picture.map(|_| (strings::view_file(&card.name), Input::View(row_id, index).into())));
+        items.extend(card.button.map(|verb| (format!("{verb} {}", card.name), card.press())));
+    }
+    items
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_picture_gets_a_usable_box() {
+        let sizes = [(4000, 3000), (3000, 4000), (200, 100), (1, 1), (50_000_000, 1), (1, 50_000_000)];
+        let boxes = [(320, 240), (180, 240), (200, 100), (160, 160), (320, 64), (160, 240)];
+        assert_eq!(sizes.map(|(width, height)| box_of(width, height)), boxes);
+    }
+}

@@ -1,0 +1,140 @@
+//! Attachments in a graphical client. The program does all reading, decoding and HTTP, as [`Action`]s tell it to.
+//!
+//! * `staging`: the files above the composer, until they are sent.
+//! * `downloads`: previews, the picture in the viewer, and files that are being saved.
+//! * `cards`: what a message shows of its attachments.
+
+mod cards;
+mod downloads;
+mod staging;
+#[cfg(test)]
+mod tests;
+
+pub(super) use cards::actions;
+pub use cards::{Card, Picture, cards, viewed};
+pub use downloads::{Ended, Job, Use, missing_previews};
+pub(super) use downloads::{fetched, retry_offline};
+pub use staging::{Prepared, attach, is_any_staged, picture_choice, staged};
+pub(super) use staging::{is_preparing, put_back, staged_actions, take};
+
+use wire::limits::FILE_PREVIEW_BYTES_MAX;
+
+use super::chat::RowId;
+use super::{App, Cmd, Msg, messages};
+use crate::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
+use crate::model::{Attachment, Blob};
+
+/// State of attachments.
+#[derive(Debug, Default)]
+pub struct Files {
+    staged: Vec<staging::Staged>,
+    /// Conversation whose draft is sent as soon as its files are read.
+    pub(super) waiting: Option<u64>,
+    downloads: Vec<downloads::Download>,
+    last_serial: u64,
+}
+
+/// Something that the user or the program has done with files.
+#[derive(Debug, Clone, PartialEq)]
+#[expect(missing_docs, reason = "each variant describes its fields")]
+pub enum Input {
+    /// The user wants to choose files.
+    Choose,
+    /// The user has chosen, dropped or pasted a file of `size` bytes. The program keeps it under the random `source`.
+    Add { source: u64, name: String, size: u64 },
+    /// The result of [`Action::Prepare`] for this source.
+    Prepared(u64, Result<Box<Prepared>, String>),
+    /// The user removes this source from the composer.
+    Remove(u64),
+    /// The user switches between sending pictures and sending their original files.
+    ToggleAsFiles,
+    /// A view lacks this preview; see [`missing_previews`].
+    NeedPreview(Blob),
+    /// The user opens the picture with this index in a row.
+    View(RowId, usize),
+    /// The user saves a file.
+    Save(Attachment),
+    /// The user cancels the download with this serial.
+    Cancel(u64),
+    /// The user wants to see the directory of the saved file at this path.
+    ShowFolder(String),
+    /// The download with this serial has so many bytes.
+    Progress(u64, u64),
+    /// An attempt at the download with this serial has ended.
+    Ended(u64, Ended),
+}
+
+/// Work for the program.
+#[derive(Debug, PartialEq)]
+pub enum Action {
+    /// Lets the user choose files, and posts [`Input::Add`] for each.
+    Choose,
+    /// Stores the bytes of this source for the outbox under this name, and posts [`Input::Prepared`].
+    Prepare(u64, String),
+    /// Forgets this source, or deletes the bytes with this key.
+    Release(u64),
+    /// Starts or resumes a download, and posts [`Input::Ended`]. Without a location, the bytes are in the outbox.
+    Download(Job, Option<Box<Location>>),
+    /// Stops the download with this serial, and drops what has arrived.
+    Cancel(u64),
+    /// Opens the directory of the file at this path.
+    ShowFolder(String),
+}
+
+impl From<Input> for Msg {
+    fn from(input: Input) -> Msg {
+        Msg::Files(input)
+    }
+}
+
+pub(super) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
+    match input {
+        Input::Choose => return vec![Cmd::Files(Action::Choose)],
+        Input::Add { source, name, size } => return staging::add(app, source, &name, size),
+        Input::Prepared(source, outcome) => return staging::prepared(app, source, outcome),
+        Input::Remove(source) => return staging::remove(app, |staged| staged.source == source),
+        Input::ToggleAsFiles => staging::toggle_as_files(app),
+        Input::NeedPreview(blob) => return downloads::start(app, Use::Preview, &blob, ""),
+        Input::View(row_id, index) => {
+            app.chat.iter_mut().for_each(|chat| chat.viewed = Some((row_id, index)));
+            if let Some(content) = cards::viewed_attachment(app).map(|attachment| attachment.content.clone()) {
+                return downloads::start(app, Use::View, &content, "");
+            }
+        }
+        Input::Save(attachment) => return downloads::start(app, Use::Save, &attachment.content, &attachment.name),
+        Input::Cancel(serial) => return downloads::cancel(app, |job| job.serial == serial),
+        Input::ShowFolder(path) => return vec![Cmd::Files(Action::ShowFolder(path))],
+        Input::Progress(serial, bytes) => downloads::progressed(app, serial, bytes),
+        Input::Ended(serial, ended) => return downloads::ended(app, serial, ended),
+    }
+    Vec::new()
+}
+
+/// Stops what has lost its purpose: the download for a viewer that is closed, and everything after a logout.
+pub(super) fn release_unused(app: &mut App) -> Vec<Cmd> {
+    // The next driver deletes the bytes that belong to no message.
+    let is_logged_out = app.model.account.is_none() || app.server.is_some();
+    let viewed = cards::viewed_attachment(app).map(|attachment| id_of(&attachment.content));
+    let mut cmds = downloads::cancel(app, |job| is_logged_out || (job.purpose == Use::View && viewed != Some(job.id)));
+    if is_logged_out {
+        cmds.extend(staging::remove(app, |_| true));
+    }
+    cmds
+}
+
+/// Number under which a program caches a picture: the id of the file, or the key of one that is still in the outbox.
+fn id_of(blob: &Blob) -> u64 {
+    if blob.file == 0 { blob.key } else { blob.file }
+}
+
+fn attachments(app: &App, row_id: RowId) -> &[Attachment] {
+    messages::references(app, row_id).map_or(&[], |references| &references.files)
+}
+
+/// The preview of an attachment that is shown as a picture. All these numbers are the sender's claim, so programs check
+/// the header again before they decode.
+fn preview_of(attachment: &Attachment) -> Option<&Blob> {
+    let is_picture = (1..=PICTURE_PIXELS_MAX).contains(&attachment.width.saturating_mul(attachment.height))
+        && attachment.content.size <= PICTURE_BYTES_MAX;
+    attachment.preview.as_ref().filter(|preview| is_picture && preview.size <= FILE_PREVIEW_BYTES_MAX)
+}

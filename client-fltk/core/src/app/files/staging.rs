@@ -1,0 +1,190 @@
+//! The files that wait above the composer. They are read at once, so that errors show before the user sends.
+
+use wire::limits::ATTACHMENTS_MAX;
+use wire::v2::file::Size;
+
+use super::{Action, Input};
+use crate::admin::Setting;
+use crate::app::panel::update::admin::ask_policy;
+use crate::app::{App, Cmd, Msg, conversations, rooms, sending, strings};
+use crate::files::name_to_send;
+use crate::model::{Attachment, Text};
+
+#[derive(Debug)]
+pub(super) struct Staged {
+    pub(super) source: u64,
+    conversation: u64,
+    name: Text,
+    prepared: Option<Prepared>,
+    /// Whether it is sent byte for byte even if it is a picture. That is the same for all files of a conversation.
+    as_file: bool,
+}
+
+/// A file whose bytes the program has stored.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Prepared {
+    /// The file byte for byte.
+    pub file: Attachment,
+    /// The same as a picture, upright and without metadata, if it can be decoded within the limits.
+    pub picture: Option<Attachment>,
+}
+
+fn release(attachment: &Attachment) -> impl Iterator<Item = Cmd> {
+    attachment.preview.iter().chain([&attachment.content]).map(|blob| Cmd::Files(Action::Release(blob.key)))
+}
+
+impl Prepared {
+    fn release(&self) -> Vec<Cmd> {
+        self.picture.iter().chain([&self.file]).flat_map(release).collect()
+    }
+
+    /// The form that is sent, and the other one.
+    fn choose(&self, as_file: bool) -> (&Attachment, Option<&Attachment>) {
+        match &self.picture {
+            Some(picture) if !as_file => (picture, Some(&self.file)),
+            picture => (&self.file, picture.as_ref()),
+        }
+    }
+}
+
+/// Id of the open conversation, if files can be added to its composer.
+fn destination(app: &App) -> Option<u64> {
+    let chat = app.chat.as_ref().filter(|chat| !chat.is_editing())?;
+    (rooms::why_disabled(app, chat.id).is_none() && rooms::why_read_only(app).is_none()).then_some(chat.id)
+}
+
+fn in_composer(app: &App) -> impl Iterator<Item = &Staged> {
+    // Most of the time there are none, and this runs after every input.
+    app.files.staged.iter().filter(|staged| Some(staged.conversation) == destination(app))
+}
+
+/// Input that lets the user choose files; `None` if none can be attached.
+pub fn attach(app: &App) -> Option<Msg> {
+    destination(app).map(|_| Input::Choose.into())
+}
+
+/// Whether the composer has files, so that it can be sent without a text.
+pub fn is_any_staged(app: &App) -> bool {
+    in_composer(app).next().is_some()
+}
+
+/// The source, name and size or state of each file in the composer.
+pub fn staged(app: &App) -> Vec<(u64, String, String)> {
+    let detail = |staged: &Staged| {
+        let Some(prepared) = &staged.prepared else { return strings::READING_FILE.to_owned() };
+        let warning = if prepared.picture.is_none() && is_photo(&staged.name) { strings::KEEPS_LOCATION } else { "" };
+        strings::dotted([warning, &Size(prepared.choose(staged.as_file).0.content.size).to_string()])
+    };
+    in_composer(app).map(|staged| (staged.source, staged.name.to_string(), detail(staged))).collect()
+}
+
+/// Whether a file with this name may come from a camera.
+fn is_photo(name: &str) -> bool {
+    let extension = name.rsplit('.').next().unwrap_or_default();
+    ["jpg", "jpeg", "heic", "heif", "avif", "dng"].iter().any(|known| extension.eq_ignore_ascii_case(known))
+}
+
+fn as_files(app: &App) -> bool {
+    in_composer(app).any(|staged| staged.as_file)
+}
+
+pub(super) fn toggle_as_files(app: &mut App) {
+    let (open, as_file) = (destination(app), !as_files(app));
+    app.files
+        .staged
+        .iter_mut()
+        .filter(|staged| Some(staged.conversation) == open)
+        .for_each(|staged| staged.as_file = as_file);
+}
+
+/// Whether pictures are sent as their original files, and what that means; `None` if the composer has no picture.
+pub fn picture_choice(app: &App) -> Option<(bool, &'static str)> {
+    let as_files = as_files(app);
+    in_composer(app).find_map(|staged| staged.prepared.as_ref()?.picture.as_ref())?;
+    Some((as_files, if as_files { strings::AS_FILES_ABOUT } else { strings::AS_PICTURES_ABOUT }))
+}
+
+/// Items for the menu of the conversation, so that the keyboard reaches the staged files.
+pub(in crate::app) fn staged_actions(app: &App) -> impl Iterator<Item = conversations::Action> {
+    let label = |(as_files, _)| if as_files { strings::SEND_AS_PICTURES } else { strings::SEND_AS_FILES };
+    let toggle = picture_choice(app).map(|choice| (label(choice), Input::ToggleAsFiles));
+    let remove = in_composer(app).last().map(|staged| (strings::REMOVE_LAST_FILE, Input::Remove(staged.source)));
+    toggle.into_iter().chain(remove).map(|(label, input)| conversations::Action {
+        label,
+        shortcut: None,
+        msg: input.into(),
+    })
+}
+
+pub(super) fn add(app: &mut App, source: u64, name: &str, size: u64) -> Vec<Cmd> {
+    let (name, release) = (name_to_send(name), Cmd::Files(Action::Release(source)));
+    let Some(conversation) = destination(app) else { return vec![release] };
+    app.notice = match app.policy.as_ref().map(|policy| policy.value(Setting::FileMaxMb)) {
+        _ if in_composer(app).count() >= ATTACHMENTS_MAX => Some(strings::too_many_files(&ATTACHMENTS_MAX)),
+        Some(0) => Some(strings::FILES_OFF.to_owned()),
+        Some(mb) if size.div_ceil(1 << 20) > mb => Some(strings::file_too_large(&name, &strings::mebibytes(mb))),
+        Some(_) | None => {
+            app.files.staged.push(Staged {
+                source,
+                conversation,
+                name: (*name).into(),
+                prepared: None,
+                as_file: as_files(app),
+            });
+            return vec![Cmd::Files(Action::Prepare(source, name)), Cmd::FocusFirst];
+        }
+    };
+    // An administrator may have raised the limit since the policy was read.
+    vec![release, ask_policy()]
+}
+
+pub(super) fn prepared(app: &mut App, source: u64, outcome: Result<Box<Prepared>, String>) -> Vec<Cmd> {
+    match (app.files.staged.iter_mut().find(|staged| staged.source == source), outcome) {
+        (Some(staged), Ok(prepared)) => staged.prepared = Some(*prepared),
+        (Some(staged), Err(why)) => {
+            app.notice = Some(strings::cannot_attach(&&*staged.name, &why));
+            return remove(app, |staged| staged.source == source);
+        }
+        (None, outcome) => return outcome.map_or_else(|_| Vec::new(), |prepared| prepared.release()),
+    }
+    match app.files.waiting.filter(|&conversation| !is_preparing(app, conversation)) {
+        Some(conversation) if app.files.waiting.take() == destination(app) => sending::send_parts(app, conversation),
+        _ => Vec::new(),
+    }
+}
+
+pub(super) fn remove(app: &mut App, is_removed: impl Fn(&Staged) -> bool) -> Vec<Cmd> {
+    app.files.waiting = None;
+    let removed = app.files.staged.extract_if(.., |staged| is_removed(staged));
+    removed.filter_map(|staged| staged.prepared).flat_map(|prepared| prepared.release()).collect()
+}
+
+/// Whether a file of this conversation is still being read.
+pub(in crate::app) fn is_preparing(app: &App, conversation: u64) -> bool {
+    app.files.staged.iter().any(|staged| staged.conversation == conversation && staged.prepared.is_none())
+}
+
+/// Takes the files of a conversation for its message, and adds the commands that release their other forms.
+pub(in crate::app) fn take(app: &mut App, conversation: u64, cmds: &mut Vec<Cmd>) -> Vec<Attachment> {
+    let taken = app.files.staged.extract_if(.., |staged| staged.conversation == conversation);
+    let choose = |staged: Staged| {
+        let (sent, other) = staged.prepared.as_ref()?.choose(staged.as_file);
+        cmds.extend(other.into_iter().flat_map(release));
+        Some(sent.clone())
+    };
+    taken.filter_map(choose).collect()
+}
+
+/// Returns the files of a message that the driver did not accept to the composer.
+pub(in crate::app) fn put_back(app: &mut App, conversation: u64, files: Vec<Attachment>) {
+    for file in files {
+        let (source, name) = (file.content.key, file.name.clone());
+        app.files.staged.push(Staged {
+            source,
+            conversation,
+            name,
+            prepared: Some(Prepared { file, picture: None }),
+            as_file: false,
+        });
+    }
+}

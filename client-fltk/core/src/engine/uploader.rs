@@ -1,0 +1,194 @@
+//! Uploads the files of queued messages, one file at a time.
+//!
+//! Such a message gets its sequence number only once its files are stored, because numbers have no gaps and it would hold
+//! up all later ones. Nothing here is persisted: after a restart or a failover, `upload` tells how far the node is.
+
+use std::collections::BTreeSet;
+
+use wire::time::Millis;
+use wire::v2::code::Remedy;
+use wire::v2::{Code, Reply, Request, request};
+
+use super::local::Local;
+use crate::files::Put;
+use crate::model::{Blob, Delta, Model, Outgoing, Refusal, UploadProgress, Write, WriteState};
+
+/// Backoff after a failed request or transfer. It doubles up to [`BACKOFF_MS_MAX`] while the node gets no further.
+const BACKOFF_MS_MIN: u64 = 100;
+const BACKOFF_MS_MAX: u64 = 10_000;
+
+/// Error if the node does not know the requests for files.
+pub(super) const NO_FILES: &str = "this server runs a release without files: ask its operator to upgrade it";
+
+#[derive(Debug, Default)]
+pub(super) struct Uploader {
+    /// Keys of the uploads that are stored.
+    stored: BTreeSet<u64>,
+    /// Keys of the uploads that a node knows and that were not sent. They are discarded if their message is cancelled.
+    begun: BTreeSet<u64>,
+    step: Step,
+    attempts: u64,
+    backoff_ms: u64,
+    /// Key and offset of the last transfer.
+    reached: (u64, u64),
+}
+
+#[derive(Debug, Default)]
+enum Step {
+    #[default]
+    Idle,
+    Asking,
+    Putting(Put),
+    Waiting(Millis),
+}
+
+/// What the engine has to do after a reply.
+pub(super) enum Next {
+    Nothing,
+    /// Refuse the message with this outbox key.
+    Refuse(u64, Refusal),
+    /// Leave this node for the given reason.
+    FailOver(String),
+}
+
+/// The blobs of a message that has not left this device yet.
+fn unsent_blobs(outgoing: &Outgoing) -> impl Iterator<Item = &Blob> {
+    let references = match (&outgoing.write, &outgoing.state) {
+        (Write::Send { references, .. }, WriteState::Queued) => Some(references),
+        _ => None,
+    };
+    references.into_iter().flat_map(|references| references.blobs())
+}
+
+/// The queued message that has the upload with this key.
+fn message_of(model: &Model, key: u64) -> Option<&Outgoing> {
+    model.outbox.values().find(|outgoing| unsent_blobs(outgoing).any(|blob| blob.key == key))
+}
+
+impl Uploader {
+    /// Whether all files of a write are stored.
+    pub(super) fn is_ready(&self, outgoing: &Outgoing) -> bool {
+        unsent_blobs(outgoing).all(|blob| self.stored.contains(&blob.key))
+    }
+
+    /// Forgets the uploads of a message that has got its sequence number. If it is ever queued again, the node is asked anew.
+    pub(super) fn sending(&mut self, outgoing: &Outgoing) {
+        unsent_blobs(outgoing).for_each(|blob| _ = (self.stored.remove(&blob.key), self.begun.remove(&blob.key)));
+    }
+
+    pub(super) fn put(&self) -> Option<&Put> {
+        if let Step::Putting(put) = &self.step { Some(put) } else { None }
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Millis> {
+        if let Step::Waiting(until) = self.step { Some(until) } else { None }
+    }
+
+    pub(super) fn handle_timeout(&mut self, now: Millis) {
+        if self.poll_timeout().is_some_and(|until| until <= now) {
+            self.step = Step::Idle;
+        }
+    }
+
+    /// Handles the end of the connection. A ticket is valid only on its own node, so the transfer ends too.
+    pub(super) fn lost(&mut self) {
+        self.step = Step::Idle;
+    }
+
+    /// Ends the transfer and the progress of a message that is no longer queued.
+    pub(super) fn follow_outbox(&mut self, local: &mut Local) {
+        if self.put().is_some_and(|put| message_of(&local.model, put.key).is_none()) {
+            self.step = Step::Idle;
+        }
+        let is_queued = |key| local.model.outbox.get(&key).is_some_and(|outgoing| outgoing.state == WriteState::Queued);
+        if local.model.upload.is_some_and(|progress| !is_queued(progress.key)) {
+            local.change(Delta::Upload(None));
+        }
+    }
+
+    /// The next request, which the caller must send. With it comes the key of an `upload`.
+    pub(super) fn poll_request<'m>(&mut self, model: &'m Model) -> Option<(Request<'m>, Option<u64>)> {
+        if let Some(key) = self.begun.iter().copied().find(|&key| message_of(model, key).is_none()) {
+            _ = (self.begun.remove(&key), self.stored.remove(&key));
+            return Some((Request::Discard(request::Discard { key }), None));
+        }
+        let Step::Idle = self.step else { return None };
+        let blob = model.outbox.values().flat_map(unsent_blobs).find(|blob| !self.stored.contains(&blob.key))?;
+        self.step = Step::Asking;
+        self.begun.insert(blob.key);
+        Some((Request::Upload(blob.wire()), Some(blob.key)))
+    }
+
+    /// Handles the reply to `upload`.
+    pub(super) fn handle_reply(&mut self, local: &mut Local, key: u64, reply: Option<&Reply<'_>>) -> Next {
+        self.step = Step::Idle;
+        let Some(message) = message_of(&local.model, key).map(|outgoing| outgoing.key) else { return Next::Nothing };
+        match reply {
+            Some(Reply::Transfer(transfer)) => {
+                if self.reached != (key, transfer.offset) {
+                    (self.reached, self.backoff_ms) = ((key, transfer.offset), 0);
+                }
+                self.report(local, key, transfer.offset);
+                if transfer.stored {
+                    self.stored.insert(key);
+                } else if transfer.offset < transfer.size {
+                    self.attempts += 1;
+                    let (attempt, offset, to) = (self.attempts, transfer.offset, local.location(transfer));
+                    self.step = Step::Putting(Put { attempt, key, offset, to });
+                } else {
+                    self.back_off(local.now(), 0);
+                }
+            }
+            Some(Reply::Error(error)) if error.code == Code::UnknownRequest => {
+                return Next::Refuse(message, Refusal { code: Code::NotYet, text: NO_FILES.to_owned() });
+            }
+            Some(Reply::Error(error)) if error.code.remedy() == Remedy::GiveUp => {
+                return Next::Refuse(message, error.into());
+            }
+            Some(Reply::Error(error)) if error.code == Code::FileUnavailable => {
+                return Next::FailOver(error.text.to_owned());
+            }
+            Some(Reply::Error(error)) => self.back_off(local.now(), error.retry_ms),
+            _ => self.back_off(local.now(), 0),
+        }
+        Next::Nothing
+    }
+
+    /// Handles the progress of a transfer, which has sent the bytes below `position`.
+    pub(super) fn handle_progress(&self, local: &mut Local, attempt: u64, position: u64) {
+        if let Some(put) = self.put().filter(|put| put.attempt == attempt) {
+            self.report(local, put.key, position);
+        }
+    }
+
+    /// Handles the end of a transfer; see [`super::Engine::upload_ended`].
+    pub(super) fn handle_ended(&mut self, local: &Local, attempt: u64, outcome: Result<bool, String>) -> Next {
+        let Some(key) = self.put().filter(|put| put.attempt == attempt).map(|put| put.key) else {
+            return Next::Nothing;
+        };
+        self.step = Step::Idle;
+        match (outcome, message_of(&local.model, key)) {
+            (Err(text), Some(message)) => return Next::Refuse(message.key, Refusal { code: Code::Malformed, text }),
+            (Ok(false), _) => self.back_off(local.now(), 0),
+            (Ok(true) | Err(_), _) => {}
+        }
+        Next::Nothing
+    }
+
+    fn back_off(&mut self, now: Millis, at_least_ms: u64) {
+        self.backoff_ms = (2 * self.backoff_ms).max(at_least_ms).clamp(BACKOFF_MS_MIN, BACKOFF_MS_MAX);
+        self.step = Step::Waiting(now.after(self.backoff_ms));
+    }
+
+    /// Shows that the upload with this key has come to `position`.
+    fn report(&self, local: &mut Local, key: u64, position: u64) {
+        let Some(outgoing) = message_of(&local.model, key) else { return };
+        let before: u64 = unsent_blobs(outgoing).take_while(|blob| blob.key != key).map(|blob| blob.size).sum();
+        let total = unsent_blobs(outgoing).map(|blob| blob.size).sum();
+        let progress =
+            Some(UploadProgress { key: outgoing.key, sent: before.saturating_add(position).min(total), total });
+        if local.model.upload != progress {
+            local.change(Delta::Upload(progress));
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! `chat get`, and the attachments of `chat send`.
+
+use std::fs::File;
+use std::io::{self, IsTerminal as _, Write};
+use std::path::{Path, PathBuf};
+use std::thread;
+use std::time::Duration;
+
+use client_core::command::{Answer, Command, Ticket};
+use client_core::files::name_to_send;
+use client_core::model::Attachment;
+use client_core::sanitize::for_line;
+use client_fltk::env::Clock;
+use client_fltk::net::files::{self, Download, DownloadError, Outbox};
+use serde_json::json;
+use wire::v2::file::Size;
+
+use crate::CliError;
+use crate::client::{Client, unexpected_answer};
+use crate::output::Output;
+
+/// Backoff before an interrupted download is resumed. By then the client has noticed if its node is gone.
+const RESUME_BACKOFF: Duration = Duration::from_millis(200);
+
+/// Time before a progress bar appears, and between its updates.
+const BAR_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Characters of a progress bar, without its label and numbers.
+const BAR_CHARS: u64 = 24;
+
+/// Copies files into the outbox.
+pub(crate) fn attach(outbox: &Outbox, paths: &[PathBuf]) -> Result<Vec<Attachment>, CliError> {
+    let attach = |path: &PathBuf| {
+        let (source, mut bar) = (File::open(path)?, ProgressBar::new());
+        let size = source.metadata()?.len();
+        let content = outbox.add(source, |bytes| bar.show("Reading", bytes, size))?;
+        let name = name_to_send(&path.file_name().unwrap_or_default().to_string_lossy());
+        io::Result::Ok(Attachment { name: name.into(), content, ..Attachment::default() })
+    };
+    let failed = |path: &Path, error| CliError::Refused(format!("cannot attach {}: {error}", path.display()));
+    paths.iter().map(|path| attach(path).map_err(|error| failed(path, error))).collect()
+}
+
+/// Waits for as long as uploads make progress, until the message with this ticket is answered. Returns false once
+/// nothing has moved for the client's timeout.
+pub(crate) fn wait_for_upload(
+    client: &mut Client,
+    ticket: Ticket,
+    is_answered: impl Fn(&Client) -> Result<bool, CliError>,
+) -> Result<bool, CliError> {
+    let mut bar = ProgressBar::new();
+    loop {
+        let before = client.model.upload;
+        if !client.wait(|client| Ok(is_answered(client)? || client.model.upload != before))? {
+            return Ok(false);
+        }
+        if is_answered(client)? {
+            return Ok(true);
+        }
+        if let Some(upload) = client.model.upload {
+            let label = match client.key(ticket) == Some(upload.key) {
+                true if upload.sent == upload.total => "Replicating",
+                true => "Uploading",
+                false => "Earlier message",
+            };
+            bar.show(label, upload.sent, upload.total);
+        }
+    }
+}
+
+/// Runs `chat get`: saves the attachments of a message in `directory`, or writes the only one to standard output.
+pub(crate) fn get(
+    mut client: Client,
+    who: &str,
+    number: u64,
+    directory: &Path,
+    out: &mut Output,
+) -> Result<(), CliError> {
+    let conversation = client.conversation(who)?.id;
+    let message = client.message(conversation, number)?;
+    let attachments =
+        message.as_ref().ok_or_else(|| CliError::Refused(format!("there is no message #{number}")))?.files();
+    match (attachments, directory == Path::new("-")) {
+        ([], _) => return Err(CliError::Refused(format!("message #{number} has no files"))),
+        (_, true) if io::stdout().is_terminal() => {
+            return Err(CliError::Usage("a file is not written to a terminal: redirect standard output".to_owned()));
+        }
+        ([one], true) => return download(&mut client, one, io::stdout().lock())?.flush().map_err(write_failed),
+        (_, true) => return Err(CliError::Usage(format!("message #{number} has several files: name a directory"))),
+        (_, false) => {}
+    }
+    let failed = |error| CliError::Refused(format!("cannot save in {}: {error}", directory.display()));
+    for attachment in attachments {
+        let file = download(&mut client, attachment, files::temporary_in(directory).map_err(failed)?)?;
+        let path = directory.join(files::save(file, &attachment.name).map_err(failed)?.file_name().unwrap_or_default());
+        let (path, size) = (path.to_string_lossy(), attachment.content.size);
+        let value = json!({"type": "file", "name": &*attachment.name, "path": path, "size": size});
+        out.either(&value, &format!("saved {} ({})", for_line(&path), Size(size)));
+    }
+    Ok(())
+}
+
+/// Downloads and verifies one file. It gives up once nothing has arrived for the client's timeout.
+fn download<W: Write>(client: &mut Client, attachment: &Attachment, to: W) -> Result<W, CliError> {
+    let (mut download, mut bar, mut moved) = (Download::new(to), ProgressBar::new(), Clock::start());
+    loop {
+        let Answer::Location(from) = client.ask(Command::Fetch { file: attachment.content.file })? else {
+            return Err(unexpected_answer());
+        };
+        let progress = |bytes| {
+            moved = Clock::start();
+            bar.show("Downloading", bytes, from.size);
+        };
+        match download.resume(&from, progress) {
+            Ok(()) => return Ok(download.into_inner()),
+            Err(DownloadError::Interrupted(_)) if moved.elapsed() < client.timeout => thread::sleep(RESUME_BACKOFF),
+            Err(DownloadError::Interrupted(why)) => {
+                return Err(CliError::Unreachable(format!("not downloaded: {why}")));
+            }
+            Err(DownloadError::Write(error)) => return Err(write_failed(error)),
+            Err(error @ DownloadError::WrongHash) => return Err(CliError::Refused(error.to_string())),
+        }
+    }
+}
+
+fn write_failed(error: io::Error) -> CliError {
+    match error.kind() {
+        io::ErrorKind::BrokenPipe => CliError::OutputClosed,
+        _ => CliError::Refused(format!("cannot write the file: {error}")),
+    }
+}
+
+/// A progress bar on standard error, if that is a terminal. It is erased when dropped.
+struct ProgressBar {
+    drawn: Clock,
+    is_shown: bool,
+}
+
+impl ProgressBar {
+    fn new() -> Self {
+        Self { drawn: Clock::start(), is_shown: false }
+    }
+
+    fn show(&mut self, label: &str, done: u64, total: u64) {
+        if self.drawn.elapsed() < BAR_INTERVAL || !io::stderr().is_terminal() {
+            return;
+        }
+        let filled = (done.saturating_mul(BAR_CHARS) / total.max(1)).min(BAR_CHARS) as usize;
+        let bar = "█".repeat(filled) + &"░".repeat(BAR_CHARS as usize - filled);
+        let _ = write!(io::stderr(), "\r{label} {bar} {} of {}\x1b[K", Size(done), Size(total));
+        (self.drawn, self.is_shown) = (Clock::start(), true);
+    }
+}
+
+impl Drop for ProgressBar {
+    fn drop(&mut self) {
+        if self.is_shown {
+            let _ = write!(io::stderr(), "\r\x1b[K");
+        }
+    }
+}

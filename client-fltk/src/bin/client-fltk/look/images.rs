@@ -1,0 +1,56 @@
+//! The decoded pictures of attachments.
+
+use std::collections::VecDeque;
+
+use client_core::app::files::Use;
+use fltk::draw;
+use fltk::enums::ColorDepth;
+use fltk::image::RgbImage;
+use fltk::prelude::*;
+
+use super::paint::Rect;
+
+/// Previews that are kept: more than fit into two windows, and 10 MB at 100 % scale.
+const PREVIEWS_MAX: usize = 48;
+
+/// The previews that were used last, and the picture in the viewer.
+#[derive(Default)]
+pub(crate) struct Images {
+    previews: VecDeque<(u64, RgbImage)>,
+    pub(crate) viewed: Option<(u64, RgbImage)>,
+}
+
+impl Images {
+    pub(crate) fn insert(&mut self, id: u64, purpose: Use, pixels: &image::RgbImage) {
+        let (width, height) = (pixels.width() as i32, pixels.height() as i32);
+        let image = RgbImage::new(pixels, width, height, ColorDepth::Rgb8).ok().map(|image| (id, image));
+        if purpose == Use::Preview {
+            self.previews.truncate(PREVIEWS_MAX - 1);
+            image.into_iter().for_each(|image| self.previews.push_front(image));
+        } else {
+            self.viewed = image;
+        }
+    }
+
+    /// The preview with this id, which then counts as used last.
+    pub(crate) fn preview(&mut self, id: u64) -> Option<RgbImage> {
+        let found = self.previews.remove(self.previews.iter().position(|(known, _)| *known == id)?)?;
+        self.previews.push_front(found.clone());
+        Some(found.1)
+    }
+}
+
+/// Draws an image in the middle of `rect`, at `scale` times its pixels, and cuts off what does not fit.
+pub(crate) fn draw(image: &mut RgbImage, rect: Rect, scale: f64) {
+    let scaled = |pixels: i32| (f64::from(pixels) * scale).ceil().max(1.0) as i32;
+    let (w, h) = (scaled(image.data_w()), scaled(image.data_h()));
+    image.scale(w, h, false, true);
+    draw::push_clip(rect.x, rect.y, rect.w, rect.h);
+    image.draw(rect.x + (rect.w - w) / 2, rect.y + (rect.h - h) / 2, w, h);
+    draw::pop_clip();
+}
+
+/// The scales at which an image has the width and the height of `rect`.
+pub(crate) fn scales(image: &RgbImage, rect: Rect) -> (f64, f64) {
+    (f64::from(rect.w) / f64::from(image.data_w()), f64::from(rect.h) / f64::from(image.data_h()))
+}

@@ -1,0 +1,328 @@
+//! Carries out the actions of [`client_core::app::files`] on threads of their own.
+
+use std::collections::HashMap;
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread;
+use std::time::Duration;
+
+use client_core::app::files::{Action, Ended, Input, Job, Prepared, Use};
+use client_core::app::{Msg, strings};
+use client_core::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, PREVIEW_PIXELS_MAX};
+use client_core::model::Attachment;
+use client_fltk::env::{Clock, random};
+use client_fltk::net::files::{self, Download, DownloadError, Outbox};
+use image::RgbImage;
+use tempfile::NamedTempFile;
+
+use crate::look::images::Images;
+use crate::look::toolkit;
+use crate::pictures;
+
+/// Interval between two reports of progress.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Longest wait for the owner of the clipboard.
+const CLIPBOARD_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// See [`Ended::Interrupted`].
+const RESUME_BACKOFF: Duration = Duration::from_secs(1);
+
+/// Pixels on the longer side of a picture in the viewer, and of a preview at 100 % scale.
+const VIEWED_SIDE: u32 = 2560;
+const PREVIEW_SIDE: f32 = 320.0;
+
+/// A file that the user has chosen, dropped or pasted.
+enum Source {
+    Path(PathBuf),
+    Bytes(Vec<u8>),
+}
+
+enum Report {
+    Input(Input),
+    Offered(String, Source),
+    Decoded(Job, RgbImage),
+}
+
+/// Handle through which views and threads reach [`Transfers`].
+#[derive(Clone)]
+pub(crate) struct Reporter(Sender<Report>, fn());
+
+impl Reporter {
+    fn send(&self, report: Report) {
+        let _ = self.0.send(report);
+        self.1();
+    }
+
+    fn offer(&self, path: PathBuf) {
+        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        self.send(Report::Offered(name, Source::Path(path)));
+    }
+
+    /// Attaches the files in a text that was dropped or pasted, and returns whether it lists any.
+    pub(crate) fn offer_listed(&self, text: &str, is_dropped: bool) -> bool {
+        // A path that was copied as text, perhaps from a message, must not attach that file.
+        let paths = listed_paths(text).filter(|_| is_dropped || clipboard_has_files()).unwrap_or_default();
+        paths.iter().for_each(|path| self.offer(path.clone()));
+        !paths.is_empty()
+    }
+
+    /// Attaches the picture on the clipboard, if that has no text.
+    pub(crate) fn offer_clipboard(&self) {
+        let reporter = self.clone();
+        // The owner of the clipboard may be this program, whose main thread has to answer.
+        thread::spawn(move || {
+            let mut clipboard = arboard::Clipboard::new().ok()?;
+            let pasted = clipboard.get_text().is_err().then(|| clipboard.get_image().ok())??;
+            let pixels = image::RgbaImage::from_raw(pasted.width as u32, pasted.height as u32, pasted.bytes.into())?;
+            reporter.send(Report::Offered("picture.png".into(), Source::Bytes(pictures::png(&pixels.into())?)));
+            Some(())
+        });
+    }
+}
+
+/// The files that a text lists, as URIs (RFC 2483) or as paths.
+fn listed_paths(text: &str) -> Option<Vec<PathBuf>> {
+    let path = |line: &str| match line.strip_prefix("file://") {
+        Some(uri) => PathBuf::from(OsStr::from_bytes(&Vec::from_iter(percent_encoding::percent_decode_str(uri)))),
+        None => PathBuf::from(line),
+    };
+    text.lines().map(|line| Some(path(line)).filter(|path| path.is_absolute() && path.exists())).collect()
+}
+
+/// Whether a file manager owns the clipboard. If this program does, nobody answers while it waits.
+fn clipboard_has_files() -> bool {
+    let (sender, answer) = channel();
+    let files = || arboard::Clipboard::new()?.get().file_list();
+    thread::spawn(move || sender.send(files().is_ok_and(|files| !files.is_empty())));
+    answer.recv_timeout(CLIPBOARD_TIMEOUT).unwrap_or(false)
+}
+
+/// Destination of a download. It fails once the download is cancelled.
+struct Sink {
+    to: Destination,
+    is_cancelled: Arc<AtomicBool>,
+}
+
+enum Destination {
+    Memory(Vec<u8>),
+    File(NamedTempFile),
+}
+
+impl Write for Sink {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        match &mut self.to {
+            _ if self.is_cancelled.load(Relaxed) => Err(io::Error::other("cancelled")),
+            Destination::Memory(all) => all.write(bytes),
+            Destination::File(file) => file.write(bytes),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// What a download keeps between its attempts.
+#[derive(Default, Clone)]
+struct Running {
+    is_cancelled: Arc<AtomicBool>,
+    partial: Arc<Mutex<Option<Download<Sink>>>>,
+}
+
+/// The sources and downloads of the window.
+pub(crate) struct Transfers {
+    /// `None` for a profile in memory.
+    outbox: Option<Outbox>,
+    sources: HashMap<u64, Source>,
+    running: HashMap<u64, Running>,
+    pub(crate) reporter: Reporter,
+    reports: Receiver<Report>,
+}
+
+impl Transfers {
+    /// `wake` makes the main thread call [`Transfers::poll`].
+    pub(crate) fn new(profile: Option<&Path>, wake: fn()) -> Self {
+        let ((sender, reports), outbox) = (channel(), profile.map(Outbox::of_profile));
+        Self { outbox, sources: HashMap::new(), running: HashMap::new(), reporter: Reporter(sender, wake), reports }
+    }
+
+    /// The next input for the view model. A decoded picture goes into `images` first.
+    pub(crate) fn poll(&mut self, images: &mut Images) -> Option<Msg> {
+        let input = match self.reports.try_recv().ok()? {
+            Report::Input(input) => input,
+            Report::Offered(name, content) => {
+                let size = match &content {
+                    Source::Path(path) => fs::metadata(path).map_or(0, |metadata| metadata.len()),
+                    Source::Bytes(bytes) => bytes.len() as u64,
+                };
+                let source = random();
+                self.sources.insert(source, content);
+                Input::Add { source, name, size }
+            }
+            Report::Decoded(job, pixels) => {
+                if self.running.remove(&job.serial).is_some() {
+                    images.insert(job.id, job.purpose, &pixels);
+                }
+                Input::Ended(job.serial, Ended::Done(None))
+            }
+        };
+        Some(input.into())
+    }
+
+    /// Carries out an action. `scale` is that of the screen.
+    pub(crate) fn perform(&mut self, action: Action, scale: f32) {
+        let (reporter, outbox) = (self.reporter.clone(), self.outbox.clone());
+        match action {
+            Action::Choose => toolkit::choose_files(strings::ATTACH).into_iter().for_each(|path| reporter.offer(path)),
+            Action::Prepare(id, name) => {
+                let source = self.sources.remove(&id);
+                thread::spawn(move || {
+                    let prepared = outbox.zip(source).ok_or_else(|| io::Error::other("this profile is not on disk"));
+                    let prepared = prepared.and_then(|(outbox, source)| prepare(&outbox, source, &name));
+                    reporter.send(Report::Input(Input::Prepared(id, prepared.map_err(|error| error.to_string()))));
+                });
+            }
+            Action::Release(key) => {
+                self.sources.remove(&key);
+                outbox.inspect(|outbox| outbox.remove(key));
+            }
+            Action::Download(job, from) => {
+                let running = self.running.entry(job.serial).or_default().clone();
+                thread::spawn(move || {
+                    let received = match (from, outbox) {
+                        (Some(from), _) => receive(&job, &from, &running, &reporter),
+                        (None, outbox) => {
+                            Ok(Destination::Memory(outbox.and_then(|it| it.read(job.id).ok()).unwrap_or_default()))
+                        }
+                    };
+                    let serial = job.serial;
+                    let report = received.and_then(|received| finish(job, received, scale));
+                    reporter.send(report.unwrap_or_else(|ended| Report::Input(Input::Ended(serial, ended))));
+                });
+            }
+            Action::Cancel(serial) => {
+                drop(self.running.remove(&serial).inspect(|it| it.is_cancelled.store(true, Relaxed)))
+            }
+            // Never the file itself, which a stranger has chosen.
+            Action::ShowFolder(path) => {
+                Path::new(&path).parent().into_iter().for_each(|it| crate::open_url(it.as_os_str()))
+            }
+        }
+    }
+}
+
+/// Copies a source into the outbox, as a file and if possible as a picture.
+fn prepare(outbox: &Outbox, source: Source, name: &str) -> io::Result<Box<Prepared>> {
+    let content = match source {
+        // A pipe or a device might never end.
+        Source::Path(path) if !fs::metadata(&path)?.is_file() => return Err(io::Error::other("it is not a file")),
+        Source::Path(path) => outbox.add(File::open(path)?, drop)?,
+        Source::Bytes(bytes) => outbox.add(&bytes[..], drop)?,
+    };
+    let file = Attachment { name: name.into(), content, ..Attachment::default() };
+    let original = (file.content.size <= PICTURE_BYTES_MAX).then(|| outbox.read(file.content.key)).transpose()?;
+    let encoded = original.and_then(|bytes| pictures::encode(&bytes));
+    let Some(pictures::Encoded { bytes, format, preview, size: (width, height) }) = encoded else {
+        return Ok(Box::new(Prepared { file, picture: None }));
+    };
+    let is_named_so = image::ImageFormat::from_path(name).is_ok_and(|named| named == format);
+    let renamed = Path::new(name).with_extension(format.extensions_str()[0]);
+    let picture = Attachment {
+        name: if is_named_so {
+            name.into()
+        } else {
+            (*client_core::files::name_to_send(&renamed.to_string_lossy())).into()
+        },
+        media_type: format.to_mime_type().to_owned(),
+        content: outbox.add(&bytes[..], drop)?,
+        preview: Some(outbox.add(&preview[..], drop)?),
+        width: width.into(),
+        height: height.into(),
+    };
+    Ok(Box::new(Prepared { file, picture: Some(picture) }))
+}
+
+/// The user's directory for downloads, or else the home directory.
+fn downloads() -> PathBuf {
+    let output = std::process::Command::new("xdg-user-dir").arg("DOWNLOAD").output();
+    let named = output.ok().map(|output| PathBuf::from(OsStr::from_bytes(output.stdout.trim_ascii_end())));
+    let home = std::env::home_dir().unwrap_or_default();
+    named.into_iter().chain([home.join("Downloads")]).find(|directory| directory.is_dir()).unwrap_or(home)
+}
+
+fn not_saved(error: io::Error) -> Ended {
+    Ended::Failed(format!("not saved: {error}"))
+}
+
+/// Makes one attempt at a download.
+fn receive(job: &Job, from: &Location, running: &Running, reporter: &Reporter) -> Result<Destination, Ended> {
+    let mut partial = running.partial.lock().unwrap_or_else(PoisonError::into_inner);
+    let begin = || {
+        let to = match job.purpose {
+            Use::Save => Destination::File(files::temporary_in(&downloads()).map_err(not_saved)?),
+            Use::Preview | Use::View => Destination::Memory(Vec::new()),
+        };
+        Ok(Download::new(Sink { to, is_cancelled: running.is_cancelled.clone() }))
+    };
+    let (mut download, mut reported) = (partial.take().map_or_else(begin, Ok)?, Clock::start());
+    let report = |bytes| reporter.send(Report::Input(Input::Progress(job.serial, bytes)));
+    let progress = |bytes| {
+        if reported.elapsed() >= PROGRESS_INTERVAL {
+            reported = Clock::start();
+            report(bytes);
+        }
+    };
+    match download.resume(from, progress) {
+        Ok(()) => Ok(download.into_inner().to),
+        Err(DownloadError::Interrupted(why)) => {
+            report(download.bytes());
+            *partial = Some(download);
+            thread::sleep(RESUME_BACKOFF);
+            Err(Ended::Interrupted(why))
+        }
+        Err(DownloadError::Write(error)) => Err(not_saved(error)),
+        Err(error @ DownloadError::WrongHash) => Err(Ended::Failed(error.to_string())),
+    }
+}
+
+/// Saves or decodes a complete download. `scale` is that of the screen.
+fn finish(job: Job, received: Destination, scale: f32) -> Result<Report, Ended> {
+    let bytes = match received {
+        Destination::Memory(bytes) => bytes,
+        Destination::File(file) => {
+            let path = files::save(file, &job.name).map_err(not_saved)?.to_string_lossy().into_owned();
+            return Ok(Report::Input(Input::Ended(job.serial, Ended::Done(Some(path)))));
+        }
+    };
+    let (pixels_max, side) = match job.purpose {
+        Use::Preview => (PREVIEW_PIXELS_MAX, (PREVIEW_SIDE * scale) as u32),
+        Use::View | Use::Save => (PICTURE_PIXELS_MAX, VIEWED_SIDE),
+    };
+    let picture = pictures::decode_received(&bytes, pixels_max)
+        .ok_or_else(|| Ended::Failed(strings::NOT_A_PICTURE.to_owned()))?;
+    Ok(Report::Decoded(job, pictures::on_white(pictures::fitted(picture, side, side))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_listed_as_paths_or_uris() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("a b");
+        fs::write(&path, "x").unwrap();
+        let (plain, uri) = (path.to_str().unwrap(), format!("file://{}/a%20b\r\n", directory.path().display()));
+        assert_eq!(
+            [plain, &uri, "dropped words"].map(listed_paths),
+            [Some(vec![path.clone()]), Some(vec![path.clone()]), None]
+        );
+    }
+}

@@ -1,0 +1,100 @@
+//! Layout and drawing of the attachments in a bubble.
+
+use client_core::app::chat::RowId;
+use client_core::app::files::{self, Card, Input};
+use client_core::app::{App, Msg};
+
+use crate::look::images::{self, Images};
+use crate::look::paint::{self, BOLD, Rect, SMALL, SMALL_BOLD};
+use crate::look::{Palette, sizes};
+
+/// Width and height of the card of a file.
+const FILE: (i32, i32) = (320, 52);
+
+/// Height of the bar that shows the status of a picture.
+const STATUS: i32 = 28;
+
+/// Width at the right end of a card or a status in which a click presses its button.
+const BUTTON: i32 = 60;
+
+/// Space below each card.
+const GAP: i32 = 6;
+
+/// Places of the cards from the upper left corner of the first, within `width`.
+fn places(cards: &[Card], width: i32) -> impl Iterator<Item = Rect> {
+    cards.iter().scan(0, move |y, card| {
+        let (w, h) = card.picture.map_or(FILE, |picture| (picture.size.0 as i32, picture.size.1 as i32));
+        *y += h + GAP;
+        Some(Rect::new(0, *y - h - GAP, w.min(width), h))
+    })
+}
+
+/// Width and height that the cards take within `width`.
+pub(super) fn size(cards: &[Card], width: i32) -> (i32, i32) {
+    places(cards, width).fold((0, 0), |(w, _), place| (w.max(place.w), place.y + place.h + GAP))
+}
+
+/// The cards of a row, with their places directly above its `text`.
+fn placed(app: &App, row_id: RowId, text: Rect) -> Vec<(Card, Rect)> {
+    let (cards, width) = (files::cards(app, row_id), text.w);
+    let (x, y) = (text.x, text.y - size(&cards, width).1 + GAP / 2);
+    let places: Vec<Rect> = places(&cards, width).map(|place| Rect { x, y: y + place.y, ..place }).collect();
+    cards.into_iter().zip(places).collect()
+}
+
+/// Place of the detail, the button and the progress of a card, if it shows them.
+fn bar(card: &Card, place: Rect) -> Option<Rect> {
+    match card.picture {
+        Some(_) => card.has_status.then_some(Rect { y: place.y + place.h - STATUS, h: STATUS, ..place }),
+        None => Some(place),
+    }
+}
+
+/// Input for a click on a picture or on the button of a card.
+pub(super) fn click(app: &App, row_id: RowId, text: Rect, x: i32, y: i32) -> Option<Msg> {
+    let (index, (card, place)) =
+        placed(app, row_id, text).into_iter().enumerate().find(|(_, (_, place))| place.contains(x, y))?;
+    match bar(&card, place).filter(|bar| bar.contains(x, y) && x >= bar.x + bar.w - BUTTON) {
+        Some(_) => card.button.map(|_| card.press()),
+        None => card.picture.map(|_| Input::View(row_id, index).into()),
+    }
+}
+
+pub(super) fn draw(app: &App, row_id: RowId, text: Rect, window: Rect, palette: &Palette, images: &mut Images) {
+    for (card, place) in placed(app, row_id, text) {
+        let place = Rect { x: window.x + place.x, y: window.y + place.y, ..place };
+        match card.picture.map(|picture| images.preview(picture.preview)) {
+            Some(Some(mut image)) => {
+                let (wide, high) = images::scales(&image, place);
+                images::draw(&mut image, place, wide.max(high));
+            }
+            Some(None) => {
+                paint::fill(place, palette.surface);
+                paint::centered(
+                    &card.name,
+                    Rect { h: place.h - STATUS / 2, ..place }.inset(8),
+                    SMALL,
+                    palette.text_dim,
+                );
+            }
+            None => paint::rounded(place, sizes::FIELD_RADIUS, palette.surface),
+        }
+        let Some(bar) = bar(&card, place) else { continue };
+        let mut text = Rect { x: bar.x + 8, w: bar.w - 8 - card.button.map_or(8, |_| BUTTON), ..bar };
+        if card.picture.is_some() {
+            paint::fill(bar, palette.surface);
+        } else {
+            paint::paperclip(Rect { w: 40, ..bar }, palette.text_dim);
+            text = Rect::new(text.x + 32, bar.y + 26, text.w - 32, 18);
+            paint::line(&card.name, Rect { y: bar.y + 7, ..text }, BOLD, palette.text);
+        }
+        paint::line(&card.detail, text, SMALL, palette.text_dim);
+        let button = Rect { x: bar.x + bar.w - BUTTON, w: BUTTON, ..bar };
+        card.button.inspect(|label| paint::centered(label, button, SMALL_BOLD, palette.accent));
+        if let Some(percent) = card.percent {
+            let track = Rect::new(bar.x + 8, bar.y + bar.h - 5, bar.w - 16, 2);
+            paint::fill(track, palette.line);
+            paint::fill(Rect { w: track.w * i32::from(percent) / 100, ..track }, palette.accent);
+        }
+    }
+}

@@ -1,0 +1,255 @@
+//! Files: uploads, the record that a majority has one, and the checks of attachments (docs/adr/0055).
+//!
+//! Storage removes the files of a message together with the message.
+
+use serde::{Deserialize, Serialize};
+use wire::limits::{
+    ATTACHMENTS_MAX, FILE_NAME_BYTES_MAX, FILE_QUOTA_BYTES_MIN, ITEMS_PER_REQUEST_MAX, POLICY_MB_MAX,
+    UNSENT_FILE_MS_MAX, UNSENT_FILES_MAX,
+};
+use wire::replication::command::{FileRefusal, Outcome};
+use wire::replication::op::Auth;
+use wire::v2::admin::Setting;
+use wire::v2::{Code, file};
+
+use super::audit;
+use crate::file::{Attachment, Blob, File, Stage, is_majority};
+use crate::op::{Cost, Invalid, Op};
+use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
+use crate::state::{Change, Lookup, Rows, State};
+
+/// Cluster version that introduced files. An older op that mentions them is malformed in an entry below it, as it is to
+/// the releases that cannot decode it.
+pub const SINCE: u16 = 7;
+
+/// Value of [`Setting::FileMaxMb`] until it is set. Tied to the cluster version.
+pub const FILE_MAX_MB_DEFAULT: u64 = 1 << 10;
+
+/// Value of [`Setting::FileQuotaMb`] until it is set. Tied to the cluster version.
+pub const FILE_QUOTA_MB_DEFAULT: u64 = 4 << 10;
+
+/// Abandoned uploads that each new one drops. Tied to the cluster version.
+const ABANDONED_DROPPED_MAX: u32 = 16;
+
+/// Whether a setting came with files.
+pub(crate) fn is_setting(setting: Setting) -> bool {
+    matches!(setting, Setting::FileMaxMb | Setting::FileQuotaMb)
+}
+
+/// Begins an upload. It changes nothing if the same upload exists.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BeginFile {
+    /// Number by which the user's devices name the upload; not 0.
+    pub key: u64,
+    /// Size of the file in bytes, at least 1.
+    pub size: u64,
+    /// SHA-256 of the file.
+    pub sha256: [u8; 32],
+}
+
+impl BeginFile {
+    /// Checks that this request may continue `known`, the user's file with the same key.
+    ///
+    /// # Errors
+    /// The file has other bytes, or was sent.
+    pub fn resumes(&self, known: &File) -> Result<(), FileRefusal> {
+        match known.stage {
+            _ if (known.size, known.sha256) != (self.size, self.sha256) => Err(FileRefusal::KeyTaken),
+            Stage::Sent { .. } => Err(FileRefusal::AlreadySent),
+            Stage::Open | Stage::Stored => Ok(()),
+        }
+    }
+}
+
+impl Op for BeginFile {
+    fn cost(&self) -> Cost {
+        Cost { needs_free_space: true, ..Cost::SMALL }
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Device { .. })
+    }
+
+    fn validate(&self) -> bool {
+        self.key != 0 && self.size != 0
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let (&BeginFile { key, size, ref sha256 }, owner) = (self, at.user);
+        if let Some(known) = state.upload(owner, key)? {
+            return self.resumes(&known).map(|()| Outcome::Done).or_else(refuse);
+        }
+        let max_mb = state.policy(Setting::FileMaxMb)?.unwrap_or(FILE_MAX_MB_DEFAULT);
+        require(size <= max_mb << 20, FileRefusal::TooLarge(max_mb))?;
+
+        // Uploads expire here and not on a timer. A wrong clock costs at most a second upload.
+        let before_ms = at.time_ms.saturating_sub(UNSENT_FILE_MS_MAX);
+        let mut dropped = state.abandoned_files(before_ms, ABANDONED_DROPPED_MAX)?;
+        let mut unsent = state.unsent_files(owner)?;
+        unsent.retain(|file| !dropped.contains(file));
+        dropped.extend(unsent.first().filter(|_| unsent.len() >= UNSENT_FILES_MAX));
+
+        let quota_mb = state.policy(Setting::FileQuotaMb)?.unwrap_or(FILE_QUOTA_MB_DEFAULT);
+        let counted = |size: u64| size.max(FILE_QUOTA_BYTES_MIN);
+        let freed: u64 = dropped.iter().filter(|file| file.owner == owner).map(|file| counted(file.size)).sum();
+        let fits = quota_mb == 0 || state.file_bytes(owner)? - freed + counted(size) <= quota_mb << 20;
+        require(fits, FileRefusal::OverQuota(quota_mb))?;
+
+        drop_all(state, dropped)?;
+        let id = change_number(state);
+        state.write(&Change::FileBegun { id, owner, key, size, sha256, time_ms: at.time_ms })?;
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+/// Marks a file as stored.
+///
+/// The majority is checked here and not by the proposing node, because members may have been removed in between.
+pub(crate) fn mark_stored<S: State>(state: &mut S, id: u64, holders: &[u64]) -> RuleResult<S> {
+    let Some(file) = state.file(id)? else { return refuse(FileRefusal::NoSuchFile) };
+    if file.stage == Stage::Open {
+        let voters = state.remaining_voters()?;
+        require(is_majority(&voters, |node| holders.contains(&node)), FileRefusal::NoMajority)?;
+        state.write(&Change::FileStored(id))?;
+    }
+    Ok(Outcome::Done)
+}
+
+/// Cancels an upload of the user. It changes nothing if there is none, or if the file was sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DiscardFile {
+    /// Key of the upload.
+    pub key: u64,
+}
+
+impl Op for DiscardFile {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Device { .. })
+    }
+
+    fn validate(&self) -> bool {
+        true
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let unsent = state.upload(at.user, self.key)?.filter(|file| !matches!(file.stage, Stage::Sent { .. }));
+        drop_all(state, unsent)?;
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+/// Gives up files of which no copy is left. Their messages stay.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ForgetFiles {
+    /// Ids of the files, at most [`ITEMS_PER_REQUEST_MAX`].
+    pub files: Vec<u64>,
+}
+
+impl Op for ForgetFiles {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        auth == audit::OPERATOR
+    }
+
+    fn validate(&self) -> bool {
+        self.files.len() <= ITEMS_PER_REQUEST_MAX
+    }
+
+    fn apply<S: State>(&self, state: &mut S, _: Context) -> RuleResult<S> {
+        for &id in &self.files {
+            let file = state.file(id)?;
+            drop_all(state, file)?;
+        }
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+pub(super) fn drop_all<S: State>(state: &mut S, files: impl IntoIterator<Item = File>) -> Result<(), S::Error> {
+    files.into_iter().try_for_each(|file| state.write(&Change::FileDropped(file.id)))
+}
+
+/// Id of the upload of `user` that `blob` names by its key, if it can be attached.
+pub(super) fn stored_upload<S: State>(state: &S, user: u64, blob: Blob) -> Result<u64, Rejection<S::Error>> {
+    match state.upload(user, blob.file)? {
+        Some(file) if file.size != blob.size => refuse(FileRefusal::KeyTaken),
+        Some(File { id, stage: Stage::Stored, .. }) => Ok(id),
+        Some(File { stage: Stage::Sent { .. }, .. }) => refuse(FileRefusal::AlreadySent),
+        Some(File { stage: Stage::Open, .. }) | None => refuse(FileRefusal::NoSuchFile),
+    }
+}
+
+/// An attachment of an imported message. Its bytes reach the nodes afterwards, like those of a missing copy.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ImportedFile {
+    /// The attachment, without ids.
+    pub attachment: Attachment,
+    /// SHA-256 of each of [`Attachment::blobs`].
+    pub hashes: Vec<[u8; 32]>,
+}
+
+impl ImportedFile {
+    /// Decodes a list in postcard. `None` if it is malformed or breaks a bound.
+    pub(super) fn decode_all(bytes: &[u8]) -> Option<Vec<ImportedFile>> {
+        let is_valid = |ImportedFile { attachment, hashes }: &ImportedFile| {
+            attachment.is_bounded()
+                && hashes.len() == attachment.blobs().count()
+                && attachment.blobs().all(|blob| (1..=POLICY_MB_MAX << 20).contains(&blob.size))
+        };
+        let files: Vec<ImportedFile> = postcard::from_bytes(bytes).ok()?;
+        (files.len() <= ATTACHMENTS_MAX && files.iter().all(is_valid)).then_some(files)
+    }
+
+    /// Creates the rows of the files, and returns the attachment with their ids.
+    pub(super) fn add<S: State>(mut self, state: &mut S, owner: u64, time_ms: u64) -> Result<Attachment, S::Error> {
+        for (blob, sha256) in self.attachment.blobs_mut().zip(&self.hashes) {
+            let id = change_number(state);
+            state.write(&Change::FileBegun { id, owner, key: id, size: blob.size, sha256, time_ms })?;
+            state.write(&Change::FileStored(id))?;
+            blob.file = id;
+        }
+        Ok(self.attachment)
+    }
+}
+
+/// Checks the attachments of a request.
+pub(super) fn accept(files: &[file::Attachment<'_>]) -> Result<Vec<Attachment>, Invalid> {
+    let invalid = |text: String| Err(Invalid::new(Code::Malformed, text));
+    if files.len() > ATTACHMENTS_MAX {
+        return invalid(format!("a message can have at most {ATTACHMENTS_MAX} files"));
+    }
+    let blob = |blob: file::Blob<'_>| Blob { file: blob.key, size: blob.size };
+    let accept = |&file::Attachment { name, media_type, content, preview, width, height }: &file::Attachment<'_>| {
+        let name = wire::names::nfc(name);
+        let (content, preview, media_type) = (blob(content), preview.map(blob), media_type.to_owned());
+        Attachment { name, media_type, content, preview, width, height }
+    };
+    let files: Vec<Attachment> = files.iter().map(accept).collect();
+    if !files.iter().all(|one| file::is_valid_name(&one.name)) {
+        return invalid(format!(
+            "a file name has 1 to {FILE_NAME_BYTES_MAX} bytes, without slashes or control characters"
+        ));
+    }
+    if !files.iter().all(|one| file::is_valid_media_type(&one.media_type)) {
+        return invalid("a media type looks like image/png".to_owned());
+    }
+    Ok(files)
+}

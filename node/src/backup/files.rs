@@ -1,0 +1,181 @@
+//! The attachments of a backup, in a directory beside it that all backups of the same server share.
+//!
+//! So each file is copied once. It is deleted with the last backup that lists it.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::os::unix::fs::{MetadataExt as _, chown};
+use std::path::Path;
+
+use chat_state::file::File;
+use data_encoding::HEXLOWER;
+use serde::{Deserialize, Serialize};
+
+use super::{BackupError, destination};
+use crate::cluster::export;
+use crate::storage::files::{Directory, WriteError, Writer};
+use crate::storage::inspect::Inspector;
+
+/// What a backup holds of the files that its state lists.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Contents {
+    /// Number of files that were copied.
+    pub files: u64,
+    /// Bytes of these files.
+    pub file_bytes: u64,
+    /// Files that the server lacked. The backup is incomplete unless this is 0.
+    pub files_missing: u64,
+    /// Files that were left out, on request or because the backup was piped.
+    pub files_omitted: u64,
+}
+
+impl Contents {
+    /// Whether the state lists no files, so that the manifest says nothing about them.
+    pub fn is_empty(&self) -> bool {
+        *self == Contents::default()
+    }
+
+    fn add(&mut self, file: &File) {
+        self.files += 1;
+        self.file_bytes += file.size;
+    }
+}
+
+/// The directory with the files of the backups that the server `node` has written into `directory`.
+pub fn beside(directory: &Path, node: u64) -> Directory {
+    Directory::at(directory.join(format!("samira-files-{node:016x}")))
+}
+
+/// The files of the node in the directory `data`, and its own copies.
+fn of_node(data: &Path) -> Result<(Vec<File>, Directory), BackupError> {
+    let directory = Directory::of_node(data, &export::identity(data)?.cluster_id);
+    Ok((Inspector::of_state(&data.join("state.db"))?.files()?, directory))
+}
+
+/// Makes sure that `to` has a verified copy of each of `listed`, from the node in the directory `data`.
+///
+/// Copies from earlier backups are read again, because a backup that says "checked" must be restorable.
+pub(super) fn copy(listed: &[File], data: &Path, to: &Directory) -> Result<Contents, BackupError> {
+    let (mut contents, mut missing) = (Contents::default(), BTreeSet::new());
+    let from = Directory::of_node(data, &export::identity(data)?.cluster_id);
+    let mut writer = Writer::beside(to.clone());
+    for file in listed {
+        let mut copy = || -> Result<bool, WriteError> {
+            if to.verify(file) {
+                return Ok(true);
+            }
+            writer.mark_damaged(file.id)?;
+            Ok(writer.copy(file, &from.path_of(file.id))? && to.verify(file))
+        };
+        match copy().map_err(BackupError::write(to.path()))? {
+            true => contents.add(file),
+            false => _ = missing.insert(file.id),
+        }
+    }
+    if !missing.is_empty() {
+        // A file that was deleted since the snapshot is no loss.
+        contents.files_missing = of_node(data)?.0.iter().filter(|file| missing.contains(&file.id)).count() as u64;
+    }
+    Ok(contents)
+}
+
+/// Locks the files in `directory` against other backups of the same server, until the result is dropped.
+pub(super) fn lock(directory: &Directory) -> Result<fs::File, BackupError> {
+    destination::make_private_directory(directory.path())?;
+    let lock = fs::File::create(directory.path().join("lock")).map_err(BackupError::write(directory.path()))?;
+    // Some network file systems have no locks.
+    let _ = lock.lock();
+    Ok(lock)
+}
+
+/// Runs `node files import`: gives the node in the directory `data` the files that it lacks, from the directory `from`.
+///
+/// # Errors
+/// There is no node, or its disk cannot be written.
+pub fn import(data: &Path, from: &Path) -> Result<Contents, BackupError> {
+    fs::read_dir(from).map_err(BackupError::file(from))?;
+    let (mut listed, directory) = of_node(data)?;
+    listed.retain(|file| !directory.has(file.id));
+    // A data directory may be given instead of its directory of files.
+    let inner = directory.path().strip_prefix(data).map(|inner| from.join(inner)).ok().filter(|inner| inner.is_dir());
+    let contents = copy_missing(&listed, inner.as_deref().unwrap_or(from), &directory);
+    chown_to_owner_of(data, &directory)?;
+    contents
+}
+
+/// Copies each file that `from` has under its id, as nodes and backups do, or under its SHA-256, as exports do.
+pub(super) fn copy_missing(listed: &[File], from: &Path, to: &Directory) -> Result<Contents, BackupError> {
+    let (mut writer, mut contents) = (Writer::beside(to.clone()), Contents::default());
+    for file in listed {
+        let mut copy = |name: String| writer.copy(file, &from.join(name)).map_err(|error| full_or_failed(to, error));
+        match copy(file.id.to_string())?
+            || copy(format!("{}.damaged", file.id))?
+            || copy(HEXLOWER.encode(&file.sha256))?
+        {
+            true => contents.add(file),
+            false => contents.files_missing += 1,
+        }
+    }
+    Ok(contents)
+}
+
+fn full_or_failed(directory: &Directory, error: WriteError) -> BackupError {
+    let source = match error {
+        WriteError::Io(error) => error,
+        WriteError::Full | WriteError::WrongHash => std::io::ErrorKind::StorageFull.into(),
+    };
+    BackupError::file(directory.path())(source)
+}
+
+/// As [`super::chown_to_directory_owner`], for the files of the node in the directory `data`.
+pub(super) fn chown_to_owner_of(data: &Path, directory: &Directory) -> Result<(), BackupError> {
+    let owner = fs::metadata(data).map_err(BackupError::file(data))?;
+    if directory.path().is_dir() {
+        for path in directory.path().ancestors().take(2) {
+            chown(path, Some(owner.uid()), Some(owner.gid())).map_err(BackupError::file(path))?;
+        }
+        super::chown_to_directory_owner(directory.path())?;
+    }
+    Ok(())
+}
+
+/// Result of `node files check`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Checked {
+    /// Number of files that match their hashes.
+    pub intact: u64,
+    /// Ids of the files that did not. They count as missing now.
+    pub damaged: Vec<u64>,
+    /// Ids of the files of which this server has no copy.
+    pub missing: Vec<u64>,
+}
+
+/// Runs `node files check`: reads every file of the node in the directory `data`. `progress` receives the bytes that
+/// were read, and those of all files.
+///
+/// # Errors
+/// There is no node, or a damaged file cannot be renamed.
+pub fn check(data: &Path, mut progress: impl FnMut(u64, u64)) -> Result<Checked, BackupError> {
+    let (listed, directory) = of_node(data)?;
+    let (mut checked, mut done, total) = (Checked::default(), 0, listed.iter().map(|file| file.size).sum());
+    for file in listed {
+        if directory.verify(&file) {
+            checked.intact += 1;
+        } else if directory.has(file.id) {
+            Writer::beside(directory.clone()).mark_damaged(file.id).map_err(BackupError::file(directory.path()))?;
+            checked.damaged.push(file.id);
+        } else {
+            checked.missing.push(file.id);
+        }
+        done += file.size;
+        progress(done, total);
+    }
+    Ok(checked)
+}
+
+/// Number of files that the state in the directory `data` lists, and of which that node has no copy.
+pub(super) fn count_missing(data: &Path) -> Result<u64, BackupError> {
+    let (listed, directory) = of_node(data)?;
+    Ok(listed.iter().filter(|file| !directory.has(file.id)).count() as u64)
+}

@@ -1,0 +1,181 @@
+//! The longer cases of [`Rows::store`](chat_state::state::Rows::store).
+
+use std::ops::RangeInclusive;
+
+use chat_state::features::revisions::REACTION_QUOTA_BYTES;
+use chat_state::room::{Notice, Room};
+use rusqlite::params;
+
+use super::Tx;
+use crate::tables::rows::{Prepared as _, sql};
+use crate::tables::{details, expiry, files, records, rows};
+
+impl Tx<'_> {
+    pub(super) fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE users SET deleted_ms = ?2, password_hash = NULL, changed = max(changed, ?3), shown = max(shown, ?3)
+                 WHERE id = ?1",
+            params![sql(id), sql(time_ms), sql(changed)],
+        )?;
+        records::delete_all(self.connection, id)?;
+        self.records.get_mut().clear();
+        self.users.get_mut().remove(&id);
+        self.number(changed);
+        Ok(())
+    }
+
+    pub(super) fn set_view_limit(&mut self, id: u64, limit: u32, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE users SET view_limit = ?2, changed = max(changed, ?3) WHERE id = ?1",
+            params![sql(id), limit, sql(changed)],
+        )?;
+        self.users.get_mut().remove(&id);
+        self.number(changed);
+        Ok(())
+    }
+
+    pub(super) fn set_nickname(&mut self, id: u64, nickname: &str, search: &str, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE users SET nickname = ?2, nickname_search = ?4, changed = ?3, shown = ?3 WHERE id = ?1",
+            params![sql(id), nickname, sql(changed), search],
+        )?;
+        self.number(changed);
+        Ok(())
+    }
+
+    pub(super) fn add_conversation(
+        &mut self,
+        id: u64,
+        legacy_id: &str,
+        members: &[u64],
+        time_ms: u64,
+        changed: u64,
+    ) -> rusqlite::Result<()> {
+        // One member is a notebook, stored as a pair of the same person.
+        let pair = match *members {
+            [one] => Some((one, one)),
+            [one, two] => Some((one, two)),
+            _ => None,
+        };
+        self.connection.write(
+            "INSERT INTO conversations (id, legacy_id, low, high, last_number, created_ms, changed)
+                 VALUES (?1, ?2, ?3, ?4, 0, ?5, ?6)",
+            params![sql(id), legacy_id, pair.map(|p| sql(p.0)), pair.map(|p| sql(p.1)), sql(time_ms), sql(changed)],
+        )?;
+        for &member in members {
+            self.connection.write(
+                "INSERT INTO members (conversation, user, read_mark) VALUES (?1, ?2, 0)",
+                params![sql(id), sql(member)],
+            )?;
+        }
+        self.progress.next.conversation = self.progress.next.conversation.max(id + 1);
+        self.number(changed);
+        Ok(())
+    }
+
+    /// Advances the counters of the conversation or room that has a new message.
+    pub(super) fn message_added(&mut self, id: u64, conversation: u64, number: u64) -> rusqlite::Result<()> {
+        self.number(id);
+        let direct =
+            self.with_conversation(conversation, |found| (found.last_number, found.unwritten) = (number, true))?;
+        if direct.is_some() {
+            return Ok(());
+        }
+        self.rooms
+            .get_mut()
+            .count(self.connection, conversation, |room| (room.last_number, room.touched) = (number, id))
+    }
+
+    pub(super) fn add_notice(
+        &mut self,
+        [id, room, number, time_ms]: [u64; 4],
+        notice: Notice,
+        text: &str,
+    ) -> rusqlite::Result<()> {
+        let notice = postcard::to_allocvec(&notice).expect("a notice always encodes");
+        self.messages()?.write(
+            "INSERT INTO messages (id, conversation, number, time_ms, notice, text, sender, device, epoch, seq)
+             VALUES (?1, ?2, ?3, ?4, ?5, ?6, 0, 0, 0, 0)",
+            params![sql(id), sql(room), sql(number), sql(time_ms), notice, text],
+        )?;
+        self.message_added(id, room, number)
+    }
+
+    pub(super) fn set_room(&mut self, id: u64, room: &Room, touched: Option<u64>) -> rusqlite::Result<()> {
+        self.rooms.get_mut().set_room(self.connection, id, room)?;
+        self.progress.next.conversation = self.progress.next.conversation.max(id + 1);
+        let Some(touched) = touched else { return Ok(()) };
+        self.number(touched);
+        self.rooms.get_mut().count(self.connection, id, |room| room.touched = touched)
+    }
+
+    /// Removes messages and tombstones, and returns how many rows that were.
+    pub(super) fn remove_messages(&mut self, conversation: u64, upto: u64, count_max: u32) -> rusqlite::Result<usize> {
+        self.deleted = true;
+        let removed = expiry::remove(self.messages()?, conversation, upto, count_max)?;
+        for &(sender, bytes, _) in &removed {
+            self.free_text(sender, bytes);
+        }
+        if let Some(last) = removed.iter().filter_map(|&(.., number)| number).max() {
+            self.remove_details(conversation, 0..=last)?;
+        }
+        Ok(removed.len())
+    }
+
+    pub(super) fn purge_room(&mut self, id: u64, count_max: u32) -> rusqlite::Result<()> {
+        if self.remove_messages(id, u64::MAX, count_max)? >= count_max as usize {
+            return Ok(());
+        }
+        self.rooms.get_mut().count(self.connection, id, |room| room.last_number = 0)
+    }
+
+    /// Credits deleted text to its sender's quota. Notices count towards nobody's.
+    fn free_text(&mut self, sender: u64, bytes: i64) {
+        if sender != 0 {
+            *self.texts.entry(sender).or_default() -= bytes;
+        }
+    }
+
+    fn remove_details(&mut self, conversation: u64, numbers: RangeInclusive<u64>) -> rusqlite::Result<()> {
+        self.files.extend(files::remove(self.connection, conversation, &numbers)?);
+        for user in details::remove(self.connection, conversation, numbers)? {
+            self.free_text(user, REACTION_QUOTA_BYTES as i64);
+        }
+        Ok(())
+    }
+
+    /// Prepares to overwrite the text of a message: credits it to the quota, and schedules its secure erase.
+    pub(super) fn take_text(&mut self, conversation: u64, number: u64) -> rusqlite::Result<()> {
+        self.deleted = true;
+        let stored = self.messages()?.find_one(
+            "SELECT sender, octet_length(text) FROM messages
+                 WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
+            params![sql(conversation), sql(number)],
+            |row| Ok((rows::u64_at(row, 0)?, row.get::<_, i64>(1)?)),
+        )?;
+        if let Some((sender, bytes)) = stored {
+            self.free_text(sender, bytes);
+        }
+        Ok(())
+    }
+
+    /// Replaces a message with a tombstone: the row stays, without its text, so that sync can report the deletion.
+    pub(super) fn delete_message(&mut self, conversation: u64, number: u64, changed: u64) -> rusqlite::Result<()> {
+        self.take_text(conversation, number)?;
+        self.connection.write(
+            "UPDATE messages SET text = '', deleted = 1, changed = ?3
+                 WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
+            params![sql(conversation), sql(number), sql(changed)],
+        )?;
+        self.remove_details(conversation, number..=number)?;
+        self.revised(conversation, changed)
+    }
+
+    /// Records that the change number `changed` is a revision. Only a room has counters for that.
+    pub(super) fn revised(&mut self, conversation: u64, changed: u64) -> rusqlite::Result<()> {
+        self.number(changed);
+        self.rooms
+            .get_mut()
+            .count(self.connection, conversation, |room| (room.touched, room.revised) = (changed, changed))
+    }
+}

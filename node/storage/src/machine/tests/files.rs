@@ -1,0 +1,163 @@
+//! Tests of the rows of files.
+
+use chat_state::features::{BeginFile, DiscardFile, SetPolicy};
+use chat_state::op::{EncodedOp, Prepare as _};
+use chat_state::resolve::Chat;
+use wire::limits::{UNSENT_FILE_MS_MAX, UNSENT_FILES_MAX};
+use wire::replication::command::FileRefusal::*;
+use wire::replication::command::{Command, Writer};
+use wire::replication::entry::{Member, Membership, Payload};
+use wire::replication::op::Auth;
+use wire::v2::admin::Setting;
+use wire::v2::file::{Attachment, Blob};
+use wire::v2::request;
+
+use super::*;
+
+const MIB: u64 = 1 << 20;
+
+/// A cluster of the voters 1, 2 and 3 and the learner 4, in which ann and bob have a conversation.
+struct Uploads {
+    _directory: TempDir,
+    machine: Machine,
+    reader: StateReader,
+    users: [u64; 3],
+}
+
+fn begin(key: u64, size: u64) -> EncodedOp {
+    EncodedOp::new(&BeginFile { key, size, sha256: [7; 32] })
+}
+
+fn send(key: u64, size: u64) -> EncodedOp {
+    let content = Blob { key, size, ..Blob::default() };
+    let files = vec![Attachment { name: "a.txt", content, ..Attachment::default() }];
+    request::Send { username: "bob", files, ..Default::default() }.prepare().unwrap()
+}
+
+impl Uploads {
+    fn new() -> Uploads {
+        let (_directory, mut machine, reader) = Machine::on_disk();
+        let users = ["ann", "bob", "cat"].map(|name| machine.signup(name));
+        let mut uploads = Uploads { _directory, machine, reader, users };
+        uploads.set_voters(&[&[1, 2, 3]]);
+        uploads
+    }
+
+    fn set_voters(&mut self, configs: &[&[u64]]) {
+        let nodes = (1..=4).map(|id| Member { id, name: format!("n{id}"), address: format!("n{id}:1") }).collect();
+        let configs = configs.iter().map(|voters| voters.to_vec()).collect();
+        self.machine.payload(Payload::Membership(Membership { configs, nodes })).unwrap();
+    }
+
+    fn set_policy(&mut self, setting: Setting, value: u64) {
+        let op = EncodedOp::new(&SetPolicy { setting, value, room: 0 });
+        assert_eq!(self.machine.apply(as_operator(0, op)), Outcome::Done);
+    }
+
+    /// Applies a write of ann.
+    fn write(&mut self, op: EncodedOp) -> Outcome {
+        self.machine.write(self.users[0], op)
+    }
+
+    /// Begins an upload of ann, and returns the id of the file.
+    #[track_caller]
+    fn begin(&mut self, key: u64, size: u64) -> u64 {
+        assert_eq!(self.write(begin(key, size)), Outcome::Done);
+        self.reader.upload(self.users[0], key).unwrap().unwrap().id
+    }
+
+    fn store(&mut self, file: u64, holders: &[u64]) -> Outcome {
+        self.machine.apply(Command::FileStored { file, holders: holders.to_vec() })
+    }
+
+    /// Sends a file from ann to bob, and returns its id, the conversation and the number of the message.
+    #[track_caller]
+    fn send(&mut self, key: u64, size: u64) -> (u64, u64, u64) {
+        let file = self.begin(key, size);
+        self.store(file, &[1, 2]);
+        let Outcome::Sent { conversation, number, .. } = self.write(send(key, size)) else { panic!("not sent") };
+        (file, conversation, number)
+    }
+
+    fn can_fetch(&self, file: u64) -> [bool; 3] {
+        self.users.map(|user| self.reader.attached_file(user, file).unwrap().is_some())
+    }
+}
+
+#[test]
+fn file_is_stored_only_on_a_majority_of_the_remaining_voters() {
+    let mut uploads = Uploads::new();
+    let file = uploads.begin(1, 5);
+    assert_eq!(uploads.store(file, &[1, 1, 4]), refused(NoMajority.into()));
+    uploads.set_voters(&[&[1, 2, 3], &[2, 3, 4]]);
+    assert_eq!(uploads.store(file, &[1, 2]), refused(NoMajority.into()));
+    uploads.set_voters(&[&[1, 2, 3]]);
+    uploads.machine.apply(Command::RemoveNode { node: 2, name: "n2", by: "n1" });
+    assert_eq!(uploads.store(file, &[1, 2]), refused(NoMajority.into()));
+    assert_eq!(uploads.write(send(1, 5)), refused(NoSuchFile.into()));
+    assert_eq!(uploads.store(file, &[1, 3]), Outcome::Done);
+    assert!(matches!(uploads.write(send(1, 5)), Outcome::Sent { .. }));
+}
+
+#[test]
+fn key_names_one_file_of_one_user_in_one_message() {
+    let mut uploads = Uploads::new();
+    let (file, cat) = (uploads.begin(1, 5), uploads.users[2]);
+    assert_eq!((uploads.begin(1, 5), uploads.write(begin(1, 6))), (file, refused(KeyTaken.into())));
+    uploads.store(file, &[1, 2]);
+    assert_eq!(uploads.machine.write(cat, send(1, 5)), refused(NoSuchFile.into()));
+    assert_eq!(uploads.write(send(1, 6)), refused(KeyTaken.into()));
+    uploads.send(1, 5);
+    assert_eq!(uploads.write(send(1, 5)), refused(AlreadySent.into()));
+    uploads.write(EncodedOp::new(&DiscardFile { key: 1 }));
+    assert_eq!(uploads.can_fetch(file), [true, true, false]);
+}
+
+#[test]
+fn file_goes_with_its_message_and_frees_the_quota() {
+    let mut uploads = Uploads::new();
+    uploads.set_policy(Setting::FileMaxMb, 2);
+    uploads.set_policy(Setting::FileQuotaMb, 2);
+    assert_eq!(uploads.write(begin(1, 2 * MIB + 1)), refused(TooLarge(2).into()));
+    for key in [1, 2] {
+        let (file, conversation, number) = uploads.send(key, 2 * MIB);
+        assert_eq!(uploads.write(begin(9, 1)), refused(OverQuota(2).into()));
+        uploads.machine.write(uploads.users[1], ops::clear(conversation, number));
+        assert_eq!(uploads.can_fetch(file), [true, false, false]);
+        uploads.machine.later_than(uploads.machine.time_ms() + 2 * 86_400_000);
+        match key {
+            1 => uploads.write(ops::delete(Chat::Id(conversation), vec![number])),
+            _ => uploads.machine.apply(Command::Expire {
+                conversation,
+                now_ms: uploads.machine.time_ms(),
+                default_days: 1,
+            }),
+        };
+        assert!(uploads.reader.file_ids().unwrap().is_empty() && uploads.reader.has_issued(file).unwrap());
+    }
+}
+
+#[test]
+fn unsent_files_are_bounded_in_number_and_age() {
+    let mut uploads = Uploads::new();
+    let (sent, ..) = uploads.send(1000, 5);
+    let unsent: Vec<u64> = (1..=UNSENT_FILES_MAX as u64 + 1).map(|key| uploads.begin(key, 5)).collect();
+    let ids = |uploads: &Uploads| std::collections::BTreeSet::from_iter(uploads.reader.file_ids().unwrap());
+    assert!(ids(&uploads).iter().eq([sent].iter().chain(&unsent[1..])));
+    uploads.machine.later_than(uploads.machine.time_ms() + UNSENT_FILE_MS_MAX);
+    (1..=4).for_each(|key| _ = uploads.machine.write(uploads.users[1], begin(key, 5)));
+    assert_eq!(ids(&uploads).len(), 1 + 4);
+    uploads.machine.apply(with_password(uploads.users[1], ops::delete_account()));
+    assert!(ids(&uploads).iter().eq(&[sent]));
+}
+
+#[test]
+fn setting_for_files_is_unknown_below_their_cluster_version_even_in_a_retry() {
+    let mut uploads = Uploads::new();
+    let sent = uploads.write(ops::send_to("bob", "hello"));
+    let op = EncodedOp::new(&SetPolicy { setting: Setting::FileMaxMb, value: 1, room: 0 });
+    let command = op.command(Auth::Sequenced { device: device_of(uploads.users[0]), seq: 1 });
+    let batch = encode_run(6, uploads.machine.time_ms(), Writer { device: 99, epoch: 1 }, &[command]);
+    // This is what a build answers that cannot decode the op.
+    assert_eq!(uploads.machine.payload(Payload::Batch(&batch)).unwrap().outcomes, [[sent]]);
+}

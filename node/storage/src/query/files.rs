@@ -1,0 +1,58 @@
+//! Files: who may transfer one, and which ones a node should have.
+
+use chat_state::file::{Attachment, File, Stage};
+use rusqlite::params;
+
+use super::{QueryError, StateReader};
+use crate::tables::rows::{self, Prepared as _, capped, sql, u64_at};
+use crate::tables::{details, files};
+
+impl StateReader {
+    /// The file with this id.
+    pub fn file(&self, id: u64) -> Result<Option<File>, QueryError> {
+        Ok(files::file(&self.connection, id)?)
+    }
+
+    /// The file that `owner` has begun to upload under this key, at any stage.
+    pub fn upload(&self, owner: u64, key: u64) -> Result<Option<File>, QueryError> {
+        Ok(files::upload(&self.connection, owner, key)?)
+    }
+
+    /// The file with this id and its attachment, if `user` may see its message.
+    pub fn attached_file(&self, user: u64, id: u64) -> Result<Option<(File, Attachment)>, QueryError> {
+        let Some(file @ File { stage: Stage::Sent { conversation, number }, .. }) = self.file(id)? else {
+            return Ok(None);
+        };
+        let floor = match rows::member_receipts(&self.connection, conversation, user)? {
+            Some(own) => own.cleared,
+            None => self.joined(user, conversation)?.map_or(u64::MAX, |joined| joined.own.floor),
+        };
+        if number <= floor {
+            return Ok(None);
+        }
+        let attachments = details::read(&self.connection, (conversation, number), user)?.references.files;
+        Ok(attachments.into_iter().find(|one| one.blobs().any(|blob| blob.file == id)).map(|one| (file, one)))
+    }
+
+    /// The first `count` stored or sent files with an id above `after`.
+    pub fn stored_files(&self, after: u64, count: u32) -> Result<Vec<File>, QueryError> {
+        Ok(files::select(&self.connection, "id > ?1 AND stored ORDER BY id LIMIT ?2", params![capped(after), count])?)
+    }
+
+    /// The stored or sent files whose ids leave this `remainder` when divided by `modulus`.
+    pub fn stored_files_of_slice(&self, remainder: u64, modulus: u64) -> Result<Vec<File>, QueryError> {
+        Ok(files::select(&self.connection, "id % ?2 = ?1 AND stored", [remainder, modulus].map(sql))?)
+    }
+
+    /// Ids of all files, at any stage.
+    pub fn file_ids(&self) -> Result<Vec<u64>, QueryError> {
+        Ok(self.find_all("SELECT id FROM files", [], |row| u64_at(row, 0))?)
+    }
+
+    /// Whether this state has passed the id without skipping it. A file with such an id and no row is gone for good. Any
+    /// other may belong to an entry that is still to come, or to a history that was lost in a restore.
+    pub fn has_issued(&self, id: u64) -> Result<bool, QueryError> {
+        let gaps = "SELECT count(*) FROM skipped_numbers WHERE after < ?1 AND next > ?1";
+        Ok(id <= self.last_change()? && self.count(gaps, [sql(id)])? == 0)
+    }
+}

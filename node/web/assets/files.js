@@ -1,0 +1,267 @@
+// The bytes of attachments, which stay in the browser's blobs and never enter WebAssembly memory as a whole.
+// `src/browser/files.rs` calls the functions for the page, and `worker/src/upload.rs` those for the worker.
+import { Sha256 } from "./web.js";
+
+// As in `client_core::files` and `wire::limits`.
+const PICTURE_PIXELS_MAX = 51e6;
+const PICTURE_BYTES_MAX = 64 << 20;
+const PREVIEW_SIDE = 640;
+const PREVIEW_PIXELS_MAX = 1 << 20;
+const PREVIEW_BYTES_MAX = 128 << 10;
+
+const PREVIEWS_CACHED_MAX = 256;
+const STALL_MS = 15_000;
+const PROGRESS_MS = 150;
+const SLICE_BYTES = 1 << 20;
+
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+// The outbox. It is a database, except for a login on a shared computer, whose page passes each blob to its worker.
+
+const inMemory = new Map();
+let database;
+
+async function transact(mode, act) {
+  database ??= new Promise((resolve, reject) => {
+    const request = indexedDB.open("samira-outbox");
+    request.onupgradeneeded = () => request.result.createObjectStore("files");
+    request.onsuccess = () => resolve(request.result);
+    request.onerror = () => reject(request.error);
+  });
+  const transaction = (await database).transaction("files", mode, { durability: "strict" });
+  const request = act(transaction.objectStore("files"));
+  return new Promise((resolve, reject) => {
+    transaction.oncomplete = () => resolve(request.result);
+    transaction.onabort = () => reject(transaction.error);
+  });
+}
+
+export function receiveBlob({ data: { key, blob } }) {
+  if (key) blob ? inMemory.set(key, blob) : inMemory.delete(key);
+}
+
+/** Stores a blob, or deletes it if there is none. `port` leads to a worker that keeps everything in memory. */
+async function write(key, blob, port) {
+  if (!port && !inMemory.has(key)) return transact("readwrite", (files) => (blob ? files.put(blob, key) : files.delete(key)));
+  receiveBlob({ data: { key, blob } });
+  port?.postMessage({ key, blob });
+}
+
+const read = async (key) => inMemory.get(key) ?? transact("readonly", (files) => files.get(key));
+
+/** What is not deleted now goes at the next start of the worker. */
+export function release(key, port) {
+  if (!sources.delete(key)) write(key, undefined, port).catch(() => {});
+}
+
+export async function keepOnly(keys) {
+  const stored = await transact("readonly", (files) => files.getAllKeys()).catch(() => []);
+  for (const key of stored) if (!keys.includes(key)) release(key);
+}
+
+/** Starts an upload, and returns what cancels it. `report` gets positions, and then a boolean or a final error. */
+export function upload(key, url, offset, report) {
+  const request = new XMLHttpRequest();
+  let isCancelled = false;
+  let timer;
+  const moved = (bytes) => {
+    clearTimeout(timer);
+    timer = setTimeout(() => request.abort(), STALL_MS);
+    if (!isCancelled) report(offset + bytes);
+  };
+  const end = (outcome) => (clearTimeout(timer), isCancelled || report(outcome));
+  const send = (blob) => {
+    if (!blob) return end("the file is no longer in this browser: attach it again");
+    if (isCancelled) return;
+    request.upload.onprogress = ({ loaded }) => moved(loaded);
+    request.onloadend = () => end(request.status === 422 ? "the file has changed: attach it again" : request.status === 204);
+    request.open("PUT", `${url}&offset=${offset}`);
+    // Without a type, so that the request needs no further permission from another node.
+    request.send(blob.slice(offset));
+    moved(0);
+  };
+  read(key).then(send, () => end(false));
+  return () => ((isCancelled = true), request.abort());
+}
+
+// Attaching.
+
+const sources = new Map();
+let page;
+
+/** A random number from 1 to 2^52, which is exact as a double. */
+const randomKey = () => Number(crypto.getRandomValues(new BigUint64Array(1))[0] >> 12n) + 1;
+
+function offer(files) {
+  for (const file of files) {
+    const source = randomKey();
+    sources.set(source, file);
+    page.offered(source, file.name, file.size);
+  }
+}
+
+/** Begins to take the files that are dropped on the page or pasted into it. */
+export function start(offered, progressed) {
+  page = { offered, progressed };
+  const take = (event, files) => files?.length && (event.preventDefault(), offer(files));
+  addEventListener("dragover", (event) => event.dataTransfer.types.includes("Files") && event.preventDefault());
+  addEventListener("drop", (event) => take(event, event.dataTransfer.files));
+  addEventListener("paste", (event) => {
+    const { types, files } = event.clipboardData;
+    // Office programs offer a picture beside the text that was copied.
+    const isText = types.includes("text/plain") && (types.includes("text/html") || types.includes("text/rtf"));
+    if (!isText && !event.target.closest("input")) take(event, files);
+  });
+}
+
+export function choose() {
+  // Safari reports nothing if the input is collected before the user has chosen.
+  const input = (page.input = Object.assign(document.createElement("input"), { type: "file", multiple: true }));
+  input.onchange = () => offer(input.files);
+  input.click();
+}
+
+/** The media type of a picture, if its header announces at most `pixelsMax`. Browsers would decode any size. */
+async function pictureType(blob, pixelsMax) {
+  const head = new DataView(await blob.slice(0, SLICE_BYTES).arrayBuffer());
+  const [big, little] = [(at) => head.getUint16(at), (at) => head.getUint16(at, true)];
+  const measure = () => {
+    const magic = head.getUint32(0);
+    if (magic === 0x89504e47) return ["png", head.getUint32(16), head.getUint32(20)];
+    if (magic === 0x47494638) return ["gif", little(6), little(8)];
+    if (magic === 0x52494646 && head.getUint32(8) === 0x57454250) {
+      const [form, bits] = [head.getUint8(15), (at, shift, mask) => (head.getUint32(at, true) >>> shift) & mask];
+      if (form === 0x58) return ["webp", bits(24, 0, 0xffffff) + 1, bits(26, 8, 0xffffff) + 1];
+      return ["webp", ...(form === 0x4c ? [bits(21, 0, 0x3fff) + 1, bits(21, 14, 0x3fff) + 1] : [bits(26, 0, 0x3fff), bits(26, 16, 0x3fff)])];
+    }
+    for (let at = 2; big(0) === 0xffd8 && head.getUint8(at) === 0xff; at += 2 + big(at + 2)) {
+      const marker = head.getUint8(at + 1);
+      if (marker >= 0xc0 && marker <= 0xc2) return ["jpeg", big(at + 7), big(at + 5)];
+      // Only tables and metadata are skipped. A marker without a length could hide the real size.
+      if (![0xc4, 0xdb, 0xdd, 0xfe].includes(marker) && marker >> 4 !== 0xe) return;
+    }
+  };
+  try {
+    const [type, width, height] = measure();
+    return width * height <= pixelsMax ? `image/${type}` : undefined;
+  } catch {
+    // The header is of no picture, or ends early.
+  }
+}
+
+function encode(bitmap, type, quality, side = Infinity) {
+  const scale = Math.min(1, side / Math.max(bitmap.width, bitmap.height));
+  const [width, height] = [bitmap.width, bitmap.height].map((pixels) => Math.max(1, Math.round(pixels * scale)));
+  const canvas = Object.assign(document.createElement("canvas"), { width, height });
+  const context = Object.assign(canvas.getContext("2d"), { fillStyle: "#fff", imageSmoothingQuality: "high" });
+  if (type === "image/jpeg") context.fillRect(0, 0, width, height);
+  context.drawImage(bitmap, 0, 0, width, height);
+  return new Promise((resolve) => canvas.toBlob(resolve, type, quality));
+}
+
+/** A picture as it is sent: upright, and without metadata such as a location. `undefined` if it is only a file. */
+async function asPicture(file) {
+  const original = file.size <= PICTURE_BYTES_MAX && (await pictureType(file, PICTURE_PIXELS_MAX));
+  if (!original) return;
+  const bitmap = await createImageBitmap(file);
+  const { width, height } = bitmap;
+  const type = original === "image/webp" ? "image/png" : original;
+  // A GIF may be animated, and cameras do not make it.
+  const content = type === "image/gif" ? file : await encode(bitmap, type, 0.9);
+  for (const quality of [0.8, 0.6, 0.35, 0.1]) {
+    const preview = await encode(bitmap, "image/jpeg", quality, PREVIEW_SIDE);
+    if (content && preview.size <= PREVIEW_BYTES_MAX) return { content, preview, type, width, height };
+  }
+}
+
+async function store(blob, port) {
+  const [key, hash] = [randomKey(), new Sha256()];
+  for (let at = 0; at < blob.size; at += SLICE_BYTES) hash.update(new Uint8Array(await blob.slice(at, at + SLICE_BYTES).arrayBuffer()));
+  await write(key, blob, port);
+  return { file: 0, key, size: blob.size, digest: hash.finish() };
+}
+
+/** Stores a source. Resolves to the JSON of its `Attachment` as a file, and as a picture if it is one. */
+export async function prepare(source, name, port) {
+  const file = sources.get(source);
+  sources.delete(source);
+  if (!file.size) throw new Error("it is empty");
+  const forms = [{ name, media_type: "", content: await store(file, port), preview: null, width: 0, height: 0 }];
+  const picture = await asPicture(file).catch(() => {});
+  if (picture) {
+    const { type, width, height } = picture;
+    const [content, preview] = [await store(picture.content, port), await store(picture.preview, port)];
+    forms.push({ name: name.replace(/\.webp$/i, ".png"), media_type: type, content, preview, width, height });
+  }
+  return forms.map((form) => JSON.stringify(form));
+}
+
+// Downloads.
+
+const downloads = new Map();
+const previews = new Map();
+let viewed = [];
+
+/** The URL of a picture that was loaded. Only an `img` may get it. */
+export const pictureUrl = (id) => (viewed[0] === id ? viewed[1] : previews.get(id));
+
+export function cancel(serial) {
+  downloads.get(serial)?.abort();
+  downloads.delete(serial);
+}
+
+/** Downloads the rest of a file. Resolves to the blob, or to the reason why it has to be resumed. */
+async function receive(serial, url, size, digest) {
+  const state = downloads.get(serial) ?? { parts: [], bytes: 0, hash: new Sha256() };
+  const controller = new AbortController();
+  downloads.set(serial, Object.assign(state, { abort: () => controller.abort() }));
+  let timer = setTimeout(state.abort, STALL_MS);
+  try {
+    const headers = state.bytes ? { range: `bytes=${state.bytes}-` } : {};
+    const response = await fetch(url, { headers, signal: controller.signal });
+    if (!response.ok) return response.text();
+    for (let reader = response.body.getReader(), reported = 0; state.bytes < size; ) {
+      const { value } = await reader.read();
+      clearTimeout(timer);
+      timer = setTimeout(state.abort, STALL_MS);
+      state.hash.update(value);
+      state.bytes += value.length;
+      state.parts.push(value);
+      if (Date.now() - reported < PROGRESS_MS) continue;
+      // The browser may keep a blob on disk.
+      [state.parts, reported] = [[new Blob(state.parts)], Date.now()];
+      page.progressed(serial, state.bytes);
+    }
+  } catch {
+    return "the connection was lost";
+  } finally {
+    clearTimeout(timer);
+  }
+  downloads.delete(serial);
+  if (state.hash.finish() !== digest) throw new Error("the downloaded bytes do not match the file's SHA-256");
+  // A blob has none of the node's protective headers, so its type must be one that no browser runs.
+  return new Blob(state.parts, { type: "application/octet-stream" });
+}
+
+/**
+ * Makes one attempt at a download, or reads from the outbox if there is no `url`. It is saved if it has a `name`, and
+ * otherwise kept for `pictureUrl`. Resolves to the reason if it has to be resumed.
+ */
+export async function download(serial, id, isPreview, name, url, size, digest) {
+  const blob = url ? await receive(serial, url, size, digest) : await read(id);
+  if (typeof blob === "string") return sleep(1000).then(() => blob);
+  if (name) {
+    const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(blob), download: name });
+    link.click();
+    return void sleep(60_000).then(() => URL.revokeObjectURL(link.href));
+  }
+  const type = blob && (await pictureType(blob, isPreview ? PREVIEW_PIXELS_MAX : PICTURE_PIXELS_MAX));
+  if (!type || (isPreview && type !== "image/jpeg")) throw new Error("this picture cannot be shown");
+  const shown = URL.createObjectURL(blob.slice(0, blob.size, type));
+  if (!isPreview) {
+    URL.revokeObjectURL(viewed[1]);
+    return void (viewed = [id, shown]);
+  }
+  const [[oldest, obsolete]] = previews.set(id, shown);
+  if (previews.size > PREVIEWS_CACHED_MAX && previews.delete(oldest)) URL.revokeObjectURL(obsolete);
+}

@@ -1,0 +1,95 @@
+//! Attachments: in a message, above the composer, and in the viewer.
+
+use client_core::app::Msg;
+use client_core::app::files::{self, Card, Input};
+use leptos::prelude::*;
+use leptos::{ev, html};
+
+use crate::browser::files::picture_url;
+use crate::strings;
+use crate::ui::Ui;
+use crate::widgets::{self, Icon, Style, action, block, button, icon, icon_button, text};
+
+/// Values of `data-action`, as in the rest of a row.
+pub(super) const PRESS_FILE: &str = "file";
+pub(super) const VIEW_PICTURE: &str = "picture";
+
+/// An attachment in a message. `preview` is the URL of its preview, once that is loaded.
+pub(super) fn card(card: &Card, preview: Option<&String>) -> AnyView {
+    let mut bar = vec![icon(Icon::Paperclip), label(&card.name, &card.detail)];
+    bar.extend(card.button.map(|label| action(PRESS_FILE, "verb", vec![text("", label)])));
+    // The detail says the same to screen readers.
+    let progress = |percent: u8| {
+        html::progress().attr("max", "100").attr("value", percent.to_string()).attr("aria-hidden", "true")
+    };
+    bar.extend(card.percent.map(|percent| progress(percent).into_any()));
+    let Some(files::Picture { size: (width, height), .. }) = card.picture else {
+        return block("attachment", vec![block("bar", bar)]);
+    };
+    // An empty canvas has the size of its attributes, which no image has before it is loaded.
+    let space = html::canvas().attr("width", width.to_string()).attr("height", height.to_string()).into_any();
+    let shown = preview.map_or_else(|| text("", &card.name), |url| picture(url, &card.name));
+    let mut parts = vec![action(VIEW_PICTURE, "thumbnail", vec![space, shown])];
+    parts.extend(card.has_status.then(|| block("bar", bar)));
+    block("attachment picture", parts)
+}
+
+fn picture(url: &str, name: &str) -> AnyView {
+    html::img().attr("src", url.to_owned()).attr("alt", name.to_owned()).into_any()
+}
+
+fn label(name: &str, detail: &str) -> AnyView {
+    block("file-label", vec![text("bold", name), text("detail", detail)])
+}
+
+/// The files that wait above the composer.
+pub(super) fn staged(ui: Ui) -> AnyView {
+    let shown = ui.memo(|app| (files::staged(app), files::picture_choice(app).is_some()));
+    widgets::show(move || {
+        let (staged, has_picture) = shown.get();
+        let chip = |(source, name, detail): (u64, String, String)| {
+            let remove = icon_button(Icon::Close, strings::REMOVE, move |_| ui.post(Input::Remove(source).into()));
+            block("staged-file", vec![label(&name, &detail), remove])
+        };
+        let mut parts: Vec<_> = staged.into_iter().map(chip).collect();
+        if let Some((is_on, _)) = ui.with(files::picture_choice).filter(|_| has_picture) {
+            let check = html::input().attr("type", "checkbox").attr("checked", is_on);
+            let check = check.on(ev::change, move |_| ui.post(Input::ToggleAsFiles.into())).into_any();
+            let about = [text("if-off", strings::AS_PICTURES_ABOUT), text("if-on", strings::AS_FILES_ABOUT)];
+            parts.push(
+                html::label()
+                    .child(Vec::from_iter([check, text("", strings::SEND_AS_FILES)].into_iter().chain(about)))
+                    .into_any(),
+            );
+        }
+        block("staged", parts)
+    })
+}
+
+/// The viewer. It is a modal `dialog`, so the browser keeps focus inside and returns it afterwards.
+pub(super) fn viewer(ui: Ui) -> AnyView {
+    let viewed =
+        ui.memo(|app| files::viewed(app).map(|card| (card.name, card.detail, card.button.unwrap_or_default())));
+    let url = ui.memo(|app| {
+        let picture = files::viewed(app)?.picture?;
+        picture_url(picture.content).or_else(|| picture_url(picture.preview))
+    });
+    let dialog = NodeRef::<html::Dialog>::new();
+    widgets::effect(move || match (viewed.read().is_some(), dialog.get()) {
+        (true, Some(dialog)) if !dialog.open() => _ = dialog.show_modal(),
+        (false, Some(dialog)) => dialog.close(),
+        _ => {}
+    });
+    let close = move || ui.with(files::viewed).into_iter().for_each(|_| ui.post(Msg::Back));
+    let press = move || ui.with(files::viewed).into_iter().for_each(|card| ui.post(card.press()));
+    let about = widgets::show(move || {
+        let Some((name, detail, verb)) = viewed.get() else { return Vec::new() };
+        Vec::from_iter(
+            [label(&name, &detail)].into_iter().chain((!verb.is_empty()).then(|| button(Style::Plain, verb, press))),
+        )
+    });
+    let bar = block("bar", vec![icon_button(Icon::Close, strings::CLOSE, move |_| close()), about]);
+    let shown = widgets::show(move || Vec::from_iter(url.get().map(|url| picture(&url, ""))));
+    let dialog = html::dialog().node_ref(dialog).class("viewer").attr("aria-label", strings::VIEWER);
+    dialog.on(ev::close, move |_| close()).child(vec![bar, shown]).into_any()
+}

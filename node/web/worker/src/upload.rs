@@ -1,0 +1,70 @@
+//! Runs the upload that the engine wants, and deletes the bytes that the outbox no longer needs. `assets/files.js` has
+//! the blobs. The page makes their keys, which are exact as doubles.
+
+use std::rc::Rc;
+
+use client_core::engine::Engine;
+use client_core::files::Put;
+use js_sys::{Array, Function};
+use wasm_bindgen::prelude::*;
+
+use crate::inbox::{Inbox, Input};
+
+#[wasm_bindgen(raw_module = "./files.js")]
+extern "C" {
+    fn upload(key: f64, url: &str, offset: f64, report: &JsValue) -> Function;
+    fn release(key: f64);
+    #[wasm_bindgen(js_name = keepOnly)]
+    fn keep_only(keys: &Array);
+}
+
+pub(crate) struct Uploads {
+    running: Option<Running>,
+    /// Keys that the outbox had after the last turn.
+    keys: Vec<u64>,
+}
+
+/// An attempt. Dropping it cancels it.
+struct Running {
+    attempt: u64,
+    cancel: Function,
+    _report: Closure<dyn Fn(JsValue)>,
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let _ = self.cancel.call0(&JsValue::NULL);
+    }
+}
+
+impl Uploads {
+    /// If the engine owns the browser's profile, deletes the bytes that an earlier one has left behind.
+    pub(crate) fn new(engine: &Engine, is_persistent: bool) -> Self {
+        let keys: Vec<u64> = engine.upload_keys().collect();
+        if is_persistent {
+            keep_only(&keys.iter().map(|&key| JsValue::from(key as f64)).collect());
+        }
+        Self { running: None, keys }
+    }
+
+    /// Follows the engine after a turn that is committed.
+    pub(crate) fn follow(&mut self, engine: &Engine, inbox: &Rc<Inbox>) {
+        let before = std::mem::replace(&mut self.keys, engine.upload_keys().collect());
+        before.into_iter().filter(|key| !self.keys.contains(key)).for_each(|key| release(key as f64));
+        if engine.upload().map(|put| put.attempt) != self.running.as_ref().map(|running| running.attempt) {
+            self.running = engine.upload().map(|put| start(put, Rc::clone(inbox)));
+        }
+    }
+}
+
+fn start(&Put { attempt, key, offset, ref to }: &Put, inbox: Rc<Inbox>) -> Running {
+    let report = Closure::<dyn Fn(JsValue)>::new(move |report: JsValue| {
+        inbox.push(match report.as_f64() {
+            Some(position) => Input::Uploading(attempt, position as u64),
+            None => Input::Uploaded(attempt, report.as_string().map_or_else(|| Ok(report.is_truthy()), Err)),
+        });
+    });
+    // A URL without a scheme takes that of the page.
+    let cancel = upload(key as f64, &format!("//{}{}", to.address, to.url), offset as f64, report.as_ref());
+    Running { attempt, cancel, _report: report }
+}

@@ -1,0 +1,184 @@
+//! Attachments survive what messages survive, and leave the disks with their messages.
+
+use std::fs;
+use std::path::PathBuf;
+
+use tests::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
+use tests::files::{Upload, fetch, get, put};
+use tests::v2_client::Client;
+use tests::{wait_for, wait_until};
+use wire::codec::Codec;
+use wire::v2::request::Delete;
+use wire::v2::{Code, Request};
+
+fn user(node: &Node, name: &str) -> Client {
+    wait_for("a login", || Client::logged_in(node.address(), Codec::Samira2, name).ok())
+}
+
+#[track_caller]
+fn run(node: &Node, words: &[&str]) {
+    json_answer(&node.cli(&[words, &["--json"]].concat())).unwrap();
+}
+
+/// Sends a file of ann to herself.
+fn send(node: &Node, upload: &Upload) -> [u64; 3] {
+    upload.send(&mut user(node, "ann"), node.address(), "ann", "a.bin", "").unwrap()
+}
+
+fn download(node: &Node, file: u64) -> Vec<u8> {
+    let url = fetch(&mut user(node, "ann"), file).unwrap().unwrap().url;
+    get(node.address(), &url, &[]).unwrap().body
+}
+
+/// Path of a node's complete copy, if it has one.
+fn copy(node: &Node, file: u64) -> Option<PathBuf> {
+    let directory = fs::read_dir(node.dir.join("files")).ok()?.next()?.ok()?.path();
+    Some(directory.join(file.to_string())).filter(|path| path.exists())
+}
+
+fn has(node: &Node, file: u64, upload: &Upload) -> bool {
+    copy(node, file).and_then(|path| fs::read(path).ok()).is_some_and(|bytes| bytes.starts_with(&upload.bytes))
+}
+
+#[test]
+fn each_mistake_in_an_upload_has_its_status_and_can_be_corrected() {
+    let cluster = Cluster::start(1);
+    let (node, upload) = (cluster.nodes[0].address(), Upload::random(1, 5000));
+    let mut ann = user(&cluster.nodes[0], "ann");
+    let url = upload.ask(&mut ann).unwrap().unwrap().url;
+    let check = |url: &str, offset, bytes: &[u8], expected: (u16, Option<&str>)| {
+        let response = put(node, url, offset, bytes).unwrap();
+        assert_eq!((response.status, response.header("upload-offset")), expected);
+    };
+    check(&url, 0, &[0; 1000], (204, Some("1000")));
+    check(&url, 1001, b"x", (409, Some("1000")));
+    check(&url, 1000, &upload.bytes, (413, None));
+    check(&url, 0, &upload.bytes, (422, None));
+    check(&url.replace("?t=", "?t=A"), 0, b"x", (401, None));
+    assert_eq!(get(node, &url, &[]).unwrap().status, 401);
+
+    run(&cluster.nodes[0], &["policy", "set", "file-max-mb", "1"]);
+    assert_eq!(Upload::random(2, 2 << 20).ask(&mut ann).unwrap(), Err(Code::FileTooLarge));
+
+    let [file, ..] = upload.send(&mut ann, node, "ann", "a\"b;.html", "text/html").unwrap();
+    let url = fetch(&mut ann, file).unwrap().unwrap().url;
+    let part = get(node, &url, &["Range: bytes=10-19"]).unwrap();
+    assert_eq!((part.status, &part.body[..]), (206, &upload.bytes[10..20]));
+    for (name, value) in [
+        ("content-type", "application/octet-stream"),
+        ("content-disposition", "attachment; filename*=UTF-8''a%22b%3B.html"),
+        ("content-security-policy", "sandbox; default-src 'none'"),
+        ("x-content-type-options", "nosniff"),
+    ] {
+        assert_eq!(part.header(name), Some(value));
+    }
+    assert_eq!(fetch(&mut user(&cluster.nodes[0], "eve"), file).unwrap(), Err(Code::NoSuchFile));
+    cluster.finish();
+}
+
+#[test]
+fn upload_continues_on_another_node_and_a_deletion_reaches_one_that_was_down() {
+    let cluster = Cluster::start(3);
+    let [first, second, third] = &cluster.nodes[..] else { unreachable!() };
+    let upload = Upload::random(1, 8 << 20);
+    let url = upload.ask(&mut user(first, "ann")).unwrap().unwrap().url;
+    put(first.address(), &url, 0, &upload.bytes[..4 << 20]).unwrap();
+    let mut ann = user(second, "ann");
+    wait_until("the second node to have the first half", || upload.ask(&mut ann).unwrap().unwrap().offset == 4 << 20);
+    first.kill();
+    cluster.leader();
+    let [file, conversation, number] = send(second, &upload);
+    assert!(has(second, file, &upload) && has(third, file, &upload));
+    first.start(None);
+    assert!(download(first, file) == upload.bytes);
+    wait_until("the repair", || has(first, file, &upload));
+
+    first.kill();
+    cluster.leader();
+    let mut ann = user(second, "ann");
+    let (url, seq) = (fetch(&mut ann, file).unwrap().unwrap().url, ann.take_seq());
+    ann.ask(Request::Delete(Delete { conversation, numbers: vec![number], seq }), |_| Ok(())).unwrap();
+    assert_eq!(get(second.address(), &url, &[]).unwrap().status, 404);
+    first.start(None);
+    assert_eq!(fetch(&mut user(first, "ann"), file).unwrap(), Err(Code::NoSuchFile));
+    wait_until("all copies to go", || cluster.nodes.iter().all(|node| copy(node, file).is_none()));
+    cluster.finish();
+}
+
+#[test]
+fn flipped_byte_is_never_served_and_is_repaired() {
+    let cluster = Cluster::start(2);
+    let (node, upload) = (&cluster.nodes[1], Upload::random(1, 200_000));
+    let [file, ..] = send(node, &upload);
+    let flip = || {
+        let path = copy(node, file).unwrap();
+        let mut bytes = fs::read(&path).unwrap();
+        bytes[100_000] ^= 1;
+        fs::write(path, bytes).unwrap();
+    };
+    flip();
+    assert!(download(node, file) == upload.bytes);
+    wait_until("the repair after a download", || has(node, file, &upload));
+    flip();
+    assert_eq!(node.cli(&["files", "check"]).status.code(), Some(1));
+    wait_until("the repair after a check", || has(node, file, &upload));
+    run(node, &["files", "check"]);
+    cluster.finish();
+}
+
+#[test]
+fn files_survive_the_replacement_of_every_node() {
+    let mut cluster = Cluster::start(2);
+    let upload = Upload::random(1, 3 << 20);
+    let [file, ..] = send(&cluster.nodes[0], &upload);
+    for old in 0..2 {
+        cluster.add_node();
+        cluster.wait_voters(3);
+        run(&cluster.nodes[old + 2], &["members", "remove", &cluster.nodes[old].name, "--wait", "--yes"]);
+        cluster.nodes[old].wait_exit();
+        assert!(cluster.nodes[old + 1..].iter().all(|node| has(node, file, &upload)));
+    }
+    assert!(download(&cluster.nodes[3], file) == upload.bytes);
+}
+
+#[test]
+fn missing_file_is_reported_and_can_be_imported() {
+    let mut cluster = Cluster::start(1);
+    let [file, ..] = send(&cluster.nodes[0], &Upload::random(1, 1000));
+    let (path, away) = (copy(&cluster.nodes[0], file).unwrap(), cluster.profile("away"));
+    fs::create_dir_all(&away).unwrap();
+    fs::rename(&path, away.join(file.to_string())).unwrap();
+    cluster.add_node();
+    cluster.wait_voters(2);
+    let [old, new] = &cluster.nodes[..] else { unreachable!() };
+    wait_until("a warning", || new.warnings().contains("no reachable server has 1 file"));
+    run(old, &["files", "import", away.to_str().unwrap()]);
+    run(old, &["members", "remove", &old.name, "--wait", "--yes"]);
+    assert!(copy(new, file).is_some());
+}
+
+#[test]
+fn backup_and_export_hold_the_files() {
+    let (cluster, upload) = (Cluster::start(1), Upload::random(1, 100_000));
+    let (node, out) = (&cluster.nodes[0], cluster.profile("out"));
+    let [file, ..] = send(node, &upload);
+    fs::create_dir_all(&out).unwrap();
+    let [backup, export] = ["lab.backup", "lab.jsonl"].map(|name| out.join(name).to_str().unwrap().to_owned());
+    run(node, &["backup", &backup]);
+    run(node, &["export", &export]);
+    cluster.finish();
+
+    let mut restored = Cluster::empty();
+    let node = restored.new_node("restored");
+    let mut restore = bare_command();
+    restore.args(["restore", &backup, "--new-ca", "--yes", "--json", "--data-dir"]).arg(&node.dir);
+    json_answer(&run_to_end(&mut restore)).unwrap();
+    assert!(download(restored.start_node(node, None), file) == upload.bytes);
+
+    let imported = Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_TEST_FIRST_RUN".into(), "true".into())));
+    let node = &imported.nodes[0];
+    run(node, &["import", "--from", "samira", &export, "--yes"]);
+    let directory = fs::read_dir(node.dir.join("files")).unwrap().next().unwrap().unwrap().path();
+    let file = fs::read_dir(directory).unwrap().next().unwrap().unwrap().file_name();
+    assert!(download(node, file.to_str().unwrap().parse().unwrap()) == upload.bytes);
+}
