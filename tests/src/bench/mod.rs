@@ -31,6 +31,7 @@ pub mod comparison;
 pub mod connections;
 pub mod failover;
 pub mod fan_out;
+pub mod files;
 pub mod growth;
 pub mod grpc_loop;
 pub mod latency;

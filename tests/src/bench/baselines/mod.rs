@@ -2,11 +2,12 @@
 //!
 //! etcd and RabbitMQ are three-server clusters that fsync on a majority before they acknowledge. They have their
 //! packages' default settings, and their clients connect to the leader, as Samira's do. ejabberd and ngIRCd are single
-//! servers with rooms.
+//! servers with rooms. Garage is an object store of three servers, with fsync turned on.
 
 mod amqp;
 pub(super) mod ejabberd;
 pub(super) mod etcd;
+pub(super) mod garage;
 pub(super) mod ngircd;
 pub(super) mod rabbitmq;
 

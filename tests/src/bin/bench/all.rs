@@ -26,7 +26,7 @@ struct Part {
 }
 
 /// `failover` is a part of `cluster`. The longest come last.
-const PARTS: [Part; 13] = [
+const PARTS: [Part; 14] = [
     Part { name: "codec", quick: "", has_plot: true },
     Part { name: "cluster", quick: "--seconds 1 --warm 0 --trials 1", has_plot: false },
     Part { name: "latency", quick: "--seconds 1", has_plot: false },
@@ -36,6 +36,7 @@ const PARTS: [Part; 13] = [
     Part { name: "web", quick: "--messages 5000 --clients 200", has_plot: false },
     Part { name: "backup", quick: "--messages 10000 --seconds 1", has_plot: false },
     Part { name: "links", quick: "--seconds 1", has_plot: false },
+    Part { name: "files", quick: "--mib 8", has_plot: false },
     Part { name: "rooms", quick: "--sizes 10/10 --seconds 1", has_plot: false },
     Part { name: "search", quick: "--messages 5000 --accounts 1000 --seconds 1", has_plot: false },
     Part { name: "compare", quick: "--runs 1 --seconds 1", has_plot: true },

@@ -18,7 +18,7 @@ use tests::bench::closed_loop::{self, Plan};
 use tests::bench::codec::{self, Effort};
 use tests::bench::failover::{self, Fault};
 use tests::bench::{
-    Protocol, TEXT_BYTES, backup, client, connections, growth, grpc_loop, latency, links, rolling, search,
+    Protocol, TEXT_BYTES, backup, client, connections, files, growth, grpc_loop, latency, links, rolling, search,
 };
 use tests::cluster::Cluster;
 use tests::faults::disk::cluster_on_bad_disks;
@@ -125,6 +125,12 @@ enum Bench {
         #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..))]
         seconds: u64,
     },
+    /// Uploads beside Garage where it is installed, their effect on text, and the memory of slow transfers
+    Files {
+        /// Size of the large file in MiB
+        #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u16).range(1..=512))]
+        mib: u16,
+    },
     /// Writes and follower catch-up over slow, narrow and lossy links between the nodes
     Links {
         /// Length of each measurement in seconds
@@ -193,6 +199,7 @@ fn main() -> Result<()> {
         Bench::Backup { messages, seconds } => ("backup", backup(messages, secs(seconds))?),
         Bench::Growth { messages, accounts } => ("growth", growth(&messages, accounts as usize)?),
         Bench::Search { messages, accounts, seconds } => ("search", search(messages, accounts, secs(seconds))?),
+        Bench::Files { mib } => ("files", files(mib)?),
         Bench::Links { seconds } => ("links", links(secs(seconds))?),
         Bench::Client { idle } => ("client", client(secs(idle))?),
         Bench::Web(args) => ("web", web::run(&args)?),
@@ -323,6 +330,25 @@ fn search(messages: u32, accounts: u32, measure: Duration) -> Result<Value> {
     );
     goal_row("index complete after the last message", format!("{:.0} s", found.catch_up_s), "-");
     goal_row("throughput during a rebuild, 64 in flight", format!("{:.0} %", 100.0 * found.throughput_ratio), "90 %");
+    Ok(json!(found))
+}
+
+fn files(mib: u16) -> Result<Value> {
+    println!("3 nodes; a file is acknowledged when a majority has it and its message on disk");
+    let found = files::run(usize::from(mib) << 20)?;
+    let garage = found
+        .garage
+        .map_or_else(|| "that of Garage, which is not installed".into(), |it| format!("{} s (Garage)", it.large_s));
+    goal_row(&format!("upload of {mib} MiB"), format!("{} s", found.samira.large_s), &garage);
+    let garage = found.garage.map(|it| format!("; Garage takes {} ms", it.small_ms)).unwrap_or_default();
+    goal_row("upload of 100 kB", format!("{} ms", found.samira.small_ms), &format!("25 ms{garage}"));
+    for (what, [quiet, busy], rise) in
+        [("p99", found.text_p99_ms, 25), ("median at 1 Mbit/s, 300 ms,", found.slow_text_p50_ms, 100)]
+    {
+        goal_row(&format!("text {what} during an upload"), format!("{busy} ms"), &format!("{quiet} + {rise} ms"));
+    }
+    goal_row("elections", found.elections.to_string(), "0");
+    goal_row("memory for 200 stalled transfers", format!("{} MB", found.transfers_mb), "16 MB");
     Ok(json!(found))
 }
 
