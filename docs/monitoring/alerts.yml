@@ -78,6 +78,13 @@ groups:
         annotations:
           summary: "The scheduled backup on {{ $labels.instance }} has failed or is overdue"
           action: "Run `node status` to see why."
+      - alert: SamiraFilesAtRisk
+        expr: samira_files_below_majority > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} attachments are not on a majority of the servers"
+          action: "Run `node status` to see why."
       - alert: SamiraClock
         expr: abs(samira_member_clock_ahead_seconds) > 2
         for: 10m

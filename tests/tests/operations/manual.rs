@@ -140,6 +140,8 @@ fn every_command_of_the_manual_works() {
         ("node account list", "user, suspended"),
         ("node account unsuspend bob", "bob is not suspended"),
         ("node account delete bob --with-messages", "are being deleted"),
+        ("node policy set file-max-mb 100", "file-max-mb is 100"),
+        ("node policy set file-quota-mb 20480", "file-quota-mb is 20480"),
         ("node policy set signup invitation", "signup is invitation"),
         ("node policy set message-days 30 --room General", "message-days of General is 30"),
         ("node policy get", "message-days of General"),
@@ -148,6 +150,7 @@ fn every_command_of_the_manual_works() {
         let output = page.run(&first, command, &[]);
         assert!(output.contains(expected), "{command}: {output}");
     }
+    page.run(&first, "node files import /mnt/backup/samira-files-ID", &[("/mnt/backup/samira-files-ID", &srv)]);
 
     // Settings, monitoring and logs.
     let config = path("samira.toml");
