@@ -89,7 +89,7 @@ impl Census {
     }
 }
 
-/// A number of files in words.
+/// A count with its noun, such as `1 file` or `2 files`.
 pub fn counted(files: u64) -> String {
     format!("{files} {}", if files == 1 { "file" } else { "files" })
 }

@@ -26,7 +26,7 @@ const QUEUE_DELAY_MAX: Duration = Duration::from_millis(25);
 /// One link to a peer.
 pub(super) struct Link {
     peer: Arc<Peer>,
-    /// Number of the link. A later one may take another path, and is measured anew.
+    /// Number of the link. A later one may take another path, and is measured again.
     number: usize,
     calls: Semaphore,
     window: Mutex<Window>,

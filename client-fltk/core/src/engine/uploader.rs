@@ -71,7 +71,7 @@ impl Uploader {
         unsent_blobs(outgoing).all(|blob| self.stored.contains(&blob.key))
     }
 
-    /// Forgets the uploads of a message that has got its sequence number. If it is ever queued again, the node is asked anew.
+    /// Forgets the uploads of a message that has got its sequence number. If it is ever queued again, the node is asked again.
     pub(super) fn sending(&mut self, outgoing: &Outgoing) {
         unsent_blobs(outgoing).for_each(|blob| _ = (self.stored.remove(&blob.key), self.begun.remove(&blob.key)));
     }

@@ -57,6 +57,11 @@ impl Attachment {
         file::Attachment { name, media_type, content, preview, width: *width, height: *height }
     }
 
+    /// The preview if there is one, and the content.
+    pub(crate) fn blobs(&self) -> impl Iterator<Item = &Blob> {
+        self.preview.iter().chain([&self.content])
+    }
+
     /// The line that stands for this attachment in the text of its message.
     #[must_use]
     pub fn fallback_line(&self) -> FallbackLine<'_> {
@@ -80,7 +85,7 @@ impl References {
 
     /// The contents and previews of all attachments.
     pub fn blobs(&self) -> impl Iterator<Item = &Blob> {
-        self.files.iter().flat_map(|one| one.preview.iter().chain([&one.content]))
+        self.files.iter().flat_map(Attachment::blobs)
     }
 }
 

@@ -36,7 +36,7 @@ const RESUME_BACKOFF: Duration = Duration::from_secs(1);
 
 /// Pixels on the longer side of a picture in the viewer, and of a preview at 100 % scale.
 const VIEWED_SIDE: u32 = 2560;
-const PREVIEW_SIDE: f32 = 320.0;
+const THUMBNAIL_SIDE: f32 = 320.0;
 
 /// A file that the user has chosen, dropped or pasted.
 enum Source {
@@ -210,7 +210,7 @@ impl Transfers {
             Action::Cancel(serial) => {
                 drop(self.running.remove(&serial).inspect(|it| it.is_cancelled.store(true, Relaxed)))
             }
-            // Never the file itself, which a stranger has chosen.
+            // Never the file itself, which is untrusted.
             Action::ShowFolder(path) => {
                 Path::new(&path).parent().into_iter().for_each(|it| crate::open_url(it.as_os_str()))
             }
@@ -302,7 +302,7 @@ fn finish(job: Job, received: Destination, scale: f32) -> Result<Report, Ended> 
         }
     };
     let (pixels_max, side) = match job.purpose {
-        Use::Preview => (PREVIEW_PIXELS_MAX, (PREVIEW_SIDE * scale) as u32),
+        Use::Preview => (PREVIEW_PIXELS_MAX, (THUMBNAIL_SIDE * scale) as u32),
         Use::View | Use::Save => (PICTURE_PIXELS_MAX, VIEWED_SIDE),
     };
     let picture = pictures::decode_received(&bytes, pixels_max)

@@ -110,13 +110,15 @@ pub(super) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
     Vec::new()
 }
 
-/// Stops what has lost its purpose: the download for a viewer that is closed, and everything after a logout.
+/// Stops what has lost its purpose: the download for a viewer that is closed, and everything after a logout or on the
+/// server page.
 pub(super) fn release_unused(app: &mut App) -> Vec<Cmd> {
     // The next driver deletes the bytes that belong to no message.
-    let is_logged_out = app.model.account.is_none() || app.server.is_some();
+    let is_session_over = app.model.account.is_none() || app.server.is_some();
     let viewed = cards::viewed_attachment(app).map(|attachment| id_of(&attachment.content));
-    let mut cmds = downloads::cancel(app, |job| is_logged_out || (job.purpose == Use::View && viewed != Some(job.id)));
-    if is_logged_out {
+    let mut cmds =
+        downloads::cancel(app, |job| is_session_over || (job.purpose == Use::View && viewed != Some(job.id)));
+    if is_session_over {
         cmds.extend(staging::remove(app, |_| true));
     }
     cmds

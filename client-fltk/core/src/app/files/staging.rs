@@ -30,7 +30,7 @@ pub struct Prepared {
 }
 
 fn release(attachment: &Attachment) -> impl Iterator<Item = Cmd> {
-    attachment.preview.iter().chain([&attachment.content]).map(|blob| Cmd::Files(Action::Release(blob.key)))
+    attachment.blobs().map(|blob| Cmd::Files(Action::Release(blob.key)))
 }
 
 impl Prepared {
@@ -54,7 +54,6 @@ fn destination(app: &App) -> Option<u64> {
 }
 
 fn in_composer(app: &App) -> impl Iterator<Item = &Staged> {
-    // Most of the time there are none, and this runs after every input.
     app.files.staged.iter().filter(|staged| Some(staged.conversation) == destination(app))
 }
 
