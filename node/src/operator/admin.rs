@@ -181,9 +181,9 @@ pub struct Status {
     /// Whether the cluster could have an administrator, and has none who can log in.
     #[serde(default)]
     pub needs_administrator: bool,
-    /// Replication of the attached files. It is all 0 if they could not be counted, which a warning says.
+    /// Replication of the attached files. `None` if they could not be counted, which a warning says.
     #[serde(flatten)]
-    pub files: Census,
+    pub files: Option<Census>,
     /// Status of scheduled backups, if they are configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backups: Option<BackupStatus>,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use wire::v2::file::Size;
 
-use super::admin::{self, AskError, Request, Status};
+use super::admin::{self, AskError, Request};
 use super::confirm;
 use crate::backup::BackupError;
 use crate::backup::files::{self, Checked, Contents};
@@ -69,8 +69,7 @@ fn rescan(data: &Path) {
 /// # Errors
 /// The node does not answer, a member is not reached, or the operator does not confirm.
 pub fn forget(data: &Path, yes: bool) -> Result<Census, Box<dyn Error>> {
-    let status: Status = admin::ask(data, &Request::Status)?;
-    let mut census = status.files;
+    let mut census: Census = admin::ask(data, &Request::RescanFiles)?;
     let mut left = census.files_unavailable;
     if left > 0 {
         let text = format!(

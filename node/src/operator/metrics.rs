@@ -74,20 +74,22 @@ fn gauges(registry: &mut Registry, status: &Status, measured: &Measured) {
         (status.warnings.len() + usize::from(status.quorum.warning.is_some())) as f64,
     );
     gauge("samira_forks", "servers that serve a different history of this cluster", status.forks.len() as f64);
-    let files = &status.files;
-    gauge("samira_files", "attached files, with previews", files.files as f64);
-    gauge("samira_file_bytes", "size of the attached files", files.file_bytes as f64);
-    gauge(
-        "samira_files_below_majority",
-        "files not known to be on a majority of the voters",
-        files.files_below_majority as f64,
-    );
-    gauge("samira_files_unavailable", "files that no reachable server has", files.files_unavailable as f64);
-    gauge(
-        "samira_file_bytes_to_copy",
-        "bytes of files that the reachable servers lack",
-        files.file_bytes_to_copy as f64,
-    );
+    // Zeros would clear an alert about files just when they cannot be counted.
+    if let Some(files) = &status.files {
+        gauge("samira_files", "attached files, with previews", files.files as f64);
+        gauge("samira_file_bytes", "size of the attached files", files.file_bytes as f64);
+        gauge(
+            "samira_files_below_majority",
+            "files not known to be on a majority of the voters",
+            files.files_below_majority as f64,
+        );
+        gauge("samira_files_unavailable", "files that no reachable server has", files.files_unavailable as f64);
+        gauge(
+            "samira_file_bytes_to_copy",
+            "bytes of files that the reachable servers lack",
+            files.file_bytes_to_copy as f64,
+        );
+    }
     gauge("samira_clients", "client connections", status.clients as f64);
     gauge(
         "samira_buffered_bytes",

@@ -19,7 +19,7 @@ use crate::config::listed::{Setting, settings, unknown_variables};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::utc;
-use crate::files::census::counted;
+use crate::files::census::{Census, counted};
 use crate::operator::admin::{
     FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, QuorumStatus, Reloaded, Rotated, Status,
     Unconfirmed,
@@ -99,8 +99,8 @@ pub fn status(status: &Status) -> String {
         let more = if refused > 0 { &*more } else { "" };
         fact("passwords", format!("{wrong} were wrong since the start{more}"));
     }
-    if status.files.files > 0 {
-        fact("files", status.files.summary());
+    if let Some(files @ Census { files: 1.., .. }) = &status.files {
+        fact("files", files.summary());
     }
     if let Some(BackupStatus { newest, .. }) = &status.backups {
         let describe = |CompletedBackup { file, time_ms, bytes, .. }: &CompletedBackup| {

@@ -172,7 +172,7 @@ impl RunningNode {
                 .or_else(|| leader.is_none().then(|| leadership.waiting_for())),
             cluster_version: leadership.cluster_version(),
             needs_administrator,
-            files: census.unwrap_or_default(),
+            files: census.ok(),
             backups: self.schedule.as_ref().map(Schedule::status),
             admin_http: self.admin_http,
             warnings: leadership
