@@ -177,10 +177,11 @@ pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, 
     destination::check(directory, data)?;
     // Checked before the snapshot, to refuse early, and after it, because another backup may have finished meanwhile.
     check_replaceable(file, &source, source.index()?, options)?;
-    let (part, manifest, _lock) = write(data, directory, options)?;
+    let (part, manifest, lock) = write(data, directory, options)?;
     check_replaceable(file, &source, manifest.index, options)?;
     release(file, || {
         fs::rename(&part.path, file).map_err(BackupError::write(file))?;
+        drop(lock);
         destination::sync_directory(directory).map_err(BackupError::file(directory))
     })?;
     if let Err(error) = destination::remember_mount(directory, data) {
@@ -515,13 +516,16 @@ pub(super) fn release(file: &Path, remove: impl FnOnce() -> Result<(), BackupErr
     if unused.is_empty() {
         return Ok(());
     }
+    // A backup that is being made may count on one of them, and is not listed yet.
+    let shared = files::beside(directory, node);
+    let _lock = shared.path().is_dir().then(|| files::lock(&shared)).transpose()?;
     for entry in fs::read_dir(directory).map_err(BackupError::file(directory))? {
         if let Some((_, files)) = listed(&entry.map_err(BackupError::file(directory))?.path()).filter(|it| it.0 == node)
         {
             files?.iter().for_each(|file| _ = unused.remove(&file.id));
         }
     }
-    let mut writer = Writer::beside(files::beside(directory, node));
+    let mut writer = Writer::beside(shared);
     unused.into_iter().try_for_each(|id| writer.remove(id)).map_err(BackupError::file(directory))
 }
 
