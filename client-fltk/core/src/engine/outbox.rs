@@ -256,6 +256,7 @@ impl Outbox {
     }
 
     fn cancel(&mut self, local: &mut Local, key: u64) {
+        local.model.outbox.get(&key).inspect(|outgoing| self.uploader.cancelled(outgoing));
         self.queued.remove(&key);
         local.change(Delta::Dropped { key });
         self.answer_write(local, key, Err(Failure::NotNow("it was cancelled".to_owned())));

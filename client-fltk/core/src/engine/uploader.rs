@@ -24,7 +24,7 @@ pub(super) const NO_FILES: &str = "this server runs a release without files: ask
 pub(super) struct Uploader {
     /// Keys of the uploads that are stored.
     stored: BTreeSet<u64>,
-    /// Keys of the uploads that a node knows and that were not sent. They are discarded if their message is cancelled.
+    /// Keys of the uploads that a node may know and that were not sent. They are discarded once no queued message has them.
     begun: BTreeSet<u64>,
     step: Step,
     attempts: u64,
@@ -74,6 +74,13 @@ impl Uploader {
     /// Forgets the uploads of a message that has got its sequence number. If it is ever queued again, the node is asked again.
     pub(super) fn sending(&mut self, outgoing: &Outgoing) {
         unsent_blobs(outgoing).for_each(|blob| _ = (self.stored.remove(&blob.key), self.begun.remove(&blob.key)));
+    }
+
+    /// Notes the uploads of a message that is cancelled. A node may know them from before a refusal or a restart.
+    pub(super) fn cancelled(&mut self, outgoing: &Outgoing) {
+        if let Write::Send { references, .. } = &outgoing.write {
+            self.begun.extend(references.blobs().map(|blob| blob.key));
+        }
     }
 
     pub(super) fn put(&self) -> Option<&Put> {

@@ -75,7 +75,11 @@ impl Client {
         self.engine.connected(false, None, self.now);
         self.turn();
         let (id, hello) = self.take("hello");
-        self.reply(id, "welcome", json!({"samira": 2, "cluster": "c", "rooms": rooms, "admin": admin}));
+        self.reply(
+            id,
+            "welcome",
+            json!({"samira": 2, "cluster": "c", "rooms": rooms, "revisions": rooms, "admin": admin}),
+        );
         hello
     }
 
