@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { deflateSync, gzipSync } from "node:zlib";
 
 import {
   accessibilityViolations,
@@ -20,17 +21,53 @@ import {
 import { button } from "./support/tour.js";
 
 const LOCATION = "52 31 N 13 24 E";
+const SCRIPT = "<script>localStorage.attacked = 1</script>";
+const SENDING = /queued|Waiting|Cancel/;
 
-/** A JPEG of 800 by 400 pixels whose Exif data has a location, and says that it has to be turned right. */
-async function photo(page) {
+/** A JPEG of 800 by 400 pixels, white in its first corner, whose Exif data has a location and this orientation. */
+async function photo(page, orientation) {
   const url = await page.evaluate(() => {
     const canvas = Object.assign(document.createElement("canvas"), { width: 800, height: 400 });
-    Object.assign(canvas.getContext("2d"), { fillStyle: "orange" }).fillRect(0, 0, 400, 400);
+    Object.assign(canvas.getContext("2d"), { fillStyle: "white" }).fillRect(0, 0, 400, 200);
     return canvas.toDataURL("image/jpeg");
   });
-  const exif = Buffer.from(`Exif\0\0II*\0\x08\0\0\0\x01\0\x12\x01\x03\0\x01\0\0\0\x06\0\0\0\0\0\0\0${LOCATION}`, "latin1");
+  const tag = `\x12\x01\x03\0\x01\0\0\0${String.fromCharCode(orientation)}\0\0\0`;
+  const exif = Buffer.from(`Exif\0\0II*\0\x08\0\0\0\x01\0${tag}\0\0\0\0${LOCATION}`, "latin1");
   const head = Buffer.from([0xff, 0xd8, 0xff, 0xe1, 0, exif.length + 2]);
   return Buffer.concat([head, exif, Buffer.from(url.split(",")[1], "base64").subarray(2)]);
+}
+
+/** Runs in the page. Returns the width of a picture, and its white corner. */
+async function describe(bytes) {
+  const bitmap = await createImageBitmap(new Blob([new Uint8Array(bytes)]));
+  const context = new OffscreenCanvas(2, 2).getContext("2d");
+  context.drawImage(bitmap, 0, 0, 2, 2);
+  const { data } = context.getImageData(0, 0, 2, 2);
+  return `${bitmap.width} ${["top left", "top right", "bottom left", "bottom right"].filter((_, at) => data[4 * at] > 128)}`;
+}
+
+/** A black PNG of 20,000 by 20,000 pixels, which has 49 kB. */
+function hugePng() {
+  const word = (number) => Buffer.from(number.toString(16).padStart(8, "0"), "hex");
+  const chunk = (type, ...parts) => {
+    const body = Buffer.concat([Buffer.from(type), ...parts]);
+    // The trailer of gzip has the same CRC-32, which Node.js 18 offers nowhere else.
+    return Buffer.concat([word(body.length - 4), body, gzipSync(body).subarray(-8, -4).reverse()]);
+  };
+  const header = chunk("IHDR", word(20_000), word(20_000), Buffer.from([1, 0, 0, 0, 0]));
+  const pixels = chunk("IDAT", deflateSync(Buffer.alloc(20_000 * 2501)));
+  return Buffer.concat([Buffer.from("\x89PNG\r\n\x1a\n", "latin1"), header, pixels, chunk("IEND")]);
+}
+
+/** Pastes or drops a file, as the browser reports it. */
+function offer(page, how, name, bytes) {
+  const dispatch = (field, [how, name, bytes]) => {
+    const data = new DataTransfer();
+    data.items.add(new File([new Uint8Array(bytes)], name));
+    const options = { clipboardData: data, dataTransfer: data, bubbles: true };
+    field.dispatchEvent(how === "paste" ? new ClipboardEvent(how, options) : new DragEvent(how, options));
+  };
+  return composer(page).evaluate(dispatch, [how, name, Array.from(bytes)]);
 }
 
 async function attach(page, name, buffer, mimeType = "application/octet-stream") {
@@ -57,8 +94,9 @@ test("files and pictures", async (t) => {
   const page = await (await startBrowser(t)).open(cluster.url);
   await logIn(page, "ann");
   await openConversation(page, "lab");
-  const jpeg = await photo(page);
-  const stored = (caption) => message(page, caption).filter({ hasNotText: /queued|Waiting|Cancel/ });
+  const jpeg = await photo(page, 6);
+  const stored = (caption) => message(page, caption).filter({ hasNotText: SENDING });
+  const viewer = page.getByRole("dialog", { name: "Picture" });
 
   await t.test("a file arrives byte for byte, and other clients see a line for it", async () => {
     const bytes = randomBytes(3_000_000);
@@ -70,20 +108,14 @@ test("files and pictures", async (t) => {
     assert.equal(text, "[file: 要求.txt, 3.0 MB]\nthe request");
   });
 
-  await t.test("a pasted photo is upright and has no location, and its box is there before its preview", async () => {
-    await composer(page).evaluate((field, bytes) => {
-      const clipboardData = new DataTransfer();
-      clipboardData.items.add(new File([new Uint8Array(bytes)], "gel.jpg", { type: "image/jpeg" }));
-      field.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true }));
-    }, Array.from(jpeg));
+  await t.test("a pasted photo opens in the viewer, and its box is there before its preview", async () => {
+    await offer(page, "paste", "gel.jpg", jpeg);
     await page.getByLabel("Send original files").waitFor();
     await screenshot(page, "staged");
     await send(page, "the gel");
     await stored("the gel").getByRole("img", { name: "gel.jpg" }).click();
-    const viewer = page.getByRole("dialog", { name: "Picture" });
     await waitFor("the whole picture", () => viewer.locator("img").evaluate((it) => it.naturalWidth === 400 && it.naturalHeight === 800));
     await screenshot(page, "viewer");
-    assert.ok(!(await save(page, viewer))[1].includes(LOCATION));
     await page.keyboard.press("Escape");
     await viewer.waitFor({ state: "hidden" });
     await page.route("**/f/*", () => {});
@@ -102,14 +134,56 @@ test("files and pictures", async (t) => {
     assert.ok((await save(page, stored("the original")))[1].equals(jpeg));
   });
 
-  await t.test("a huge picture and a page that claims to be one are only files, and run no script", async () => {
+  await t.test("huge pictures and a page that claims to be a picture are only files", async () => {
     const huge = Buffer.from(jpeg);
     huge.writeUInt32BE(20_000 * 65_537, huge.indexOf(Buffer.from([0xff, 0xc0])) + 5);
     await attach(page, "huge.jpg", huge, "image/jpeg");
-    await attach(page, "a.png", Buffer.from("<script>localStorage.attacked = 1</script>"), "image/png");
+    await attach(page, "huge.png", hugePng(), "image/png");
+    await attach(page, "a.png", Buffer.from(SCRIPT), "image/png");
     await send(page, "no pictures");
-    await waitFor("two cards", async () => (await button(stored("no pictures"), "Save").count()) === 2);
+    await waitFor("three cards", async () => (await button(stored("no pictures"), "Save").count()) === 3);
     assert.equal(await stored("no pictures").locator(".thumbnail").count(), 0);
+  });
+
+  await t.test("no script runs when an uploaded page is opened in a tab", async () => {
+    const svg = `<svg xmlns="http://www.w3.org/2000/svg">${SCRIPT}</svg>`;
+    for (const [name, type, text] of [["a.svg", "image/svg+xml", svg], ["a.png", "image/png", SCRIPT], ["a.html", "text/html", SCRIPT]]) {
+      const tab = await page.context().newPage();
+      const url = await bob.sendFile("bob", cluster.url, { name, media_type: type }, Buffer.from(text));
+      // Each is either downloaded or shown as a broken picture.
+      await Promise.any([tab.waitForEvent("download", { timeout: 0 }), tab.goto(url)]);
+      await tab.close();
+    }
+    assert.equal(await page.evaluate(() => localStorage.attacked), undefined);
+  });
+
+  await t.test("a dropped photo is upright and has no location, in each orientation", async () => {
+    await bob.send("ann", "photos, please");
+    await openConversation(page, "bob");
+    const corners = ["top left", "top right", "bottom right", "bottom left"];
+    for (let orientation = 1; orientation <= 8; orientation++) {
+      await offer(page, "drop", `${orientation}.jpg`, await photo(page, orientation));
+      await send(page, `orientation ${orientation}`);
+      await stored(`orientation ${orientation}`).getByRole("img").click();
+      const [, bytes] = await save(page, viewer);
+      await page.keyboard.press("Escape");
+      assert.ok(!bytes.includes("Exif") && !bytes.includes(LOCATION));
+      const expected = `${orientation <= 4 ? 800 : 400} ${corners[(orientation - 1) % 4]}`;
+      assert.equal(await page.evaluate(describe, Array.from(bytes)), expected);
+    }
+    await openConversation(page, "lab");
+  });
+
+  await t.test("a login on a shared computer sends files, and stores none", async (t) => {
+    const shared = await (await startBrowser(t)).open(cluster.url);
+    await shared.getByLabel("This is a shared computer").check();
+    await logIn(shared, "bob");
+    await openConversation(shared, "ann");
+    await attach(shared, "raw.bin", jpeg.subarray(1));
+    await send(shared, "from the library");
+    const [, saved] = await save(shared, message(shared, "from the library").filter({ hasNotText: SENDING }));
+    assert.ok(saved.equals(jpeg.subarray(1)));
+    assert.ok((await shared.evaluate(() => indexedDB.databases())).every(({ name }) => name !== "samira-outbox"));
   });
 
   await t.test("a file waits through a reload and a failover, and can be cancelled", async () => {

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use tests::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
+use tests::faults::disk::{SmallDisk, on_small_disks};
 use tests::files::{Upload, fetch, get, put};
 use tests::v2_client::Client;
 use tests::{wait_for, wait_until};
@@ -139,6 +140,28 @@ fn files_survive_the_replacement_of_every_node() {
         assert!(cluster.nodes[old + 1..].iter().all(|node| has(node, file, &upload)));
     }
     assert!(download(&cluster.nodes[3], file) == upload.bytes);
+}
+
+#[test]
+fn removal_is_refused_while_the_remaining_node_has_no_space_for_a_file() {
+    on_small_disks(|| {
+        let (disk, upload) = (SmallDisk::of_mib(256), Upload::random(1, 8 << 20));
+        let mut cluster = Cluster::start(1);
+        let [file, ..] = send(&cluster.nodes[0], &upload);
+        // That is enough for text, whose reserve is half as much.
+        let ballast = disk.fill_up_to(64 << 20);
+        let (mut small, join) = (cluster.new_node("small"), cluster.nodes[0].invite());
+        disk.put_under(&mut small);
+        cluster.start_node(small, Some(&join));
+        cluster.wait_voters(2);
+        let [old, small] = &cluster.nodes[..] else { unreachable!() };
+
+        let refusal = json_answer(&old.cli(&["members", "remove", &old.name, "--yes", "--json"])).unwrap_err();
+        assert!(refusal.contains("1 file that no majority of the remaining voters has"), "{refusal}");
+        drop(ballast);
+        run(old, &["members", "remove", &old.name, "--wait", "--yes"]);
+        assert!(has(small, file, &upload));
+    });
 }
 
 #[test]

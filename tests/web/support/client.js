@@ -1,6 +1,6 @@
 // A scripted user, who speaks JSON/2 (docs/wire.md, sections 10 to 13) and costs far less than a second browser.
 
-import { createHash } from "node:crypto";
+import { createHash, randomInt } from "node:crypto";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { createInterface } from "node:readline";
@@ -80,6 +80,16 @@ export class Client {
       replies = await Promise.all(texts.slice(at, at + this.#pipeline).map((text) => this.send(to, text)));
     }
     return replies.at(-1);
+  }
+
+  /** Sends `bytes` to a user, with these keys of an attachment. Returns the URL of a download from `origin`, this node. */
+  async sendFile(username, origin, attachment, bytes) {
+    const content = { key: randomInt(1, 2 ** 40), size: bytes.length, digest: createHash("sha256").update(bytes).digest("hex") };
+    const { file, url } = await this.ask("upload", content);
+    await fetch(new URL(url, origin), { method: "PUT", body: bytes });
+    await waitFor("a majority to have the file", async () => (await this.ask("upload", content)).stored);
+    await this.write("send", { username, files: [{ ...attachment, content }] });
+    return new URL((await this.ask("fetch", { file })).url, origin).href;
   }
 
   /** Creates a public room with readable history, unless `settings` differ. `members` are clients. Returns its id. */
