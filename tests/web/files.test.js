@@ -186,6 +186,20 @@ test("files and pictures", async (t) => {
     assert.ok((await shared.evaluate(() => indexedDB.databases())).every(({ name }) => name !== "samira-outbox"));
   });
 
+  await t.test("a click on Cancel may take longer than a step of the progress bar", async () => {
+    await attach(page, "long.bin", Buffer.alloc(64 << 20));
+    await send(page, "long");
+    const progress = () => message(page, "long.bin").locator("progress").getAttribute("value");
+    const before = await progress();
+    await button(message(page, "long.bin"), "Cancel").hover();
+    await page.mouse.down();
+    const pressed = await progress();
+    await waitFor("progress", async () => ![before, pressed].includes(await progress()));
+    await page.mouse.up();
+    await message(page, "long.bin").waitFor({ state: "detached" });
+    assert.equal(await page.locator(".staged-file").count(), 0);
+  });
+
   await t.test("a file waits through a reload and a failover, and can be cancelled", async () => {
     await Promise.all(cluster.nodes.slice(1).map((node) => node.kill()));
     const bytes = randomBytes(100_000);

@@ -432,6 +432,9 @@ pub enum Failure {
     /// The message may have been sent already, so it cannot be cancelled.
     #[error("it may have been sent and cannot be cancelled; delete it once it is stored")]
     TooLate,
+    /// The user cancelled the write while it was in the outbox.
+    #[error("it was cancelled")]
+    Cancelled,
     /// This device refused the command; the text gives the reason.
     #[error("{0}")]
     NotNow(String),

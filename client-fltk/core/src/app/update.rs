@@ -615,6 +615,7 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         // The room shows the reason for as long as the refused message is there.
         (Purpose::Sending { conversation, .. }, Err(Failure::Refused(_))) if app.model.room(conversation).is_some() => {
         }
+        (Purpose::Sending { .. }, Err(Failure::Cancelled)) => {}
         (Purpose::Sending { .. } | Purpose::ReportFailure, Ok(_)) | (Purpose::Nothing, _) => {}
         (Purpose::Editing { conversation, text }, Err(failure)) => {
             return sending::put_edit_back(app, conversation, &text, &strings::failure(&failure));

@@ -259,7 +259,7 @@ impl Outbox {
         local.model.outbox.get(&key).inspect(|outgoing| self.uploader.cancelled(outgoing));
         self.queued.remove(&key);
         local.change(Delta::Dropped { key });
-        self.answer_write(local, key, Err(Failure::NotNow("it was cancelled".to_owned())));
+        self.answer_write(local, key, Err(Failure::Cancelled));
     }
 
     /// Assigns sequence numbers to queued writes, as far as the session allows.
@@ -689,7 +689,7 @@ mod tests {
     fn write_can_be_cancelled_only_before_it_has_a_sequence_number() {
         let (mut local, mut outbox) = queued();
         outbox.discard(&mut local, Ticket(2), 1);
-        let cancelled = Err(Failure::NotNow("it was cancelled".to_owned()));
+        let cancelled = Err(Failure::Cancelled);
         assert_eq!(local.take_answers(), [(1, cancelled), (2, Ok(Answer::Done))]);
 
         let (mut local, mut outbox) = queued();

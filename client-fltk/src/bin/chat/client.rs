@@ -423,6 +423,8 @@ fn error_of(failure: Failure) -> CliError {
         Failure::Refused(refusal) if refusal.text.is_empty() => {
             CliError::Refused(format!("refused by the node ({:?})", refusal.code))
         }
-        Failure::Refused(_) | Failure::TooLate | Failure::NotNow(_) | Failure::Busy(_) => CliError::Refused(text),
+        Failure::Refused(_) | Failure::TooLate | Failure::Cancelled | Failure::NotNow(_) | Failure::Busy(_) => {
+            CliError::Refused(text)
+        }
     }
 }

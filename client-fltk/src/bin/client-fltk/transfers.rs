@@ -254,6 +254,8 @@ fn downloads() -> PathBuf {
     let output = std::process::Command::new("xdg-user-dir").arg("DOWNLOAD").output();
     let named = output.ok().map(|output| PathBuf::from(OsStr::from_bytes(output.stdout.trim_ascii_end())));
     let home = std::env::home_dir().unwrap_or_default();
+    // `xdg-user-dir` prints the home directory if none is configured.
+    let named = named.filter(|named| *named != home);
     named.into_iter().chain([home.join("Downloads")]).find(|directory| directory.is_dir()).unwrap_or(home)
 }
 

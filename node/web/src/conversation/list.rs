@@ -59,8 +59,11 @@ impl List {
         let focused_row = focused.as_ref().and_then(|focused| self.containing(focused)).map(Entry::id);
         let mut old: HashMap<_, _> = mem::take(&mut self.entries).into_iter().map(|one| (one.id(), one)).collect();
         for &id in ids.iter().rev() {
+            let row = if has_changed || !old.contains_key(&id) { describe(app, id) } else { None };
+            if let (Some(entry), Some(row)) = (old.get_mut(&id), &row) {
+                entry.row.update_progress(row, &entry.element);
+            }
             let kept = old.get(&id).map(|entry| &entry.row);
-            let row = if has_changed || kept.is_none() { describe(app, id) } else { None };
             if kept.is_some() && (!has_changed || kept == row.as_ref()) {
                 self.entries.extend(old.remove(&id));
             } else if let Some(entry) = row.and_then(|row| Entry::build(app, row)) {

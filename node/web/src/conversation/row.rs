@@ -145,6 +145,22 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
 }
 
 impl Row {
+    /// Copies the progress of transfers from `newer` into this row and its `element`. To rebuild the row several times a
+    /// second would replace Cancel between the press and the release of a click.
+    pub(super) fn update_progress(&mut self, newer: &Self, element: &web_sys::Element) {
+        let (Content::Bubble(old), Content::Bubble(new)) = (&mut self.content, &newer.content) else { return };
+        for (index, ((old, _), (new, _))) in old.cards.iter_mut().zip(&new.cards).enumerate() {
+            let part = |name| element.query_selector(&format!(".attachment:nth-of-type({}) {name}", index + 1)).ok()?;
+            if let Some(percent) = new.percent
+                && let (Some(bar), Some(detail)) = (part("progress"), part(".detail"))
+            {
+                _ = bar.set_attribute("value", &percent.to_string());
+                detail.set_text_content(Some(&new.detail));
+                (old.percent, old.detail) = (new.percent, new.detail.clone());
+            }
+        }
+    }
+
     /// Builds the row as a single element. Whatever depends on the row above is at its top, so its bottom edge is a
     /// fixed point when history is inserted.
     pub(super) fn view(&self, app: &App) -> AnyView {
