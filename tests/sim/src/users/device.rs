@@ -404,9 +404,11 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
         WriteState::Refused(refusal) if refusal.code == Code::Undecided && has_counted("fault OldProfile") => {
             WriteStatus::Unknown
         }
-        // A restored profile may reuse the sequence number of a write that was applied, or of one that was voided.
+        // A restored profile may reuse the sequence number of a write that was applied, voided or refused.
         WriteState::Refused(refusal)
-            if (refusal.code == Code::NumberTaken || refusal.text.contains("refused before"))
+            if (refusal.code == Code::NumberTaken
+                || refusal.text.contains("refused before")
+                || REFUSALS.contains(&refusal.code))
                 && has_counted("fault OldProfile") =>
         {
             WriteStatus::Refused
