@@ -40,7 +40,8 @@ impl Version {
         (self.sender, self.text.len(), self.is_edited) == (message.sender, length, details.edited_ms != 0)
             && self.begins_with(&message.text)
             && self.references.reply_to == details.references.reply_to
-            && self.references.mentions == details.references.mentions
+            // A sender's own copy has its mentions in the order in which they were written.
+            && BTreeSet::from_iter(&self.references.mentions) == BTreeSet::from_iter(&details.references.mentions)
             && self.reactions.len() == details.reactions.len()
             && details.reactions.iter().all(is_counted)
     }
