@@ -87,6 +87,13 @@ async function screenshot(page, name) {
   if (directory) await page.screenshot({ path: `${directory}/files-${name}.png` });
 }
 
+/** Runs in the page. */
+async function countStoredFiles() {
+  const result = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+  const database = await result(indexedDB.open("samira-outbox"));
+  return database.objectStoreNames.length && result(database.transaction("files").objectStore("files").count());
+}
+
 test("files and pictures", async (t) => {
   const cluster = await startCluster(t, { nodes: 3 });
   const [ann, bob] = [await cluster.user("ann"), await cluster.user("bob")];
@@ -149,7 +156,7 @@ test("files and pictures", async (t) => {
     const svg = `<svg xmlns="http://www.w3.org/2000/svg">${SCRIPT}</svg>`;
     for (const [name, type, text] of [["a.svg", "image/svg+xml", svg], ["a.png", "image/png", SCRIPT], ["a.html", "text/html", SCRIPT]]) {
       const tab = await page.context().newPage();
-      const url = await bob.sendFile("bob", cluster.url, { name, media_type: type }, Buffer.from(text));
+      const url = await bob.sendFile("bob", { name, media_type: type }, Buffer.from(text));
       // Each is either downloaded or shown as a broken picture.
       await Promise.any([tab.waitForEvent("download", { timeout: 0 }), tab.goto(url)]);
       await tab.close();
@@ -180,14 +187,14 @@ test("files and pictures", async (t) => {
     await logIn(shared, "bob");
     await openConversation(shared, "ann");
     await attach(shared, "raw.bin", jpeg.subarray(1));
+    assert.equal(await shared.evaluate(countStoredFiles), 0);
     await send(shared, "from the library");
     const [, saved] = await save(shared, message(shared, "from the library").filter({ hasNotText: SENDING }));
     assert.ok(saved.equals(jpeg.subarray(1)));
-    assert.ok((await shared.evaluate(() => indexedDB.databases())).every(({ name }) => name !== "samira-outbox"));
   });
 
   await t.test("a click on Cancel may take longer than a step of the progress bar", async () => {
-    await attach(page, "long.bin", Buffer.alloc(64 << 20));
+    await attach(page, "long.bin", Buffer.alloc(48 << 20));
     await send(page, "long");
     const progress = () => message(page, "long.bin").locator("progress").getAttribute("value");
     const before = await progress();

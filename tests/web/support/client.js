@@ -82,11 +82,13 @@ export class Client {
     return replies.at(-1);
   }
 
-  /** Sends `bytes` to a user, with these keys of an attachment. Returns the URL of a download from `origin`, this node. */
-  async sendFile(username, origin, attachment, bytes) {
+  /** Sends `bytes` to a user, with these keys of an attachment. Returns the URL of a download from this node. */
+  async sendFile(username, attachment, bytes) {
+    const origin = `http://${this.#socket.remoteAddress}:${this.#socket.remotePort}`;
     const content = { key: randomInt(1, 2 ** 40), size: bytes.length, digest: createHash("sha256").update(bytes).digest("hex") };
     const { file, url } = await this.ask("upload", content);
-    await fetch(new URL(url, origin), { method: "PUT", body: bytes });
+    const put = await fetch(new URL(`${url}&offset=0`, origin), { method: "PUT", body: bytes });
+    if (!put.ok) throw new Error(await put.text());
     await waitFor("a majority to have the file", async () => (await this.ask("upload", content)).stored);
     await this.write("send", { username, files: [{ ...attachment, content }] });
     return new URL((await this.ask("fetch", { file })).url, origin).href;
