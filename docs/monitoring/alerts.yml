@@ -16,34 +16,34 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is behind and has stopped applying log entries"
-          action: "Run `node doctor` on it. Its disk may be hung or full."
+          action: "Run `samira-node doctor` on it. Its disk may be hung or full."
       - alert: SamiraCannotWrite
         expr: samira_voters_reached < samira_voters_needed
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} cannot reach a quorum and is rejecting writes"
-          action: "Start the missing servers. `node status` lists them."
+          action: "Start the missing servers. `samira-node status` lists them."
       - alert: SamiraWithoutLeader
         expr: samira_has_leader == 0
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has no leader"
-          action: "Run `node status` to see why."
+          action: "Run `samira-node status` to see why."
       - alert: SamiraDiskFull
         expr: samira_has_free_space == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} is rejecting messages because a disk is nearly full"
-          action: "Free some disk space. `node status` names the affected server."
+          action: "Free some disk space. `samira-node status` names the affected server."
       - alert: SamiraFork
         expr: samira_forks > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has detected a fork: a second cluster with the same id and a different history"
-          action: "Run `node status`, and see Resolve a fork in docs/operations/disaster-recovery.md."
+          action: "Run `samira-node status`, and see Resolve a fork in docs/operations/disaster-recovery.md."
       - alert: SamiraServerMissing
         expr: samira_voters - samira_voters_reached > 0
         for: 5m
@@ -77,14 +77,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The scheduled backup on {{ $labels.instance }} has failed or is overdue"
-          action: "Run `node status` to see why."
+          action: "Run `samira-node status` to see why."
       - alert: SamiraFilesAtRisk
         expr: samira_files_below_majority > 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} attachments are not on a majority of the servers"
-          action: "Run `node status` to see why."
+          action: "Run `samira-node status` to see why."
       - alert: SamiraClock
         expr: abs(samira_member_clock_ahead_seconds) > 2
         for: 10m

@@ -50,6 +50,7 @@ mod replayed;
 pub mod run;
 pub mod serial;
 pub mod service;
+mod slack;
 pub mod slot_pool;
 pub mod telemetry;
 pub mod transfer;

@@ -24,8 +24,8 @@ use node::env::Clock;
 use node::files::census::counted;
 use node::operator::admin::{self, AskError, Barrier, Request, Rotated, Status};
 use node::operator::manage::Manager;
-use node::operator::{commands, confirm, doctor, files, manual, remote, report, web};
-use node::os::{arguments, terminal};
+use node::operator::{commands, confirm, doctor, files, manual, remote, report, setup, web};
+use node::os::{arguments, program, service, terminal};
 use node::storage::files::Directory;
 use node::storage::query::StateReader;
 use node::transfer::report::Imported;
@@ -89,7 +89,7 @@ fn main() -> ExitCode {
         Err(help) => print(&help.to_string()),
     };
     let code = outcome.unwrap_or_else(|Failure { reason, code }| {
-        terminal::print_error(format_args!("node: {reason}"));
+        terminal::complain(reason);
         code
     });
     terminal::flush();
@@ -104,6 +104,12 @@ fn resolve(args: RunArgs) -> Result<Config, Failure> {
     Ok(config)
 }
 
+/// Makes root act as the user of the system service, if these are its settings. Root could read files that the service
+/// cannot, and would create files that the service cannot use.
+fn act_as_service(args: &RunArgs) -> io::Result<()> {
+    if data_dir(args.data_dir.clone()) == Path::new(service::DATA_DIR) { service::become_its_user() } else { Ok(()) }
+}
+
 /// The data directory for a command that opens it. One that a pre-release build wrote is refused and stays untouched,
 /// so that the old build can still make a backup.
 fn usable_data_dir(given: Option<PathBuf>) -> Result<PathBuf, Failure> {
@@ -115,12 +121,12 @@ fn usable_data_dir(given: Option<PathBuf>) -> Result<PathBuf, Failure> {
 /// Runs a subcommand.
 fn administer(command: AdminCommand) -> Outcome {
     match command {
+        AdminCommand::Setup(args) => {
+            show_sanitized(args.json, &setup::run(&args).map_err(|error| Failure::new(&*error, FAILED))?, setup::text)
+        }
         AdminCommand::Check { run } => {
-            let config = resolve(*run)?;
-            if let Some(plan) = &config.backups {
-                schedule::check(plan, &config.data_dir).map_err(Failure::usage)?;
-            }
-            print(&report::config(&config))
+            act_as_service(&run)?;
+            print(&commands::check(&resolve(*run)?).map_err(|error| Failure::new(&*error, USAGE))?)
         }
         AdminCommand::Init { run } => {
             let config = resolve(*run)?;
@@ -183,7 +189,7 @@ fn administer(command: AdminCommand) -> Outcome {
             Ok(if status.waiting_for.is_none() { DONE } else { CANNOT_WRITE })
         }
         AdminCommand::Doctor { node, bundle } => examine(node, bundle),
-        AdminCommand::Manual { directory } => Ok(manual::write(&directory, PACKAGED).map(|()| DONE)?),
+        AdminCommand::Manual { directory } => Ok(manual::write(&directory, program::PACKAGED).map(|()| DONE)?),
         AdminCommand::LogLevel { filter, node } => ask_and_show(&node, &Request::Log { filter }, report::logged),
         AdminCommand::Reload { node, yes } => {
             let reloaded =
@@ -330,14 +336,12 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
     let (doubt, code) = staleness(&data);
     let state = StateReader::open(&data.join("state.db"))?;
     if let Some(doubt) = doubt {
-        terminal::print_error(format_args!("node: warning: the export may lack recent changes: {doubt}"));
+        terminal::complain(format_args!("warning: the export may lack recent changes: {doubt}"));
     }
     if is_dash(file) {
         let (_, attached) = transfer::export::write(&state, io::stdout().lock())?;
         if !attached.is_empty() {
-            terminal::print_error(
-                "node: warning: a pipe cannot hold the attached files. Name a file to export them too",
-            );
+            terminal::complain("warning: a pipe cannot hold the attached files. Name a file to export them too");
         }
         return Ok(code);
     }
@@ -373,21 +377,19 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
     };
     let is_piped_without_files = manifest.contents.files_omitted > 0 && !options.without_files;
     if is_piped_without_files {
-        terminal::print_error(
-            "node: a pipe cannot hold the attached files. Name a file, or accept that with --without-files",
-        );
+        terminal::complain("a pipe cannot hold the attached files. Name a file, or accept that with --without-files");
     }
     let code = if is_piped_without_files || manifest.contents.files_missing > 0 { FAILED } else { code };
     let text = if node.json { terminal::json(&manifest) } else { report::backup(&manifest, file) };
     if let Some(doubt) = doubt {
-        terminal::print_error(format_args!("node: {}", report::backup_may_be_old(doubt)));
+        terminal::complain(report::backup_may_be_old(doubt));
     }
     if is_dash(file) {
         terminal::print_error(text);
         return Ok(code);
     }
     if destination::is_on_data_disk(file, &data) {
-        terminal::print_error(format_args!("node: warning: {}", schedule::ON_DATA_DISK));
+        terminal::complain(format_args!("warning: {}", schedule::ON_DATA_DISK));
     }
     print(&text).and(Ok(code))
 }
@@ -410,6 +412,12 @@ fn show_sanitized<T: Serialize + DeserializeOwned>(json: bool, answer: &T, text:
 /// Runs the server.
 fn serve(args: RunArgs) -> Outcome {
     arguments::hide_join_code();
+    if program::is_packaged() && std::env::args_os().len() == 1 {
+        let reason =
+            "the server runs as a system service. `node setup` installs it, and `node --help` lists all commands";
+        return Err(Failure { reason: reason.into(), code: USAGE });
+    }
+    act_as_service(&args)?;
     let yes = args.yes;
     let config = resolve(args)?;
     if config.trust_data {
@@ -427,6 +435,7 @@ fn serve(args: RunArgs) -> Outcome {
         }
         Ok(Err(error)) if error.is_fenced() => Failure::new(&error, FENCED),
         Ok(Err(error)) if error.is_removal() => Failure::new(&error, REMOVED),
+        Ok(Err(error)) if error.is_configuration() => Failure::usage(error),
         Ok(Err(error)) => error.into(),
         Err(panicked) => run::RunError::Internal(panicked.to_string()).into(),
     };
@@ -435,9 +444,6 @@ fn serve(args: RunArgs) -> Outcome {
     std::mem::forget(runtime);
     Err(failure)
 }
-
-/// Name of this program in packages. Another `node` may be there already.
-const PACKAGED: &str = "samira-node";
 
 /// Threads that own a database or the attached files. The node cannot work without any one of them.
 const STORAGE_THREADS: [&str; 6] = ["log", "apply", "log-checkpoint", "state-checkpoint", "file-write", "file-read"];
@@ -454,8 +460,8 @@ fn install_panic_hook() {
         }
         let thread = std::thread::current();
         // `print_error` ignores errors, so that a closed or full standard error causes no second panic.
-        terminal::print_error(format_args!(
-            "node: internal error in thread {}. This is a bug; please report the lines above. The data directory is left as it is",
+        terminal::complain(format_args!(
+            "internal error in thread {}. This is a bug; please report the lines above. The data directory is left as it is",
             thread.name().unwrap_or("(unnamed)")
         ));
         if thread.name().is_some_and(|name| STORAGE_THREADS.contains(&name)) {

@@ -194,6 +194,31 @@ impl RunError {
         )
     }
 
+    /// Whether only other settings, or another join code, let the node start.
+    pub fn is_configuration(&self) -> bool {
+        use BootstrapError::{
+            BootstrapOff, Code, CodeOfAnother, HalfJoined, NoCode, OtherCluster, Refused, WouldBootstrap,
+        };
+        match self {
+            RunError::Bootstrap(Refused(refusal)) => {
+                matches!(refusal, JoinRefusal::CodeUnknown | JoinRefusal::CodeExpired | JoinRefusal::CodeUsed)
+            }
+            RunError::Bootstrap(error) => matches!(
+                error,
+                NoCode
+                    | Code(_)
+                    | CodeOfAnother { .. }
+                    | WouldBootstrap { .. }
+                    | BootstrapOff { .. }
+                    | OtherCluster { .. }
+                    | HalfJoined { .. }
+            ),
+            // A port may become free, and an address may come late from DHCP.
+            RunError::Listen(error) => error.source.kind() == io::ErrorKind::PermissionDenied,
+            _ => false,
+        }
+    }
+
     /// Whether the databases were found missing or damaged at the start.
     fn is_loss(&self) -> bool {
         match self {
@@ -408,9 +433,34 @@ async fn serve(
     let call_replies = CallReplies::default();
     let answers = bridge::answers();
     let node_names = service::NodeNames { cluster: identity.cluster_id.clone(), node: identity.name.clone() };
+    let parts = service::Parts {
+        clock,
+        entropy,
+        consensus: consensus.clone(),
+        queries: queries.clone(),
+        replies: replies.clone(),
+        call_replies: call_replies.clone(),
+        chains: chains.clone(),
+        site: web.site(),
+        quota,
+        node_names: node_names.clone(),
+        answers: answers.clone(),
+        policy: service::Policy::from(&config),
+    };
+    let inputs = service::Inputs { batches, called: calls, completions, applied, gossip_rx };
+    let service::Started { task: service, legacy_calls, verifier, managed, webhooks } =
+        service::start(parts, inputs).map_err(RunError::Thread)?;
+    let parts = serial::Parts {
+        clock,
+        entropy,
+        queries: queries.clone(),
+        batches: called.clone(),
+        replies: call_replies.clone(),
+    };
+    serial_links.serve(parts).map_err(RunError::Thread)?;
     let http = http::serve(http::Parts {
         handed_over: web_handed_over,
-        transport: replies.clone(),
+        transport: replies,
         tls,
         site: web.site(),
         leadership: consensus.leadership.clone(),
@@ -421,32 +471,8 @@ async fn serve(
         attachments: consensus.files.clone(),
         queries: queries.clone(),
         clock,
+        webhooks,
     });
-    let parts = service::Parts {
-        clock,
-        entropy,
-        consensus: consensus.clone(),
-        queries: queries.clone(),
-        replies,
-        call_replies: call_replies.clone(),
-        chains: chains.clone(),
-        site: web.site(),
-        quota,
-        node_names: node_names.clone(),
-        answers: answers.clone(),
-        policy: service::Policy::from(&config),
-    };
-    let inputs = service::Inputs { batches, called: calls, completions, applied, gossip_rx };
-    let service::Started { task: service, legacy_calls, verifier, managed } =
-        service::start(parts, inputs).map_err(RunError::Thread)?;
-    let parts = serial::Parts {
-        clock,
-        entropy,
-        queries: queries.clone(),
-        batches: called.clone(),
-        replies: call_replies.clone(),
-    };
-    serial_links.serve(parts).map_err(RunError::Thread)?;
     let parts = grpc::Parts {
         clock,
         handed_over,
@@ -461,7 +487,7 @@ async fn serve(
     };
     let grpc = grpc::start(parts, http).map_err(RunError::Thread)?;
 
-    let (stats, log) = (transport.stats(), config.log);
+    let (stats, log, token) = (transport.stats(), config.log, config.admin_http_token.as_ref().map(|it| it.sha256));
     let schedule = config.backups.clone().map(|plan| {
         let name = format!("{}-{:016x}", identity.name, identity.node);
         Schedule::start(clock, plan, data.path(), &name, blocking_read_barrier(&consensus))
@@ -487,7 +513,7 @@ async fn serve(
     };
     let running = Arc::new(running);
     if let Some(listener) = admin_http {
-        monitoring::serve(listener, running.clone());
+        monitoring::serve(listener, token, running.clone());
     }
     supervise(transport, service, grpc, running, listen, &fault_latch, signals).await
 }

@@ -158,6 +158,25 @@ pub fn succeeds(command: &mut Command) -> bool {
     command.output().is_ok_and(|output| output.status.success())
 }
 
+/// Whether a program of the system is installed. If not, reports that the current test is skipped.
+pub fn is_installed(program: &str) -> bool {
+    let is_there = succeeds(Command::new(program).arg("--version"));
+    if !is_there {
+        not_run(&format!("the program `{program}` is missing"));
+    }
+    is_there
+}
+
+/// The first fenced block in this `language` of a page in `docs`.
+///
+/// # Panics
+/// When there is none.
+pub fn example(page: &str, language: &str) -> String {
+    let text = std::fs::read_to_string(format!("{}/docs/{page}", python::ROOT)).expect("the page exists");
+    let block = text.split("```").skip(1).step_by(2).find_map(|block| block.strip_prefix(language)?.strip_prefix('\n'));
+    block.expect("the page has the example").to_owned()
+}
+
 /// Raises the limit on open files to its maximum, for this process and its future children.
 pub fn raise_file_limit() {
     let maximum = getrlimit(Resource::Nofile).maximum;

@@ -222,8 +222,11 @@ pub const REACTIONS_PER_USER_MAX: usize = 5;
 /// Messages in one reply to `search`.
 pub const SEARCH_HITS_MAX: usize = 50;
 
-/// Characters of the code of an invitation or reset link, and of a bot's token: 128 random bits in base32.
+/// Characters of the code of an invitation, a reset link or a webhook, and of a bot's token: 128 random bits in base32.
 pub const CODE_CHARS: usize = 26;
+
+/// Webhooks that one user may have created, not counting revoked ones. Each has the rate limit of an account.
+pub const WEBHOOKS_PER_USER_MAX: usize = 20;
 
 /// Invitations that can be used at one time. Reset links do not count, because an account has at most one.
 pub const INVITATIONS_MAX: u64 = 1_000;

@@ -4,8 +4,9 @@
 //! cargo-deb makes the packages from `[package.metadata.deb]` in the manifests of `node` and `client-fltk`.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
@@ -13,13 +14,14 @@ use crate::cargo::{cargo, empty_directory, files_in, in_workspace, root};
 use crate::processor::Processor;
 use crate::set_up::tool;
 use crate::steps::{heading, output, run, step};
-use crate::system::{DESKTOP, PACKAGING};
+use crate::system::{BROWSERS, CONTAINERS, DESKTOP, PACKAGING};
 use crate::web;
 
 const CARGO_DEB: &str = "3.8.0";
 const CARGO_CYCLONEDX: &str = "0.5.10";
 
 const SERVER_FILES: [&str; 3] = ["usr/bin/samira-node", "usr/bin/samira-chat", "usr/share/man/man1/samira-node.1.gz"];
+const EXAMPLE: &str = "usr/share/doc/samira/server.example.toml";
 const DESKTOP_FILES: [&str; 3] = [
     "usr/bin/samira-desktop",
     "usr/share/applications/samira.desktop",
@@ -38,6 +40,9 @@ pub(crate) struct Args {
     /// packaged only for that
     #[arg(long, value_name = "ARCH")]
     arch: Option<Processor>,
+    /// Then set up, upgrade and purge the server's package in three containers with systemd. This needs root
+    #[arg(long, conflicts_with = "arch")]
+    test: bool,
 }
 
 pub(crate) fn run_dist(args: &Args) -> Result<()> {
@@ -56,6 +61,7 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     run("node manual", processor.command(&stage.join("node")).arg("manual").arg(&stage))?;
     let server = package("node", processor, &out)?;
     check_installation(&server, &SERVER_FILES, processor)?;
+    check_chat(&stage, processor)?;
     if processor == host {
         let programs = args.programs.clone().map_or_else(build_desktop, Ok)?;
         processor.strip(&programs.join("client-fltk"), &stage.join("client-fltk"))?;
@@ -78,6 +84,47 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     let sums = output(Command::new("sha256sum").current_dir(&out).args(names))?;
     fs::write(out.join("SHA256SUMS"), &sums)?;
     println!("{sums}in {}", out.display());
+    if args.test { test_in_containers(&server) } else { Ok(()) }
+}
+
+/// Runs `tests/web/packages.js` on the server's package.
+fn test_in_containers(package: &Path) -> Result<()> {
+    CONTAINERS.require()?;
+    BROWSERS.require()?;
+    web::install_packages()?;
+    let system = root().join("target/dist/debian");
+    // debootstrap deletes its own directory last.
+    if !system.exists() || system.join("debootstrap").exists() {
+        let mut debootstrap = Command::new("debootstrap");
+        debootstrap.args(["--variant=minbase", "--include=systemd,systemd-sysv,sudo", "bookworm"]);
+        step("Debian", debootstrap.arg(&system))?;
+    }
+    let mut test = Command::new("unshare");
+    test.args(["--net", "node", "--test-reporter=spec"])
+        .arg(root().join("tests/web/packages.js"))
+        .args([package, &system]);
+    step("packages in containers", &mut test)
+}
+
+/// Starts the server in `stage`, and sends a message through it with the `chat` there.
+fn check_chat(stage: &Path, processor: Processor) -> Result<()> {
+    heading("a message through the packaged programs");
+    let mut node = processor.command(&stage.join("node"));
+    node.args(["--listen", "127.0.0.1:0", "--data-dir", "data"]).current_dir(stage).stdout(Stdio::piped());
+    rig::child::die_with_parent(&mut node);
+    let mut node = node.stderr(Stdio::null()).spawn()?;
+    let mut lines = BufReader::new(node.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
+    let address = lines.find_map(|line| Some(line.split_once(" address=")?.1.split(' ').next()?.to_owned()));
+    let address = address.context("the packaged server does not start")?;
+    let chat = |words: &[&str]| {
+        let mut chat = processor.command(&stage.join("chat"));
+        chat.args(["--connect", &address, "--data-dir", "profile"]).args(words).current_dir(stage);
+        output(chat.env("SAMIRA_PASSWORD", "correct horse battery"))
+    };
+    let history =
+        chat(&["signup", "ann"]).and_then(|_| chat(&["send", "ann", "hello"])).and_then(|_| chat(&["history", "ann"]));
+    node.kill().and_then(|()| node.wait())?;
+    ensure!(history?.contains("hello"), "the packaged server has lost a message");
     Ok(())
 }
 
@@ -101,13 +148,13 @@ fn package(name: &str, processor: Processor, out: &Path) -> Result<PathBuf> {
 }
 
 /// Installs a package in an empty root directory. Checks that it has the `expected` files, that the server accepts its
-/// configuration file, and that a purge leaves no file behind.
+/// example configuration, and that a purge leaves no file behind.
 fn check_installation(package: &Path, expected: &[&str], processor: Processor) -> Result<()> {
     let machine = root().join("target/dist/stage/machine");
     let dpkg = || {
         let mut dpkg = Command::new("dpkg");
         dpkg.arg("--root").arg(&machine);
-        dpkg.args(["--log=/dev/null", "--force-not-root,bad-path,depends,architecture"]);
+        dpkg.args(["--log=/dev/null", "--force-not-root,bad-path,depends,architecture,script-chrootless"]);
         dpkg
     };
     empty_directory(&machine)?;
@@ -118,7 +165,7 @@ fn check_installation(package: &Path, expected: &[&str], processor: Processor) -
     }
     let node = machine.join(SERVER_FILES[0]);
     if node.exists() {
-        output(processor.command(&node).args(["check", "--config"]).arg(machine.join("etc/samira/server.toml")))?;
+        output(processor.command(&node).args(["check", "--config"]).arg(machine.join(EXAMPLE)))?;
     }
     let name = output(Command::new("dpkg-deb").arg("--field").arg(package).arg("Package"))?;
     output(dpkg().args(["--purge", name.trim()]))?;

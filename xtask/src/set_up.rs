@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 
 use crate::cargo::{cargo, root};
 use crate::steps::{heading, step};
-use crate::system::{ACCESSIBILITY, BOARDS, DESKTOP, MACHINES, PYTHON, SCREEN, UNICODE};
+use crate::system::{ACCESSIBILITY, BOARDS, DESKTOP, MACHINES, MONITORING, PYTHON, SCREEN, UNICODE};
 
 /// The microcontroller that `wire` is built for: a Cortex-M4F, without an operating system.
 pub(crate) const BARE_METAL: &str = "thumbv7em-none-eabihf";
@@ -26,7 +26,7 @@ pub(crate) fn set_up() -> Result<()> {
     boards()?;
     DESKTOP.require()?;
     // If one of these is missing, the tests that need it are left out and print that.
-    for needs in [&SCREEN, &ACCESSIBILITY, &MACHINES, &UNICODE] {
+    for needs in [&SCREEN, &ACCESSIBILITY, &MACHINES, &UNICODE, &MONITORING] {
         if let Some(missing) = needs.provide()? {
             println!("   {missing}");
         }

@@ -122,6 +122,26 @@ pub(crate) const PACKAGING: Needs = Needs {
     parts: &[(Probe::Program("dpkg-shlibdeps"), "dpkg-dev"), (Probe::Program("xz"), "xz-utils")],
 };
 
+/// Tools that make and boot a Debian system in a container.
+pub(crate) const CONTAINERS: Needs = Needs {
+    who: "the test of the packages needs",
+    parts: &[
+        (Probe::Program("debootstrap"), "debootstrap"),
+        (Probe::Program("systemd-nspawn"), "systemd-container"),
+        (Probe::Program("ip"), "iproute2"),
+    ],
+};
+
+/// The programs that the documentation of monitoring and webhooks uses.
+pub(crate) const MONITORING: Needs = Needs {
+    who: "the tests of monitoring and webhooks need",
+    parts: &[
+        (Probe::Program("prometheus"), "prometheus"),
+        (Probe::Program("prometheus-alertmanager"), "prometheus-alertmanager"),
+        (Probe::Program("curl"), "curl"),
+    ],
+};
+
 /// Compilers for programs that need no library of the system.
 pub(crate) const FOR_X86_64: Needs = Needs {
     who: "static programs for x86_64 need",

@@ -1,4 +1,4 @@
-//! Codes of invitations and reset links, and tokens of bots. The client generates them, and nodes store only digests.
+//! Codes of invitations, reset links and webhooks, and tokens of bots. The client generates them, and nodes store only digests.
 
 use std::fmt;
 use std::str::FromStr;

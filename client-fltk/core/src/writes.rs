@@ -153,6 +153,12 @@ impl Command {
         Self::write(Request::Bot(request::Bot { user, digest, ..Default::default() }), None)
     }
 
+    /// Adds a webhook to a room. It posts under the name `nickname`, at [`Model::webhook_url`](crate::model::Model::webhook_url).
+    #[must_use]
+    pub fn add_webhook(conversation: u64, nickname: &str, code: &Secret) -> Self {
+        Self::write(Request::Webhook(request::Webhook { conversation, nickname, digest: &code.digest(), seq: 0 }), None)
+    }
+
     /// Changes a setting of the cluster to a value that it [accepts](Setting::accepts).
     #[must_use]
     pub fn set_policy(setting: Setting, value: u64) -> Self {

@@ -442,6 +442,8 @@ impl Effects {
             | Change::FileBegun { .. }
             | Change::FileStored(_)
             | Change::FileDropped(_)
+            | Change::WebhookAdded { .. }
+            | Change::WebhookKeyUsed { .. }
             | Change::JoinCodesCleared
             | Change::OrphanKeysDropped => return Ok(()),
         };

@@ -87,3 +87,25 @@ pub struct Notice {
     /// Number of affected users.
     pub count: u64,
 }
+
+/// An incoming webhook; see [`crate::features::webhooks`]. It is stored under the SHA-256 of its code.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Webhook {
+    /// Id of its account.
+    pub user: u64,
+    /// Id of its room.
+    pub room: u64,
+    /// Id of the user who created it.
+    pub by: u64,
+}
+
+/// Selects webhooks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum WebhookFilter {
+    /// The one with this account.
+    User(u64),
+    /// Those of the room with this id.
+    In(u64),
+    /// Those that the user with this id has created.
+    MadeBy(u64),
+}

@@ -16,7 +16,7 @@ use wire::v2::admin::Setting;
 pub use self::rows::*;
 use crate::admin::{AuditRow, Flags, ImportProgress, Invitation, InvitationFilter, Report};
 use crate::file::File;
-use crate::room::{Membership, Notice, Room};
+use crate::room::{Membership, Notice, Room, Webhook, WebhookFilter};
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.
 pub trait Lookup {
@@ -63,6 +63,9 @@ pub trait Lookup {
 
     /// Ids of the live administrators who are not suspended, in ascending order.
     fn admins(&self) -> Result<Vec<u64>, Self::Error>;
+
+    /// The webhook with this digest.
+    fn webhook(&self, digest: &[u8; 32]) -> Result<Option<Webhook>, Self::Error>;
 }
 
 /// The rows of the state as one transaction sees them. All methods return an error only if storage fails.
@@ -104,7 +107,7 @@ pub trait Rows: Lookup + Sized {
     /// Ids of the rooms of which a user is a member, in ascending order, without deleted rooms.
     fn rooms_of(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
 
-    /// Among the members of a room other than `user`, the one of the highest role who joined first.
+    /// Among the members of a room other than `user` and webhooks, the one of the highest role who joined first.
     fn successor(&self, room: u64, user: u64) -> Result<Option<(u64, Membership)>, Self::Error>;
 
     /// The device with this id, logged out or not.
@@ -208,6 +211,12 @@ pub trait Rows: Lookup + Sized {
     /// The sets of voters at this entry, without the nodes whose removal is recorded.
     fn remaining_voters(&self) -> Result<Vec<Vec<u64>>, Self::Error>;
 
+    /// User ids of the selected webhooks, in ascending order.
+    fn webhooks(&self, which: WebhookFilter) -> Result<Vec<u64>, Self::Error>;
+
+    /// Id of the message that the webhook `user` has posted with this idempotency key, at `since_ms` or later.
+    fn webhook_message(&self, user: u64, key: &[u8; 32], since_ms: u64) -> Result<Option<u64>, Self::Error>;
+
     /// Stores one change.
     fn store(&mut self, change: &Change<'_>) -> Result<(), Self::Error>;
 }
@@ -248,7 +257,7 @@ pub enum Change<'a> {
         /// Time of the sign-up in milliseconds since 1970.
         time_ms: u64,
     },
-    /// An account is deleted. Its password hash and records are removed, and its name stays reserved for a while.
+    /// An account is deleted. Its password hash, records and webhook are removed, and its name stays reserved for a while.
     UserDeleted {
         /// Id of the account.
         id: u64,
@@ -696,4 +705,24 @@ pub enum Change<'a> {
     FileStored(u64),
     /// The file with this id is removed, other than with its message.
     FileDropped(u64),
+    /// A new webhook.
+    WebhookAdded {
+        /// SHA-256 of its code.
+        digest: &'a [u8; 32],
+        /// The webhook.
+        webhook: Webhook,
+    },
+    /// A webhook has posted a message with an idempotency key.
+    WebhookKeyUsed {
+        /// User id of the webhook.
+        user: u64,
+        /// SHA-256 of the key.
+        key: &'a [u8; 32],
+        /// Id of the message.
+        message: u64,
+        /// Time of the message in milliseconds since 1970.
+        time_ms: u64,
+        /// Some of the keys from before this time are removed.
+        since_ms: u64,
+    },
 }

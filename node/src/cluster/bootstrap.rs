@@ -60,8 +60,8 @@ pub enum BootstrapError {
     #[error(
         "{directory} holds no server, and --bootstrap is false: no cluster was created. If this server had data, check that its \
          disk is mounted. If the data is lost, join with the line that `node join-code` prints on another server, or use \
-         `node restore` if none is left. For the first server of a new cluster, run `node init` once with the same --config \
-         and --data-dir",
+         `node restore` if none is left. For the first server of a new cluster, run `node setup`, or `node init` with the \
+         same --config and --data-dir",
         directory = .directory.display()
     )]
     BootstrapOff {

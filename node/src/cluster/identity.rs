@@ -52,6 +52,9 @@ pub const LOCK: &str = "lock";
 /// Name of the socket that operators' commands use; see [`crate::operator::admin`].
 pub const ADMIN_SOCKET: &str = "admin.sock";
 
+/// File with the [`Identity`]. A data directory holds a server exactly if it has this file.
+pub const IDENTITY: &str = "node.json";
+
 /// Name of the file with the cross-signatures that this node presents.
 const CROSS_SIGNATURES: &str = "endorsements";
 
@@ -322,7 +325,7 @@ impl DataDir {
                     return Err(self.damaged(name, format!("it is {what}, and this server had begun to fill it")));
                 }
                 None if size.is_some() => {
-                    return Err(self.damaged("node.json", format!("it is missing, and there is a {name}")));
+                    return Err(self.damaged(IDENTITY, format!("it is missing, and there is a {name}")));
                 }
                 _ => {}
             }
@@ -335,7 +338,7 @@ impl DataDir {
     /// # Errors
     /// The file is unreadable or damaged.
     pub fn node_json(&self) -> Result<Option<Identity>, IdentityError> {
-        self.read_json("node.json")
+        self.read_json(IDENTITY)
     }
 
     /// Addresses of the other members, as they were last recorded.
@@ -518,7 +521,7 @@ impl DataDir {
     /// # Errors
     /// `node.json` cannot be written.
     pub fn keep(&self, identity: &Identity) -> Result<(), IdentityError> {
-        self.write_json("node.json", identity)
+        self.write_json(IDENTITY, identity)
     }
 
     /// Replaces this node's address.
@@ -544,7 +547,7 @@ impl DataDir {
         certificate: &CertificateDer<'_>,
     ) -> Result<(), IdentityError> {
         self.write_certificates(ca, certificate)?;
-        self.write_json("node.json", identity)?;
+        self.write_json(IDENTITY, identity)?;
         // Only for tidiness: with `node.json` in place the file is never read again.
         let _ = fs::remove_file(self.file("joining.json"));
         Ok(())

@@ -20,6 +20,7 @@ use super::transfer::ImportArgs;
 use crate::fairness::rate::Rate;
 use crate::host::valid_name;
 use crate::limits::JOIN_CODE_LIFETIME_MAX;
+use crate::trust::join_code::JoinLink;
 
 /// Environment variable that chooses what is logged.
 pub const LOG_FILTER: &str = "SAMIRA_LOG_FILTER";
@@ -42,6 +43,8 @@ pub struct Cli {
 /// Commands of an administrator.
 #[derive(Debug, Subcommand)]
 pub enum AdminCommand {
+    /// Check this machine, create or join a cluster, and start the server as a system service. It can be run again safely
+    Setup(SetupArgs),
     /// Show the status of a running node and its cluster; exits with code 4 if there is no majority
     Status {
         /// Data directory of the node to ask.
@@ -317,6 +320,29 @@ pub enum FilesCommand {
     },
 }
 
+/// Options of `setup`. Those for the server are written to its configuration file.
+#[derive(Debug, Args)]
+pub struct SetupArgs {
+    /// Join the cluster of the server that has printed this link, instead of creating one
+    #[arg(long, value_name = "LINK")]
+    pub join: Option<JoinLink>,
+    /// Name of this server [default: host name]
+    #[arg(long)]
+    pub name: Option<String>,
+    /// Name of a new cluster [default: samira]
+    #[arg(long, value_name = "NAME", conflicts_with = "join")]
+    pub cluster_name: Option<String>,
+    /// Where to listen, TCP for clients and UDP for servers [default: port 5555 of all addresses]
+    #[arg(long, value_name = "ADDR:PORT")]
+    pub listen: Option<String>,
+    /// Address at which others reach this server [default: found from its routes]
+    #[arg(long, value_name = "HOST:PORT")]
+    pub advertise: Option<String>,
+    /// Print one JSON object
+    #[arg(long)]
+    pub json: bool,
+}
+
 /// Commands for the certificate authority of a cluster.
 #[derive(Debug, Subcommand)]
 pub enum CaCommand {
@@ -370,7 +396,7 @@ const LAST_OPTION: usize = 100;
 /// Options of every command that asks a running node. Whoever may use its data directory may administer the node.
 #[derive(Debug, Args)]
 pub struct RunningNode {
-    /// Data directory of the running node [default: ./samira-data]
+    /// Data directory of the running node [default: ./samira-data, or /var/lib/samira for samira-node]
     #[arg(long, global = true, env = "SAMIRA_DATA_DIR", value_name = "DIR", display_order = LAST_OPTION)]
     pub data_dir: Option<PathBuf>,
     /// Print one JSON object
@@ -381,7 +407,7 @@ pub struct RunningNode {
 /// Options of every command for a server that does not run.
 #[derive(Debug, Args)]
 pub struct StoppedNode {
-    /// Data directory of the server, which must not run [default: ./samira-data]
+    /// Data directory of the server, which must not run [default: ./samira-data, or /var/lib/samira for samira-node]
     #[arg(long, env = "SAMIRA_DATA_DIR", value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// Print one JSON object
@@ -415,7 +441,7 @@ pub struct RunArgs {
     /// Address at which others reach this server [default: its local address on the route to its first peer]
     #[arg(long, env = "SAMIRA_ADVERTISE", value_name = "HOST:PORT")]
     pub advertise: Option<String>,
-    /// Data directory [default: ./samira-data]
+    /// Data directory [default: ./samira-data, or /var/lib/samira for samira-node]
     #[arg(long, env = "SAMIRA_DATA_DIR", value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// Servers of the cluster to join, with a join code; a server that has joined finds the others there if all have moved
@@ -523,9 +549,13 @@ pub struct RunArgs {
     /// restore
     #[arg(long, env = "SAMIRA_BACKUP_PASSPHRASE_FILE", value_name = "FILE")]
     pub backup_passphrase_file: Option<PathBuf>,
-    /// Address on this machine for monitoring over HTTP, like 127.0.0.1:9555: /livez, /readyz and /metrics [default: none]
+    /// Address for monitoring over HTTP, like 127.0.0.1:9555: /livez, /readyz and /metrics. Any but a loopback address
+    /// needs --admin-http-token-file [default: none]
     #[arg(long, env = "SAMIRA_ADMIN_HTTP", value_name = "ADDR:PORT")]
     pub admin_http: Option<String>,
+    /// File with a bearer token of at least 16 characters, which every monitoring request must then have [default: none]
+    #[arg(long, env = "SAMIRA_ADMIN_HTTP_TOKEN_FILE", value_name = "FILE")]
+    pub admin_http_token_file: Option<PathBuf>,
     /// Whether a server whose databases are lost or damaged rejoins its cluster automatically [default: true]
     #[arg(long, alias = "heal", env = "SAMIRA_AUTO_REJOIN", value_name = "BOOL")]
     pub auto_rejoin: Option<bool>,

@@ -106,14 +106,30 @@ pub enum ConfigError {
     /// `--backup-passphrase-file` is standard input, which can be read only once.
     #[error("--backup-passphrase-file must name a file, because it is read for every backup")]
     PassphraseTyped,
-    /// `--admin-http` is not a loopback address.
+    /// `--admin-http` is no address, or other machines could read it without a token.
     #[error(
-        "--admin-http {value:?} is not a loopback address with a port, like 127.0.0.1:9555. Anyone who reaches it can \
-         read it"
+        "--admin-http {value:?} is not a loopback address with a port, like 127.0.0.1:9555. Another address, like \
+         0.0.0.0:9555, needs --admin-http-token-file"
     )]
     Monitoring {
         /// Value as given.
         value: String,
+    },
+    /// The file with the token for monitoring cannot be read, or its token is too short.
+    #[error("--admin-http-token-file {path}: {source}")]
+    Token {
+        /// Path of the file.
+        path: PathBuf,
+        /// Error of the system, or the fault in the content.
+        source: io::Error,
+    },
+    /// The system service could not see a file or directory that the configuration names.
+    #[error(
+        "the service cannot see {path}, nor anything else in /home, /root and /tmp: move it, such as to /etc/samira"
+    )]
+    Hidden {
+        /// Path of the file or directory.
+        path: PathBuf,
     },
     /// `--web-url` is not a base URL.
     #[error("--web-url {value:?} is not a URL without a path, like https://chat.example.org:5555")]

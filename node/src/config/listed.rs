@@ -48,6 +48,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         account_quota,
         backups,
         admin_http,
+        admin_http_token,
         auto_rejoin,
         trust_data,
         test_cluster_version: _,
@@ -111,6 +112,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("account-quota", account_quota.map_or(Size::Off, Size::Bytes).to_string()),
         ("backup-dir", backups),
         ("admin-http", admin_http.map_or_else(none, |address| address.to_string())),
+        ("admin-http-token-file", joined(admin_http_token.as_ref().map(|token| token.file.display()))),
         ("auto-rejoin", auto_rejoin.to_string()),
         ("trust-data", trust_data.to_string()),
         ("log", written(log)),
@@ -122,11 +124,12 @@ pub fn settings(config: &Config) -> Vec<Setting> {
 pub fn cluster_wide(config: &Config, confirmed_message_days: u32) -> ClusterSettings {
     const COMPARED: [&str; 3] = ["signup", "legacy-grpc", "account-quota"];
     let compared = settings(config).into_iter().filter(|setting| COMPARED.contains(&setting.name.as_str()));
+    let release = (ClusterSettings::RELEASE.to_owned(), env!("CARGO_PKG_VERSION").to_owned());
     ClusterSettings {
         message_days: config.message_days,
         confirmed_message_days,
         device_days: config.device_days,
-        others: compared.map(|Setting { name, value }| (name, value)).collect(),
+        others: compared.map(|Setting { name, value }| (name, value)).chain([release]).collect(),
     }
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Parser as _;
+use sha2::{Digest as _, Sha256};
 
 use super::args::{Cli, LegacyGrpc, LogFormat, Plaintext, RunArgs, Signup};
 use super::error::ConfigError;
@@ -17,10 +18,14 @@ use crate::causes::causes;
 use crate::fairness::rate::{Rate, Rates};
 use crate::host::{host_of, is_host_port, is_link_local, valid_name};
 use crate::limits::{DEVICE_DAYS_MIN, MAX_CLIENTS_DEFAULT};
+use crate::os::{program, service};
 use crate::trust::join_code::JoinCode;
 
-/// Bytes that are read of a file with a join code. The code is one line.
-const JOIN_CODE_FILE_BYTES_MAX: u64 = 4096;
+/// Bytes that are read of a file with a join code or a token, which is one line.
+const SECRET_FILE_BYTES_MAX: u64 = 4096;
+
+/// Shortest token for monitoring. Wrong ones are not throttled.
+const TOKEN_BYTES_MIN: usize = 16;
 
 /// Default for the days after which an unused device is logged out. A summer without school is shorter.
 const DEVICE_DAYS_DEFAULT: u32 = 90;
@@ -102,8 +107,10 @@ pub struct Config {
     pub account_quota: Option<u64>,
     /// Scheduled backups, if any.
     pub backups: Option<BackupPlan>,
-    /// Address for monitoring over HTTP, which only this machine can reach.
+    /// Address for monitoring over HTTP. Other machines can reach it only if there is a token.
     pub admin_http: Option<SocketAddr>,
+    /// The bearer token for monitoring.
+    pub admin_http_token: Option<Token>,
     /// Whether to rejoin automatically when the databases are lost.
     pub auto_rejoin: bool,
     /// Whether to start although the data looks like an older copy.
@@ -114,6 +121,32 @@ pub struct Config {
     pub first_run: bool,
     /// Format of the logs.
     pub log: LogFormat,
+}
+
+/// A bearer token from a file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Token {
+    /// Path of the file.
+    pub file: PathBuf,
+    /// SHA-256 of the token. Comparing digests takes no time that depends on the token.
+    pub sha256: [u8; 32],
+}
+
+impl Token {
+    fn read(file: PathBuf) -> Result<Token, ConfigError> {
+        let too_short = || io::Error::other(format!("a token needs at least {TOKEN_BYTES_MIN} characters"));
+        match read_start(&file)
+            .and_then(|text| Some(text).filter(|it| it.trim().len() >= TOKEN_BYTES_MIN).ok_or_else(too_short))
+        {
+            Ok(text) => Ok(Token { file, sha256: Sha256::digest(text.trim()).into() }),
+            Err(source) => Err(ConfigError::Token { path: file, source }),
+        }
+    }
+}
+
+/// Reads only the first bytes of a file with a secret, because a device file may have no end.
+fn read_start(path: &Path) -> io::Result<String> {
+    io::read_to_string(std::fs::File::open(path)?.take(SECRET_FILE_BYTES_MAX))
 }
 
 /// Settings of scheduled backups.
@@ -177,15 +210,13 @@ impl CodeSource {
             CodeSource::Given(code) => return Ok(code.clone()),
             CodeSource::File(path) => path,
         };
-        // Only the first bytes are read, because a device file may have no end.
-        let mut text = String::new();
         let read = if path.as_os_str() == "-" {
             // One line, because whoever types the code ends it with Enter.
-            io::BufReader::new(io::stdin().take(JOIN_CODE_FILE_BYTES_MAX)).read_line(&mut text)
+            io::BufReader::new(io::stdin().take(SECRET_FILE_BYTES_MAX)).lines().next().unwrap_or(Ok(String::new()))
         } else {
-            std::fs::File::open(path).and_then(|file| file.take(JOIN_CODE_FILE_BYTES_MAX).read_to_string(&mut text))
+            read_start(path)
         };
-        read.map_err(|source| ConfigError::CodeFile { path: path.clone(), source })?;
+        let text = read.map_err(|source| ConfigError::CodeFile { path: path.clone(), source })?;
         text.trim().parse().map_err(|source| ConfigError::CodeInFile { path: path.clone(), source })
     }
 }
@@ -219,10 +250,17 @@ impl Config {
     /// # Errors
     /// [`ConfigError`] for the first setting that is wrong.
     pub fn resolve(mut args: RunArgs) -> Result<Self, ConfigError> {
+        // Without arguments, the packaged program stands for the system service.
+        if program::is_packaged() && args.config.is_none() && args.data_dir.is_none() {
+            args.config = Some(PathBuf::from(service::CONFIG)).filter(|path| path.exists());
+            args.bootstrap.get_or_insert(false);
+        }
         let mut file = args.config.as_deref().map(read).transpose()?.unwrap_or_default();
         let backups = BackupPlan::resolve(&mut args, &mut file)?;
         let web = WebConfig::resolve(&mut args, &mut file)?;
-        let admin_http = args.admin_http.or(file.admin_http).map(loopback).transpose()?;
+        let admin_http_token =
+            args.admin_http_token_file.or(file.admin_http_token_file).map(Token::read).transpose()?;
+        let admin_http = args.admin_http.or(file.admin_http).map(|value| monitoring(value, admin_http_token.is_some()));
         let listen = args.listen.or(file.listen).unwrap_or_else(|| format!("[::]:{PORT_DEFAULT}"));
         let resolved = listen.to_socket_addrs().ok().and_then(|mut found| found.next());
         let listen = resolved.ok_or(ConfigError::Listen { value: listen })?;
@@ -294,7 +332,8 @@ impl Config {
             disk_reserve: args.disk_reserve.or(file.disk_reserve).map(|size| size.bytes().unwrap_or(0)),
             account_quota: args.account_quota.or(file.account_quota).map_or(Some(ACCOUNT_QUOTA_BYTES), Size::bytes),
             backups,
-            admin_http,
+            admin_http: admin_http.transpose()?,
+            admin_http_token,
             auto_rejoin: args.auto_rejoin.or(file.auto_rejoin).unwrap_or(true),
             trust_data: args.trust_data,
             test_cluster_version: args.test_cluster_version,
@@ -321,15 +360,16 @@ fn cluster_id(value: String) -> Result<String, ConfigError> {
     }
 }
 
-/// Parses an address that other machines cannot reach.
-fn loopback(value: String) -> Result<SocketAddr, ConfigError> {
-    let address = value.parse::<SocketAddr>().ok().filter(|address| address.ip().is_loopback());
+/// Parses the address for monitoring.
+fn monitoring(value: String, has_token: bool) -> Result<SocketAddr, ConfigError> {
+    let address = value.parse::<SocketAddr>().ok().filter(|address| has_token || address.ip().is_loopback());
     address.ok_or(ConfigError::Monitoring { value })
 }
 
-/// The given data directory, or else `samira-data` in the current directory.
+/// The given data directory. The default is that of the system service for the packaged program, and otherwise
+/// `samira-data` in the current directory.
 pub fn data_dir(given: Option<PathBuf>) -> PathBuf {
-    given.unwrap_or_else(|| PathBuf::from("samira-data"))
+    given.unwrap_or_else(|| if program::is_packaged() { service::DATA_DIR } else { "samira-data" }.into())
 }
 
 /// Whether an address is link-local, so that it is valid on one network link only.

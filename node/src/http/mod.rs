@@ -1,4 +1,4 @@
-//! The HTTP/1.1 server for browsers: the page, `/node.json`, the trust page, WebSockets and files (ADR 50).
+//! The HTTP/1.1 server for browsers: the page, `/node.json`, the trust page, WebSockets, files and webhooks (ADR 50).
 //!
 //! It serves the connections that the poll thread hands over, on the same thread as gRPC.
 //!
@@ -9,6 +9,7 @@
 //! * `guard`: the checks that every request passes, and the headers of every response.
 //! * `assets`, `node_json`, `trust`: the pages.
 //! * `files`: uploads and downloads of attachments, also for native clients.
+//! * `webhooks`: messages from other programs.
 //! * `websocket`: relays a WebSocket to the poll thread, which serves it like any other client.
 
 mod assets;
@@ -17,6 +18,7 @@ mod files;
 mod guard;
 mod node_json;
 mod trust;
+mod webhooks;
 mod websocket;
 
 use std::io;
@@ -46,6 +48,7 @@ use crate::query_pool::Queries;
 use crate::raft::election::leader::Leadership;
 use crate::replayed::{Replayed, Stream};
 use crate::service::NodeNames;
+use crate::service::webhooks::Webhooks;
 use crate::task;
 use crate::trust::setup;
 use crate::web::Site;
@@ -83,6 +86,8 @@ pub struct Parts {
     pub queries: Queries,
     /// Clock for the intervals of transfers.
     pub clock: Clock,
+    /// Posts the messages of incoming webhooks.
+    pub webhooks: Webhooks,
 }
 
 /// Serves connections until the poll thread has ended. Then closes them, and returns when all are closed.
@@ -100,6 +105,7 @@ pub async fn serve(parts: Parts) {
         attachments,
         queries,
         clock,
+        webhooks,
     } = parts;
     // Every task holds a receiver, so the channel closes when the last task ends.
     let stop = watch::Sender::new(());
@@ -107,6 +113,7 @@ pub async fn serve(parts: Parts) {
         .merge(assets::routes(files))
         .merge(files::routes(attachments, queries, clock))
         .merge(node_json::routes(site.clone(), leadership, node_names))
+        .merge(webhooks::routes(webhooks))
         .merge(websocket::routes(transport, stop.clone()));
     let server = Arc::new(Server {
         tls: setup::web_server(&tls, Arc::new(Certificates { site: site.clone(), cluster: tls.cert_resolver.clone() }))

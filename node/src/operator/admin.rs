@@ -235,6 +235,9 @@ pub struct MemberStatus {
     pub voter: bool,
     /// Whether the answering node has a link to the member. It counts as connected to itself.
     pub connected: bool,
+    /// Release of the member, if it has reported one since the answering node started.
+    #[serde(default)]
+    pub release: Option<String>,
     /// Reason for which the answering node refuses the member, or cannot rely on it.
     #[serde(default, rename = "trouble", skip_serializing_if = "Option::is_none")]
     pub fault: Option<String>,
@@ -265,7 +268,7 @@ impl MemberStatus {
         let note = note.or(skewed);
         let connected = unreached_for.is_none();
         let Member { name, address, .. } = member;
-        MemberStatus { id, name, address, voter, connected, clock_ahead_ms: ahead_ms, note, fault: None }
+        MemberStatus { id, name, address, voter, connected, clock_ahead_ms: ahead_ms, note, fault: None, release: None }
     }
 
     /// The member's error with its name and address, for a list of warnings.
@@ -489,11 +492,18 @@ pub(super) fn to_line<T: Serialize>(reply: Result<T, String>) -> String {
 pub(super) const DISK_HANGS: &str = "this server's disk has not finished a write to state.db for seconds, and reads are refused \
     until it does. Look at the disk and at other programs that use it; if it stays so, stop this server";
 
+fn how_to_start(directory: &Path) -> &'static str {
+    match directory == Path::new(crate::os::service::DATA_DIR) {
+        true => "`sudo systemctl start samira` starts the service, and `node setup` installs it",
+        false => "start one, or say which with --data-dir",
+    }
+}
+
 /// Errors of a request to a running node.
 #[derive(Debug, thiserror::Error)]
 pub enum AskError {
     /// No node runs on the data directory.
-    #[error("no node is running on {directory} ({source}); start one, or say which with --data-dir")]
+    #[error("no node is running on {directory} ({source}); {}", how_to_start(.directory))]
     NotRunning {
         /// The data directory that was given.
         directory: PathBuf,
@@ -501,7 +511,9 @@ pub enum AskError {
         source: io::Error,
     },
     /// Another user runs the node.
-    #[error("only root and the user that runs the node may ask it: run this command as the owner of {directory}")]
+    #[error(
+        "only root and the user that runs the node may ask it: run this command with sudo, or as the owner of {directory}"
+    )]
     NotAllowed {
         /// The data directory that was given.
         directory: PathBuf,

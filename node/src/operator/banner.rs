@@ -126,7 +126,7 @@ pub(super) fn no_administrator(program: &str, data_dir: &Path) -> String {
 }
 
 /// Quotes `word` unless a shell reads it as one word anyway.
-fn shell_word(word: &str) -> String {
+pub(super) fn shell_word(word: &str) -> String {
     let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/._-+:@".contains(&byte);
     if !word.is_empty() && word.bytes().all(plain) {
         word.to_owned()

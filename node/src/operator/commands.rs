@@ -5,11 +5,13 @@ use std::path::Path;
 
 use super::admin::{self, Reloaded, Request};
 use super::{confirm, report};
-use crate::backup::chown_to_directory_owner;
+use crate::backup::{chown_to_directory_owner, schedule};
 use crate::cluster::bootstrap::bootstrap;
-use crate::cluster::identity::DataDir;
-use crate::config::resolved::Config;
+use crate::cluster::identity::{DataDir, IDENTITY};
+use crate::config::error::ConfigError;
+use crate::config::resolved::{CodeSource, Config};
 use crate::env::Entropy;
+use crate::os::service;
 use crate::storage::inspect::Inspector;
 
 /// Runs `node init`, and returns its output.
@@ -34,6 +36,29 @@ pub fn init(config: &Config) -> Result<String, Box<dyn Error>> {
         "Cluster {} (id {}) was created in {directory}. Start the server now.",
         identity.cluster_name, identity.cluster_id
     ))
+}
+
+/// Runs `node check` on settings that are valid by themselves, and returns its output.
+///
+/// # Errors
+/// A file that they name cannot be used.
+pub fn check(config: &Config) -> Result<String, Box<dyn Error>> {
+    let is_member = config.data_dir.join(IDENTITY).exists();
+    let code = match &config.join_code {
+        Some(source @ CodeSource::File(path)) if !is_member && path.as_os_str() != "-" => Some((source, path)),
+        _ => None,
+    };
+    let (backups, certificate) = (config.backups.as_ref(), config.web.certificate.iter());
+    let mut paths = (code.map(|(_, path)| path).into_iter())
+        .chain(certificate.flat_map(|(chain, key)| [chain, key]))
+        .chain(config.admin_http_token.as_ref().map(|token| &token.file))
+        .chain(backups.into_iter().flat_map(|plan| plan.passphrase_file.iter().chain([&plan.directory])));
+    if let Some(path) = paths.find(|path| config.data_dir == Path::new(service::DATA_DIR) && service::is_hidden(path)) {
+        return Err(ConfigError::Hidden { path: path.clone() }.into());
+    }
+    code.map(|(source, _)| source.code()).transpose()?;
+    backups.map(|plan| schedule::check(plan, &config.data_dir)).transpose()?;
+    Ok(report::config(config))
 }
 
 /// Runs `node reload`. If the new settings delete more messages, it shows how many and asks first, unless `yes` is set.

@@ -182,22 +182,28 @@ impl Findings {
     }
 
     fn of_disk(&mut self, directory: &Path) {
-        if let Some(disk) = free_space::disk(directory) {
-            let text = format!("{} of {} MiB are free", disk.free >> 20, disk.bytes >> 20);
-            let advice = "free some, because a server with a nearly full disk stores no messages";
-            let is_enough = disk.free > 2 * disk.default_reserve();
-            self.add("space", if is_enough { Ok(text) } else { Err(format!("{text}: {advice}")) });
+        free_space(directory).into_iter().for_each(|found| self.add("space", found));
+        self.add("fsync", fsync(directory, DOCTOR_FSYNC_SLOW));
+    }
+}
+
+/// Checks the free space on the disk of `directory`, if the system reports it.
+pub(super) fn free_space(directory: &Path) -> Option<Result<String, String>> {
+    let disk = free_space::disk(directory)?;
+    let text = format!("{} of {} MiB are free", disk.free >> 20, disk.bytes >> 20);
+    let advice = "free some, because a server with a nearly full disk stores no messages";
+    Some(if disk.free > 2 * disk.default_reserve() { Ok(text) } else { Err(format!("{text}: {advice}")) })
+}
+
+/// Checks that an fsync in `directory` takes less than `limit`.
+pub(super) fn fsync(directory: &Path, limit: Duration) -> Result<String, String> {
+    let ms = |time: Duration| time.as_secs_f64() * 1e3;
+    match fsync_latency(directory) {
+        Ok(time) if time < limit => Ok(format!("fsync takes {:.1} ms", ms(time))),
+        Ok(time) => {
+            Err(format!("fsync takes {:.0} ms, which delays every write. Check for other I/O on this disk", ms(time)))
         }
-        let ms = |time: Duration| time.as_secs_f64() * 1e3;
-        let fsync = match fsync_latency(directory) {
-            Ok(time) if time < DOCTOR_FSYNC_SLOW => Ok(format!("fsync takes {:.1} ms", ms(time))),
-            Ok(time) => Err(format!(
-                "fsync takes {:.0} ms, which delays every write. Check for other I/O on this disk",
-                ms(time)
-            )),
-            Err(error) => Err(format!("cannot write in {}: {error}", directory.display())),
-        };
-        self.add("fsync", fsync);
+        Err(error) => Err(format!("cannot write in {}: {error}", directory.display())),
     }
 }
 

@@ -9,6 +9,7 @@ use clap::CommandFactory;
 use clap_complete::Shell;
 
 use crate::config::args::Cli;
+use crate::os::program::{PACKAGED, with_name};
 
 /// Settings that belong to one start and have no key in the configuration file.
 const OF_ONE_START: [&str; 4] = ["config", "join-code", "trust-data", "yes"];
@@ -24,18 +25,24 @@ pub fn write(directory: &Path, program: &'static str) -> io::Result<()> {
     for shell in [Shell::Bash, Shell::Fish, Shell::Zsh] {
         clap_complete::generate_to(shell, &mut command, program, directory)?;
     }
-    fs::write(directory.join("server.example.toml"), example())
+    fs::write(directory.join("server.example.toml"), example())?;
+    // The help texts quote commands.
+    fs::read_dir(directory)?.try_for_each(|entry| {
+        let path = entry?.path();
+        let is_ours = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(program));
+        if is_ours { fs::write(&path, &*with_name(&fs::read_to_string(&path)?, program)) } else { Ok(()) }
+    })
 }
 
 /// A configuration file with all settings as comments.
-fn example() -> String {
+pub(super) fn example() -> String {
     let mut text = "# Settings of a Samira server. Each has its default until its line is uncommented.\n".to_owned();
     for argument in Cli::command().get_arguments().filter(|argument| !argument.is_hide_set()) {
         let Some(flag) = argument.get_long().filter(|flag| !OF_ONE_START.contains(flag)) else { continue };
         let help = argument.get_help().map(ToString::to_string).unwrap_or_default();
         writeln!(text, "\n# {help}\n#{} = ", flag.replace('-', "_")).expect("text grows");
     }
-    text
+    with_name(&text, PACKAGED).into_owned()
 }
 
 #[cfg(test)]

@@ -1,6 +1,7 @@
 //! Administration and monitoring of a node.
 //!
 //! * [`admin`]: the admin socket in the data directory, server and client.
+//! * [`setup`]: from a blank machine to a voting server under systemd.
 //! * [`commands`]: multi-step commands, such as those that ask before they delete.
 //! * [`manage`]: the commands for accounts, invitations, policy and the audit log.
 //! * [`files`]: the commands for attached files.
@@ -31,4 +32,5 @@ mod qr;
 pub mod remote;
 pub mod report;
 pub mod running;
+pub mod setup;
 pub mod web;

@@ -1,6 +1,7 @@
-//! Monitoring over HTTP, for programs on this machine: `/livez`, `/readyz` and `/metrics`.
+//! Monitoring over HTTP: `/livez`, `/readyz` and `/metrics`.
 //!
-//! There is no authentication, so the address must be loopback, and the Host header is checked against DNS rebinding.
+//! Every request needs the bearer token. Without one the address is loopback, and the Host header is checked against DNS
+//! rebinding.
 
 use std::convert::Infallible;
 use std::fmt::Write as _;
@@ -9,7 +10,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::header::{ALLOW, CONTENT_TYPE, HOST};
+use http::header::{ALLOW, AUTHORIZATION, CONTENT_TYPE, HOST, WWW_AUTHENTICATE};
 use http::uri::Authority;
 use http::{HeaderValue, Method, Request, Response, StatusCode};
 use http_body_util::Full;
@@ -17,6 +18,7 @@ use hyper::body::{Bytes, Incoming};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use sha2::{Digest as _, Sha256};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
@@ -25,7 +27,7 @@ use crate::task;
 /// Connections for monitoring that are served at once. Further ones wait.
 const MONITORING_CONNECTIONS_MAX: usize = 64;
 
-/// Timeout for the request on a monitoring connection. Local programs send it at once, and a silent connection must not
+/// Timeout for the request on a monitoring connection. Programs send it at once, and a silent connection must not
 /// block others.
 const MONITORING_REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -70,8 +72,8 @@ pub fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     TcpListener::from_std(listener)
 }
 
-/// Serves monitoring from a task of its own.
-pub fn serve(listener: TcpListener, node: Arc<impl Monitored>) {
+/// Serves monitoring from a task of its own. `token` is the SHA-256 of the bearer token.
+pub fn serve(listener: TcpListener, token: Option<[u8; 32]>, node: Arc<impl Monitored>) {
     task::spawn(async move {
         let slots = Arc::new(Semaphore::new(MONITORING_CONNECTIONS_MAX));
         // The semaphore is never closed.
@@ -84,25 +86,32 @@ pub fn serve(listener: TcpListener, node: Arc<impl Monitored>) {
             let node = node.clone();
             task::spawn(async move {
                 // Timeouts and aborted connections are ignored.
-                let _ = tokio::time::timeout(MONITORING_TIMEOUT, converse(socket, node)).await;
+                let _ = tokio::time::timeout(MONITORING_TIMEOUT, converse(socket, token, node)).await;
                 drop(slot);
             });
         }
     });
 }
 
-async fn converse(socket: TcpStream, node: Arc<impl Monitored>) -> hyper::Result<()> {
+async fn converse(socket: TcpStream, token: Option<[u8; 32]>, node: Arc<impl Monitored>) -> hyper::Result<()> {
     let service = service_fn(move |request| {
         let node = node.clone();
-        async move { Ok::<_, Infallible>(answer(&request, &*node).await) }
+        async move { Ok::<_, Infallible>(answer(&request, token, &*node).await) }
     });
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(MONITORING_REQUEST_TIMEOUT).keep_alive(false);
     builder.serve_connection(TokioIo::new(socket), service).await
 }
 
-async fn answer(request: &Request<Incoming>, node: &impl Monitored) -> Response<Full<Bytes>> {
-    if !names_this_machine(request.headers().get(HOST)) {
+async fn answer(request: &Request<Incoming>, token: Option<[u8; 32]>, node: &impl Monitored) -> Response<Full<Bytes>> {
+    let shown = request.headers().get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
+    let shown = shown.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("Bearer")).map(|(_, token)| token);
+    if token.is_some() && token != shown.map(|shown| Sha256::digest(shown).into()) {
+        let mut refusal = page(StatusCode::UNAUTHORIZED, PLAIN, "send the token of --admin-http-token-file\n".into());
+        refusal.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        return refusal;
+    }
+    if token.is_none() && !names_this_machine(request.headers().get(HOST)) {
         return page(StatusCode::MISDIRECTED_REQUEST, PLAIN, "ask for 127.0.0.1 or localhost\n".into());
     }
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
@@ -186,7 +195,7 @@ mod tests {
     async fn incomplete_request_times_out_early() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        serve(listener, Arc::new(Silent));
+        serve(listener, None, Arc::new(Silent));
         let mut socket = TcpStream::connect(address).await.unwrap();
         socket.write_all(b"GET /livez HTTP/1.1\r\n").await.unwrap();
         let mut answer = Vec::new();

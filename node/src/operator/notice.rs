@@ -44,7 +44,7 @@ pub enum Notice {
 
 impl Notice {
     /// The message as text. Each line ends with a line feed.
-    fn text(&self) -> String {
+    pub(super) fn text(&self) -> String {
         let shown = Path::display;
         match self {
             Notice::Progress(Progress::Bootstrapped { cluster_id, directory }) => format!(

@@ -24,8 +24,9 @@ use crate::operator::admin::{
     FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, QuorumStatus, Reloaded, Rotated, Status,
     Unconfirmed,
 };
-use crate::operator::banner::no_administrator;
+use crate::operator::banner::{no_administrator, shell_word};
 use crate::operator::remote::{PublicMember, PublicStatus};
+use crate::os::{program, service};
 use crate::raft::election::leader::TWO_VOTERS;
 use crate::service::LoginFailureCounts;
 use crate::storage::fault;
@@ -119,6 +120,8 @@ pub fn status(status: &Status) -> String {
         fact("admins", no_administrator("node", &status.data_dir));
     }
     fact("data", status.data_dir.display().to_string());
+    let own = status.members.iter().find(|member| member.id == status.node_id).and_then(|own| own.release.as_deref());
+    fact("version", format!("release {}, cluster version {}", own.unwrap_or("unknown"), status.cluster_version));
     text.push_str("members");
     quorum(&mut text, &status.quorum);
     member_rows(&mut text, &status.members, |member| match repeated(&member.name) {
@@ -185,7 +188,8 @@ fn member_rows(text: &mut String, members: &[MemberStatus], mark: impl Fn(&Membe
     for member in members {
         let votes = if member.voter { "voter" } else { "learner" };
         let link = if member.connected { "" } else { ", not reached" };
-        let mark = mark(member);
+        let mark = member.release.iter().map(|release| format!(", release {release}")).chain([mark(member)]);
+        let mark: String = mark.collect();
         writeln!(text, "  {:<width$}  {:<21}  {votes}{link}{mark}", member.name, member.address).expect("text grows");
         if let Some(fault) = &member.fault {
             writeln!(text, "    WARNING: {fault}").expect("text grows");
@@ -266,9 +270,26 @@ pub fn rotated(rotated: &Rotated, same_server: &str) -> String {
 }
 
 /// Output of `node join-code`.
-pub fn join_code(NewCode { code, expires_in_s, peers }: &NewCode) -> String {
+pub fn join_code(new: &NewCode) -> String {
+    format!("{}\n\n{}", new.code, next_machine(new))
+}
+
+/// The command that adds a server, under a heading.
+pub(super) fn next_machine(NewCode { code, expires_in_s, peers }: &NewCode) -> String {
     let lifetime = Time(Duration::from_secs(*expires_in_s));
-    format!("{code}\n\nOn the next machine, within {lifetime}:\n  node --peers {peers} --join-code {code}")
+    let command = match program::is_packaged() {
+        true => format!("sudo {} setup --join {}", program::PACKAGED, shell_word(&format!("{peers}/{code}"))),
+        false => format!("node --peers {peers} --join-code {code}"),
+    };
+    format!("On the next machine, within {lifetime}:\n  {command}")
+}
+
+/// The command that starts the server in a data directory.
+fn start_command(data_dir: &Path) -> String {
+    match data_dir == Path::new(service::DATA_DIR) {
+        true => "node setup".to_owned(),
+        false => format!("node --data-dir {}", data_dir.display()),
+    }
 }
 
 /// Output of `node backup` and `node restore --check`, for a backup in `file`.
@@ -366,10 +387,11 @@ pub fn restored(restored: &Restored) -> String {
     };
     format!(
         "Cluster {cluster} is restored from a backup made on {}, at entry {}.\n\nStart its first server, with --listen as before if \
-         that was given:\n  node --data-dir {directory}\nThen start the others with empty data directories, each with the line of\n  \
+         that was given:\n  {}\nThen start the others with empty data directories, each with the line of\n  \
          node join-code --data-dir {directory}\n\n{links} Never start a server of the old cluster again.{fence}",
         moment(backup.time_ms),
         backup.index,
+        start_command(data_dir),
     )
 }
 
@@ -414,9 +436,10 @@ pub fn recovered(recovered: &Recovered) -> String {
         false => "Clients need the new link that the server prints: this server had no key of the old CA.",
     };
     format!(
-        "{name} is the only server of its cluster now. {removed} {links}\n\nStart it as before, with the same --listen:\n  node \
-         --data-dir {directory}\nThen let the others join with empty data directories, each with the line of\n  node join-code \
-         --data-dir {directory}\nNever start a removed server again, and keep its directory until nobody misses a message."
+        "{name} is the only server of its cluster now. {removed} {links}\n\nStart it as before, with the same --listen:\n  \
+         {}\nThen let the others join with empty data directories, each with the line of\n  node join-code \
+         --data-dir {directory}\nNever start a removed server again, and keep its directory until nobody misses a message.",
+        start_command(data_dir)
     )
 }
 

@@ -410,7 +410,8 @@ impl RunningNode {
             let unreached_for = leadership.unreached_for(member.id);
             let ahead_ms = self.consensus.clocks.ahead_ms(member.id);
             let fault = self.consensus.rollback_guard.fault(member.id);
-            MemberStatus { fault, ..MemberStatus::new(member, voter, unreached_for, ahead_ms) }
+            let release = self.consensus.settings.release_of(member.id);
+            MemberStatus { fault, release, ..MemberStatus::new(member, voter, unreached_for, ahead_ms) }
         };
         leadership.members().into_iter().map(status).collect()
     }

@@ -22,8 +22,8 @@ const VARIABLE: &str = "SAMIRA_JOIN_CODE";
 pub fn hide_join_code() {
     let Some((arguments, code)) = without_code(std::env::args_os()) else { return };
     let error = start_with(arguments, Some(code));
-    terminal::print_error(format_args!(
-        "node: users of this machine can read the join code with `ps` until it is used ({error}); --join-code-file keeps it from them"
+    terminal::complain(format_args!(
+        "users of this machine can read the join code with `ps` until it is used ({error}); --join-code-file keeps it from them"
     ));
 }
 

@@ -1,7 +1,9 @@
-//! Operating system integration: process arguments, signals, systemd and the standard streams.
+//! Operating system integration: the program's name and arguments, signals, systemd and the standard streams.
 
 pub mod arguments;
+pub mod program;
 pub(crate) mod progress;
+pub mod service;
 pub mod signals;
 pub mod systemd;
 pub mod terminal;

@@ -19,6 +19,7 @@
 //! * [`auth::login_throttle`]: login throttling.
 //! * [`maintenance`]: message retention, device expiry, and the purge of deleted rooms.
 //! * [`admin`]: administrative commands.
+//! * [`webhooks`]: the messages of incoming webhooks.
 //! * [`stall`]: process stall detection.
 //!
 //! In both dialects the permissions of a client follow from the account that is logged in on its connection.
@@ -37,6 +38,7 @@ mod stall;
 #[cfg(test)]
 mod tests;
 pub(crate) mod v2;
+pub mod webhooks;
 mod work;
 
 use std::collections::BTreeSet;
@@ -66,6 +68,7 @@ use crate::env::{Clock, Entropy};
 use crate::files::replicate::Progress;
 use crate::files::ticket::Grant;
 use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
+use crate::os::program;
 use crate::query_pool::Queries;
 use crate::raft::Consensus;
 use crate::raft::election::leader::Leadership;
@@ -158,12 +161,13 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     let legacy_calls = LegacyCalls(legacy::calls::Calls::new(backend.clone()));
     let verifier = Verifier(backend.clone());
     let managed = AdminHandle(backend.clone());
+    let webhooks = webhooks::Webhooks(backend.clone());
     let send = move |mut batch: Vec<Outgoing>| {
         batch.extract_if(.., |outgoing| outgoing.conn.is_call()).for_each(|outgoing| parts.call_replies.send(outgoing));
         parts.replies.send(batch);
     };
     let service = Service::new(backend, parts.node_names, inputs.applied.audience.clone(), send);
-    Ok(Started { task: task::spawn(service.run(inputs, Some(leadership))), legacy_calls, verifier, managed })
+    Ok(Started { task: task::spawn(service.run(inputs, Some(leadership))), legacy_calls, verifier, managed, webhooks })
 }
 
 /// Running service, with its handles for other parts of the node.
@@ -177,6 +181,8 @@ pub struct Started {
     pub verifier: Verifier,
     /// Reports and changes for an operator.
     pub managed: AdminHandle,
+    /// Backend of incoming webhooks.
+    pub webhooks: webhooks::Webhooks,
 }
 
 /// Handler of calls of the legacy gRPC package, over the real cluster.
@@ -246,7 +252,10 @@ impl Cluster for RealCluster {
         let warnings = leadership.quorum().warning().into_iter();
         let warnings = warnings.chain(space.warnings(leadership)).chain(leadership.slow_disks());
         let warnings = warnings.chain(leadership.slow_links());
-        Health { members: self.members().collect(), warnings: warnings.collect() }
+        Health {
+            members: self.members().collect(),
+            warnings: warnings.map(|text| program::in_commands(&text).into_owned()).collect(),
+        }
     }
 
     fn days_by_flags(&self) -> (u32, u32) {

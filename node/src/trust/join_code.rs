@@ -68,6 +68,24 @@ impl FromStr for JoinCode {
     }
 }
 
+/// A join code with the address of a server, as one word for `node setup --join`: `HOST:PORT/CODE`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct JoinLink {
+    /// Address of the server.
+    pub peer: String,
+    /// The code.
+    pub code: JoinCode,
+}
+
+impl FromStr for JoinLink {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, &'static str> {
+        let parse = |(peer, code): (&str, &str)| Some(JoinLink { peer: peer.to_owned(), code: code.parse().ok()? });
+        text.split_once('/').and_then(parse).ok_or("copy the whole line that `samira-node join-code` prints")
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -351,6 +351,10 @@ impl Lookup for StateReader {
         Ok(super::tables::admin::invitation(&self.connection, digest)?)
     }
 
+    fn webhook(&self, digest: &[u8; 32]) -> Result<Option<chat_state::room::Webhook>, QueryError> {
+        Ok(super::tables::webhooks::webhook(&self.connection, digest)?)
+    }
+
     fn admins(&self) -> Result<Vec<u64>, QueryError> {
         Ok(super::tables::admin::admins(&self.connection)?)
     }

@@ -29,6 +29,7 @@ pub(super) const MIGRATIONS: &[&str] = &[
     include_str!("schema/web.sql"),
     include_str!("schema/revisions.sql"),
     include_str!("schema/files.sql"),
+    include_str!("schema/webhooks.sql"),
 ];
 
 /// Newest format that this build knows.

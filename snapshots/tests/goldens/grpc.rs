@@ -87,6 +87,7 @@ fn grpc_messages_have_the_v2_keys() {
         administer AdministerRequest,
         invite InviteRequest,
         bot SetBotRequest,
+        webhook AddWebhookRequest,
         accounts ListAccountsRequest,
         reports ListReportsRequest,
         audit GetAuditLogRequest,

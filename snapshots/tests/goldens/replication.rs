@@ -169,6 +169,8 @@ fn ops_match_the_goldens() {
         discard: DiscardFile { key: DEVICE },
         send_files: SendFiles { post: captioned, files: vec![picture.clone()] },
         forget_files: ForgetFiles { files: vec![1, 128] },
+        webhook: AddWebhook { room: 9, digest: HASH, signup: Signup { password_hash: "$sha256$", ..signup } },
+        post_webhook: PostWebhook { digest: HASH, key: Some(HASH), text: "hello", mentions_all: true },
         import_files: Import { digest: HASH, position: 300, items: vec![with_files] },
     }
     for (tag, op) in (0..).zip(OPS) {
@@ -306,6 +308,8 @@ fn room_refusals_match_the_goldens() {
         ("refusal_room_banned", RoomRefusal::Banned("bob".into())),
         ("refusal_room_not_added", RoomRefusal::NotAdded("bob".into())),
         ("refusal_room_too_many_rooms", RoomRefusal::TooManyRooms("bob".into())),
+        ("refusal_room_is_webhook", RoomRefusal::IsWebhook("bob".into())),
+        ("refusal_room_too_many_webhooks", RoomRefusal::TooManyWebhooks),
     ] {
         owned(name, &Outcome::Refused(Refusal::Room(refusal)));
     }

@@ -261,6 +261,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Upload(Blob { file: 0, key: 77, size: 2_100_000, digest: DIGEST }),
         Request::Discard(request::Discard { key: 77 }),
         Request::Fetch(request::Fetch { file: 4709 }),
+        Request::Webhook(request::Webhook { conversation: 8, nickname: "Alerts", digest: DIGEST, seq: 90 }),
     ]
 }
 

@@ -261,7 +261,8 @@ impl Cluster {
         let nodes = nodes.unwrap_or(pick(rng, &[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]));
         // Any 100 seeds must include every write, so every fourth cluster has administration from its start.
         let has_everything = seed.is_multiple_of(4);
-        let is_old = rng.u8(..8) == 0 && !has_everything;
+        // Likewise for webhooks, which an old release would refuse for most of a run.
+        let is_old = rng.u8(..8) == 0 && !has_everything && seed % 4 != 3;
         // Races need a dense workload, so half of the clusters have all of it. Alternating puts some into any 100 seeds.
         let rooms = seed.is_multiple_of(2);
         // The administrators' workload begins with their upgrade, so it needs a release without them.

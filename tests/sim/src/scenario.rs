@@ -14,14 +14,14 @@ use tracing_subscriber::prelude::*;
 
 use crate::checks::messages::Position;
 use crate::checks::{caches, web};
-use crate::plan::{Cluster, DEVICES, Plan, pick};
+use crate::plan::{Cluster, DEVICES, Kind, Plan, pick};
 use crate::run_outcome::{self, RunOutcome, count, fail, lock, require};
 use crate::servers::{self, Server};
 use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::workload::{self, PEOPLE};
-use crate::users::{admin, bot, files, legacy, lifecycle, rooms, test_client};
+use crate::users::{admin, bot, files, legacy, lifecycle, rooms, test_client, webhooks};
 use crate::watch::{self, messages};
 use crate::{faults, persistent, recovery, rollback};
 
@@ -63,6 +63,9 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
         }
         if cluster.admin {
             require(admin::set_up(cluster).context("an administrator can set a cluster up"));
+        }
+        if cluster.files {
+            require(webhooks::set_up(servers::all()[0].address()).context("people can create rooms"));
         }
         let file_link =
             cluster.files.then(|| require(files::set_up(servers::all()[0].address()).context("people can sign up")));
@@ -176,6 +179,14 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>
         let rng = &mut Rng::with_seed(plan.seed.reverse_bits()).fork();
         devices.iter().for_each(|device| device.use_rooms(rng.fork()));
         rooms::start(rng);
+    }
+    if plan.cluster.files {
+        let mut rng = Rng::with_seed(!plan.seed).fork();
+        let visit: workload::Visit = match plan.faults.iter().any(|fault| fault.kind == Kind::ClockAhead) {
+            true => |address, rng| webhooks::visit(address, rng, false),
+            false => |address, rng| webhooks::visit(address, rng, true),
+        };
+        Machine::new(webhooks::OWNER).start(move || workload::visit_servers(&mut rng, visit));
     }
     file_link.inspect(|link| files::start(link, &mut Rng::with_seed(plan.seed.reverse_bits()).fork()));
     if plan.persistent.is_some() {

@@ -173,7 +173,7 @@ fn message_queued_for_a_deleted_room_stays_readable_until_the_room_is_removed() 
     bob.quit();
     cluster.restart(&[0]);
     ann.focus();
-    ann.resize(380, 640);
+    ann.resize(380, 720);
     ann.press("ctrl+u");
     hear("Bob, @bob");
     screenshot(&ann, "members-narrow");

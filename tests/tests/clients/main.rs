@@ -30,4 +30,5 @@ mod serial;
 mod small_frames;
 mod texts;
 mod v2;
+mod webhooks;
 mod window;

@@ -1,16 +1,13 @@
 //! A client in Python that is written from docs/wire.md alone, and reads the tables of that page when it runs. It is
 //! tested with the golden files and with a real cluster.
 
-use std::process::Command;
-
 use tests::cluster::Cluster;
-use tests::{not_run, python};
+use tests::{is_installed, python};
 
 /// Runs a program in tests/python, which must succeed. If Python is missing, prints that the test is skipped, and
 /// returns `false`.
 fn run(program: &str, args: &[&str]) -> bool {
-    if !tests::succeeds(Command::new("python3").arg("--version")) {
-        not_run("the program `python3` is missing");
+    if !is_installed("python3") {
         return false;
     }
     python::run(program, &mut python::program("python3", program, args));

@@ -14,9 +14,6 @@ use wire::codec::Codec;
 /// Exit code for wrong arguments or a wrong configuration.
 const USAGE: i32 = 2;
 
-/// Exit code for a failure.
-const FAILED: i32 = 1;
-
 /// Ids of the voters, as the node `on` lists them.
 fn voters(on: &Node) -> Vec<String> {
     let voters = on.members().into_iter().filter(|member| member["voter"] == true);
@@ -171,7 +168,7 @@ fn expect_cluster_prevents_bootstrap_and_joining_another_cluster() {
     let mut empty = cluster.new_node("empty");
 
     empty.args = ["--expect-cluster".into(), own.clone()].into();
-    let printed = empty.fails(None, FAILED);
+    let printed = empty.fails(None, USAGE);
     for word in [&own, empty.dir.to_str().unwrap(), "--peers", "--data-dir", "--expect-cluster"] {
         assert!(printed.contains(word), "no {word:?} in: {printed}");
     }
@@ -191,7 +188,7 @@ fn expect_cluster_prevents_bootstrap_and_joining_another_cluster() {
 
     // A node that is a member checks the id before it contacts the others.
     cluster.nodes[0].args = ["--expect-cluster".into(), other.clone()].into();
-    let printed = cluster.nodes[0].fails(None, FAILED);
+    let printed = cluster.nodes[0].fails(None, USAGE);
     assert!(printed.contains(&own) && printed.contains(&other), "{printed}");
 }
 
@@ -240,7 +237,7 @@ fn interrupted_join_does_not_bootstrap() {
     drop(joiner.spawn(Some(&nobody)));
     wait_until("it to have begun", || joiner.dir.join("joining.json").exists());
     joiner.kill();
-    let printed = joiner.fails(None, 1);
+    let printed = joiner.fails(None, USAGE);
     assert!(
         printed.contains("has not finished joining a cluster") && printed.contains("no cluster was created"),
         "{printed}"
@@ -258,7 +255,7 @@ fn member_rejects_a_join_code_of_another_cluster() {
     let cluster = Cluster::start(1);
     let other = Cluster::start(1);
     other.nodes[0].stop();
-    let printed = other.nodes[0].fails(Some(&cluster.nodes[0].invite()), 1);
+    let printed = other.nodes[0].fails(Some(&cluster.nodes[0].invite()), USAGE);
     assert!(
         printed.contains("join code is of another cluster") && printed.contains("nothing was changed"),
         "{printed}"
@@ -377,7 +374,7 @@ fn nodes_sharing_a_hostname_are_distinguished_by_id() {
     cluster.wait_voters(3);
     let ids: Vec<_> = cluster.nodes.iter().map(Node::id).collect();
     let status = cluster.nodes[0].cli_stdout(&["status"]);
-    assert!(ids.iter().all(|id| status.contains(&format!("voter, id {id}"))), "{status}");
+    assert!(ids.iter().all(|id| status.contains(&format!(", id {id}\n"))), "{status}");
 
     // One node is gone. A fourth one with the same name at another address is a different node.
     cluster.nodes[2].kill();

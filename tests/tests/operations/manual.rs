@@ -11,17 +11,12 @@ use tests::cluster::{Node, program, run_to_end};
 use tests::{terminal, v2_client, wait_for};
 use wire::codec::Codec;
 
-/// Beginnings of lines that no test can run on every machine. `packages.rs` installs the package and talks to the server
-/// as systemd does, and the build is what all tests run.
+/// Beginnings of lines that no test can run on every machine. `tests/web/packages.js` runs those with `sudo` in containers,
+/// and the build is what all tests run.
 const ELSEWHERE: &[&str] = &[
-    "apt ",
-    "systemctl ",
-    "samira-node ",
-    "[Service]",
-    "LoadCredential=",
-    "Environment=",
+    "sudo ",
     "cargo ",
-    "install ",
+    "SAMIRA_WEB_FILES=",
     // The first runs on a pre-release build. `storage/pre_release.rs` restores such a backup.
     "node backup samira.backup --with-authority",
     "node restore samira.backup",
@@ -38,7 +33,8 @@ impl Page {
         let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/operations");
         let pages = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
         let pages = pages.filter(|path| path.extension().is_some_and(|extension| extension == "md"));
-        Page { text: pages.map(|path| fs::read_to_string(path).unwrap()).collect(), run: RefCell::default() }
+        let text = pages.map(|path| fs::read_to_string(path).unwrap().replace("samira-node ", "node ")).collect();
+        Page { text, run: RefCell::default() }
     }
 
     /// Lines of all indented blocks, without comments.
@@ -109,10 +105,10 @@ fn every_command_of_the_manual_works() {
     page.serve(&mut first, "node --data-dir /srv/samira", &at_first);
     let id = first.admin("status").unwrap()["cluster_id"].as_str().unwrap().to_owned();
     first.stop();
-    let unit = "ExecStart=/usr/local/bin/node --data-dir /srv/samira --expect-cluster 0123456789abcdef";
-    page.serve(&mut first, unit, &[at_first[0], ("0123456789abcdef", &id)]);
+    let pinned = "node --data-dir /srv/samira --expect-cluster 0123456789abcdef";
+    page.serve(&mut first, pinned, &[at_first[0], ("0123456789abcdef", &id)]);
     for node in [&mut second, &mut third] {
-        let code = page.run(&first, "node join-code --data-dir /srv/samira", &at_first);
+        let code = page.run(&first, "node join-code", &[]);
         let address = first.address().to_string();
         let changes = [
             ("/srv/samira", here(node)),
@@ -126,7 +122,7 @@ fn every_command_of_the_manual_works() {
     // Accounts, invitations and the policy.
     page.run(&first, "node invite create --admin", &[]);
     v2_client::Client::logged_in(first.address(), Codec::Json2, "ann").unwrap();
-    let reset = page.run(&first, "node account password ann --data-dir /srv/samira", &at_first);
+    let reset = page.run(&first, "node account password ann", &[]);
     assert!(reset.contains("ann has a new password"), "{reset}");
     let invited = page.run(&first, "node invite create --uses 30 --valid 2d --room General", &[]);
     page.run(&first, "node invite revoke ID", &[("ID", after(&invited, "Its id is ").trim_end_matches('.'))]);
@@ -152,27 +148,18 @@ fn every_command_of_the_manual_works() {
     }
     page.run(&first, "node files import /mnt/backup/samira-files-ID", &[("/mnt/backup/samira-files-ID", &srv)]);
 
-    // Settings, monitoring and logs.
+    // Settings and logs.
     let config = path("samira.toml");
     fs::write(&config, "signup = 'closed'\n").unwrap();
-    let checked = page.run(&first, "node check --config /etc/samira.toml", &[("/etc/samira.toml", &config)]);
+    let checked = page.run(&first, "node check", &[("check", &format!("check --config {config}"))]);
     assert!(checked.contains("closed"), "{checked}");
-    first.stop();
-    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
-    let monitored = "node --data-dir /srv/samira --admin-http 127.0.0.1:9555";
-    page.serve(&mut first, monitored, &[at_first[0], ("127.0.0.1:9555", &free)]);
-    std::net::TcpStream::connect(&free).unwrap();
     first.stop();
     let logged = "SAMIRA_LOG_FILTER=info,node::quic=debug,openraft=off node --data-dir /srv/samira";
     page.serve(&mut first, logged, &at_first);
 
     // Backups, and the removal of a server.
     let (backup, usb, passphrase) = (path("samira.backup"), path("usb"), path("passphrase"));
-    page.run(
-        &first,
-        "node backup /mnt/usb/samira.backup --data-dir /srv/samira",
-        &[at_first[0], ("/mnt/usb/samira.backup", &backup)],
-    );
+    page.run(&first, "node backup /mnt/usb/samira.backup", &[("/mnt/usb/samira.backup", &backup)]);
     fs::create_dir(&usb).unwrap();
     fs::write(&passphrase, "correct horse battery staple\n").unwrap();
     first.stop();
@@ -207,9 +194,9 @@ fn every_command_of_the_manual_works() {
     // One of two servers is lost, and the other one goes on alone.
     second.kill();
     first.stop();
-    let plan = page.run(&first, "node recover --plan --data-dir /srv/samira", &at_first);
+    let plan = page.run(&first, "node recover --plan", &[]);
     assert!(plan.contains("last entry"), "{plan}");
-    page.run(&first, "node recover --data-dir /srv/samira", &at_first);
+    page.run(&first, "node recover", &[]);
     page.serve(&mut first, "node --data-dir /srv/samira", &at_first);
     wait_for("the server to lead alone", || first.leads().then_some(()));
     first.stop();
@@ -219,12 +206,12 @@ fn every_command_of_the_manual_works() {
     let again = here(&restored);
     page.run(
         &restored,
-        "node restore /mnt/usb/samira.backup --data-dir /srv/samira --passphrase-file FILE",
-        &[("/mnt/usb/samira.backup", own.to_str().unwrap()), ("/srv/samira", &again), ("FILE", &passphrase)],
+        "node restore /mnt/usb/samira.backup --passphrase-file FILE",
+        &[("/mnt/usb/samira.backup", own.to_str().unwrap()), ("FILE", &passphrase)],
     );
     restored.set_address(first.address());
     page.serve(&mut restored, "node --data-dir /srv/samira", &[("/srv/samira", &again)]);
-    page.run(&restored, "node join-code --data-dir /srv/samira", &[("/srv/samira", &again)]);
+    page.run(&restored, "node join-code", &[]);
 
     let run = page.run.borrow();
     let forgotten: Vec<_> = page

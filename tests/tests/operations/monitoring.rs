@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write;
-use std::net::TcpStream;
+use std::net::{TcpListener, TcpStream};
 use std::path::Path;
+use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
 use tests::faults::disk::cluster_on_bad_disks;
 use tests::legacy_client::Client;
-use tests::{wait_for, wait_until};
+use tests::{Running, example, is_installed, wait_for, wait_until};
 use wire::codec::Codec;
 
 /// Runs a command about a node. Returns its exit code and its JSON answer.
@@ -93,6 +94,49 @@ fn docs_alerts_and_dashboard_match_the_exported_metrics() {
     }
     let alerts = fs::read_to_string(docs.join("monitoring/alerts.yml")).unwrap();
     assert!(alerts.contains(r#"up{job="samira"} == 0"#), "a node that is down exports no metric of its own");
+    cluster.stop();
+}
+
+#[test]
+fn prometheus_scrapes_with_the_token_and_accepts_the_alert_rules() {
+    if !is_installed("prometheus") {
+        return;
+    }
+    let place = tempfile::tempdir().unwrap();
+    let (token, rules) =
+        (place.path().join("token"), Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/monitoring/alerts.yml"));
+    fs::write(&token, "sixteen letters or more\n").unwrap();
+    let cluster =
+        Cluster::start_with_args(3, &["--admin-http", "0.0.0.0:0", "--admin-http-token-file", token.to_str().unwrap()]);
+    assert_eq!(cluster.nodes[0].http_get("/metrics").0, 401);
+
+    let mut config = example("operations/monitoring.md", "yaml").replace("/etc/prometheus/samira-token", "token");
+    for (node, name) in cluster.nodes.iter().zip(["n1", "n2", "n3"]) {
+        let address = node.admin("status").unwrap()["admin_http"].as_str().unwrap().replace("0.0.0.0", "127.0.0.1");
+        config = config.replace(&format!("{name}:9555"), &address);
+    }
+    fs::write(place.path().join("config.yml"), config + "global: { scrape_interval: 1s }").unwrap();
+    fs::copy(rules, place.path().join("alerts.yml")).unwrap();
+    let promtool = |words: &[&str]| run_to_end(Command::new("promtool").args(words).current_dir(&place));
+    let checked = promtool(&["check", "config", "config.yml"]);
+    assert!(
+        checked.status.success() && String::from_utf8_lossy(&checked.stdout).contains("rules found"),
+        "{checked:?}"
+    );
+
+    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let mut prometheus = Command::new("prometheus");
+    prometheus.args([
+        "--config.file=config.yml",
+        "--storage.tsdb.path=data",
+        &format!("--web.listen-address={address}"),
+    ]);
+    let _prometheus = Running(prometheus.current_dir(&place).stderr(Stdio::null()).spawn().unwrap());
+    wait_until("all three to be scraped", || {
+        promtool(&["query", "instant", &format!("http://{address}"), "sum(samira_voters_reached)"])
+            .stdout
+            .starts_with(b"{} => 9 ")
+    });
     cluster.stop();
 }
 

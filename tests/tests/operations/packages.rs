@@ -1,7 +1,9 @@
-//! The node as a systemd service. `cargo xtask dist` checks the packages themselves, by installing and purging them.
+//! The node as a systemd service. `cargo xtask dist` checks the packages themselves, by installing and purging them,
+//! and with `--test` runs `setup` in containers.
 
 use std::fs;
 use std::os::unix::net::UnixDatagram;
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 
 use tests::WAIT_TIMEOUT;
@@ -46,12 +48,12 @@ fn the_packaged_service_never_bootstraps_a_cluster() {
     let place = tempfile::tempdir().unwrap();
     let (mut node, config) = (Node::new(place.path(), "packaged"), place.path().join("server.toml"));
     fs::write(&config, "listen = '127.0.0.1:0'\ncluster_name = 'lab'").unwrap();
-    let unit = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../xtask/dist/samira.service")).unwrap();
+    let unit = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../node/dist/samira.service")).unwrap();
     let start = unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/bin/samira-node ")).unwrap();
     let start = start.replace("/etc/samira/server.toml", config.to_str().unwrap());
     let start = start.replace("/var/lib/samira", node.dir.to_str().unwrap());
     node.typed = Some(start.split(' ').map(String::from).collect());
-    let refused = node.fails(None, 1);
+    let refused = node.fails(None, 2);
     assert!(refused.contains("node init") && !node.dir.join("node.json").exists(), "{refused}");
 
     let init = || run_to_end(program("node").args(["init", "--config"]).arg(&config).arg("--data-dir").arg(&node.dir));
@@ -62,5 +64,37 @@ fn the_packaged_service_never_bootstraps_a_cluster() {
     node.stop();
     assert!(String::from_utf8(init().stderr).unwrap().contains("already holds a server"));
     fs::remove_dir_all(&node.dir).unwrap();
-    node.fails(None, 1);
+    node.fails(None, 2);
+}
+
+#[test]
+fn messages_use_the_name_under_which_the_program_was_started() {
+    let cluster = Cluster::start(1);
+    let packaged = |words: &[&str]| {
+        let output =
+            run_to_end(program("node").arg0("samira-node").args(words).env("SAMIRA_DATA_DIR", &cluster.nodes[0].dir));
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    for (words, expected) in [
+        (&["join-code"][..], "\n  sudo samira-node setup --join 127.0.0.1:"),
+        (&["status"], concat!("release ", env!("CARGO_PKG_VERSION"))),
+        (&["status"], "`samira-node invite create --admin"),
+        (&[], "samira-node: the server runs as a system service"),
+        (&["setup"], "samira-node: nothing was changed"),
+    ] {
+        assert!(packaged(words).contains(expected), "{words:?}: {}", packaged(words));
+    }
+    cluster.finish();
+}
+
+#[test]
+fn check_reads_the_join_code_that_the_first_start_needs() {
+    let place = tempfile::tempdir().unwrap();
+    let mut check = program("node");
+    check.args(["check", "--peers", "127.0.0.1:1", "--data-dir"]).arg(place.path().join("data"));
+    let output = run_to_end(check.arg("--join-code-file").arg(place.path().join("missing")));
+    assert!(
+        output.status.code() == Some(2) && String::from_utf8_lossy(&output.stderr).contains("missing"),
+        "{output:?}"
+    );
 }

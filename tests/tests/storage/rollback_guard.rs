@@ -318,7 +318,7 @@ fn rolled_back_node_stays_fenced_while_the_detecting_peer_is_down() {
         !fixture.node(restored).is_running()
     });
     assert!(fixture.node(restored).fails(None, FENCED).contains("is marked as a stale copy"));
-    let unit = include_str!("../../../xtask/dist/samira.service");
+    let unit = include_str!("../../../node/dist/samira.service");
     let not_restarted = unit.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus=")).unwrap();
     assert!(not_restarted.split(' ').any(|listed| listed == code.to_string()), "{code}");
     let recover = fixture.node(restored).cli(&["recover", "--yes"]);

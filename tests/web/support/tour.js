@@ -110,7 +110,7 @@ export async function tour(cluster, link, page, visit) {
   await panel(page, "Members");
   await visit("members");
   await descend("Sam Okafor", "Sam Okafor", "member", () => descend("Ban…", "Ban Sam Okafor?", "confirmation"));
-  await descend("Room settings", "Room settings", "room-settings");
+  await descend("Room settings", "Room settings", "room-settings", () => descend("Add a webhook", "New webhook", "new-webhook"));
   await descend("Add people", "Add people", "add-people");
   await back();
   await back();

@@ -129,6 +129,12 @@ pub fn nfc(text: &str) -> String {
     text.nfc().collect()
 }
 
+/// User name of the webhook whose code has this digest, which is in hexadecimal form.
+#[must_use]
+pub fn of_webhook(digest: &str) -> String {
+    "webhook-".chars().chain(digest.chars().take(8)).collect()
+}
+
 fn is_nfc(text: &str) -> bool {
     unicode_normalization::is_nfc(text) || text.nfc().eq(text.chars())
 }

@@ -444,6 +444,10 @@ pub enum RoomRefusal {
     NotAdded(String),
     /// The user with this name is in [`crate::limits::ROOMS_PER_USER_MAX`] rooms.
     TooManyRooms(String),
+    /// The user with this name is a webhook, which stays in its one room and has no token.
+    IsWebhook(String),
+    /// The user has created [`crate::limits::WEBHOOKS_PER_USER_MAX`] webhooks that are not revoked.
+    TooManyWebhooks,
 }
 
 /// Reason why a reply, mention, edit or reaction is refused.

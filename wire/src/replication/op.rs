@@ -19,6 +19,7 @@ const OTHER_OPS: &[(&str, LogTag)] = &[
     ("post", LogTag { tag: 107, since: 6 }),
     ("send_files", LogTag { tag: 108, since: 7 }),
     ("forget_files", LogTag { tag: 109, since: 7 }),
+    ("post_webhook", LogTag { tag: 110, since: 8 }),
 ];
 
 /// Newest cluster version that changed anything other than the set of ops: a cluster command, [`Auth`], or a rule.

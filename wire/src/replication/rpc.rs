@@ -238,6 +238,11 @@ pub struct ClusterSettings {
     pub others: Vec<(String, String)>,
 }
 
+impl ClusterSettings {
+    /// Name under which `others` has the node's release, which is shown and not compared.
+    pub const RELEASE: &str = "release";
+}
+
 /// Address of a member, as another member reports it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownAddress {

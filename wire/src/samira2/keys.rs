@@ -228,6 +228,7 @@ pub const KEYS: &[&str] = &[
     "height",
     "file_mb",
     "quota_mb",
+    "webhook",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -155,6 +155,8 @@ numbered! {
         LogOutAll = 22,
         /// An operator has begun an import.
         Import = 23,
+        /// An owner has added a webhook to a room.
+        AddWebhook = 24,
     }
 }
 
@@ -308,6 +310,7 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::ConfigureRoom => write!(f, "{by} changed the settings of {room}"),
             AdminAct::DeleteRoom => write!(f, "{by} deleted the room {room}"),
             AdminAct::LogOutAll => write!(f, "{by} logged out all devices"),
+            AdminAct::AddWebhook => write!(f, "{by} added the webhook {user} to {room}"),
             AdminAct::Import => write!(f, "{by} began an import"),
         }
     }

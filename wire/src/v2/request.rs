@@ -7,6 +7,7 @@ use super::file::{Attachment, Blob};
 pub use super::file::{Discard, Fetch};
 use super::item::{Mark, Token};
 use super::room::Room;
+pub use super::room::Webhook;
 use super::rule::{Effect, Rule, Stage};
 
 /// Declares the table of requests, with the name, content, reply and rule of each.
@@ -227,6 +228,8 @@ requests! {
     discard: Discard(Discard) => done, LoggedIn open Write, Discard, log 29 since 7;
     /// Asks for the URL from which a file can be downloaded.
     fetch: Fetch(Fetch) => transfer, LoggedIn open None, Fetch;
+    /// For owners of a room: adds an incoming webhook to it. Removing the webhook from the room revokes it.
+    webhook: Webhook(Webhook<'a>) => done, LoggedIn open IdempotentWrite, AddWebhook, log 30 since 8;
 }
 
 /// One row of the table of requests.

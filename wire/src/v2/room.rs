@@ -3,6 +3,18 @@
 use super::content::{messages, numbered};
 
 messages! {
+    /// Content of [`super::Request::Webhook`]. The client generates the code in the webhook's URL.
+    Webhook<'a> {
+        /// Id of the room.
+        conversation: u64,
+        /// Name under which the webhook posts.
+        nickname: &'a str,
+        /// SHA-256 of the code's text, in lowercase hexadecimal form.
+        digest: &'a str,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
     /// Settings of a room.
     #[derive(Copy, Eq)]
     Room<'a> {

@@ -59,6 +59,13 @@ impl Model {
         nodes.truncate(if is_node { 0 } else { LINK_ADDRESSES_MAX });
         WebLink { origin, nodes, pin: self.link.pin, code: code.clone() }
     }
+
+    /// The URL of the webhook with this code. Its path works on every node.
+    #[must_use]
+    pub fn webhook_url(&self, code: &Secret) -> String {
+        let origin = self.share_link(code).origin.map(|origin| origin.to_string()).unwrap_or_default();
+        format!("{origin}/hooks/{}", code.as_str())
+    }
 }
 
 #[cfg(test)]

@@ -111,6 +111,12 @@ pub struct Person {
 }
 
 impl Person {
+    /// Whether this is the account of a webhook (wire.md, section 28).
+    #[must_use]
+    pub fn is_webhook(&self) -> bool {
+        self.bot && self.username.starts_with(&wire::names::of_webhook(""))
+    }
+
     /// Name to show. It ends in "(deleted)" for a deleted account, and otherwise in "(bot)" for a bot.
     #[must_use]
     pub fn shown(&self) -> String {

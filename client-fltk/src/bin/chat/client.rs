@@ -307,7 +307,7 @@ impl Client {
                 Err(CliError::Refused(format!(
                     "{}. If the password was changed or reset, use the new one. If the servers were restored from an \
                      older backup, they may not know {name} any more: then sign up again with another profile \
-                     (chat --profile NEW --connect LINK signup {name}). This one stays readable",
+                     (`chat --profile NEW --connect LINK signup {name}`). This one stays readable",
                     refusal.text
                 )))
             }
@@ -406,12 +406,12 @@ pub(crate) fn unexpected_answer() -> CliError {
 fn failed_logins(count: u64) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!(
-        "{count} failed login{plural} since your last visit; if that was not you, change your password (chat passwd)"
+        "{count} failed login{plural} since your last visit; if that was not you, change your password (`chat passwd`)"
     )
 }
 
 fn hint(why: &str) -> String {
-    format!("{why} (chat login NAME, or chat signup NAME)")
+    format!("{why} (`chat login NAME`, or `chat signup NAME`)")
 }
 
 fn error_of(failure: Failure) -> CliError {

@@ -334,7 +334,7 @@ fn send(
     }
     let answered = files::wait_for_upload(&mut client, ticket, |client| match &client.model.link.state {
         LinkState::LogInNeeded { why } if !client.has_answer(ticket) => {
-            Err(CliError::NotLoggedIn(format!("{why}; the message waits in the outbox (chat login NAME sends it)")))
+            Err(CliError::NotLoggedIn(format!("{why}; the message waits in the outbox (`chat login NAME` sends it)")))
         }
         _ => Ok(client.has_answer(ticket)),
     })?;

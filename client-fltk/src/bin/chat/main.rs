@@ -22,6 +22,7 @@ mod output;
 mod password;
 mod retention;
 mod room;
+mod secrets;
 mod show;
 mod tail;
 mod who;
@@ -350,7 +351,7 @@ fn main() -> ExitCode {
         }
         // clap itself would exit with 0 even if the help or the version cannot be written.
         Err(help) => {
-            out.line(help.to_string().trim_end());
+            out.line(output::in_commands(&help.to_string()).trim_end());
             Ok(())
         }
     };

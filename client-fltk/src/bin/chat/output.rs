@@ -7,6 +7,7 @@ use std::fmt::Display;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::AsFd;
+use std::path::PathBuf;
 
 use client_core::sanitize;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -79,7 +80,18 @@ pub(crate) fn is_closed() -> bool {
 
 /// Prints a diagnostic on standard error.
 pub(crate) fn warn(text: impl Display) {
-    to_stderr(&format!("chat: {}", sanitize::for_terminal(&text.to_string())));
+    to_stderr(&format!("{}: {}", program(), sanitize::for_terminal(&in_commands(&text.to_string()))));
+}
+
+/// The name under which this program was started. Packages call it `samira-chat`, because ppp has taken `chat`.
+fn program() -> String {
+    let started_as = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+    started_as.file_name().and_then(|name| name.to_str()).unwrap_or("chat").to_owned()
+}
+
+/// Gives the commands that one of our own texts quotes the name of this program.
+pub(crate) fn in_commands(text: &str) -> String {
+    text.replace("`chat ", &format!("`{} ", program()))
 }
 
 fn to_stderr(line: &str) {

@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use wire::replication::command::{AdminRefusal, Outcome};
+use wire::replication::command::{AdminRefusal, Outcome, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 
 use super::{addresses, audit, devices, files, rooms};
 use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::op::{Cost, Op};
+use crate::room::WebhookFilter;
 use crate::rule::{Context, Rejection, RuleResult, change_number, live, require};
 use crate::state::{Change, Lookup, Revocation, Rows, State};
 
@@ -91,16 +92,48 @@ pub(crate) fn set_password<S: State>(
     Ok(change_flags(state, user, |flags| flags.reset_ms = reset_ms)?)
 }
 
-/// Deletes a live account.
+/// Deletes a live account, and the webhooks that it has created.
 pub(crate) fn delete<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
     log_out_everywhere(state, at, user, Revocation::AccountDeleted)?;
     drop_invitations(state, at, InvitationFilter::ResetOf(user))?;
     drop_invitations(state, at, InvitationFilter::MadeBy(user))?;
+    state.webhooks(WebhookFilter::MadeBy(user))?.into_iter().try_for_each(|webhook| delete(state, at, webhook))?;
     rooms::roles::leave_all(state, user)?;
     let unsent = state.unsent_files(user)?;
     files::drop_all(state, unsent)?;
     let changed = change_number(state);
     state.write(&Change::UserDeleted { id: user, time_ms: at.time_ms, changed })
+}
+
+/// Deletes those webhooks of a room whose user ids `is_revoked` selects.
+pub(crate) fn revoke_webhooks<S: State>(
+    state: &mut S,
+    at: Context,
+    room: u64,
+    is_revoked: impl Fn(u64) -> bool,
+) -> Result<(), S::Error> {
+    let mut users = state.webhooks(WebhookFilter::In(room))?.into_iter().filter(|&user| is_revoked(user));
+    users.try_for_each(|user| delete(state, at, user))
+}
+
+/// Deletes the webhooks of a room that are among `users`, or were created by one of them.
+pub(crate) fn revoke_webhooks_of<S: State>(
+    state: &mut S,
+    at: Context,
+    room: u64,
+    users: &[u64],
+) -> Result<(), S::Error> {
+    let mut revoked = users.to_vec();
+    for &user in users {
+        revoked.extend(state.webhooks(WebhookFilter::MadeBy(user))?);
+    }
+    revoke_webhooks(state, at, room, |user| revoked.contains(&user))
+}
+
+/// Refuses a write that would let a webhook own a room, or read or post anywhere but in its room.
+pub(crate) fn refuse_webhook<S: State>(state: &S, user: u64) -> Result<(), Rejection<S::Error>> {
+    let Some(bot) = state.user(user)?.filter(|account| account.flags.bot) else { return Ok(()) };
+    require(state.webhooks(WebhookFilter::User(user))?.is_empty(), RoomRefusal::IsWebhook(bot.name.clone()))
 }
 
 /// Refuses to take away the last administrator.

@@ -25,6 +25,7 @@ pub(crate) mod sessions;
 pub mod settings;
 pub mod signup;
 pub(crate) mod void;
+pub mod webhooks;
 
 // Every op, under the name that has its log tag: that of its request, or one in `wire::replication::op`.
 crate::op::ops! {
@@ -67,4 +68,6 @@ crate::op::ops! {
     signup: signup::Signup<'a>,
     register: signup::Register<'a>,
     void: void::Void,
+    webhook: webhooks::AddWebhook<'a>,
+    post_webhook: webhooks::PostWebhook<'a>,
 }

@@ -15,7 +15,7 @@ use super::conversations::check_peer;
 use super::rooms::timeline;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::resolve::is_member;
-use crate::room::RoomState;
+use crate::room::{Membership, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
 use crate::state::{Change, Lookup, References, Rows, State};
 
@@ -203,9 +203,13 @@ pub(super) fn check_references<S: State>(
 fn check_mentions<S: State>(state: &S, id: u64, user: u64, mentions: &[u64]) -> Result<(), Rejection<S::Error>> {
     if mentions.contains(&MENTION_ALL) && state.conversation(id)?.is_none() {
         let (room, own) = timeline::enter(state, id, user)?;
-        require(room.size <= SMALL_ROOM_MEMBERS_MAX || own.role >= Role::Moderator, MessageRefusal::MentionsAll)?;
+        require(may_mention_all(&room, own), MessageRefusal::MentionsAll)?;
     }
     Ok(())
+}
+
+pub(super) fn may_mention_all(room: &Room, own: Membership) -> bool {
+    room.size <= SMALL_ROOM_MEMBERS_MAX || own.role >= Role::Moderator
 }
 
 /// Checks the text of a message. The result may be in `spare`, see [`wire::text::accept`].

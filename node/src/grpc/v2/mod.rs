@@ -311,6 +311,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("invite", request, |reply| reply.done).await
     }
 
+    async fn add_webhook(&self, request: Request<pb::AddWebhookRequest>) -> Answer<pb::Done> {
+        self.ask("webhook", request, |reply| reply.done).await
+    }
+
     async fn set_bot(&self, request: Request<pb::SetBotRequest>) -> Answer<pb::Done> {
         self.ask("bot", request, |reply| reply.done).await
     }

@@ -40,6 +40,13 @@ impl Settings {
         self.lock()[&self.leadership.node()].clone()
     }
 
+    /// The release that a member has last reported.
+    pub fn release_of(&self, member: u64) -> Option<String> {
+        let known = self.lock();
+        let (_, release) = known.get(&member)?.others.iter().find(|(name, _)| name == ClusterSettings::RELEASE)?;
+        Some(release.chars().take(VALUE_CHARS_MAX).collect())
+    }
+
     /// Replaces the settings of this node, and sends them to the other members in the background.
     pub fn set_own(&self, own: ClusterSettings) {
         self.record(self.leadership.node(), own);
@@ -182,7 +189,7 @@ fn differences(members: &[(String, ClusterSettings)]) -> Vec<String> {
     for (node, settings) in members {
         let days = [("message-days", settings.message_days), ("device-days", settings.device_days)];
         let days = days.map(|(name, days)| (name, days.to_string()));
-        let others = settings.others.iter();
+        let others = settings.others.iter().filter(|(name, _)| name != ClusterSettings::RELEASE);
         let others = others.map(|(name, value)| (name.as_str(), value.chars().take(VALUE_CHARS_MAX).collect()));
         for (name, value) in days.into_iter().chain(others) {
             nodes_by_value.entry(name).or_default().entry(value).or_default().push(node);

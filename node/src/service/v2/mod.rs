@@ -34,7 +34,7 @@ mod push;
 mod queries;
 mod receipts;
 mod recent;
-mod rejection;
+pub(super) mod rejection;
 pub(crate) mod render;
 mod requester;
 mod retries;

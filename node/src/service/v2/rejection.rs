@@ -7,7 +7,7 @@ use chat_state::op::Invalid;
 use chat_state::state::Revocation;
 use wire::limits::{
     BLOCKS_PER_USER_MAX, DEVICES_PER_USER_MAX, INVITATIONS_MAX, REACTIONS_MAX, REACTIONS_PER_USER_MAX, REPORTS_MAX,
-    REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX,
+    REPORTS_PER_USER_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX, WEBHOOKS_PER_USER_MAX,
 };
 use wire::replication::command::{AdminRefusal, FileRefusal, MessageRefusal, Refusal, RoomRefusal};
 use wire::v2::reply::Error;
@@ -30,14 +30,14 @@ const SUSPENDED: &str = "this account is suspended: ask an administrator";
 
 /// Error reply for a client. `retry_ms` is the retry delay; 0 suggests none.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(in crate::service) struct Rejection {
-    pub(super) code: Code,
-    pub(super) text: Cow<'static, str>,
-    pub(super) retry_ms: u64,
+pub(crate) struct Rejection {
+    pub(crate) code: Code,
+    pub(crate) text: Cow<'static, str>,
+    pub(crate) retry_ms: u64,
 }
 
 impl Rejection {
-    pub(super) fn new(code: Code, text: impl Into<Cow<'static, str>>) -> Rejection {
+    pub(in crate::service) fn new(code: Code, text: impl Into<Cow<'static, str>>) -> Rejection {
         Rejection { code, text: text.into(), retry_ms: 0 }
     }
 
@@ -82,7 +82,7 @@ impl Rejection {
     }
 
     /// Temporary refusal without a majority, because this node may lack the entry that confirms `what`.
-    pub(super) fn unconfirmed(what: &str) -> Rejection {
+    pub(in crate::service) fn unconfirmed(what: &str) -> Rejection {
         let text = format!("without a majority this server cannot tell whether {what}");
         Rejection::later(Code::Unavailable, text, RETRY_LATER_MS)
     }
@@ -203,6 +203,12 @@ impl From<&RoomRefusal> for Rejection {
             RoomRefusal::TooManyRooms(name) => {
                 (Code::RoomFull, format!("{name} is in {ROOMS_PER_USER_MAX} rooms, and must leave one first"))
             }
+            RoomRefusal::IsWebhook(name) => {
+                not_allowed(&format!("{name} is a webhook, which only posts in its own room"))
+            }
+            RoomRefusal::TooManyWebhooks => not_allowed(&format!(
+                "you have created {WEBHOOKS_PER_USER_MAX} webhooks: remove one from its room first"
+            )),
             RoomRefusal::UnknownUser(user) => (Code::NoSuchUser, format!("no account has the user id {user}")),
         };
         Rejection::new(code, text)

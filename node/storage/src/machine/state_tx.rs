@@ -12,7 +12,7 @@ use std::rc::Rc;
 use chat_state::admin::{ImportProgress, Invitation, Report};
 use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::file::File;
-use chat_state::room::{self, Room};
+use chat_state::room::{self, Room, Webhook, WebhookFilter};
 use chat_state::state::{
     Change, Conversation, Details, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation,
     NameKeys, NextIds, Person, Position, Rows, Token, User,
@@ -26,7 +26,9 @@ use crate::tables::new_messages::NewMessages;
 use crate::tables::rows::{Prepared as _, capped, sql};
 use crate::tables::usage::Changes;
 use crate::tables::writers::{KeptOutcomes, Writers};
-use crate::tables::{admin, details, device_rows, expiry, files, imports, name_keys, records, rooms, roster, rows};
+use crate::tables::{
+    admin, details, device_rows, expiry, files, imports, name_keys, records, rooms, roster, rows, webhooks,
+};
 use node_base::tunables::tunables;
 
 /// A conversation in the cache of a transaction.
@@ -184,6 +186,10 @@ impl Lookup for Tx<'_> {
 
     fn invitation(&self, digest: &[u8; 32]) -> rusqlite::Result<Option<Invitation>> {
         admin::invitation(self.connection, digest)
+    }
+
+    fn webhook(&self, digest: &[u8; 32]) -> rusqlite::Result<Option<Webhook>> {
+        webhooks::webhook(self.connection, digest)
     }
 
     fn admins(&self) -> rusqlite::Result<Vec<u64>> {
@@ -415,6 +421,14 @@ impl Rows for Tx<'_> {
         roster::remaining_voters(self.connection, &self.progress.membership)
     }
 
+    fn webhooks(&self, which: WebhookFilter) -> rusqlite::Result<Vec<u64>> {
+        webhooks::users(self.connection, which)
+    }
+
+    fn webhook_message(&self, user: u64, key: &[u8; 32], since_ms: u64) -> rusqlite::Result<Option<u64>> {
+        webhooks::message(self.connection, (user, key), since_ms)
+    }
+
     fn store(&mut self, change: &Change<'_>) -> rusqlite::Result<()> {
         super::change_hook::emit(change);
         let db = self.connection;
@@ -440,7 +454,10 @@ impl Rows for Tx<'_> {
                 )?;
                 self.progress.next.user = self.progress.next.user.max(id + 1);
             }
-            Change::UserDeleted { id, time_ms, changed } => self.delete_user(id, time_ms, changed)?,
+            Change::UserDeleted { id, time_ms, changed } => {
+                webhooks::remove(db, id)?;
+                self.delete_user(id, time_ms, changed)?
+            }
             Change::ViewLimitSet { id, limit, changed } => self.set_view_limit(id, limit, changed)?,
             Change::NicknameSet { id, nickname, search, changed } => {
                 self.set_nickname(id, nickname, search, changed)?
@@ -488,6 +505,10 @@ impl Rows for Tx<'_> {
             Change::FileDropped(id) => {
                 db.write("DELETE FROM files WHERE id = ?1", [sql(id)])?;
                 self.files.push(id);
+            }
+            Change::WebhookAdded { digest, webhook } => webhooks::add(db, digest, webhook)?,
+            Change::WebhookKeyUsed { user, key, message, time_ms, since_ms } => {
+                webhooks::use_key(db, (user, key), [message, time_ms, since_ms])?
             }
             Change::NoticeAdded { id, room, number, time_ms, notice, text } => {
                 self.add_notice([id, room, number, time_ms], notice, text)?

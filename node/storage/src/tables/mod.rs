@@ -13,4 +13,5 @@ pub(super) mod rooms;
 pub mod roster;
 pub(super) mod rows;
 pub mod usage;
+pub(super) mod webhooks;
 pub(super) mod writers;

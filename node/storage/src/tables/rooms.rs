@@ -86,7 +86,8 @@ pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite
     connection.find_one(
         &format!(
             "SELECT user, {MEMBERSHIP} FROM room_members JOIN rooms ON id = room
-             WHERE room = ?1 AND role >= 3 AND user <> ?2 ORDER BY role DESC, joined LIMIT 1"
+             WHERE room = ?1 AND role >= 3 AND user <> ?2 AND user NOT IN (SELECT user FROM webhooks)
+             ORDER BY role DESC, joined LIMIT 1"
         ),
         [sql(room), sql(of)],
         |row| Ok((u64_at(row, 0)?, membership_at(row, 1)?)),

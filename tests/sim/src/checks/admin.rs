@@ -8,7 +8,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, Result, ensure};
 use chat_state::admin::{Flags, Invitation};
 use chat_state::features::audit::OPERATOR;
-use chat_state::features::{DeleteAccount, DeleteMessages, Register, ResetPassword, SetPassword, Signup};
+use chat_state::features::{
+    AddWebhook, DeleteAccount, DeleteMessages, Register, ResetPassword, SetPassword, SetRole, Signup,
+};
 use wire::replication::command::Command;
 use wire::replication::op::Auth;
 use wire::v2::admin::{AdminAct, Setting, SignupMode};
@@ -27,6 +29,8 @@ pub(crate) struct Account {
     pub(crate) is_deleted: bool,
     /// How often the user has become an administrator.
     pub(crate) promotions: u32,
+    /// Id of its room, if it is a webhook.
+    webhook_of: Option<u64>,
     /// Logins, each with the time at which it ends.
     logins: BTreeMap<Login, u64>,
 }
@@ -211,6 +215,12 @@ impl Administration {
             mode == SignupMode::Open
         } else if group.is_import {
             true
+        } else if let Some((_, op)) = commands.writes::<AddWebhook<'_>>().find(|(_, op)| op.signup.username == name) {
+            let account = self.account(id);
+            (account.flags.bot, account.webhook_of) = (true, Some(op.room));
+            let members = group.rooms.all[&op.room].members();
+            let owners = Vec::from_iter(members.filter(|(_, role)| *role == Role::Owner).map(|(user, _)| user));
+            return group.require_audit(&[AdminAct::AddWebhook], id, &owners);
         } else {
             return group.require_audit(&[AdminAct::AddAccount, AdminAct::AddBot], id, &self.admins());
         };
@@ -219,7 +229,10 @@ impl Administration {
     }
 
     fn delete_account(&mut self, id: u64, group: &Group<'_>) -> Result<()> {
-        if !group.commands.writes::<DeleteAccount>().any(|(auth, _)| self.is_own(auth, id)) {
+        let room = self.account(id).webhook_of;
+        let is_revoked =
+            group.commands.writes::<SetRole>().any(|(_, op)| Some(op.room) == room && op.users.contains(&id));
+        if !is_revoked && !group.commands.writes::<DeleteAccount>().any(|(auth, _)| self.is_own(auth, id)) {
             group.require_audit(&[AdminAct::DeleteAccount, AdminAct::EraseAccount], id, &self.superiors(id))?;
         }
         ensure!(self.admins() != [id], "an administrator remains: the last one, {id}, is deleted");

@@ -8,6 +8,7 @@
 //! * [`rooms`]: what devices do in rooms, and further raw clients for them.
 //! * [`admin`]: an operator, administrators, invited guests, and users who block and report.
 //! * [`files`]: a client library that sends attachments, and a raw client that downloads them.
+//! * [`webhooks`]: an owner of a room who adds, uses and revokes webhooks.
 //! * [`audit`]: the final comparison of all clients with the cluster.
 
 pub(crate) mod admin;
@@ -19,4 +20,5 @@ pub(crate) mod legacy;
 pub(crate) mod lifecycle;
 pub(crate) mod rooms;
 pub(crate) mod test_client;
+pub(crate) mod webhooks;
 pub(crate) mod workload;

@@ -1,4 +1,4 @@
-//! Screens and writes of administration, and of what it offers to every user: blocks, reports and retention in a room.
+//! Screens and writes of administration, and of what it offers to every user: blocks, reports, and a room's retention and webhooks.
 
 use std::fmt;
 
@@ -23,6 +23,8 @@ pub enum AdminScreen {
     Account(Box<AccountInfo>),
     /// Form for a new bot.
     NewBot,
+    /// Form for a new webhook in the open room.
+    NewWebhook,
     /// Invitations and reset links that can still be used.
     Invitations,
     /// Form for a new invitation.
@@ -69,6 +71,7 @@ impl AdminScreen {
             Self::People
             | Self::Account(_)
             | Self::NewBot
+            | Self::NewWebhook
             | Self::Invitation(_)
             | Self::Secret(_)
             | Self::Rooms
@@ -89,7 +92,10 @@ impl AdminScreen {
 
     /// Whether the screen belongs to the open room.
     pub(super) fn is_of_chat(&self) -> bool {
-        matches!(self, Self::Period(Period::Room) | Self::Confirm(Action::SetPeriod(Period::Room, _)))
+        matches!(
+            self,
+            Self::NewWebhook | Self::Period(Period::Room) | Self::Confirm(Action::SetPeriod(Period::Room, _))
+        ) || matches!(self, Self::Secret(view) if view.kind == SecretKind::Webhook)
     }
 }
 
@@ -111,6 +117,8 @@ pub enum Action {
     Account(AccountAction, Person),
     /// Creates a bot from the form.
     AddBot,
+    /// Creates a webhook from the form.
+    AddWebhook,
     /// Creates an invitation from the form.
     Invite,
     /// Revokes the invitation or reset link with this digest.
@@ -176,7 +184,10 @@ impl Action {
     pub(super) fn needs_secret(&self) -> bool {
         matches!(
             self,
-            Self::Invite | Self::AddBot | Self::Account(AccountAction::ResetLink | AccountAction::ReplaceToken, _)
+            Self::Invite
+                | Self::AddBot
+                | Self::AddWebhook
+                | Self::Account(AccountAction::ResetLink | AccountAction::ReplaceToken, _)
         )
     }
 }
@@ -199,6 +210,7 @@ pub(super) enum SecretKind {
     Invitation { uses: u64, expires_ms: u64 },
     Reset { person: Person, expires_ms: u64 },
     Token { username: String },
+    Webhook,
 }
 
 /// Rows of a QR code with its quiet zone, in which true is dark. Debug output hides them, because they hold a secret.

@@ -310,6 +310,8 @@ fn settings(page: &Page, room: &Room) -> (Vec<FormField>, Vec<Row>) {
     }
     if is_owner {
         rows.push(policy::period_item(Period::Room, room.settings.days));
+        let webhook = || Row::item(strings::ADD_A_WEBHOOK, strings::WEBHOOKS_ABOUT, AdminScreen::NewWebhook);
+        rows.extend((!settings.archived).then(webhook));
         rows.push(match settings.archived {
             true => Row::button(strings::UNARCHIVE_ROOM, Input::Apply(Change::Archive(false))),
             false => Row::confirmed(strings::ARCHIVE_ROOM_ITEM, Change::Archive(true)),
@@ -373,7 +375,7 @@ fn member(app: &App, room: &Room, person: &Person, role: Role) -> Vec<Row> {
         return rows;
     }
     let message = Msg::OpenPerson(person.username.clone());
-    rows.push(Row::msg_link(strings::SEND_A_DIRECT_MESSAGE, message));
+    rows.extend((!person.is_webhook()).then(|| Row::msg_link(strings::SEND_A_DIRECT_MESSAGE, message)));
     rows.extend(blocks::toggle(model, person.user).map(|(label, msg)| Row::msg_link(label, msg)));
     let report = blocks::report_newest(app, person.user);
     rows.extend(report.map(|screen| Row::link(strings::REPORT_LAST_MESSAGE_ITEM, Input::Push(screen.into()))));
@@ -389,7 +391,11 @@ fn member(app: &App, room: &Room, person: &Person, role: Role) -> Vec<Row> {
             Role::Moderator => Row::link(strings::DEMOTE_TO_MEMBER, Input::Apply(set(Role::Member))),
             _ => Row::link(strings::MAKE_MODERATOR, Input::Apply(set(Role::Moderator))),
         });
-        rows.push(Row::confirmed(strings::MAKE_OWNER_ITEM, set(Role::Owner)));
+        rows.extend((!person.is_webhook()).then(|| Row::confirmed(strings::MAKE_OWNER_ITEM, set(Role::Owner))));
+    }
+    if person.is_webhook() {
+        rows.push(Row::confirmed(strings::REVOKE_WEBHOOK_ITEM, set(Role::Out)));
+        return rows;
     }
     rows.extend([
         Row::confirmed(strings::REMOVE_FROM_ROOM_ITEM, set(Role::Out)),
@@ -426,6 +432,9 @@ fn confirmation(change: &Change, room: &str) -> Confirmation {
             (strings::DELETE_ROOM, true, question)
         }
         Change::Archive(_) => (strings::ARCHIVE_ROOM, false, strings::archive_room_question(&room)),
+        Change::SetRole(person, _) if person.is_webhook() => {
+            (strings::REVOKE_WEBHOOK, true, strings::revoke_webhook_question(&person.nickname))
+        }
         Change::SetRole(Person { nickname, .. }, role) => match role {
             Role::Banned => (strings::BAN, true, strings::ban_question(&nickname, &room)),
             Role::Out => (strings::REMOVE, true, strings::remove_member_question(&nickname, &room)),
@@ -437,6 +446,7 @@ fn confirmation(change: &Change, room: &str) -> Confirmation {
         }
     };
     let title = match change {
+        Change::SetRole(person, _) if person.is_webhook() => format!("{button}?"),
         Change::SetRole(Person { nickname, .. }, Role::Banned | Role::Out) => format!("{button} {nickname}?"),
         Change::SetRole(Person { nickname, .. }, Role::Owner) => strings::make_owner_title(&nickname),
         _ => format!("{button}?"),

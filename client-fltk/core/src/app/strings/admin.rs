@@ -94,6 +94,29 @@ pub const BOT_ABOUT: &str = "\
     it to rooms like a person.";
 pub const USERNAME: &str = "Username";
 pub const ADD_BOT: &str = "Add bot";
+pub const ADD_A_WEBHOOK: &str = "Add a webhook";
+pub const WEBHOOKS_ABOUT: &str = "Let another program post here";
+pub const NEW_WEBHOOK: &str = "New webhook";
+pub const WEBHOOK_NAME_HINT: &str = "Such as Monitoring";
+pub const WEBHOOK_ABOUT: &str = "\
+    A webhook is a secret URL with which a program posts here, under this name. Anything that can post to Slack can use \
+    it. It cannot read the room.";
+pub const ENTER_A_WEBHOOK_NAME: &str = "Enter the name under which it posts.";
+pub const ADD_WEBHOOK: &str = "Add webhook";
+pub const WEBHOOK_URL: &str = "Webhook URL";
+pub const URL: &str = "URL";
+pub const COPY_URL: &str = "Copy URL";
+pub const WEBHOOK_URL_ABOUT: &str = "\
+    Paste this where the program asks for a Slack webhook. It is shown only now, and whoever has it can post here. The \
+    program must trust the server's certificate, as your browser does. To revoke the URL, choose the webhook among the members.";
+pub const REVOKE_WEBHOOK_ITEM: &str = "Revoke webhook…";
+pub const REVOKE_WEBHOOK: &str = "Revoke webhook";
+
+pub fn revoke_webhook_question(name: &dyn Display) -> String {
+    format!("The URL of {name} will stop working for good. Its messages stay.")
+}
+
+pub const WEBHOOK_NOT_SHOWN: &str = "The webhook's URL was not shown. Revoke it among the members, and add another.";
 pub const MAKE_ADMINISTRATOR: &str = "Make administrator";
 pub const STEP_DOWN_TITLE: &str = "Step down?";
 pub const ADMIN_STEP_DOWN_QUESTION: &str =

@@ -12,7 +12,7 @@ use super::{links, lookup};
 use crate::client::Client;
 use crate::output::{Output, warn};
 use crate::show::{count, date, listed};
-use crate::{CliError, confirm};
+use crate::{CliError, confirm, secrets};
 
 pub(super) fn run(command: AccountCommand, client: &mut Client, out: &mut Output) -> Result<(), CliError> {
     let (UserArg { name }, act, result) = match command {
@@ -99,14 +99,14 @@ fn delete(client: &mut Client, name: &str, with_messages: bool, yes: bool, out: 
 pub(super) fn run_bot(command: BotCommand, client: &mut Client, out: &mut Output) -> Result<(), CliError> {
     match command {
         BotCommand::Add { name, nickname } => {
-            let (name, token) = (nfc(&name), links::new_secret()?);
+            let (name, token) = (nfc(&name), secrets::new_secret()?);
             let command = Command::add_bot(&name, &nickname.unwrap_or_default(), &token);
-            links::write_and_print(client, command, |_| print_token(&name, &token, out))?;
+            secrets::write_and_print(client, command, |_| print_token(&name, &token, out))?;
         }
         BotCommand::Token(UserArg { name }) => {
-            let (bot, token) = (lookup::account(client, &name)?.person, links::new_secret()?);
+            let (bot, token) = (lookup::account(client, &name)?.person, secrets::new_secret()?);
             let command = Command::set_bot_token(bot.user, Some(&token));
-            links::write_and_print(client, command, |_| print_token(&bot.username, &token, out))?;
+            secrets::write_and_print(client, command, |_| print_token(&bot.username, &token, out))?;
         }
         BotCommand::Revoke(UserArg { name }) => {
             let bot = lookup::account(client, &name)?.person;

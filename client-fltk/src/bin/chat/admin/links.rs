@@ -13,7 +13,8 @@ use serde_json::json;
 use super::args::InviteCommand;
 use super::lookup;
 use crate::client::Client;
-use crate::output::{Output, warn};
+use crate::output::{Output, in_commands, warn};
+use crate::secrets::{new_secret, write_and_print};
 use crate::show::{count, date_and_time};
 use crate::{CliError, retention};
 
@@ -27,7 +28,7 @@ pub(super) fn run(command: InviteCommand, client: &mut Client, out: &mut Output)
             let rooms = rooms.collect::<Result<_, CliError>>()?;
             let code = new_secret()?;
             let policy = retention::policy(client, 0, 0)?;
-            let usage = format!("This link creates {}: chat --connect 'LINK' signup NAME", count(uses, "account"));
+            let usage = format!("This link creates {}: `chat --connect 'LINK' signup NAME`", count(uses, "account"));
             write_and_print(client, Command::invite(&code, uses, valid_ms, rooms), |client| {
                 policy.invitation_warning().into_iter().for_each(warn);
                 print_link(client, &code, &usage, out);
@@ -62,28 +63,6 @@ pub(super) fn reset(client: &mut Client, person: &Person, out: &mut Output) -> R
     write_and_print(client, Command::reset_link(&code, person.user), |client| print_link(client, &code, &usage, out))
 }
 
-/// Sends a write that has the digest of a secret, and calls `print` to show that secret unless the write has failed for
-/// certain. A write that times out may apply later, and nothing else has the secret.
-pub(super) fn write_and_print(
-    client: &mut Client,
-    command: Command,
-    print: impl FnOnce(&Client),
-) -> Result<(), CliError> {
-    let outcome = client.write(command).map(drop);
-    let is_unknown = matches!(outcome, Err(CliError::OutcomeUnknown(_) | CliError::Detached));
-    if is_unknown {
-        warn("the cluster has not confirmed this change. Keep the output: it works once the change is stored");
-    }
-    if outcome.is_ok() || is_unknown {
-        print(client);
-    }
-    outcome
-}
-
-pub(super) fn new_secret() -> Result<Secret, CliError> {
-    client_fltk::env::secret().map_err(|error| CliError::Refused(error.to_string()))
-}
-
 fn short_id(digest: &str) -> String {
     for_line(digest).chars().take(ID_CHARS).collect()
 }
@@ -95,7 +74,7 @@ fn print_link(client: &Client, code: &Secret, usage: &str, out: &mut Output) {
     let link = link.to_string();
     if !out.json && io::stdout().is_terminal() {
         qr_lines(&link).iter().for_each(|line| out.line(line));
-        out.line(&format!("{usage}\nIt is shown only now.\n"));
+        out.line(&format!("{}\nIt is shown only now.\n", in_commands(usage)));
     }
     out.either(&json!({"type": "link", "link": link, "id": short_id(&code.digest())}), &link);
 }

@@ -90,6 +90,13 @@ pub(crate) enum RoomCommand {
         #[command(flatten)]
         settings: SettingsArgs,
     },
+    /// Add a webhook, and print the secret URL with which a program posts in Slack's format; `remove` revokes it
+    Webhook {
+        #[command(flatten)]
+        room: RoomArg,
+        /// Name under which it posts
+        name: String,
+    },
     /// Make a room read-only, and remove it from the directory
     Archive(RoomArg),
     /// Make an archived room writable again

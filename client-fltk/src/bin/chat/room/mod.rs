@@ -17,7 +17,7 @@ pub(crate) use lookup::{not_a_member, person};
 use crate::client::Client;
 use crate::output::{Output, warn};
 use crate::show::{count, listed, room_label, room_state};
-use crate::{CliError, confirm, json, retention, who};
+use crate::{CliError, confirm, json, retention, secrets, who};
 
 pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let client = &mut client;
@@ -62,6 +62,7 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
                 settings.applied_to(RoomSettings { name, ..old })
             })
         }
+        RoomCommand::Webhook { room: RoomArg { room }, name } => add_webhook(client, &room, &name, out),
         RoomCommand::Archive(RoomArg { room }) => {
             configure(client, &room, out, |old| RoomSettings { archived: true, ..old })
         }
@@ -94,6 +95,17 @@ fn create(
         ));
     }
     Ok(())
+}
+
+fn add_webhook(client: &mut Client, room: &str, name: &str, out: &mut Output) -> Result<(), CliError> {
+    let ((id, _), code) = (joined_room(client, room)?, secrets::new_secret()?);
+    secrets::write_and_print(client, Command::add_webhook(id, name, &code), |client| {
+        let (url, username) = (client.model.webhook_url(&code), wire::names::of_webhook(&code.digest()));
+        if !out.json {
+            warn(format_args!("this URL is shown only now. `chat room remove {id} {username}` revokes it"));
+        }
+        out.either(&serde_json::json!({"type": "webhook", "url": url, "username": username}), &url);
+    })
 }
 
 /// Confirms a command with the resulting state of the room.
@@ -185,7 +197,7 @@ fn leave(client: &mut Client, room: &str, yes: bool, out: &mut Output) -> Result
     let is_last_owner = room.role == Role::Owner && client.is_refused_with(ticket, Code::NotAllowed);
     client.answer(ticket).map_err(|error| match error {
         CliError::Refused(text) if is_last_owner => {
-            CliError::Refused(format!("{text} (chat room role {id} USER owner)"))
+            CliError::Refused(format!("{text} (`chat room role {id} USER owner`)"))
         }
         error => error,
     })?;

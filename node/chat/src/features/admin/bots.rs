@@ -13,7 +13,7 @@ use wire::v2::{Code, request};
 use super::accounts::account;
 use super::invitations::parse_digest;
 use crate::admin::Subject;
-use crate::features::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags, set_password};
+use crate::features::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags, refuse_webhook, set_password};
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::settings::check_nickname;
 use crate::features::signup::Signup;
@@ -82,6 +82,7 @@ impl Op for SetBot<'_> {
             }
             SetBot::SetToken { user, password_hash } => {
                 require(account(state, user)?.flags.bot, AdminRefusal::NotBot)?;
+                refuse_webhook(state, user)?;
                 set_password(state, at, user, password_hash, Revocation::BotTokenChanged)?;
                 (if password_hash == TOKEN_PREFIX { AdminAct::RevokeBotToken } else { AdminAct::ReplaceBotToken }, user)
             }

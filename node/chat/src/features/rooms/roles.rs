@@ -10,6 +10,7 @@ use wire::v2::{Code, request};
 
 use super::timeline::{add_notice, set_membership};
 use crate::admin::Subject;
+use crate::features::accounts;
 use crate::features::audit::{self, is_admin};
 use crate::features::blocks::refuse_if_blocked;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
@@ -67,7 +68,7 @@ impl Op for SetRole {
         users.sort_unstable();
         users.dedup();
         let (mut changing, mut overruled) = (Vec::new(), Vec::new());
-        for user in users {
+        for &user in &users {
             let was = state.membership(id, user)?.unwrap_or(Membership::NONE);
             let checked = if user == at.user {
                 self.check_own(state, &room, user, own)
@@ -82,6 +83,9 @@ impl Op for SetRole {
                 }
                 checked => checked?,
             };
+            if self.role == Role::Owner {
+                accounts::refuse_webhook(state, user)?;
+            }
             if changes {
                 changing.push((user, was));
             }
@@ -105,6 +109,9 @@ impl Op for SetRole {
         let is_announced = (is_small(&room, size) && !changing.is_empty()) || !overruled.is_empty();
         if is_announced {
             self.announce(state, at, &changing)?;
+        }
+        if !self.role.is_member() {
+            accounts::revoke_webhooks_of(state, at, id, &users)?;
         }
         // Joining counts too, or one account could fill a timeline with notices by joining and leaving.
         let added = members_after.saturating_sub(members_before);
@@ -231,6 +238,7 @@ pub(super) fn check_new_member<S: State>(
 ) -> Result<(), Rejection<S::Error>> {
     let name = live_name(state, user)?;
     require(room.state == RoomState::Live, RoomRefusal::Archived)?;
+    accounts::refuse_webhook(state, user)?;
     require(was != Role::Banned, RoomRefusal::Banned(name.clone()))?;
     require((state.rooms_of(user)?.len() as u64) < ROOMS_PER_USER_MAX, RoomRefusal::TooManyRooms(name))
 }

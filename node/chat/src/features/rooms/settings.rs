@@ -15,6 +15,7 @@ use wire::{names, v2};
 use super::roles::{check_new_member, new_member};
 use super::timeline::{add_notice, enter, set_membership};
 use crate::admin::Subject;
+use crate::features::accounts;
 use crate::features::audit::{self, is_admin};
 use crate::features::blocks::refuse_if_blocked;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
@@ -204,6 +205,7 @@ impl Op for ConfigureRoom<'_> {
         room.changed = change_number(state);
         state.write(&Change::RoomSet { id, room: &room, touched: Some(room.changed) })?;
         if room.state == RoomState::Gone {
+            accounts::revoke_webhooks(state, at, id, |_| true)?;
             purge(state, id)?;
         } else {
             let stage = if room.state == RoomState::Archived { Act::Archived } else { Act::Unarchived };

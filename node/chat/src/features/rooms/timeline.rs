@@ -73,7 +73,7 @@ pub(super) fn set_membership<S: State>(
 }
 
 /// Appends a notice that `at.user` has done something to `users`, and returns its message id.
-pub(super) fn add_notice<S: State>(
+pub(crate) fn add_notice<S: State>(
     state: &mut S,
     at: Context,
     room: u64,

@@ -1,7 +1,6 @@
 //! Reads a Slack export: `users.json`, lists of conversations, and for each conversation a folder with a file per day.
 
 mod archive;
-mod markup;
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +14,7 @@ use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
 use self::archive::Archive;
+use crate::slack::markup;
 use crate::storage::query::transfer::{PersonLine, RoomLine};
 use crate::transfer::dataset::{Author, Conversation, Dataset, Malformed, Member, printable};
 

@@ -15,6 +15,7 @@ mod revisions;
 mod rooms;
 mod rules;
 mod sessions;
+mod webhooks;
 
 use tempfile::TempDir;
 use wire::replication::command::{Outcome, Refusal};

@@ -20,8 +20,8 @@ use crate::watch::{self, messages};
 pub(crate) const REFUSALS: [Code; 6] =
     [Code::NotAllowed, Code::NoSuchConversation, Code::NotYours, Code::Outdated, Code::NotYet, Code::NoSuchMessage];
 
-pub(super) struct Session {
-    pub(super) user: u64,
+pub(in crate::users) struct Session {
+    pub(in crate::users) user: u64,
     account: &'static str,
     has_rooms: bool,
     client: Client,
@@ -35,7 +35,7 @@ impl Session {
         Ok(Session { user: session.map_err(|code| anyhow!("refused: {code:?}"))?.user, account, has_rooms, client })
     }
 
-    pub(super) fn with_rooms(address: SocketAddr, account: &'static str) -> Result<Session> {
+    pub(in crate::users) fn with_rooms(address: SocketAddr, account: &'static str) -> Result<Session> {
         Session::log_in(address, account, Hello { rooms: true, revisions: true, ..Hello::default() })
     }
 
@@ -64,7 +64,7 @@ impl Session {
     }
 
     /// Sends the write of a command, and records the outcome of a message. A refusal by the rules is no error.
-    pub(super) fn write(&mut self, command: Command) -> Result<()> {
+    pub(in crate::users) fn write(&mut self, command: Command) -> Result<()> {
         let write = match command {
             Command::Send { to, text } => Write::send(to, text),
             Command::Write(write) => write,

@@ -1,4 +1,4 @@
-//! Describes the screens about accounts and bots.
+//! Describes the screens about accounts, bots and webhooks.
 
 use super::{FormField, Question, Row, RowKind, with_state};
 use crate::admin::AccountInfo;
@@ -71,6 +71,12 @@ pub(super) fn new_bot(page: &Page) -> (Vec<FormField>, Vec<Row>) {
     let about = strings::BOT_ABOUT;
     let field = FormField { field: Field::Name, label: strings::USERNAME, hint: "", value };
     (vec![field], vec![Row::text(about), Row::button(strings::ADD_BOT, Input::Submit)])
+}
+
+pub(super) fn new_webhook(page: &Page) -> (Vec<FormField>, Vec<Row>) {
+    let value = page.edits.name.clone().unwrap_or_default();
+    let field = FormField { field: Field::Name, label: strings::NAME, hint: strings::WEBHOOK_NAME_HINT, value };
+    (vec![field], vec![Row::text(strings::WEBHOOK_ABOUT), Row::button(strings::ADD_WEBHOOK, Input::Submit)])
 }
 
 pub(super) fn question(action: AccountAction, person: &Person) -> Question {

@@ -42,6 +42,7 @@ pub(super) fn title(app: &App, screen: &AdminScreen) -> String {
         AdminScreen::People => strings::PEOPLE,
         AdminScreen::Account(account) => &account.person.nickname,
         AdminScreen::NewBot => strings::NEW_BOT,
+        AdminScreen::NewWebhook => strings::NEW_WEBHOOK,
         AdminScreen::Invitations => strings::INVITATIONS,
         AdminScreen::NewInvitation => strings::INVITE_PEOPLE,
         AdminScreen::Invitation(invitation) if invitation.person.is_some() => strings::RESET_LINK,
@@ -50,6 +51,7 @@ pub(super) fn title(app: &App, screen: &AdminScreen) -> String {
             SecretKind::Invitation { .. } => strings::INVITATION_LINK,
             SecretKind::Reset { .. } => strings::PASSWORD_RESET_LINK,
             SecretKind::Token { .. } => strings::BOT_TOKEN,
+            SecretKind::Webhook => strings::WEBHOOK_URL,
         },
         AdminScreen::Rooms => strings::ALL_ROOMS,
         AdminScreen::Room(room) => &room.settings.name,
@@ -74,7 +76,11 @@ pub(super) fn title(app: &App, screen: &AdminScreen) -> String {
 pub(super) fn submits(screen: &AdminScreen) -> bool {
     matches!(
         screen,
-        AdminScreen::NewBot | AdminScreen::NewInvitation | AdminScreen::Period(_) | AdminScreen::NewReport(_)
+        AdminScreen::NewBot
+            | AdminScreen::NewWebhook
+            | AdminScreen::NewInvitation
+            | AdminScreen::Period(_)
+            | AdminScreen::NewReport(_)
     )
 }
 
@@ -86,6 +92,7 @@ pub(super) fn describe(app: &App, page: &Page, screen: &AdminScreen) -> (Vec<For
         AdminScreen::Rooms => return (search(strings::SEARCH_ALL_ROOMS), all_rooms(page)),
         AdminScreen::DefaultRoom => return (search(strings::SEARCH_PUBLIC_ROOMS), policy::default_room(app, page)),
         AdminScreen::NewBot => return accounts::new_bot(page),
+        AdminScreen::NewWebhook => return accounts::new_webhook(page),
         AdminScreen::NewInvitation => return invitations::new(app, page),
         &AdminScreen::Period(period) => return policy::period(app, page, period),
         &AdminScreen::NewReport(number) => return reports::new(app, page, number),
@@ -241,7 +248,7 @@ fn question(model: &Model, action: &Action) -> Option<Question> {
             let text = strings::unblock_question(&model.name(user));
             (strings::UNBLOCK_TITLE, strings::UNBLOCK, false, text)
         }
-        Action::AddBot | Action::Invite | Action::Set(..) | Action::Report(_) => return None,
+        Action::AddBot | Action::AddWebhook | Action::Invite | Action::Set(..) | Action::Report(_) => return None,
     };
     Some(Question { title: title.to_owned(), text, button, is_danger })
 }

@@ -108,6 +108,7 @@ pub(super) fn secret_view(app: &App, view: &SecretView, is_copied: bool) -> Vec<
             let about = strings::token_about(&username);
             (strings::TOKEN, strings::COPY_TOKEN, about)
         }
+        SecretKind::Webhook => (strings::URL, strings::COPY_URL, strings::WEBHOOK_URL_ABOUT.to_owned()),
     };
     let mut rows = vec![
         Row::new(RowKind::Text { is_dim: false }, about),

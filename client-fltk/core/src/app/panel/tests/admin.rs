@@ -263,6 +263,19 @@ fn bot_token_is_shown_once_and_not_remembered() {
 }
 
 #[test]
+fn owner_adds_a_webhook_and_sees_its_url_once() {
+    let mut app = in_room(Role::Owner);
+    input(&mut app, Input::Show(Screen::Settings));
+    choose(&mut app, "Add a webhook");
+    type_in(&mut app, Field::Name, " Alerts ");
+    let cmds = input(&mut app, Input::Submit);
+    let cmds = generate(&mut app, &cmds);
+    assert_eq!(commands(&cmds), [&Command::add_webhook(CHAT, "Alerts", &secret())]);
+    answer(&mut app, &cmds, Ok(Answer::Done));
+    assert!(quote(&app).unwrap().ends_with(&format!("/hooks/{}", secret().as_str())) && app.panel.codes.is_empty());
+}
+
+#[test]
 fn retention_cannot_be_confirmed_without_a_current_count() {
     let mut app = in_room(Role::Owner);
     input(&mut app, Input::Show(Screen::Settings));

@@ -86,6 +86,7 @@ pub(super) fn query(
         }
         AdminScreen::Account(_)
         | AdminScreen::NewBot
+        | AdminScreen::NewWebhook
         | AdminScreen::NewInvitation
         | AdminScreen::Invitation(_)
         | AdminScreen::Secret(_)
@@ -138,6 +139,7 @@ pub(super) fn submit(app: &mut App) -> Vec<Cmd> {
     let Some(Screen::Admin(screen)) = app.panel.screen() else { return Vec::new() };
     match *screen {
         AdminScreen::NewBot => act(app, Action::AddBot),
+        AdminScreen::NewWebhook => act(app, Action::AddWebhook),
         AdminScreen::NewInvitation => act(app, Action::Invite),
         AdminScreen::NewReport(number) => act(app, Action::Report(number)),
         AdminScreen::Period(period) => submit_period(app, period),
@@ -281,6 +283,10 @@ fn command(action: &Action, edits: &Edits, open: u64, secret: Option<&Secret>) -
             "" => return Err(Status::error(strings::ENTER_A_USERNAME, Some(Field::Name))),
             username => Command::add_bot(username, "", secret()?),
         },
+        Action::AddWebhook => match bot_name(edits) {
+            "" => return Err(Status::error(strings::ENTER_A_WEBHOOK_NAME, Some(Field::Name))),
+            name => Command::add_webhook(open, name, secret()?),
+        },
         Action::Invite => {
             let (uses, valid_ms) = invitation_limits(edits)?;
             Command::invite(secret()?, uses, valid_ms, edits.rooms.iter().copied().collect())
@@ -317,6 +323,7 @@ fn bot_name(edits: &Edits) -> &str {
 fn secret_view(model: &Model, kind: SecretKind, secret: &Secret) -> AdminScreen {
     let view = match kind {
         SecretKind::Token { .. } => SecretView { kind, text: secret.as_str().into(), qr: None, warning: None },
+        SecretKind::Webhook => SecretView { kind, text: model.webhook_url(secret).into(), qr: None, warning: None },
         SecretKind::Invitation { .. } | SecretKind::Reset { .. } => {
             let link = model.share_link(secret);
             let text = link.to_string();
@@ -346,7 +353,8 @@ pub(in crate::app) fn applied(
     secret: Option<&Secret>,
     outcome: Result<Answer, Failure>,
 ) -> Vec<Cmd> {
-    let is_token = matches!(action, Action::AddBot | Action::Account(AccountAction::ReplaceToken, _));
+    let is_token =
+        matches!(action, Action::AddBot | Action::AddWebhook | Action::Account(AccountAction::ReplaceToken, _));
     if let Some(code) = secret.filter(|_| outcome.is_ok() && !is_token) {
         app.panel.codes.truncate(CODES_MAX - 1);
         app.panel.codes.insert(0, code.clone());
@@ -356,6 +364,7 @@ pub(in crate::app) fn applied(
         // The user has moved on, and is not taken back.
         match outcome {
             Err(failure) => app.notice = Some(strings::failure(&failure)),
+            Ok(_) if *action == Action::AddWebhook => app.notice = Some(strings::WEBHOOK_NOT_SHOWN.to_owned()),
             Ok(_) if is_token => app.notice = Some(strings::TOKEN_NOT_SHOWN.to_owned()),
             Ok(_) => {}
         }
@@ -372,6 +381,7 @@ pub(in crate::app) fn applied(
             .ok()
             .map(|(uses, valid_ms)| SecretKind::Invitation { uses, expires_ms: app.now_ms + valid_ms }),
         Action::AddBot => Some(SecretKind::Token { username: bot_name(&page.edits).to_owned() }),
+        Action::AddWebhook => Some(SecretKind::Webhook),
         Action::Account(AccountAction::ReplaceToken, bot) => Some(SecretKind::Token { username: bot.username.clone() }),
         Action::Account(AccountAction::ResetLink, person) => {
             Some(SecretKind::Reset { person: person.clone(), expires_ms: app.now_ms + RESET_VALID_MS_MAX })
@@ -427,6 +437,7 @@ fn is_finished(screen: &Screen, action: &Action) -> bool {
         AdminScreen::NewInvitation => *action == Action::Invite,
         AdminScreen::Account(_)
         | AdminScreen::NewBot
+        | AdminScreen::NewWebhook
         | AdminScreen::Invitation(_)
         | AdminScreen::Room(_)
         | AdminScreen::DefaultRoom
@@ -481,8 +492,11 @@ fn result(model: &Model, action: &Action) -> String {
         &Action::Set(Setting::Signup, mode) if mode == admin::SignupMode::Invitation.number() => {
             strings::SIGNUP_RESTRICTED.to_owned()
         }
-        Action::Set(..) | Action::SetPeriod(..) | Action::AddBot | Action::Invite | Action::Report(_) => {
-            strings::SAVED.to_owned()
-        }
+        Action::Set(..)
+        | Action::SetPeriod(..)
+        | Action::AddBot
+        | Action::AddWebhook
+        | Action::Invite
+        | Action::Report(_) => strings::SAVED.to_owned(),
     }
 }

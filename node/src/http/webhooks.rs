@@ -1,0 +1,124 @@
+//! `/hooks/CODE`: incoming webhooks in Slack's format (docs/wire.md, section 28).
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use axum::Router;
+use axum::body::{Body, Bytes};
+use axum::extract::{Request, State};
+use axum::response::{IntoResponse, Response};
+use axum::routing::post;
+use chat_state::features::PostWebhook;
+use chat_state::features::admin::invitations::code_digest;
+use http::StatusCode;
+use http::header::RETRY_AFTER;
+use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use sha2::{Digest as _, Sha256};
+use tokio::sync::Semaphore;
+use wire::limits::MESSAGE_TEXT_BYTES_MAX;
+use wire::v2::Code;
+use wire::v2::code::Remedy;
+
+use super::client::Client;
+use crate::limits::STALL_TIMEOUT;
+use crate::service::webhooks::{Rejection, Webhooks};
+use crate::slack::payload::Message;
+use crate::slot_pool::HeldSlots;
+
+/// Bytes of a body. Senders often repeat their text as a fallback, and form encoding can triple it.
+const BODY_BYTES_MAX: usize = 256 << 10;
+
+/// Bodies of one webhook that are read at once. With one, a stalled request would hold up all others.
+const READERS_MAX: usize = 4;
+
+const PATH: &str = "/hooks/";
+
+struct Server {
+    webhooks: Webhooks,
+    /// [`READERS_MAX`] permits for each webhook that has a request, by user id.
+    readers: Mutex<BTreeMap<u64, Arc<Semaphore>>>,
+}
+
+pub(super) fn routes(webhooks: Webhooks) -> Router {
+    let server = Arc::new(Server { webhooks, readers: Mutex::default() });
+    let only_post = || async { (StatusCode::METHOD_NOT_ALLOWED, "a webhook takes only POST requests") };
+    Router::new().route(&format!("{PATH}{{*code}}"), post(answer).fallback(only_post)).with_state(server)
+}
+
+/// A request that has posted nothing, or whose outcome is unknown.
+struct Failure {
+    status: StatusCode,
+    reason: String,
+    retry_s: Option<u64>,
+}
+
+impl Failure {
+    fn new(status: StatusCode, reason: impl Into<String>) -> Failure {
+        Failure { status, reason: reason.into(), retry_s: None }
+    }
+}
+
+impl From<Rejection> for Failure {
+    fn from(Rejection { code, text, retry_ms }: Rejection) -> Failure {
+        let status = match code {
+            Code::NoSuchUser => StatusCode::NOT_FOUND,
+            Code::NumberTaken => StatusCode::UNPROCESSABLE_ENTITY,
+            Code::TooManyRequests => StatusCode::TOO_MANY_REQUESTS,
+            Code::DiskFull | Code::QuotaReached => StatusCode::INSUFFICIENT_STORAGE,
+            _ if code.remedy() == Remedy::GiveUp => StatusCode::FORBIDDEN,
+            _ => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        Failure { status, reason: text.to_string(), retry_s: (retry_ms > 0).then(|| retry_ms.div_ceil(1000)) }
+    }
+}
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        (self.status, self.retry_s.map(|seconds| [(RETRY_AFTER, seconds)]), self.reason).into_response()
+    }
+}
+
+async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<&'static str, Failure> {
+    let (head, body) = request.into_parts();
+    let client = head.extensions.get::<Client>().expect("the guard has added it");
+    let digest = code_digest(head.uri.path().trim_start_matches(PATH));
+    let user = server.webhooks.find(digest, client.address.ip().into()).await?;
+    head.extensions.get::<Arc<HeldSlots>>().inspect(|slots| slots.note_login());
+
+    let Message { text, mentions_all } = {
+        let body = server.read(user, body).await;
+        server.webhooks.charge(user, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
+        let body = body?;
+        Message::parse(&body).map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
+    };
+    if text.len() > MESSAGE_TEXT_BYTES_MAX {
+        let reason = format!("the message has {} bytes, and may have {MESSAGE_TEXT_BYTES_MAX}", text.len());
+        return Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, reason));
+    }
+    let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
+    server.webhooks.post(user, &PostWebhook { digest, key, text: &text, mentions_all }).await?;
+    Ok("ok")
+}
+
+impl Server {
+    /// Reads a body. A webhook's memory is bounded however many connections it opens.
+    async fn read(&self, user: u64, body: Body) -> Result<Bytes, Failure> {
+        let reader = {
+            let mut readers = self.readers.lock().unwrap_or_else(PoisonError::into_inner);
+            readers.retain(|_, reader| Arc::strong_count(reader) > 1);
+            readers.entry(user).or_insert_with(|| Arc::new(Semaphore::new(READERS_MAX))).clone()
+        };
+        let read = async {
+            let _permit = reader.acquire().await;
+            Limited::new(body, BODY_BYTES_MAX).collect().await
+        };
+        match tokio::time::timeout(STALL_TIMEOUT, read).await {
+            Ok(Ok(body)) => Ok(body.to_bytes()),
+            Ok(Err(error)) if error.is::<LengthLimitError>() => {
+                Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a body has at most {BODY_BYTES_MAX} bytes")))
+            }
+            Ok(Err(_)) => Err(Failure::new(StatusCode::BAD_REQUEST, "the body is incomplete")),
+            Err(_) => Err(Failure::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time")),
+        }
+    }
+}

@@ -1,0 +1,352 @@
+//! `node setup`: from a blank machine to a voting server under systemd.
+//!
+//! This process creates or joins the cluster itself, before it installs anything. So a wrong link or a failed check leaves the
+//! machine as it was, and the service never needs a join code. Every later step is idempotent.
+
+use std::collections::BTreeSet;
+use std::error::Error;
+use std::fmt::Display;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use std::{fs, io, thread};
+
+use serde::{Deserialize, Serialize};
+
+use super::admin::{self, NewCode, Request, Status};
+use super::notice::Notice;
+use super::{banner, doctor, manual, qr, remote, report};
+use crate::backup::chown_to_directory_owner;
+use crate::causes::causes;
+use crate::cluster::bootstrap::bootstrap_or_join;
+use crate::cluster::export::identity;
+use crate::cluster::identity::{DataDir, IDENTITY, Identity};
+use crate::config::args::{RunArgs, SetupArgs};
+use crate::config::resolved::{CodeSource, Config};
+use crate::env::{Clock, Entropy, utc};
+use crate::listen::{self, Bound};
+use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
+use crate::os::{program, terminal};
+use crate::service::admin::protocol::{Action, NewInvitation};
+use crate::trust::join_code::JoinLink;
+use crate::web::WebStatus;
+
+/// Fsync latency at which a disk is refused. An election takes two, and people would wait a second for each message.
+const FSYNC_MAX: Duration = Duration::from_millis(500);
+
+/// Difference from the cluster's clock at which a machine is refused. `node status` warns about a smaller one.
+const CLOCK_SKEW_MAX: Duration = Duration::from_secs(60);
+
+/// How long the cluster may take to admit this server, and then how long the server may make no progress.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Seconds for which the link for the next machine is valid: enough to install that machine.
+const JOIN_LINK_VALID_S: u64 = 2 * 60 * 60;
+
+/// Seconds for which the link for the first administrator is valid.
+const ADMIN_LINK_VALID_S: u64 = 7 * 24 * 60 * 60;
+
+type Failure = Box<dyn Error>;
+
+/// A join that has timed out. The cluster may have admitted the server, so the state of the attempt is kept for a retry.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "the cluster has not answered. Let UDP through the firewalls of both machines, on the same port as TCP, and run this \
+     line again"
+)]
+struct NoAnswer;
+
+/// Result of `node setup`.
+#[derive(Serialize, Deserialize)]
+pub struct Ready {
+    /// Name of this server.
+    pub name: String,
+    /// Id of its cluster.
+    pub cluster_id: String,
+    /// Number of servers that vote.
+    pub voters: usize,
+    /// The code for the next machine, while there are too few servers to survive a failure.
+    pub next: Option<NewCode>,
+    /// URL and certificate for browsers.
+    pub web: WebStatus,
+    /// Whether the cluster has no administrator.
+    pub needs_administrator: bool,
+    /// The link that creates the first one. A joining server makes none, because that would replace the first server's.
+    pub admin_link: Option<String>,
+}
+
+/// Runs `node setup`, and prints its progress on standard error.
+///
+/// # Errors
+/// A check fails, the cluster refuses this server, or the service does not start. The text says whether anything has changed.
+pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
+    let unchanged = |error: Failure| format!("nothing was changed: {}", causes(&*error));
+    require_system().map_err(|text| unchanged(text.into()))?;
+    let config = resolve(args).map_err(unchanged)?;
+    let identity = match config.data_dir.join(IDENTITY).exists() {
+        true => existing(&config, args.join.as_ref()),
+        false => check_machine(&config, args.join.as_ref()).and_then(|bound| become_member(&config, bound)),
+    };
+    let identity = identity.map_err(|error| if error.is::<NoAnswer>() { error } else { unchanged(error).into() })?;
+
+    let has_changed = write_config(args, &config, &identity)?;
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(BACKUP_DIR)?;
+    service::install()?;
+    service::start(has_changed)?;
+    done(format_args!("the service `samira` runs with {CONFIG}, and starts at boot"));
+    let status = wait_for_vote()?;
+
+    let ask = Path::new(DATA_DIR);
+    let set_up = || admin::ask::<NewInvitation>(ask, &Request::Manage(Action::SetUp { valid_s: ADMIN_LINK_VALID_S }));
+    let join_code = || admin::ask(ask, &Request::JoinCode { valid_s: Some(JOIN_LINK_VALID_S) });
+    Ok(Ready {
+        admin_link: (status.needs_administrator && args.join.is_none()).then(set_up).transpose()?.map(|new| new.link.0),
+        next: (status.quorum.voters < 3).then(join_code).transpose()?,
+        web: admin::ask(ask, &Request::Web)?,
+        name: status.name,
+        cluster_id: status.cluster_id,
+        voters: status.quorum.voters,
+        needs_administrator: status.needs_administrator,
+    })
+}
+
+fn done(text: impl Display) {
+    terminal::print_error(format_args!("ok  {text}"));
+}
+
+fn require_system() -> Result<(), &'static str> {
+    let path = std::env::current_exe().unwrap_or_default();
+    match () {
+        () if !program::is_packaged() || !["/usr/bin", "/usr/local/bin"].iter().any(|bin| path.starts_with(bin)) => {
+            Err("the service runs this program as /usr/local/bin/samira-node. Copy it there, or install the package")
+        }
+        () if !rustix::process::geteuid().is_root() => Err("this needs root: put `sudo` in front"),
+        () if !service::has_systemd() => {
+            Err("this machine does not run systemd. Start the server by hand, as docs/operations/install.md describes")
+        }
+        () => Ok(()),
+    }
+}
+
+/// The settings of the existing configuration file, with those of the command line.
+fn resolve(args: &SetupArgs) -> Result<Config, Failure> {
+    let mut config = Config::resolve(RunArgs {
+        config: Some(PathBuf::from(CONFIG)).filter(|path| path.exists()),
+        data_dir: Some(DATA_DIR.into()),
+        name: args.name.clone(),
+        cluster_name: args.cluster_name.clone(),
+        listen: args.listen.clone(),
+        advertise: args.advertise.clone(),
+        peers: args.join.as_ref().map(|link| vec![link.peer.clone()]),
+        bootstrap: Some(true),
+        ..RunArgs::default()
+    })?;
+    if let Some(link) = &args.join {
+        // The code has the pin of its cluster.
+        (config.join_code, config.expect_cluster) = (Some(CodeSource::Given(link.code.clone())), None);
+    }
+    Ok(config)
+}
+
+/// The server that this machine has already. A `link` must be of its cluster.
+fn existing(config: &Config, link: Option<&JoinLink>) -> Result<Identity, Failure> {
+    let own = identity(Path::new(DATA_DIR))?;
+    if let Some(expected) = config.expect_cluster.as_ref().filter(|expected| **expected != own.cluster_id) {
+        return Err(format!(
+            "{DATA_DIR} holds the cluster {}, but {CONFIG} expects {expected}. Mount the right disk, or delete the line \
+             `expect_cluster` there",
+            own.cluster_id
+        )
+        .into());
+    }
+    if let Some(link) = link
+        && remote::ask(&link.peer)?.cluster_id != own.cluster_id
+    {
+        return Err(format!(
+            "this machine is a server of another cluster already. If that was a mistake, move its data away and try again:\n  \
+             sudo systemctl stop samira && sudo mv {DATA_DIR} {DATA_DIR}.old"
+        )
+        .into());
+    }
+    done(format_args!("this machine is the server {} of cluster {} already", own.name, own.cluster_name));
+    Ok(own)
+}
+
+/// Checks the ports, the disk and the clock, and returns the bound sockets.
+fn check_machine(config: &Config, link: Option<&JoinLink>) -> Result<Bound, Failure> {
+    if let Some(id) = &config.expect_cluster {
+        return Err(format!(
+            "{CONFIG} belongs to the cluster {id}, but {DATA_DIR} holds no server. Mount its disk, or join again with the line \
+             that `node join-code` prints on another server. To create a new cluster instead, delete {CONFIG} first"
+        )
+        .into());
+    }
+    let bound = listen::bind(config.listen)?;
+    done(format_args!("port {} is free for TCP and UDP", bound.address.port()));
+    let disk = config.data_dir.ancestors().find(|path| path.exists()).unwrap_or(&config.data_dir);
+    for checked in doctor::free_space(disk).into_iter().chain([doctor::fsync(disk, FSYNC_MAX)]) {
+        done(checked?);
+    }
+    Clock::system().warning().map_or(Ok(()), Err)?;
+    if let Some(JoinLink { peer, .. }) = link {
+        let advice =
+            |error| format!("{}. Check that it runs, and that its firewall lets TCP and UDP through", causes(&error));
+        let skew = Duration::from_millis(remote::ask(peer).map_err(advice)?.clock_ahead_ms.unsigned_abs());
+        if skew > CLOCK_SKEW_MAX {
+            let seconds = skew.as_secs();
+            return Err(format!(
+                "the clocks here and at {peer} differ by {seconds} s. Set the wrong one with `timedatectl`"
+            )
+            .into());
+        }
+    }
+    done(format_args!("the clock says {}", utc(Clock::system().unix_ms()).format("%F %R UTC")));
+    Ok(bound)
+}
+
+/// Creates or joins the cluster. If that is refused, removes what it has put into the data directory.
+fn become_member(config: &Config, bound: Bound) -> Result<Identity, Failure> {
+    let list =
+        || fs::read_dir(DATA_DIR).map(|entries| BTreeSet::from_iter(entries.flatten().map(|entry| entry.path())));
+    let before = list();
+    let data = DataDir::open(&config.data_dir, Entropy::system())?;
+    let is_joining = !config.peers.is_empty();
+    let report = |progress| {
+        if is_joining {
+            terminal::print_error(Notice::Progress(progress).text().trim_end());
+        }
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let joined = bootstrap_or_join(config, &data, bound.address, bound.udp, report);
+    let error: Failure = match runtime.block_on(async { tokio::time::timeout(TIMEOUT, joined).await }) {
+        Ok(Ok(identity)) => {
+            chown_to_directory_owner(data.path())?;
+            let verb = if is_joining { "joined" } else { "created" };
+            done(format_args!("{verb} the cluster {} as the server {}", identity.cluster_name, identity.name));
+            return Ok(identity);
+        }
+        Ok(Err(error)) => error.into(),
+        Err(_) => return Err(NoAnswer.into()),
+    };
+    // What stays does no harm, so errors are ignored.
+    match (before, list()) {
+        (Ok(before), Ok(after)) => after.difference(&before).for_each(|path| drop(fs::remove_file(path))),
+        (Err(missing), _) if missing.kind() == io::ErrorKind::NotFound => drop(fs::remove_dir_all(DATA_DIR)),
+        _ => {}
+    }
+    Err(error)
+}
+
+/// Writes the configuration file, or changes the lines of an existing one. Returns whether it has changed.
+fn write_config(args: &SetupArgs, config: &Config, identity: &Identity) -> io::Result<bool> {
+    let old = match fs::read_to_string(CONFIG) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+        read => Some(read?),
+    };
+    let backup_dir = config.backups.is_none().then_some(BACKUP_DIR);
+    let settings = [
+        ("expect_cluster", Some(&*identity.cluster_id)),
+        ("backup_dir", backup_dir),
+        ("name", args.name.as_deref()),
+        ("listen", args.listen.as_deref()),
+        ("advertise", args.advertise.as_deref()),
+    ];
+    let given = settings.into_iter().filter_map(|(key, value)| Some((key, value?)));
+    let new =
+        given.fold(old.clone().unwrap_or_else(manual::example), |text, (key, value)| with_setting(&text, key, value));
+    if old.as_ref() == Some(&new) {
+        return Ok(false);
+    }
+    write_readable(Path::new(CONFIG), &new).map(|()| true)
+}
+
+/// Replaces a file atomically and durably. The service can read it, whatever root's umask.
+fn write_readable(path: &Path, text: &str) -> io::Result<()> {
+    let umask = rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
+    let (directory, temporary) = (path.parent().unwrap_or(path), path.with_added_extension("new"));
+    let written = fs::create_dir_all(directory).and_then(|()| fs::write(&temporary, text));
+    rustix::process::umask(umask);
+    written.and_then(|()| fs::File::open(&temporary)?.sync_all())?;
+    fs::rename(&temporary, path)?;
+    fs::File::open(directory)?.sync_all()
+}
+
+/// Sets a key in the text of a configuration file: in its own line, or else in its comment, or else at the end.
+fn with_setting(text: &str, key: &str, value: &str) -> String {
+    let (mut lines, setting) = (Vec::from_iter(text.lines()), format!("{key} = {value:?}"));
+    let find = |wanted: &str| lines.iter().position(|line| line.split('=').next().map(str::trim) == Some(wanted));
+    match find(key).or_else(|| find(&format!("#{key}"))) {
+        Some(at) => lines[at] = &setting,
+        None => lines.push(&setting),
+    }
+    lines.join("\n") + "\n"
+}
+
+/// Waits until the running server votes, and its cluster can write.
+fn wait_for_vote() -> Result<Status, Failure> {
+    let (clock, mut last) = (Clock::system(), None);
+    let mut progressed = clock.monotonic();
+    loop {
+        let status: Status = admin::ask(Path::new(DATA_DIR), &Request::Status)?;
+        let is_voter = status.members.iter().any(|member| member.id == status.node_id && member.voter);
+        let copying = (!is_voter).then(|| "this server copies the data of the others".to_owned());
+        let Some(reason) = status.waiting_for.clone().or(copying) else { return Ok(status) };
+        if last.replace(status.applied) != Some(status.applied) {
+            progressed = clock.monotonic();
+        } else if clock.monotonic() - progressed > TIMEOUT {
+            return Err(format!("the service runs, and goes on waiting: {reason}. Watch it with `node status`").into());
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+}
+
+/// Output of `node setup`.
+pub fn text(ready: &Ready) -> String {
+    let Ready { name, voters, next, web, .. } = ready;
+    let redundancy = match voters {
+        1 => "It is the only server so far. With three, chat goes on when one fails.".to_owned(),
+        2 => "There are two servers, and chat stops if either fails. Add a third.".to_owned(),
+        3 | 4 => format!("There are {voters} servers, and chat goes on if one of them fails."),
+        _ => format!("There are {voters} servers, and chat goes on if {} of them fail.", (voters - 1) / 2),
+    };
+    let finished = "The installation is finished. If you want another server, `node join-code` prints its line.";
+    let next = next.as_ref().map_or_else(|| finished.to_owned(), report::next_machine);
+    let mut text = format!("\n{name} is ready. {redundancy}\n\n{next}\n\n");
+    text += &match &ready.admin_link {
+        Some(link) => {
+            // The trust page explains the certificate, and passes the fragment on.
+            let first =
+                web.trust_url.as_ref().zip(link.split_once('#')).map(|(page, (_, code))| format!("{page}#{code}"));
+            format!(
+                "Open this link in a browser to create the administrator. It works once, so keep it secret:\n{}\
+                 Or paste this one into the desktop client:\n  {link}\n",
+                qr::with_link(first.as_ref().unwrap_or(link))
+            )
+        }
+        None if ready.needs_administrator => "Now open the link that the first server has printed, to create the \
+            administrator. `sudo samira-node invite create --admin` replaces it.\n"
+            .to_owned(),
+        None => format!("People chat at {}\n", web.url),
+    };
+    let trust = banner::trust_facts(web);
+    if !trust.is_empty() {
+        text += "\nBrowsers warn about the certificate until a device has installed the cluster's root:\n";
+        trust.into_iter().for_each(|(what, value)| text += &format!("  {what:<14}{value}\n"));
+    }
+    text + "\nThe server makes a backup every day. To put them on a second disk, mount it at " + BACKUP_DIR + "."
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn setting_replaces_its_line_or_its_comment() {
+        let set = |text| with_setting(text, "name", "lab");
+        assert_eq!(set("# The name\n#name = \n#web_name = \n"), "# The name\nname = \"lab\"\n#web_name = \n");
+        assert_eq!(set("#name = \nname='old'"), "#name = \nname = \"lab\"\n");
+        assert_eq!(set("signup = 'closed'"), "signup = 'closed'\nname = \"lab\"\n");
+    }
+}

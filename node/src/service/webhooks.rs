@@ -1,0 +1,62 @@
+//! Posts the messages of incoming webhooks. `http/webhooks.rs` reads their requests.
+
+use chat_state::features::PostWebhook;
+use chat_state::op::EncodedOp;
+use chat_state::state::Lookup as _;
+use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
+use wire::v2::Code;
+
+use super::RealCluster;
+use super::backend::{Backend, Cluster as _};
+pub(crate) use super::v2::rejection::Rejection;
+use crate::fairness::network::Network;
+use crate::raft::io::read::Freshness;
+
+/// Bytes of a body that cost one unit of the rate limit on requests.
+const BODY_BYTES_PER_REQUEST: usize = 4 << 10;
+
+/// The service, for the HTTP server.
+#[derive(Debug)]
+pub struct Webhooks(pub(super) Backend<RealCluster>);
+
+fn unknown() -> Rejection {
+    Rejection::new(Code::NoSuchUser, "this webhook does not exist, or was revoked")
+}
+
+impl Webhooks {
+    /// User id of the webhook with this digest. Nothing reaches the log before this check.
+    pub(crate) async fn find(&self, digest: [u8; 32], from: Network) -> Result<u64, Rejection> {
+        let queries = self.0.queries.for_connection(from, 0);
+        let find = || queries.run(move |reader| reader.webhook(&digest));
+        if let Some(webhook) = find().await? {
+            return Ok(webhook.user);
+        }
+        // Another node may have created it a moment ago.
+        match self.0.cluster.barrier().await {
+            Freshness::Stale => Err(Rejection::unconfirmed("this webhook exists")),
+            Freshness::Linearizable => find().await?.map(|webhook| webhook.user).ok_or_else(unknown),
+        }
+    }
+
+    /// Charges the webhook `user` for parsing a body, which may turn out to be malformed.
+    pub(crate) fn charge(&self, user: u64, body_bytes: usize) -> Result<(), Rejection> {
+        Ok(self.0.rate_limits.request(user, 1 + (body_bytes / BODY_BYTES_PER_REQUEST) as u32)?)
+    }
+
+    /// Posts a message as the webhook `user`, and returns when it is committed.
+    pub(crate) async fn post(&self, user: u64, post: &PostWebhook<'_>) -> Result<(), Rejection> {
+        let op = EncodedOp::new(post);
+        self.0.admit(user, op.cost())?;
+        match self.0.write(Auth::Anonymous, &op).await? {
+            Outcome::Refused(Refusal::NoSuchUser) => return Err(unknown()),
+            Outcome::Refused(Refusal::NumberTaken) => {
+                return Err(Rejection::new(Code::NumberTaken, "this Idempotency-Key was used for another message"));
+            }
+            Outcome::Refused(refusal) => return Err(Rejection::from(&refusal)),
+            Outcome::Posted { reach, .. } => self.0.rate_limits.reached(user, post.text.len(), reach),
+            _ => {}
+        }
+        Ok(())
+    }
+}

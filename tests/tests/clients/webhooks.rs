@@ -1,0 +1,132 @@
+//! Incoming webhooks, and the examples for bots in the user guide.
+
+use std::fs;
+use std::net::{Ipv4Addr, TcpListener};
+use std::process::{Command, Stdio};
+
+use tests::cluster::{Cluster, Node, run_to_end};
+use tests::http::{Response, dial, request};
+use tests::python::ROOT;
+use tests::{Running, example, is_installed, wait_for, wait_until};
+
+use crate::chat_binary::{REFUSED, Terminal, signed_up};
+use crate::chat_rooms::column;
+
+/// A cluster in which ann owns the room "lab", and has added a webhook. Returns the webhook's URL too.
+fn with_webhook(nodes: usize) -> (Cluster, Terminal, String) {
+    let (cluster, [ann]) = signed_up(nodes, ["ann"]);
+    ann.chat(&["room", "create", "lab"]).done();
+    let url = ann.chat(&["room", "webhook", "lab", "Monitoring"]).done().trim().to_owned();
+    (cluster, ann, url)
+}
+
+fn texts(person: &Terminal) -> Vec<String> {
+    column(person, "history #lab", "message", "text").iter().map(|text| text.as_str().unwrap().to_owned()).collect()
+}
+
+/// Posts to the path of `url` on this node. Returns the status and the body.
+fn post(node: &Node, url: &str, header: &str, body: &str) -> (u16, String) {
+    let (path, length) = (&url[url.find("/hooks/").unwrap()..], format!("Content-Length: {}", body.len()));
+    let request = request(path, &[&length, header]).replacen("GET", "POST", 1) + body;
+    let response = Response::to(&request, &mut dial(Ipv4Addr::LOCALHOST, node.address()).unwrap()).unwrap();
+    (response.status, String::from_utf8(response.body).unwrap())
+}
+
+#[test]
+fn webhook_posts_once_on_every_node_until_it_is_revoked() {
+    let (cluster, ann, url) = with_webhook(3);
+    let check = |url: &str, header: &str, body: &str, (status, text): (u16, &str)| {
+        let answer = post(&cluster.nodes[1], url, header, body);
+        assert!(answer.0 == status && answer.1.contains(text), "{answer:?}");
+    };
+    for node in &cluster.nodes {
+        assert_eq!(post(node, &url, "Idempotency-Key: 1", r#"{"text": "*down*"}"#), (200, "ok".into()));
+    }
+    let form = "Content-Type: application/x-www-form-urlencoded";
+    check(&url, form, "payload=%7B%22text%22:%22up+again%22%7D", (200, "ok"));
+    check(&url, "Idempotency-Key: 1", r#"{"text": "other"}"#, (422, "another message"));
+    check(&url, form, r#"{"text": }"#, (400, "column 10"));
+    check(&url, form, &format!(r#"{{"text": "{}"}}"#, "x".repeat(70_000)), (413, "70000 bytes"));
+    check(&url, form, &" ".repeat((256 << 10) + 1), (413, "at most"));
+    check(&format!("{url}x"), form, "", (404, "does not exist"));
+    assert_eq!(texts(&ann), ["**down**", "up again"]);
+    assert_eq!(column(&ann, "history #lab", "message", "bot"), [true, true]);
+
+    let name = column(&ann, "room members lab Monitoring", "member", "username").remove(0);
+    ann.chat(&["room", "remove", "lab", name.as_str().unwrap()]).done();
+    check(&url, form, r#"{"text": "late"}"#, (404, "revoked"));
+    ann.chat(&["room", "add", "lab", name.as_str().unwrap()]).failed(REFUSED, "no user");
+    assert!(cluster.nodes.iter().all(|node| !node.printed().contains(url.rsplit('/').next().unwrap())));
+    cluster.finish();
+}
+
+#[test]
+fn shell_example_of_the_guide_posts() {
+    if is_installed("curl") {
+        let (cluster, ann, url) = with_webhook(1);
+        let mut shell = Command::new("sh");
+        let output = run_to_end(shell.args(["-c", &example("user/webhooks.md", "sh")]).env("WEBHOOK_URL", url));
+        assert_eq!((&output.stdout[..], texts(&ann)), (&b"ok"[..], vec!["The backup has **finished**".to_owned()]));
+        cluster.finish();
+    }
+}
+
+#[test]
+fn python_bot_of_the_guide_answers() {
+    if !is_installed("python3") {
+        return;
+    }
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    let token = ann.chat(&["admin", "bot", "add", "bot"]).done();
+    ann.chat(&["room", "create", "lab", "bot"]).done();
+    let program = example("user/bots.md", "python").replace("5555", &cluster.nodes[0].address().port().to_string());
+    let mut python = Command::new("python3");
+    python
+        .args(["-B", "-c", &program])
+        .current_dir(ROOT)
+        .env("PYTHONPATH", "tests/python")
+        .env("BOT_TOKEN", token.trim());
+    let _bot = Running(python.spawn().unwrap());
+    wait_until("the bot's answer", || {
+        ann.chat(&["send", "#lab", "!ping"]).done();
+        texts(&ann).contains(&"pong".to_owned())
+    });
+}
+
+#[test]
+fn alertmanager_posts_an_alert_once_through_its_slack_receiver() {
+    if !is_installed("prometheus-alertmanager") {
+        return;
+    }
+    let (cluster, ann, url) = with_webhook(1);
+    let directory = cluster.profile("alertmanager");
+    fs::create_dir_all(&directory).unwrap();
+    let config = example("user/webhooks.md", "yaml").replace("WEBHOOK_URL", &url);
+    let config = Vec::from_iter(config.lines().filter(|line| !line.contains("ca_file"))).join("\n");
+    fs::write(directory.join("config.yml"), config.replace("route:", "route:\n  group_wait: 0s\n  group_interval: 1s"))
+        .unwrap();
+    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let mut alertmanager = Command::new("prometheus-alertmanager");
+    alertmanager.args(["--config.file=config.yml", "--storage.path=.", "--cluster.listen-address="]);
+    alertmanager.arg(format!("--web.listen-address={address}")).current_dir(&directory).stderr(Stdio::null());
+    let _alertmanager = Running(alertmanager.spawn().unwrap());
+    let alert = |more: &[&str]| {
+        let mut amtool = Command::new("amtool");
+        amtool.arg(format!("--alertmanager.url=http://{address}")).args(["alert", "add", "FreezerWarm", "room=b12"]);
+        run_to_end(amtool.arg("--annotation=summary=Freezer 2 is above -70 C").args(more)).status.success()
+    };
+
+    wait_until("Alertmanager to take the alert", || alert(&[]));
+    wait_until("the alert", || !texts(&ann).is_empty());
+    // Its end comes after any repetition of the alert.
+    assert!(alert(&["--start=2020-01-01T00:00:00Z", "--end=2020-01-02T00:00:00Z"]));
+    let all = wait_for("its end", || Some(texts(&ann)).filter(|all| all.len() > 1));
+    let [firing, resolved] = &all[..] else { panic!("{all:?}") };
+    assert!(
+        firing.starts_with("🔴 **[FIRING:1] FreezerWarm") && firing.ends_with("\nFreezer 2 is above -70 C"),
+        "{firing}"
+    );
+    assert!(resolved.starts_with("🟢 **[RESOLVED] FreezerWarm"), "{resolved}");
+    cluster.finish();
+}

@@ -1,0 +1,115 @@
+// `node packages.js PACKAGE SYSTEM`: follows docs/operations/install.md on three blank machines. `cargo xtask dist --test`
+// runs it. It is too slow for `cargo xtask test`, because it needs the release build.
+
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import { copyFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+
+import { PASSWORD, message, openConversation, run, send, signUp, startBrowser, temporaryDirectory, waitFor } from "./harness.js";
+import { startMachines } from "./support/containers.js";
+
+const [PACKAGE, SYSTEM] = process.argv.slice(2);
+
+/** Puts the package into a directory as `old.deb`, and with a higher version as `new.deb`. Returns the path of its `chat`. */
+async function prepare(directory) {
+  const tree = join(directory, "tree");
+  await copyFile(PACKAGE, join(directory, "old.deb"));
+  await run("dpkg-deb", ["--raw-extract", PACKAGE, tree]);
+  await run("sed", ["--in-place", "s/^Version:.*/&+1/", join(tree, "DEBIAN/control")]);
+  await run("dpkg-deb", ["-Znone", "--build", tree, join(directory, "new.deb")]);
+  await run("chmod", ["a+rX", directory]);
+  return join(tree, "usr/bin/samira-chat");
+}
+
+const fails = (running, text) => assert.rejects(running, ({ stdout }) => stdout.includes(text) || assert.fail(stdout));
+const status = async (machine) => JSON.parse(await machine.shell("samira-node status --json"));
+const pid = async (machine) => Number(await machine.shell("systemctl show --value --property=MainPID samira"));
+const nextLine = (printed) => printed.match(/sudo samira-node setup --join \S+/)[0];
+
+test("three blank machines become a cluster", async (t) => {
+  const shared = await temporaryDirectory(t);
+  const chatProgram = await prepare(shared);
+  const machines = await startMachines(t, SYSTEM, shared, ["n1", "n2", "n3"]);
+  const [first, second, third] = machines;
+  for (const machine of machines) assert.match(await machine.shell("apt-get install --yes /packages/old.deb"), /samira-node setup/);
+  const welcome = await first.shell("sudo samira-node setup");
+  t.diagnostic(welcome);
+
+  await t.test("a failed check or a wrong link leaves the machine unchanged", async () => {
+    const files = () => second.shell("find /etc /var/lib -path '*samira*' -o -name .doctor");
+    const before = await files();
+    await fails(second.shell("samira-node setup --listen 192.0.2.1:5555"), "nothing was changed: cannot listen");
+    await fails(second.shell(nextLine(welcome).replace(/.{8}$/, "aaaaaaaa")), "does not know this join code");
+    assert.equal(await files(), before);
+  });
+
+  await t.test("each server prints the line for the next, and can be set up again", async () => {
+    const line = nextLine(await second.shell(nextLine(welcome)));
+    assert.match(await third.shell(line), /There are 3 servers/);
+    const before = await pid(third);
+    assert.match(await third.shell(line), /There are 3 servers/);
+    assert.equal(await pid(third), before);
+    assert.equal(await third.shell("stat --format='%F %U' /var/lib/samira"), "directory samira\n");
+    await waitFor("a backup", async () => (await status(third)).backups.newest);
+    assert.equal(await third.shell("systemctl show --value --property=NRestarts samira"), "0\n");
+  });
+
+  const root = join(shared, "root.pem");
+  const [, link] = welcome.match(/keep it secret:\s+(\S+)/);
+  await writeFile(root, new X509Certificate(Buffer.from(await (await fetch(`http://${first.address}:5555/root.crt`)).arrayBuffer())).toString());
+  // The rule stands in for multicast DNS.
+  const browser = await startBrowser(t, { roots: [root], args: [`--host-resolver-rules=MAP *.local ${first.address}`] });
+  const page = await browser.open(link);
+  await t.test("the link creates the administrator, who writes in a browser", async () => {
+    await page.getByRole("link", { name: "Open Samira" }).click();
+    await signUp(page, "ann");
+    await openConversation(page, "General");
+    await send(page, "Hello, lab");
+  });
+
+  await t.test("a rolling upgrade under load fails no write", async () => {
+    const { client_link, needs_administrator } = await status(first);
+    assert.ok(!needs_administrator);
+    const options = ["--connect", client_link, "--data-dir", join(shared, "profile")];
+    const chat = (...words) => run(chatProgram, [...options, ...words], { env: { SAMIRA_PASSWORD: PASSWORD } });
+    await chat("signup", "bob");
+    const sent = ["Hello, lab"];
+    let isUpgraded = false;
+    const load = async () => {
+      while (!isUpgraded) await chat("send", "room:General", sent[sent.push(`load ${sent.length}`) - 1]);
+    };
+    const upgrade = async () => {
+      for (const machine of machines) {
+        const before = await pid(machine);
+        await machine.shell("apt-get install --yes /packages/new.deb");
+        assert.ok(![0, before].includes(await pid(machine)), "the server was not restarted");
+      }
+    };
+    await Promise.all([load(), upgrade().finally(() => (isUpgraded = true))]);
+    const history = (await chat("history", "room:General", "--number", "100000", "--json")).trim().split("\n").map(JSON.parse);
+    assert.deepEqual(history.filter(({ type }) => type === "message").map(({ text }) => text), sent);
+    await message(page, sent.at(-1)).waitFor();
+    t.diagnostic(`${sent.length - 1} messages were sent during the upgrade`);
+  });
+
+  await t.test("a backup disk can be mounted, and a configuration error is not restarted", async () => {
+    await third.shell("mount -t tmpfs -o mode=755 none /var/lib/samira-backups && systemctl restart samira");
+    await waitFor("a backup on that disk", async () => (await status(third)).backups.newest && !(await status(third)).backups.on_data_disk);
+    await third.shell("cd /etc/samira; install --mode=600 /etc/machine-id token; echo \"admin_http_token_file = '$PWD/token'\" >> server.toml");
+    await fails(third.shell("samira-node check"), "Permission denied");
+    await fails(third.shell("systemctl restart samira"), "failed");
+    assert.equal(await third.shell("systemctl show --value --property=SubState samira"), "failed\n");
+    await third.shell("chown samira /etc/samira/token && samira-node check && samira-node setup");
+  });
+
+  await t.test("a purge stops the server, keeps its data, and chat goes on", async () => {
+    assert.match(await first.shell("apt-get purge --yes samira"), /stay in \/var\/lib\/samira/);
+    assert.equal(await pid(first), 0);
+    await first.shell("test ! -e /etc/samira && test -f /var/lib/samira/state.db");
+    await send(page, "Still here");
+    await message(page, "Still here").filter({ hasNotText: "queued" }).waitFor();
+    assert.match(await second.shell("samira-node members remove n1 --yes"), /2 servers vote/);
+  });
+});
