@@ -108,12 +108,6 @@ impl Shell {
                     false
                 }
                 Event::KeyDown | Event::Shortcut => key(&ui, is_narrow(window.w()), &mut composer),
-                // The drop then arrives as a paste, to the widget that is below the mouse. Fields take it themselves.
-                Event::DndEnter | Event::DndDrag | Event::DndLeave | Event::DndRelease => {
-                    app::set_belowmouse(window);
-                    files::attach(&ui.app()).is_some()
-                }
-                Event::Paste => ui.files.offer_listed(&app::event_text(), true),
                 _ => false,
             });
         }

@@ -37,6 +37,9 @@ pub(super) fn handle(
     let (x, y) = (app::event_x() - widget.x(), app::event_y() - widget.y());
     let h = widget.h();
     match event {
+        // The drop then arrives as a paste.
+        Event::DndEnter | Event::DndDrag | Event::DndRelease => return files::attach(&ui.app()).is_some(),
+        Event::Paste => return ui.files.offer_listed(&app::event_text(), true),
         Event::MouseWheel => {
             let Some(turns) = wheel() else { return false };
             state.borrow_mut().scroll(turns * WHEEL);
