@@ -150,9 +150,7 @@ impl Local {
 
     /// Applies a reply to `history` with the upper bound `before`, or 0 for none.
     pub(super) fn add_page(&mut self, conversation: u64, before: u64, messages: &reply::Messages<'_>) {
-        // A room's `last_number` may have risen since the page was read.
-        let direct = self.model.conversations.get(&conversation).filter(|found| found.room.is_none());
-        let deltas = of_history(conversation, before, direct.map_or(0, |found| found.last_number), messages);
+        let deltas = of_history(conversation, before, messages);
         // A page without a cursor is never that of a room.
         if messages.cursor == 0 { self.change_all(deltas) } else { self.change_existing(conversation, deltas) }
     }

@@ -322,7 +322,7 @@ pub(super) fn after_of(
 ) -> Answer {
     let (deltas, upto) = match after {
         0 if messages.stale && messages.messages.is_empty() => (Vec::new(), 0),
-        0 => (of_history(conversation, 2, 0, messages), 1),
+        0 => (of_history(conversation, 2, messages), 1),
         _ => of_history_after(conversation, after, newest, messages),
     };
     local.change_existing(conversation, deltas);

@@ -345,18 +345,14 @@ pub fn of_next(conversation: u64, after: u64, messages: &reply::Messages<'_>) ->
     deltas
 }
 
-/// Converts a reply to `history` into changes. `before` is the upper bound in the request, 0 for none. `newest` is the
-/// number of the conversation's newest message. A stale reply says nothing about numbers above its own.
+/// Converts a reply to `history` into changes. `before` is the upper bound in the request, 0 for none. A reply that
+/// is stale or had no bound says nothing about numbers above its own, because a newer message may have overtaken it.
 #[must_use]
-pub fn of_history(conversation: u64, before: u64, newest: u64, messages: &reply::Messages<'_>) -> Vec<Delta> {
+pub fn of_history(conversation: u64, before: u64, messages: &reply::Messages<'_>) -> Vec<Delta> {
     let mut deltas = of_messages(conversation, messages, MessageSource::History);
     let numbers = || messages.messages.iter().map(|message| message.number);
     let highest = numbers().max().unwrap_or(0);
-    let last = match before {
-        _ if messages.stale => highest,
-        0 => newest.max(highest),
-        before => before - 1,
-    };
+    let last = if messages.stale || before == 0 { highest } else { before - 1 };
     let first = if messages.more { numbers().min().unwrap_or(last + 1) } else { 1 };
     deltas.push(Delta::Covered { conversation, first, last });
     deltas

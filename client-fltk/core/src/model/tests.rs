@@ -164,7 +164,7 @@ fn viewing_history_does_not_consume_the_backlog() {
     let mut model = model();
     model.apply(&streamed(1, BO));
     model.apply(&Delta::Conversation(Summary { backlog: true, ..summary(&[ME, BO], 9, 9) }));
-    model.apply_all(&of_history(CHAT, 0, 9, &page(&[9, 8], true)));
+    model.apply_all(&of_history(CHAT, 0, &page(&[9, 8], true)));
     assert_eq!((model.unread(CHAT), model.conversations[&CHAT].received), (9, 1));
     assert_eq!((numbers(&model), gaps(&model)), (vec![1, 8, 9], vec![(1, 8)]));
     // Messages that were received in order get a delivery receipt. Those viewed in the history do not.
@@ -172,11 +172,11 @@ fn viewing_history_does_not_consume_the_backlog() {
 }
 
 #[test]
-fn stale_page_does_not_cover_newer_numbers() {
-    for before in [0, 21] {
+fn stale_or_unbounded_page_does_not_cover_newer_numbers() {
+    for (before, stale) in [(0, false), (0, true), (21, true)] {
         let mut model = model();
         model.apply(&Delta::Conversation(summary(&[ME, BO], 20, 0)));
-        model.apply_all(&of_history(CHAT, before, 20, &reply::Messages { stale: true, ..page(&[10], false) }));
+        model.apply_all(&of_history(CHAT, before, &reply::Messages { stale, ..page(&[10], false) }));
         let spans = &model.conversations[&CHAT].spans;
         assert!(spans.covers(1, 10) && !spans.covers(11, 11), "{spans:?}");
     }
@@ -188,11 +188,11 @@ fn history_closes_gaps_even_where_messages_were_deleted() {
     model.apply(&Delta::Conversation(summary(&[ME, BO], 10, 0)));
     model.apply(&streamed(11, BO));
     assert_eq!(gaps(&model), [(0, 11)]);
-    model.apply_all(&of_history(CHAT, 11, 11, &page(&[9, 6], true)));
+    model.apply_all(&of_history(CHAT, 11, &page(&[9, 6], true)));
     assert_eq!(gaps(&model), [(0, 6)]);
-    model.apply_all(&of_history(CHAT, 6, 11, &page(&[2], false)));
+    model.apply_all(&of_history(CHAT, 6, &page(&[2], false)));
     assert!(gaps(&model).is_empty());
-    model.apply_all(&of_history(CHAT, 6, 11, &page(&[], false)));
+    model.apply_all(&of_history(CHAT, 6, &page(&[], false)));
     assert!(gaps(&model).is_empty());
 }
 
@@ -458,7 +458,7 @@ fn stored_message_that_was_deleted_leaves_the_outbox() {
     assert_eq!(pending_after(&[&reply]), 1, "the echo may still come");
     assert_eq!(pending_after(&[&[deleted(2)], &reply]), 0);
     // The message is missing on a page of the history, which comes before the reply or after it.
-    let history = of_history(CHAT, 3, 0, &page(&[], false));
+    let history = of_history(CHAT, 3, &page(&[], false));
     assert_eq!(pending_after(&[&history, &reply]), 0);
     assert_eq!(pending_after(&[&reply, &history]), 0);
 }

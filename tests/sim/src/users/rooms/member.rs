@@ -162,7 +162,7 @@ impl Member {
     fn ask_history(&mut self, conversation: u64, before: u64, limit: u64) -> Result<()> {
         let history = Request::History(History { conversation, before, limit, ..History::default() });
         let deltas = self.session.ask(history, |reply| match reply {
-            Reply::Messages(page) => Ok(Some(delta::of_history(conversation, before, 0, &page))),
+            Reply::Messages(page) => Ok(Some(delta::of_history(conversation, before, &page))),
             Reply::Error(error) if error.code == Code::NoSuchConversation => Ok(None),
             other => bail!("to history: {other:?}"),
         })?;
