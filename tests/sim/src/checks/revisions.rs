@@ -37,11 +37,15 @@ impl Version {
         let is_counted = |Reaction { emoji, count, own }: &Reaction| {
             self.reactions.get(emoji).is_some_and(|all| all.len() as u64 == *count && all.contains(&user) == *own)
         };
+        // A former member keeps the outbox's copy of a message, which has no id. Its mentions are in the order in which
+        // they were written, and are there even if the cluster's version was too old to store them.
+        let has_mentions = BTreeSet::from_iter(&self.references.mentions)
+            == BTreeSet::from_iter(&details.references.mentions)
+            || (message.id == 0 && self.references.mentions.is_empty());
         (self.sender, self.text.len(), self.is_edited) == (message.sender, length, details.edited_ms != 0)
             && self.begins_with(&message.text)
             && self.references.reply_to == details.references.reply_to
-            // A sender's own copy has its mentions in the order in which they were written.
-            && BTreeSet::from_iter(&self.references.mentions) == BTreeSet::from_iter(&details.references.mentions)
+            && has_mentions
             && self.reactions.len() == details.reactions.len()
             && details.reactions.iter().all(is_counted)
     }
