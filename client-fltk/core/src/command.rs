@@ -97,6 +97,14 @@ pub enum Command {
         /// Key of the message ([`Outgoing::key`](crate::model::Outgoing::key)).
         key: u64,
     },
+    /// Queues a message like [`Command::Write`], and discards the refused one that it repeats. If the new one is not
+    /// taken, the old one stays, with the bytes of its attachments.
+    Resend {
+        /// Key of the refused message.
+        key: u64,
+        /// The new message.
+        write: Write,
+    },
     /// Deletes all that this device holds of a room which the user is no longer in, including the draft and unsent
     /// messages. Answered with [`Answer::Done`], or with [`Failure::NotNow`] while a message to it is in flight.
     RemoveRoom {

@@ -87,12 +87,14 @@ fn ask(conversation: u64, text: &str, references: References) -> Cmd {
 pub(super) fn resend(app: &App, conversation: u64, key: u64) -> Vec<Cmd> {
     match app.model.outbox.get(&key) {
         Some(Outgoing { write: Write::Send { text, references, .. }, state: WriteState::Refused(_), .. }) => {
-            // In this order, the bytes of its attachments always belong to a message.
-            vec![
-                ask(conversation, text, references.clone()),
-                Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure),
-                Cmd::ShowNewest,
-            ]
+            let write = Write::Send {
+                to: Target::Conversation(conversation),
+                text: text.clone(),
+                references: references.clone(),
+            };
+            // After a failure nothing returns to the composer, because the refused message is still there.
+            let purpose = Purpose::Sending { conversation, text: String::new(), files: Vec::new() };
+            vec![Cmd::Ask(Command::Resend { key, write }, purpose), Cmd::ShowNewest]
         }
         _ => Vec::new(),
     }

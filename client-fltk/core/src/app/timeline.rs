@@ -187,7 +187,7 @@ mod tests {
         receive(&mut app, vec![Delta::Queued(refused)]);
         let (_, msg) =
             actions(&app, RowId::Outgoing(9)).into_iter().find(|(label, _)| label == strings::RESEND).unwrap();
-        let send = Command::Write(Write::send(Target::Conversation(CHAT), "again".into()));
-        assert_eq!(commands(&update(&mut app, msg, NOW)), [&send, &Command::Discard { key: 9 }]);
+        let write = Write::send(Target::Conversation(CHAT), "again".into());
+        assert_eq!(commands(&update(&mut app, msg, NOW)), [&Command::Resend { key: 9, write }]);
     }
 }

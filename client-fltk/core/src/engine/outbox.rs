@@ -200,6 +200,16 @@ impl Outbox {
         self.tickets.insert(key, ticket);
     }
 
+    /// Queues a write and, if that succeeds, cancels the write with `key`.
+    pub(super) fn resend(&mut self, local: &mut Local, ticket: Ticket, key: u64, write: Write) {
+        let new_key = self.next_key;
+        // In this order, the bytes of its attachments always belong to a message.
+        self.queue(local, ticket, write);
+        if self.queued.contains(&new_key) && local.model.outbox.get(&key).is_some_and(may_cancel) {
+            self.cancel(local, key);
+        }
+    }
+
     fn check(&self, local: &Local, write: &Write) -> Result<(), Failure> {
         let not_now = |text: &str| Err(Failure::NotNow(text.to_owned()));
         // Without a majority a login gives no device yet. What is written until then waits for the account.

@@ -342,7 +342,8 @@ pub(super) fn has_long_field(command: &Command) -> bool {
             [username, ""]
         }
         Command::Send { to: Target::Username(username), .. }
-        | Command::Write(Write::Send { to: Target::Username(username), .. }) => [username, ""],
+        | Command::Write(Write::Send { to: Target::Username(username), .. })
+        | Command::Resend { write: Write::Send { to: Target::Username(username), .. }, .. } => [username, ""],
         Command::Users { pattern, .. }
         | Command::Rooms { pattern, .. }
         | Command::Query(Query::Accounts { pattern, .. } | Query::Rooms { pattern, .. }) => [pattern, ""],

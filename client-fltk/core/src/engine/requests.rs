@@ -26,6 +26,7 @@ impl Engine {
         match command {
             Command::Send { to, text } => return self.outbox.queue(&mut self.local, ticket, Write::send(to, text)),
             Command::Write(write) => return self.outbox.queue(&mut self.local, ticket, write),
+            Command::Resend { key, write } => return self.outbox.resend(&mut self.local, ticket, key, write),
             Command::Discard { key } => return self.outbox.discard(&mut self.local, ticket, key),
             Command::RemoveRoom { conversation } => {
                 return self.outbox.remove_room(&mut self.local, ticket, conversation);
