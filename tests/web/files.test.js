@@ -167,6 +167,11 @@ test("files and pictures", async (t) => {
   await t.test("a dropped photo is upright and has no location, in each orientation", async () => {
     await bob.send("ann", "photos, please");
     await openConversation(page, "bob");
+    const outline = () => page.locator(".composer").evaluate((box) => getComputedStyle(box).outlineStyle);
+    await offer(page, "dragover", "1.jpg", []);
+    assert.equal(await outline(), "dashed");
+    await offer(page, "dragleave", "1.jpg", []);
+    assert.equal(await outline(), "none");
     const corners = ["top left", "top right", "bottom right", "bottom left"];
     for (let orientation = 1; orientation <= 8; orientation++) {
       await offer(page, "drop", `${orientation}.jpg`, await photo(page, orientation));

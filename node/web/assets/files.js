@@ -104,8 +104,10 @@ function offer(files) {
 export function start(offered, progressed) {
   page = { offered, progressed };
   const take = (event, files) => files?.length && (event.preventDefault(), offer(files));
-  addEventListener("dragover", (event) => event.dataTransfer.types.includes("Files") && event.preventDefault());
-  addEventListener("drop", (event) => take(event, event.dataTransfer.files));
+  const highlight = (isOn) => document.body.toggleAttribute("data-has-drag", isOn);
+  addEventListener("dragover", (event) => highlight(event.dataTransfer.types.includes("Files")) && event.preventDefault());
+  addEventListener("dragleave", () => highlight(false));
+  addEventListener("drop", (event) => (highlight(false), take(event, event.dataTransfer.files)));
   addEventListener("paste", (event) => {
     const { types, files } = event.clipboardData;
     // Office programs offer a picture beside the text that was copied.
