@@ -255,6 +255,17 @@ pub struct WebLink {
 }
 
 impl WebLink {
+    /// Advice for whoever passes the link on, if browsers will warn about its certificate. No public CA vouches for a
+    /// name that ends in `.local`.
+    #[must_use]
+    pub fn certificate_advice(&self) -> Option<String> {
+        let Origin { address, .. } =
+            self.origin.as_ref().filter(|it| it.is_https && it.address.host.ends_with(".local"))?;
+        Some(format!(
+            "On a new device, first open http://{address}/trust and follow its steps, or the browser will warn."
+        ))
+    }
+
     /// Warning for whoever passes the link on, if it has a loopback address.
     #[must_use]
     pub fn loopback_warning(&self) -> Option<&'static str> {

@@ -203,6 +203,8 @@ pub struct SecretView {
     pub(super) qr: Option<QrCode>,
     /// Why the link does not work for others.
     pub(super) warning: Option<&'static str>,
+    /// What the recipient should do first.
+    pub(super) advice: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

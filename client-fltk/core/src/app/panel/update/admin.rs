@@ -321,13 +321,14 @@ fn bot_name(edits: &Edits) -> &str {
 }
 
 fn secret_view(model: &Model, kind: SecretKind, secret: &Secret) -> AdminScreen {
+    let plain = |kind, text: &str| SecretView { kind, text: text.into(), qr: None, warning: None, advice: None };
     let view = match kind {
-        SecretKind::Token { .. } => SecretView { kind, text: secret.as_str().into(), qr: None, warning: None },
-        SecretKind::Webhook => SecretView { kind, text: model.webhook_url(secret).into(), qr: None, warning: None },
+        SecretKind::Token { .. } => plain(kind, secret.as_str()),
+        SecretKind::Webhook => plain(kind, &model.webhook_url(secret)),
         SecretKind::Invitation { .. } | SecretKind::Reset { .. } => {
             let link = model.share_link(secret);
-            let text = link.to_string();
-            SecretView { kind, qr: qr::matrix(&text).map(QrCode), text: text.into(), warning: link.loopback_warning() }
+            let (text, warning, advice) = (link.to_string(), link.loopback_warning(), link.certificate_advice());
+            SecretView { kind, qr: qr::matrix(&text).map(QrCode), text: text.into(), warning, advice }
         }
     };
     AdminScreen::Secret(Box::new(view))
