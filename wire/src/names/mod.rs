@@ -129,10 +129,13 @@ pub fn nfc(text: &str) -> String {
     text.nfc().collect()
 }
 
+/// Beginning of the user name of every webhook.
+pub const WEBHOOK_PREFIX: &str = "webhook-";
+
 /// User name of the webhook whose code has this digest, which is in hexadecimal form.
 #[must_use]
 pub fn of_webhook(digest: &str) -> String {
-    "webhook-".chars().chain(digest.chars().take(8)).collect()
+    WEBHOOK_PREFIX.chars().chain(digest.chars().take(8)).collect()
 }
 
 fn is_nfc(text: &str) -> bool {

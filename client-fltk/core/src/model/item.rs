@@ -114,7 +114,7 @@ impl Person {
     /// Whether this is the account of a webhook (wire.md, section 28).
     #[must_use]
     pub fn is_webhook(&self) -> bool {
-        self.bot && self.username.starts_with(&wire::names::of_webhook(""))
+        self.bot && self.username.starts_with(wire::names::WEBHOOK_PREFIX)
     }
 
     /// Name to show. It ends in "(deleted)" for a deleted account, and otherwise in "(bot)" for a bot.

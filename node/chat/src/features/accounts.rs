@@ -123,6 +123,9 @@ pub(crate) fn revoke_webhooks_of<S: State>(
     room: u64,
     users: &[u64],
 ) -> Result<(), S::Error> {
+    if state.webhooks(WebhookFilter::In(room))?.is_empty() {
+        return Ok(());
+    }
     let mut revoked = users.to_vec();
     for &user in users {
         revoked.extend(state.webhooks(WebhookFilter::MadeBy(user))?);
