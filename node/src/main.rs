@@ -107,7 +107,7 @@ fn resolve(args: RunArgs) -> Result<Config, Failure> {
 /// Makes root act as the user of the system service, if these are its settings. Root could read files that the service
 /// cannot, and would create files that the service cannot use.
 fn act_as_service(args: &RunArgs) -> io::Result<()> {
-    if data_dir(args.data_dir.clone()) == Path::new(service::DATA_DIR) { service::become_its_user() } else { Ok(()) }
+    if service::runs_in(&data_dir(args.data_dir.clone())) { service::become_its_user() } else { Ok(()) }
 }
 
 /// The data directory for a command that opens it. One that a pre-release build wrote is refused and stays untouched,

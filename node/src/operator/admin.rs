@@ -164,6 +164,9 @@ pub struct Status {
     pub address: String,
     /// Link for clients, with the address of this node and the pin of the cluster's CA.
     pub client_link: String,
+    /// URL of the browser client. An older release sends none.
+    #[serde(default)]
+    pub web_url: Option<String>,
     /// Id of this node, hexadecimal.
     pub node_id: String,
     /// Name of the cluster.
@@ -493,7 +496,7 @@ pub(super) const DISK_HANGS: &str = "this server's disk has not finished a write
     until it does. Look at the disk and at other programs that use it; if it stays so, stop this server";
 
 fn how_to_start(directory: &Path) -> &'static str {
-    match directory == Path::new(crate::os::service::DATA_DIR) {
+    match crate::os::service::runs_in(directory) {
         true => "`sudo systemctl start samira` starts the service, and `node setup` installs it",
         false => "start one, or say which with --data-dir",
     }

@@ -53,7 +53,7 @@ pub fn check(config: &Config) -> Result<String, Box<dyn Error>> {
         .chain(certificate.flat_map(|(chain, key)| [chain, key]))
         .chain(config.admin_http_token.as_ref().map(|token| &token.file))
         .chain(backups.into_iter().flat_map(|plan| plan.passphrase_file.iter().chain([&plan.directory])));
-    if let Some(path) = paths.find(|path| config.data_dir == Path::new(service::DATA_DIR) && service::is_hidden(path)) {
+    if let Some(path) = paths.find(|path| service::runs_in(&config.data_dir) && service::is_hidden(path)) {
         return Err(ConfigError::Hidden { path: path.clone() }.into());
     }
     code.map(|(source, _)| source.code()).transpose()?;

@@ -116,6 +116,7 @@ pub fn status(status: &Status) -> String {
         fact("monitoring", format!("http://{address}/metrics"));
     }
     fact("client link", status.client_link.clone());
+    status.web_url.iter().for_each(|url| fact("browser", url.clone()));
     if status.needs_administrator {
         fact("admins", no_administrator("node", &status.data_dir));
     }
@@ -286,7 +287,7 @@ pub(super) fn next_machine(NewCode { code, expires_in_s, peers }: &NewCode) -> S
 
 /// The command that starts the server in a data directory.
 fn start_command(data_dir: &Path) -> String {
-    match data_dir == Path::new(service::DATA_DIR) {
+    match service::runs_in(data_dir) {
         true => "node setup".to_owned(),
         false => format!("node --data-dir {}", data_dir.display()),
     }

@@ -30,6 +30,11 @@ pub fn has_systemd() -> bool {
     Path::new("/run/systemd/system").is_dir()
 }
 
+/// Whether `directory` is the service's data directory.
+pub fn runs_in(directory: &Path) -> bool {
+    directory == Path::new(DATA_DIR)
+}
+
 /// Whether the service cannot see `path`, whatever its permissions.
 pub fn is_hidden(path: &Path) -> bool {
     HIDDEN.iter().any(|hidden| path.starts_with(hidden))
