@@ -32,6 +32,10 @@ pub const SEND_BUFFER_BYTES_MAX: usize = 256 << 10;
 /// learns of a dead connection within ten seconds, and a lossy link has time to retransmit.
 pub const SILENCE_TIMEOUT_MS: u64 = 8_000;
 
+/// Silence after a request at which the node is pinged, and silence after that ping at which other nodes are probed. A node
+/// that waits for a slow disk or an election still answers the ping.
+pub const SUSPICION_MS: u64 = 500;
+
 /// Milliseconds of a day.
 pub const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 

@@ -140,9 +140,9 @@ impl HttpProbe {
         self.answers.iter().filter(|(_, answer)| answer.as_ref().is_ok_and(|info| info.leader)).map(|(node, _)| node)
     }
 
-    /// Probes while the connected node is partitioned. Returns another node that knows a leader.
+    /// Probes while the connected node is partitioned or silent. Returns another node that knows a leader.
     pub(super) fn poll_better(&mut self, engine: &mut Engine, actions: &mut Actions, now: Millis) -> Option<String> {
-        if !engine.is_partitioned() {
+        if engine.why_leave().is_none() {
             self.answers.clear();
         } else if self.next_round.is_none_or(|at| now >= at) {
             self.next_round = Some(now.after(PROBE_MS_MAX));

@@ -47,9 +47,6 @@ pub const DNS_TIMEOUT_ERROR: &str = "DNS lookup timed out";
 /// Error for a server that accepts the connection and does not answer the `hello` in time.
 const NO_WELCOME: &str = "no welcome from the node: is this a Samira server?";
 
-/// Reason to leave a node for one that knows a leader.
-const PARTITIONED: &str = "the node is partitioned from the others";
-
 /// Error for a client link that predates a CA rotation.
 const OLD_LINK: &str = "the link and the server's certificate both predate a CA rotation. If the servers were \
                         restored from an old backup, run `node ca rotate` there to get a working link";
@@ -243,7 +240,7 @@ impl Dialler {
         if engine.in_browser() {
             self.probe_while_connected(engine, now);
         } else {
-            self.fail_over_if_partitioned(engine, now);
+            self.fail_over_early(engine, now);
         }
         while matches!(self.phase, Phase::Idle) && engine.wants_connection() && self.dial(engine, now, random()) {}
         if self.is_welcomed(engine) && !engine.in_browser() {
@@ -256,7 +253,7 @@ impl Dialler {
     /// Time at which [`Dialler::handle_timeout`] is due.
     #[must_use]
     pub fn poll_timeout(&self, engine: &Engine) -> Option<Millis> {
-        let next_round = self.http_probe.next_round.filter(|_| engine.is_partitioned());
+        let next_round = self.http_probe.next_round.filter(|_| engine.why_leave().is_some());
         let refresh = self.http_probe.refresh_at.filter(|_| self.is_welcomed(engine));
         [self.deadline(engine), self.probe.until, next_round, refresh].into_iter().flatten().min()
     }
@@ -384,23 +381,23 @@ impl Dialler {
         }
     }
 
-    /// Keeps a browser's addresses current, and leaves a partitioned node for one that knows a leader.
+    /// Keeps a browser's addresses current, and leaves a partitioned or silent node for one that knows a leader.
     fn probe_while_connected(&mut self, engine: &mut Engine, now: Now) {
         if self.is_welcomed(engine) {
             self.http_probe.poll_refresh(engine, &mut self.actions, now.monotonic);
             if let Some(better) = self.http_probe.poll_better(engine, &mut self.actions, now.monotonic) {
-                self.hang_up(engine, Some(PARTITIONED), now);
+                self.hang_up(engine, engine.why_leave(), now);
                 engine.candidates().prefer(&better);
             }
         }
     }
 
-    /// Probes the other nodes while the current one is partitioned, and leaves it for one that knows a leader.
-    fn fail_over_if_partitioned(&mut self, engine: &mut Engine, now: Now) {
-        if !engine.is_partitioned() {
+    /// Probes the other nodes while the current one is partitioned or silent, and leaves it for one that knows a leader.
+    fn fail_over_early(&mut self, engine: &mut Engine, now: Now) {
+        if engine.why_leave().is_none() {
             self.probe.cancel(&mut self.actions);
         } else if let Some(better) = self.probe.better.take() {
-            self.hang_up(engine, Some(PARTITIONED), now);
+            self.hang_up(engine, engine.why_leave(), now);
             self.probe.cancel(&mut self.actions);
             engine.candidates().prefer(&better);
         } else if self.probe.until.is_none() {

@@ -1,4 +1,4 @@
-//! Failover probe: looks for a node with a majority while the connected node is partitioned.
+//! Failover probe: looks for a node with a majority while the connected node is partitioned or silent.
 //!
 //! A probe is a second connection that only reads a node's `welcome`. The main connection stays open, so the user can
 //! keep reading if no node is better.

@@ -170,6 +170,33 @@ fn leaves_a_partitioned_node_only_for_one_with_a_leader() {
 }
 
 #[test]
+fn unanswered_request_leads_to_another_node_after_a_second() {
+    let native = |link| (Harness::of(link), link);
+    for ((mut client, link), expected) in [
+        (native("a,b"), "b@1500 b@1500"),
+        ((Harness::in_browser("a,b"), "a,b in a browser"), "b@1500"),
+        (native("a,partitioned"), "partitioned@1500"),
+    ] {
+        client.run(0);
+        (client.frozen, client.now.monotonic) = ("a", Millis::from_ms(500));
+        client.engine.catch_up();
+        assert_eq!(client.run(3_000), expected, "{link}");
+        assert_eq!(client.open.values().any(|host| host == "a"), link.ends_with("partitioned"), "{link}");
+    }
+}
+
+#[test]
+fn slow_answer_is_no_reason_to_leave_a_node_that_answers_pings() {
+    let mut client = Harness::of("a,b");
+    client.run(0);
+    (client.frozen, client.now.monotonic) = ("a", Millis::from_ms(500));
+    client.engine.catch_up();
+    while client.step() {}
+    client.frozen = "";
+    assert_eq!(client.run(7_000), "");
+}
+
+#[test]
 fn dns_cache_is_used_only_when_dns_fails() {
     let mut cache = String::new();
     let mut start = |dns| {

@@ -171,10 +171,12 @@ impl Engine {
         self.wire.state() == State::Greeting
     }
 
-    /// Whether the connected node has neither a majority nor a leader. Another node may have both.
-    pub(crate) fn is_partitioned(&self) -> bool {
+    /// Why another node that knows a leader would be better than the connected one, if that is so.
+    pub(crate) fn why_leave(&self) -> Option<&'static str> {
         let model = &self.local.model;
-        self.wire.is_ready() && model.link.stale && !model.nodes.iter().any(|node| node.leader)
+        let is_partitioned = self.wire.is_ready() && model.link.stale && !model.nodes.iter().any(|node| node.leader);
+        let partitioned = is_partitioned.then_some("the node is partitioned from the others");
+        partitioned.or(self.wire.is_silent().then_some("the node stopped responding"))
     }
 
     /// Whether the application can exit cleanly: receipts and writes are acknowledged, and missed echoes have arrived.
@@ -191,7 +193,7 @@ impl Engine {
         let writes =
             if self.wire.has_capacity() && self.may_write() { self.outbox.writes.poll_timeout() } else { None };
         let probe = if self.wire.is_ready() { self.sync.probe_at } else { None };
-        let session = self.wire.client.poll_timeout();
+        let session = self.wire.poll_timeout();
         let retries = [
             self.login.due_at,
             self.outbox.retry_at(),

@@ -11,13 +11,32 @@ use wire::samira2;
 use wire::session::Client;
 use wire::session::client::{Credentials, DisconnectReason, Received, State};
 use wire::time::Millis;
+use wire::v2::request::Nothing;
 use wire::v2::{Code, FromClient, FromNode, Request};
 
-use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT_MS};
+use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT_MS, SUSPICION_MS};
 
 /// Id and tag of a request that bypasses [`Client`], which allows none before the login. Other ids and tags count up from
 /// 0, and never reach it.
 pub(super) const WITHOUT_LOGIN: u64 = 1 << 48;
+
+/// Id of the ping of [`Liveness`], which also bypasses [`Client`].
+const EARLY_PING: u64 = WITHOUT_LOGIN + 1;
+
+/// Upload rate for which [`Liveness`] allows, in bytes per millisecond: 64 kbit/s. A ping queues behind the requests.
+const BYTES_PER_MS_MIN: u64 = 8;
+
+/// Early failure detector for a node that has a request to answer. Any byte from the node resets it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Liveness {
+    Alive,
+    /// A ping is due at this time.
+    Asked(Millis),
+    /// The answer to the ping is due at this time.
+    Pinged(Millis),
+    /// The connection stays open, but another node is preferred.
+    Silent,
+}
 
 /// State of a connection. A failover probe uses it without an engine, to read a `welcome`.
 #[derive(Debug)]
@@ -27,6 +46,7 @@ pub(crate) struct Wire {
     /// Finds the ends of frames; `None` until the node's preface is complete.
     splitter: Option<Splitter>,
     incoming: Incoming,
+    liveness: Liveness,
     /// Bytes to send once all changes are on disk.
     pub(crate) out: Vec<u8>,
     /// Cluster id in the certificate of this connection; `None` without TLS.
@@ -50,6 +70,7 @@ impl Wire {
             client: Client::new(PROGRAM).idle_timeout(SILENCE_TIMEOUT_MS),
             splitter: None,
             incoming: Incoming::default(),
+            liveness: Liveness::Alive,
             out: Vec::new(),
             certified: None,
             hangup: None,
@@ -64,6 +85,18 @@ impl Wire {
     /// Whether somebody is logged in, so that requests may be sent.
     pub(super) fn is_ready(&self) -> bool {
         self.state() == State::Ready
+    }
+
+    /// Whether the node has answered neither a request nor the ping after it. A login never counts, because a token that
+    /// is sent to two nodes looks stolen.
+    pub(super) fn is_silent(&self) -> bool {
+        self.is_ready() && self.liveness == Liveness::Silent
+    }
+
+    /// Time at which a turn is due for the connection's sake.
+    pub(super) fn poll_timeout(&self) -> Option<Millis> {
+        let early = if let Liveness::Asked(at) | Liveness::Pinged(at) = self.liveness { Some(at) } else { None };
+        Millis::earlier(early, self.client.poll_timeout())
     }
 
     /// Whether another request may be sent. Provides backpressure.
@@ -93,6 +126,7 @@ impl Wire {
     /// Handles the end of the connection, and returns the tags of the requests that have no reply.
     pub(super) fn lost(&mut self) -> Vec<u64> {
         self.client.handle_closed();
+        self.liveness = Liveness::Alive;
         self.hangup = None;
         self.out.clear();
         self.incoming = Incoming::default();
@@ -124,6 +158,7 @@ impl Wire {
     /// and [`Wire::put_back`] keeps the rest.
     pub(crate) fn receive(&mut self, bytes: &mut Vec<u8>, now: Millis) -> Incoming {
         self.client.handle_bytes(now);
+        self.liveness = Liveness::Alive;
         self.incoming.bytes.append(bytes);
         mem::take(&mut self.incoming)
     }
@@ -139,6 +174,7 @@ impl Wire {
         };
         let received = match frame? {
             FromNode::Reply { re: WITHOUT_LOGIN, reply } => Received::Reply { tag: WITHOUT_LOGIN, reply },
+            FromNode::Reply { re: EARLY_PING, .. } => Received::Nothing,
             frame => self.client.handle_frame(frame, now),
         };
         if let Received::Welcome(welcome) = &received
@@ -182,6 +218,14 @@ impl Wire {
 
     /// Writes the hello or a ping, if one is due.
     pub(crate) fn pump(&mut self, now: Millis) {
+        match self.liveness {
+            Liveness::Asked(at) if now >= at => {
+                self.encode(&FromClient { id: EARLY_PING, request: Some(Request::Ping(Nothing {})) });
+                self.liveness = Liveness::Pinged(now.after(SUSPICION_MS));
+            }
+            Liveness::Pinged(at) if now >= at => self.liveness = Liveness::Silent,
+            _ => {}
+        }
         while let Some(mut frame) = self.client.poll_transmit(now) {
             if let Some(Request::Hello(hello)) = &mut frame.request {
                 (hello.rooms, hello.admin, hello.revisions) = (true, true, true);
@@ -207,7 +251,14 @@ impl Wire {
     /// Encodes a request whose reply will carry `tag`. Returns false if there is no capacity.
     pub(super) fn request(&mut self, tag: u64, request: &Request<'_>, now: Millis) -> bool {
         let Ok(id) = self.client.request(tag, now) else { return false };
+        let queued = self.out.len();
         self.encode(&FromClient { id, request: Some(request.clone()) });
+        let upload_ms = (self.out.len() - queued) as u64 / BYTES_PER_MS_MIN;
+        self.liveness = match self.liveness {
+            Liveness::Alive => Liveness::Asked(now.after(SUSPICION_MS + upload_ms)),
+            Liveness::Asked(at) => Liveness::Asked(at.after(upload_ms)),
+            later => later,
+        };
         true
     }
 

@@ -503,7 +503,7 @@ fn late_fresh_update_does_not_cancel_the_probe_of_a_node_without_a_leader() {
     client.update(101, summary(json!({})));
     client.wait(crate::limits::MAJORITY_PROBE_MS);
     client.answer("sync", "changes", json!({"cursor": 101, "stale": true}));
-    assert!(client.engine.is_partitioned());
+    assert!(client.engine.why_leave().is_some());
 }
 
 #[test]
