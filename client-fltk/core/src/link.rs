@@ -261,9 +261,14 @@ impl WebLink {
     pub fn certificate_advice(&self) -> Option<String> {
         let Origin { address, .. } =
             self.origin.as_ref().filter(|it| it.is_https && it.address.host.ends_with(".local"))?;
-        Some(format!(
-            "On a new device, first open http://{address}/trust and follow its steps, or the browser will warn."
-        ))
+        let server = self.nodes.first().unwrap_or(address);
+        let first = format!(
+            "On a new device, first open http://{server}/trust and follow its steps, or the browser will warn."
+        );
+        Some(match self.nodes.first() {
+            Some(node) => format!("{first} If it cannot find {}, put {} in its place.", address.host, node.host),
+            None => first,
+        })
     }
 
     /// Warning for whoever passes the link on, if it has a loopback address.

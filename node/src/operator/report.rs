@@ -375,7 +375,10 @@ pub fn restored(restored: &Restored) -> String {
              after the backup, devices refuse the one in it: run `node ca rotate` once the server runs, and give everybody \
              the new link."
         }
-        false => "Clients need the new link that the server prints: the cluster has a new CA.",
+        false => {
+            "The cluster has a new CA. Clients need the new link from `node status`, and browsers the new certificate \
+             from the page that `node web show` names."
+        }
     };
     let maker = backup.name.as_deref().unwrap_or("the server that made the backup");
     let fence = match same_ca {
@@ -434,7 +437,7 @@ pub fn recovered(recovered: &Recovered) -> String {
     };
     let links = match same_ca {
         true => "Client links are good as before.",
-        false => "Clients need the new link that the server prints: this server had no key of the old CA.",
+        false => "Clients need the new link from `node status`: this server had no key of the old CA.",
     };
     format!(
         "{name} is the only server of its cluster now. {removed} {links}\n\nStart it as before, with the same --listen:\n  \

@@ -63,6 +63,8 @@ struct NoAnswer;
 pub struct Ready {
     /// Name of this server.
     pub name: String,
+    /// Address at which others reach it.
+    pub address: String,
     /// Id of its cluster.
     pub cluster_id: String,
     /// Number of servers that vote.
@@ -106,6 +108,7 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
         next: (status.quorum.voters < 3).then(join_code).transpose()?,
         web: admin::ask(ask, &Request::Web)?,
         name: status.name,
+        address: status.address,
         cluster_id: status.cluster_id,
         voters: status.quorum.voters,
         needs_administrator: status.needs_administrator,
@@ -182,6 +185,12 @@ fn check_machine(config: &Config, link: Option<&JoinLink>) -> Result<Bound, Fail
              that `node join-code` prints on another server. To create a new cluster instead, delete {CONFIG} first"
         )
         .into());
+    }
+    // This process could bind it, because it is root.
+    if let port @ 1..1024 = config.listen.port() {
+        return Err(
+            format!("the service has no privileges, so it cannot use port {port}. Choose one from 1024 on").into()
+        );
     }
     let bound = listen::bind(config.listen)?;
     done(format_args!("port {} is free for TCP and UDP", bound.address.port()));
@@ -304,7 +313,7 @@ fn wait_for_vote() -> Result<Status, Failure> {
 
 /// Output of `node setup`.
 pub fn text(ready: &Ready) -> String {
-    let Ready { name, voters, next, web, .. } = ready;
+    let Ready { name, address, voters, next, web, .. } = ready;
     let redundancy = match voters {
         1 => "It is the only server so far. With three, chat goes on when one fails.".to_owned(),
         2 => "There are two servers, and chat stops if either fails. Add a third.".to_owned(),
@@ -316,9 +325,10 @@ pub fn text(ready: &Ready) -> String {
     let mut text = format!("\n{name} is ready. {redundancy}\n\n{next}\n\n");
     text += &match &ready.admin_link {
         Some(link) => {
-            // The trust page explains the certificate, and passes the fragment on.
-            let first =
-                web.trust_url.as_ref().zip(link.split_once('#')).map(|(page, (_, code))| format!("{page}#{code}"));
+            // The trust page explains the certificate, and passes the fragment on. It also helps a device that cannot
+            // resolve the cluster's name, so the link has the address.
+            let code = link.split_once('#').filter(|_| web.trust_url.is_some());
+            let first = code.map(|(_, code)| format!("http://{address}/trust#{code}"));
             format!(
                 "Open this link in a browser to create the administrator. It works once, so keep it secret:\n{}\
                  Or paste this one into the desktop client:\n  {link}\n",

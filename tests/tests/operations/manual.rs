@@ -14,6 +14,7 @@ use wire::codec::Codec;
 /// Beginnings of lines that no test can run on every machine. `tests/web/packages.js` runs those with `sudo` in containers,
 /// and the build is what all tests run.
 const ELSEWHERE: &[&str] = &[
+    "tar ",
     "sudo ",
     "cargo ",
     "SAMIRA_WEB_FILES=",
