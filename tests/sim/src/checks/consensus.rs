@@ -24,6 +24,9 @@ pub(crate) struct Consensus {
     leaders: BTreeMap<LeaderId, u32>,
     /// For each index, the entry that was applied and the hash of the state after it.
     applied: Vec<(LogId, [u8; 32])>,
+    /// Applied entries that are on a majority only if a learner has become a voter, each with its holders and the last
+    /// index that was logged then. A leader counts a promotion before its log thread has written it.
+    unproven: Vec<(LogId, BTreeSet<u64>, u64)>,
 }
 
 #[derive(Debug, Default, Clone)]
@@ -109,6 +112,7 @@ impl Consensus {
             && !self.entries.contains_key(&id)
         {
             self.memberships.insert(id, members);
+            self.unproven.retain(|(_, holders, _)| !is_majority(holders, &self.memberships[&id].configs));
         }
         ensure!(
             self.entries.entry(id).or_insert_with(|| record.to_vec()) == record,
@@ -132,10 +136,20 @@ impl Consensus {
         if self.memberships.contains_key(&id) {
             self.memberships = self.memberships.split_off(&id);
         }
-        let holds = |node: &&u64| self.nodes.get(node).is_some_and(|log| log.fsynced.entries.contains(&id));
-        let has_majority = |voters: &Vec<u64>| voters.iter().filter(holds).count() > voters.len() / 2;
-        let is_safe = self.memberships.values().any(|members| members.configs.iter().all(has_majority));
-        ensure!(is_safe, "an acknowledged entry is on the disks of a majority: {id:x?}");
+        let holds = |(node, log): (&u64, &NodeLog)| log.fsynced.entries.contains(&id).then_some(*node);
+        let holders = BTreeSet::from_iter(self.nodes.iter().filter_map(holds));
+        let mut unsafe_entry = self.unproven.iter().find(|(_, _, logged)| *logged < id.index).map(|(id, ..)| *id);
+        if !self.memberships.values().any(|members| is_majority(&holders, &members.configs)) {
+            let promoted = |members: &Membership| {
+                let with = |learner| BTreeSet::from_iter(members.configs.concat().into_iter().chain([learner]));
+                members.nodes.iter().any(|member| is_majority(&holders, &[Vec::from_iter(with(member.id))]))
+            };
+            match self.entries.keys().next_back().filter(|_| self.memberships.values().any(promoted)) {
+                Some(logged) => self.unproven.push((id, holders, logged.index)),
+                None => unsafe_entry = Some(id),
+            }
+        }
+        ensure!(unsafe_entry.is_none(), "an acknowledged entry is on the disks of a majority: {unsafe_entry:x?}");
         // Once the joint configuration is committed, a leader uses the final one, even before it is written.
         if let Some(Membership { configs, .. }) = self.memberships.get_mut(&id) {
             configs.drain(..configs.len() - 1);
@@ -151,6 +165,10 @@ impl Consensus {
         ensure!(*first_hash == hash, "equal index means equal state: at {}", id.index);
         Ok(())
     }
+}
+
+fn is_majority(holders: &BTreeSet<u64>, configs: &[Vec<u64>]) -> bool {
+    configs.iter().all(|voters| voters.iter().filter(|voter| holders.contains(voter)).count() > voters.len() / 2)
 }
 
 fn leader_id(vote: Vote) -> LeaderId {
