@@ -13,11 +13,8 @@ pub const WRITE_HOLD: Duration = Duration::from_secs(10);
 /// How long a server keeps answering peer handshakes after a fatal error, so that its peers learn the reason.
 pub const FATAL_EXIT_DELAY: Duration = Duration::from_millis(150);
 
-/// Maximum bytes of entries in one append to a follower, and so in one read of the log.
-pub const APPEND_BYTES_MAX: usize = 2 << 20;
-
-/// Longest time that openraft waits for a peer. The link ends every known wait earlier.
-pub const CALL_BACKSTOP: Duration = Duration::from_secs(120);
+/// Maximum bytes of entries in one append to a follower, and so in one read of the log. At 1 Mbit/s it takes 4 s.
+pub const APPEND_BYTES_MAX: usize = 512 << 10;
 
 /// Longest round trip at which writes work as they should. Above it operators are warned.
 ///
@@ -85,30 +82,22 @@ pub const LEADER_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a stopping leader waits for the leader transfer: about ten elections.
 pub const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Time that a candidate waits for a vote, which the voter has to fsync first. A late answer does no harm and nothing
-/// else waits for it, so this only frees the stream.
-pub const VOTE_TIMEOUT: Duration = Duration::from_secs(30);
-
 /// Duration of one fsync at which a leader stops its heartbeats, so that another node takes over. A busy disk needs
 /// less. Twice the latency that a follower reports is added, because an equally slow leader would not help.
 pub const LEADER_FSYNC_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Time that a link waits for openraft's core to take in earlier answers of a member, before the link passes on a newer
-/// vote. A disk that works writes any entry within this time.
-pub const RAFT_CORE_TIMEOUT: Duration = Duration::from_secs(2);
-
 /// Heartbeat interval, regardless of the link and of other traffic on it.
 pub const HEARTBEAT: Duration = Duration::from_millis(100);
 
-/// Shortest random part of the time after which a silent leader is replaced. A follower waits for
-/// [`ELECTION_TIMEOUT_MAX`] and this part, then stands for election.
-pub const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(200);
+/// Silence of the leader after which a voter stands for election, and supports other candidates.
+pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(400);
 
-/// Upper bound of that random part. Also the leader lease that followers honour after each message from the leader.
-pub const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(400);
+/// openraft's leader lease. A leader takes no writes unless a quorum has acknowledged a message that it sent within this
+/// time, and that message can be two round trips old.
+pub const QUORUM_LEASE: Duration = LEADER_SILENCE.saturating_add(ROUND_TRIP_MAX.saturating_mul(3));
 
-/// Longest silence after which a voter considers the leader failed and campaigns.
-pub const LEADER_SILENCE: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(2);
+/// Silence after which a node reports that it has no leader.
+pub const LEADER_SILENCE: Duration = ELECTION_TIMEOUT.saturating_mul(2);
 
 /// Interval between checks of learners and other membership housekeeping.
 pub const MEMBERSHIP_CHECK_INTERVAL: Duration = Duration::from_millis(250);

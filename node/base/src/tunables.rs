@@ -10,8 +10,7 @@ use serde::{Deserialize, Serialize};
 use wire::limits::{BATCH_BYTES_MAX, IDLE_TIMEOUT_MS_MAX, OUTCOMES_KEPT, RUN_COMMANDS_MAX};
 use wire::replication::command::CLUSTER_VERSION;
 
-/// Maximum bytes of entries queued in memory for the apply thread. Further entries are re-read from the log when
-/// needed.
+/// Bytes of entries at which a job of the apply thread is full. Further ones stay in the log until it is done.
 pub const APPLY_BYTES_MAX: usize = 8 << 20;
 
 /// WAL size that triggers a checkpoint: rare enough to cost little, and small enough to take milliseconds.
@@ -40,7 +39,7 @@ pub struct Tunables {
     pub purged_entries_min: u64,
     /// Bytes of the newest entries that stay in memory.
     pub log_cache_bytes: usize,
-    /// Bytes of entries that wait in memory to be applied.
+    /// Bytes of entries in one job of the apply thread.
     pub apply_bytes_max: usize,
     /// Bytes of a write-ahead log at which a checkpoint begins.
     pub checkpoint_bytes: u32,

@@ -138,7 +138,7 @@ impl RunningNode {
         let census = self.census(None).await;
         let file_warnings = census.as_ref().map_or_else(|error| vec![error.clone()], Census::warnings);
         // The log is read after the state, which is therefore never shown ahead of the log.
-        let indexes = self.consensus.indexes().await;
+        let indexes = self.consensus.indexes();
         let forks = self.consensus.forks.forks();
         Ok(Status {
             name: self.identity.name.clone(),

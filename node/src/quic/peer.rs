@@ -7,14 +7,14 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quinn::{Connection, ConnectionError, RecvStream, SendStream, VarInt};
 use tokio::sync::{Notify, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
-use wire::limits::PEER_FRAME_BYTES_MAX;
+use wire::limits::{PEER_FRAME_BYTES_MAX, SNAPSHOT_CHUNK_BYTES};
 use wire::replication::rpc::{Datagram, Hello, PeerReply, PeerRequest};
 use wire::replication::{decode, encode};
 
@@ -45,18 +45,14 @@ const DIAL_BACKOFF_MIN: Duration = Duration::from_millis(50);
 /// Maximum backoff between attempts. A peer that has returned is found within this time.
 const DIAL_BACKOFF_MAX: Duration = Duration::from_millis(500);
 
-/// Time that an append may take, beside two round trips, before file traffic pauses. Its frames would count in
-/// [`Peer::moved`], and so hide an append that is stuck.
-const APPEND_OVERDUE: Duration = Duration::from_secs(1);
-
 /// Purpose of a stream. A call in one lane never waits for one in another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Lane {
     /// Votes and pre-votes: rare and urgent.
     Vote,
-    /// Appends without entries: heartbeats, and the leader's quorum check before a read.
+    /// Heartbeats, which are also the leader's quorum check before a read.
     Heartbeat,
-    /// Appends with entries.
+    /// Entries and commit notifications.
     Append,
     /// Snapshot transfer: long, never urgent.
     Snapshot,
@@ -107,8 +103,6 @@ pub struct Peer {
     shared: Arc<Shared>,
     connection: watch::Receiver<Option<Connection>>,
     streams: Mutex<HashMap<Lane, Stream>>,
-    /// Start of the latest call in [`Lane::Append`], while that call is under way.
-    append_began: Mutex<Weak<Instant>>,
     dialling: AbortHandle,
 }
 
@@ -131,10 +125,41 @@ impl Drop for Peer {
 
 #[derive(Debug)]
 struct Stream {
-    send: SendStream,
-    recv: RecvStream,
-    buffer: Vec<u8>,
+    requests: Requests,
+    replies: Replies,
     connection: usize,
+}
+
+/// The sending half of a stream.
+#[derive(Debug)]
+pub struct Requests(SendStream);
+
+impl Requests {
+    /// Sends a request. Waits while the stream's window is full.
+    ///
+    /// # Errors
+    /// The stream or its connection has ended.
+    pub async fn send(&mut self, request: &PeerRequest<'_>) -> io::Result<()> {
+        write_frame(&mut self.0, &encode_frame(request)).await
+    }
+}
+
+/// The receiving half of a stream. Replies come in the order of the requests.
+#[derive(Debug)]
+pub struct Replies {
+    stream: RecvStream,
+    buffer: Vec<u8>,
+}
+
+impl Replies {
+    /// Reads a reply. After a cancelled call the stream is useless.
+    ///
+    /// # Errors
+    /// The stream or its connection has ended, or the reply is malformed.
+    pub async fn next(&mut self) -> io::Result<PeerReply> {
+        let frame = read_frame(&mut self.stream, &mut self.buffer, PEER_FRAME_BYTES_MAX).await?;
+        decode(frame.ok_or(io::ErrorKind::UnexpectedEof)?).map_err(io::Error::other)
+    }
 }
 
 impl Peer {
@@ -147,7 +172,7 @@ impl Peer {
         let lost = Mutex::new(clock.now());
         let shared = Arc::new(Shared { addresses, stats: LinkStats::default(), lost, arrived: Notify::new() });
         let dialling = task::spawn(keep_connected(dialler, id, shared.clone(), connected)).abort_handle();
-        Peer { clock, id, shared, connection, streams: Mutex::default(), append_began: Mutex::default(), dialling }
+        Peer { clock, id, shared, connection, streams: Mutex::default(), dialling }
     }
 
     /// Node id of the peer.
@@ -171,11 +196,6 @@ impl Peer {
             self.shared.stats.measured(connection.rtt());
         }
         self.shared.stats.round_trip()
-    }
-
-    /// STREAM frames sent on the current connection, including retransmissions. It grows while the peer acknowledges.
-    pub fn moved(&self) -> u64 {
-        self.connection.borrow().as_ref().map_or(0, |connection| connection.stats().frame_tx.stream)
     }
 
     /// Sends a datagram ahead of all stream data. A lost one is not repeated.
@@ -271,86 +291,50 @@ impl Peer {
     /// # Errors
     /// See [`CallError`]. Only [`CallError::Unreachable`] guarantees that nothing was sent.
     pub async fn call(&self, lane: Lane, request: &PeerRequest<'_>, timeout: Duration) -> Result<PeerReply, CallError> {
-        let frame = encode_frame(request);
-        self.exchange(lane, timeout, async |stream| write_frame(&mut stream.send, &frame).await).await
-    }
-
-    /// As [`Peer::call`], with `content` after the request on the same stream.
-    ///
-    /// # Errors
-    /// See [`CallError`]. Only [`CallError::Unreachable`] guarantees that nothing was sent.
-    pub async fn call_with_content(
-        &self,
-        request: &PeerRequest<'_>,
-        mut content: impl std::io::Read,
-        chunk_bytes: usize,
-        timeout: Duration,
-    ) -> Result<PeerReply, CallError> {
-        let frame = encode_frame(request);
-        self.exchange(Lane::Snapshot, timeout, async |stream| {
-            write_frame(&mut stream.send, &frame).await?;
-            let mut chunk = vec![0; chunk_bytes];
-            loop {
-                // The file was written a moment ago, so its pages are in memory and the reads are short.
-                let read = content.read(&mut chunk)?;
-                if read == 0 {
-                    return Ok(());
-                }
-                stream.send.write_all(&chunk[..read]).await.map_err(io::Error::other)?;
-            }
-        })
-        .await
-    }
-
-    async fn exchange(
-        &self,
-        lane: Lane,
-        timeout: Duration,
-        write: impl AsyncFnOnce(&mut Stream) -> io::Result<()>,
-    ) -> Result<PeerReply, CallError> {
-        let _append = (lane == Lane::Append).then(|| self.begin_append());
-        if lane == Lane::File && self.is_append_overdue() {
-            return Err(CallError::Unreachable);
-        }
         let mut sent = false;
         let outcome = tokio::time::timeout(timeout, async {
-            let connection = self.connected().await?;
-            let mut stream = self.take(lane, &connection).await?;
+            let mut stream = self.take(lane).await?;
             sent = true;
-            let written = write(&mut stream).await;
-            // A peer that stops reading has sent its reason before.
-            let stopped = written.as_ref().is_err_and(is_stop);
-            if !stopped {
-                written?;
-            }
-            let frame = read_frame(&mut stream.recv, &mut stream.buffer, PEER_FRAME_BYTES_MAX).await?;
-            let frame = frame.ok_or_else(|| io::Error::from(io::ErrorKind::UnexpectedEof))?;
-            let reply = decode(frame).map_err(io::Error::other)?;
-            // A peer that refuses a snapshot ends the stream, even if all of it was written by then.
-            if stopped || lane == Lane::Snapshot {
-                return Ok(reply);
-            }
+            stream.requests.send(request).await?;
+            let reply = stream.replies.next().await?;
             self.streams.lock().expect("nobody panics while holding this lock").insert(lane, stream);
             Ok(reply)
         })
         .await;
-        match outcome {
-            Ok(result) => result,
-            Err(_) if sent => Err(CallError::TimedOut),
-            Err(_) => Err(CallError::Unreachable),
+        outcome.unwrap_or(Err(if sent { CallError::TimedOut } else { CallError::Unreachable }))
+    }
+
+    /// Sends a request with `content` behind it, and waits for the answer. No step may take longer than `stall`.
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn call_with_content(
+        &self,
+        request: &PeerRequest<'_>,
+        mut content: impl std::io::Read,
+        stall: Duration,
+    ) -> Result<PeerReply, CallError> {
+        let opened = tokio::time::timeout(stall, self.open(Lane::Snapshot)).await;
+        let (Requests(mut send), mut replies) = opened.map_err(|_| CallError::Unreachable)??;
+        let mut chunk = encode_frame(request);
+        // A peer that stops reading has sent its reason before.
+        while !chunk.is_empty()
+            && tokio::time::timeout(stall, send.write_all(&chunk)).await.map_err(|_| CallError::TimedOut)?.is_ok()
+        {
+            chunk.resize(SNAPSHOT_CHUNK_BYTES, 0);
+            // The file was written a moment ago, so its pages are in memory and the reads are short.
+            let read = content.read(&mut chunk)?;
+            chunk.truncate(read);
         }
+        Ok(tokio::time::timeout(stall, replies.next()).await.map_err(|_| CallError::TimedOut)??)
     }
 
-    /// Records an append, until the result is dropped.
-    fn begin_append(&self) -> Arc<Instant> {
-        let began = Arc::new(self.clock.now());
-        *self.append_began.lock().expect("nobody panics while holding this lock") = Arc::downgrade(&began);
-        began
-    }
-
-    fn is_append_overdue(&self) -> bool {
-        let began = self.append_began.lock().expect("nobody panics while holding this lock").upgrade();
-        began.is_some_and(|began| self.clock.now() - *began > APPEND_OVERDUE + 2 * self.round_trip())
+    /// Waits for a link, and returns a stream that belongs to the caller alone.
+    ///
+    /// # Errors
+    /// [`CallError::Unreachable`] if the link has ended.
+    pub async fn open(&self, lane: Lane) -> Result<(Requests, Replies), CallError> {
+        self.take(lane).await.map(|stream| (stream.requests, stream.replies))
     }
 
     async fn connected(&self) -> Result<Connection, CallError> {
@@ -360,7 +344,8 @@ impl Peer {
     }
 
     /// Takes the idle stream of this lane, or opens a new one.
-    async fn take(&self, lane: Lane, connection: &Connection) -> Result<Stream, CallError> {
+    async fn take(&self, lane: Lane) -> Result<Stream, CallError> {
+        let connection = self.connected().await?;
         let idle = self.streams.lock().expect("nobody panics while holding this lock").remove(&lane);
         if let Some(stream) = idle
             && stream.connection == connection.stable_id()
@@ -370,14 +355,9 @@ impl Peer {
         let (send, recv) = connection.open_bi().await.map_err(|_| CallError::Unreachable)?;
         // Fails only on a closed stream, and then the next write fails too.
         let _ = send.set_priority(lane.priority());
-        Ok(Stream { send, recv, buffer: Vec::new(), connection: connection.stable_id() })
+        let replies = Replies { stream: recv, buffer: Vec::new() };
+        Ok(Stream { requests: Requests(send), replies, connection: connection.stable_id() })
     }
-}
-
-/// Whether a write failed because the other side stopped reading.
-fn is_stop(error: &io::Error) -> bool {
-    let reason = error.get_ref().and_then(|inner| inner.downcast_ref::<quinn::WriteError>());
-    matches!(reason, Some(quinn::WriteError::Stopped(_)))
 }
 
 async fn keep_connected(
@@ -404,7 +384,7 @@ async fn keep_connected(
                 connected.send_replace(Some(connection.clone()));
                 dialler.changed.send_replace(());
                 let reason = tokio::select! {
-                    reason = read_datagrams(&connection, stats, dialler.clock) => reason,
+                    reason = connection.closed() => reason,
                     // On a high-latency link, lost packets take some round trips to be repeated.
                     () = close_when_silent(&connection, 6 * connection.rtt()) => ConnectionError::TimedOut,
                 };
@@ -432,21 +412,6 @@ async fn keep_connected(
             () = tokio::time::sleep(backoff) => backoff = (backoff * 2).min(DIAL_BACKOFF_MAX),
             () = arrived.notified() => backoff = DIAL_BACKOFF_MIN,
             _ = known.changed() => {}
-        }
-    }
-}
-
-/// Reads datagrams until the connection ends. Returns the reason for the end.
-async fn read_datagrams(connection: &Connection, stats: &LinkStats, clock: Clock) -> ConnectionError {
-    loop {
-        match connection.read_datagram().await {
-            Ok(bytes) => {
-                if let Ok(Datagram::Acknowledged { vote }) = decode(&bytes) {
-                    stats.measured(connection.rtt());
-                    stats.note_vote(vote, clock.now());
-                }
-            }
-            Err(reason) => return reason,
         }
     }
 }

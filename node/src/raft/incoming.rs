@@ -2,27 +2,26 @@
 
 use std::sync::Arc;
 
-use openraft::Snapshot;
-use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
+use openraft::raft::{AppendEntriesRequest, AppendError, VoteRequest};
 use tokio::sync::{Mutex, MutexGuard, watch};
 use wire::limits::SNAPSHOT_CHUNK_BYTES;
 use wire::replication::entry::{Entry, LogId};
-use wire::replication::rpc::{AppendOutcome, Datagram, PeerReply, SnapshotHeader, Vote as WireVote};
+use wire::replication::rpc::{AppendOutcome, PeerReply, SnapshotHeader, Vote as WireVote};
 
-use super::adapter::fsync::FsyncTracker;
+use super::adapter::Raft;
 use super::adapter::log_storage::RaftLog;
-use super::adapter::snapshot::meta_in;
-use super::adapter::snapshot_content::SnapshotContent;
-use super::adapter::types::{Raft, entry_in, log_id_in, log_id_out, vote_in, vote_out};
+use super::adapter::snapshot::{Snapshot, SnapshotContent, meta};
+use super::adapter::types::{entry_in, log_id_in, log_id_out, vote_in, vote_out};
 use super::monitor::rollback_guard::RollbackGuard;
-use crate::limits::HEARTBEAT;
 use crate::quic::endpoint::Content;
 use crate::storage::machine::snapshot::{ReceiveError, SnapshotFile, SnapshotMetadata, StateFiles};
 use crate::storage::raft_log::entry::LogEntry;
 use crate::trace_hooks::{self, Step};
 
-pub(super) async fn vote(raft: &Raft, vote: WireVote, last_log_id: Option<LogId>) -> PeerReply {
-    match raft.vote(VoteRequest::new(vote_in(vote), last_log_id.map(log_id_in))).await {
+/// Decides on a vote, regardless of openraft's leader lease; see [`super::election::timer`].
+pub(super) async fn vote(raft: &Raft, log: &RaftLog, vote: WireVote, last_log_id: Option<LogId>) -> PeerReply {
+    let (vote, last_log_id) = (vote_in(vote), last_log_id.map(log_id_in));
+    match raft.vote(VoteRequest { vote, last_log_id, leadership_transfer_from: log.vote().map(vote_in) }).await {
         Ok(reply) => PeerReply::Vote {
             vote: vote_out(&reply.vote),
             granted: reply.vote_granted,
@@ -32,68 +31,24 @@ pub(super) async fn vote(raft: &Raft, vote: WireVote, last_log_id: Option<LogId>
     }
 }
 
-/// Passes a datagram heartbeat to openraft. The reply acknowledges no entries, so it does not wait for an fsync.
-///
-/// The request names no previous entry. That is safe, because openraft commits only entries that it has matched with
-/// this leader's log.
-///
-/// openraft's core waits for the disk when it stores a vote or truncates the log. The heartbeat is then acknowledged
-/// without it, unless `log` has a later vote. Otherwise both sides would take a slow fsync for a lost link.
-pub(super) async fn heartbeat(
-    raft: &Raft,
-    log: &RaftLog,
-    vote: WireVote,
-    leader_commit: Option<LogId>,
-) -> Option<Datagram> {
-    let request = AppendEntriesRequest {
-        vote: vote_in(vote),
-        prev_log_id: None,
-        leader_commit: leader_commit.map(log_id_in),
-        entries: Vec::new(),
-    };
-    let Ok(answer) = tokio::time::timeout(HEARTBEAT / 4, raft.append_entries(request)).await else {
-        return (!log.knows_later_than(vote)).then_some(Datagram::Acknowledged { vote });
-    };
-    match answer {
-        Ok(AppendEntriesResponse::HigherVote(newer)) => Some(Datagram::Acknowledged { vote: vote_out(&newer) }),
-        Ok(_) => Some(Datagram::Acknowledged { vote }),
-        // openraft has ended, and this process is about to.
-        Err(_) => None,
-    }
-}
-
-/// Appends entries. The answer waits until they are on disk; see [`super::adapter::fsync`].
+/// Appends entries. openraft answers once the log is on disk up to the last of them.
 pub(super) async fn append(
     raft: &Raft,
-    fsyncs: &FsyncTracker,
     vote: WireVote,
     prev_log_id: Option<LogId>,
     leader_commit: Option<LogId>,
     entries: Vec<Entry<'_>>,
 ) -> PeerReply {
-    let is_empty = entries.is_empty();
     let request = AppendEntriesRequest {
         vote: vote_in(vote),
         prev_log_id: prev_log_id.map(log_id_in),
         leader_commit: leader_commit.map(log_id_in),
         entries: entries.into_iter().map(|entry| entry_in(LogEntry::from_wire(entry))).collect(),
     };
-    let answer = raft.append_entries(request).await;
-    // An empty append acknowledges nothing after `prev_log_id`. Reads depend on it, and must not wait for later writes.
-    let synced = match is_empty {
-        true => fsyncs.all_upto(prev_log_id.map(|prev| prev.index)).await,
-        false => fsyncs.all().await,
-    };
-    if let Err(error) = synced {
-        return PeerReply::Failed { reason: error.to_string() };
-    }
-    match answer {
-        Ok(reply) => PeerReply::Append(match reply {
-            AppendEntriesResponse::Success => AppendOutcome::Success,
-            AppendEntriesResponse::PartialSuccess(upto) => AppendOutcome::Partial(upto.as_ref().map(log_id_out)),
-            AppendEntriesResponse::Conflict => AppendOutcome::Conflict,
-            AppendEntriesResponse::HigherVote(vote) => AppendOutcome::HigherVote(vote_out(&vote)),
-        }),
+    match raft.append_entries(request).await {
+        Ok(Ok(_)) => PeerReply::Append(AppendOutcome::Success),
+        Ok(Err(AppendError::Conflict { .. })) => PeerReply::Append(AppendOutcome::Conflict),
+        Ok(Err(AppendError::HigherVote(vote))) => PeerReply::Append(AppendOutcome::HigherVote(vote_out(&vote))),
         Err(error) => PeerReply::Failed { reason: error.to_string() },
     }
 }
@@ -135,6 +90,13 @@ pub(super) async fn snapshot(
     mut content: Content<'_>,
 ) -> PeerReply {
     trace_hooks::emit(Step::SnapshotSent);
+    // openraft would panic.
+    if header.last_log_id.is_some_and(|last| (last.term, last.node) > (vote.term, vote.node))
+        || rollback_guard.is_contradicted(vote, None, header.last_log_id)
+    {
+        content.abandon();
+        return PeerReply::Failed { reason: "the snapshot contradicts its leader, or what is committed here".into() };
+    }
     let (_receiving, displaced) = gate.enter(vote.term).await;
     let received = receive(&gate.files, &header, &mut content, displaced).await;
     // If the disk is full, this text appears in the status, so that an operator frees space.
@@ -152,7 +114,8 @@ pub(super) async fn snapshot(
     };
     trace_hooks::emit(Step::SnapshotReceived);
     let kept = file.kept();
-    let snapshot = Snapshot { meta: meta_in(header), snapshot: Box::new(SnapshotContent::File(file)) };
+    let meta = meta(header.last_log_id, (header.membership_log_id, header.membership));
+    let snapshot = Snapshot { meta, snapshot: SnapshotContent::File(file) };
     match raft.install_full_snapshot(vote_in(vote), snapshot).await {
         Ok(reply) => {
             // By now the snapshot is installed, or openraft did not need it.

@@ -4,9 +4,9 @@
 //!
 //! Below openraft:
 //!
-//! * [`adapter::log_storage`], [`adapter::fsync`]: log storage and fsync tracking.
+//! * [`adapter::log_storage`]: log storage.
 //! * [`adapter::state_machine`], [`adapter::snapshot`]: applying committed entries, and snapshots.
-//! * [`adapter::network`], [`adapter::runtime`]: RPCs of a leader or candidate, with timeouts adapted to the link.
+//! * [`adapter::network`]: RPCs of a leader or candidate, with timeouts adapted to the link.
 //! * [`adapter::types`]: conversions. openraft's types do not leave this module.
 //!
 //! Above openraft:
@@ -15,8 +15,8 @@
 //!   forwarded writes.
 //! * [`io::gaps`]: rollback detection for client cursors, by gaps in the change numbers.
 //! * [`io::read`]: linearizable reads on any node.
-//! * [`election::leader`], [`election::leader_term`]: leader tracking, and waits that end with the leadership term.
-//! * [`election::pre_vote`], [`election::failover`]: pre-vote and elections, leader transfer and the failure detector.
+//! * [`election::leader`]: leader tracking.
+//! * [`election::timer`], [`election::failover`]: the election timer, leader transfer and the failure detector.
 //! * [`membership::changes`], [`membership::admission`], [`membership::removal`]: membership changes.
 //! * [`monitor::rollback_guard`], [`monitor::divergence`]: the rollback guard and the divergence check.
 //! * [`monitor::forks`]: detection of a second cluster with this one's identity, after a recovery or a restore.
@@ -42,7 +42,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use chat_state::effect::Listener;
-use openraft::error::Fatal;
+use openraft::async_runtime::WatchReceiver as _;
+use openraft::errors::Fatal;
 use openraft::{Config, SnapshotPolicy};
 use prometheus_client::metrics::histogram::Histogram;
 use tokio::sync::{mpsc, watch};
@@ -53,7 +54,7 @@ use self::server::{AnswerParts, PeerServer};
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::env::{Clock, ClusterTime, Entropy};
 use crate::files::{self, Files};
-use crate::limits::{CALL_TIMEOUT, ELECTION_TIMEOUT_MAX, ELECTION_TIMEOUT_MIN, HEARTBEAT};
+use crate::limits::{CALL_TIMEOUT, HEARTBEAT, QUORUM_LEASE};
 use crate::query_pool::Queries;
 use crate::quic::endpoint::{self, EndpointError, Peers};
 use crate::storage;
@@ -71,14 +72,15 @@ use crate::trace_hooks::{self, Step};
 use crate::trust::chains::{Chains, Credentials};
 use crate::trust::fingerprint::Pin;
 use crate::tunables::tunables;
+use adapter::Raft;
 use adapter::log_storage::RaftLog;
 use adapter::network::Network;
 use adapter::snapshot::SnapshotBuilder;
 use adapter::state_machine::ChatStateMachine;
-use adapter::types::{Peer, Raft};
+use adapter::types::Peer;
 use election::contact::LeaderContact;
 use election::leader::Leadership;
-use election::pre_vote::Candidate;
+use election::timer::Candidate;
 use io::batcher::Batcher;
 use io::gossip::Gossip;
 use io::propose::{Completion, Proposer, ProposerTask};
@@ -148,7 +150,7 @@ pub struct Parts {
     pub socket: UdpSocket,
     /// Clock for deadlines, and for the times in log entries.
     pub clock: Clock,
-    /// Random bytes for epochs, elections and the identity of this process.
+    /// Random bytes for epochs and the identity of this process.
     pub entropy: Entropy,
     /// Certificates that this node presents.
     pub chains: Arc<Chains>,
@@ -236,15 +238,21 @@ fn config() -> Config {
     Config {
         cluster_name: "samira".into(),
         heartbeat_interval: ms(HEARTBEAT),
-        election_timeout_min: ms(ELECTION_TIMEOUT_MIN),
-        election_timeout_max: ms(ELECTION_TIMEOUT_MAX),
-        max_payload_entries: 128,
+        // Elections begin in [`election::timer`], so these two only set the lease.
+        election_timeout_min: ms(QUORUM_LEASE) - 1,
+        election_timeout_max: ms(QUORUM_LEASE),
+        enable_elect: false,
+        enable_leader_restore: Some(false),
+        // An unreachable peer is redialled in the background.
+        backoff: Some("100ms 100ms".into()),
+        // `--trust-data` lets a follower return with a shorter log.
+        allow_log_reversion: Some(true),
+        // A follower takes one append per fsync, so on a slow disk a low limit would keep it behind for ever.
+        max_payload_entries: 4096,
         replication_lag_threshold: tunables().log_kept_entries,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(tunables().snapshot_entries),
         max_in_snapshot_log_to_keep: tunables().log_kept_entries,
         purge_batch_size: tunables().purged_entries_min,
-        // Elections begin in [`election::pre_vote`].
-        enable_elect: false,
         ..Config::default()
     }
 }
@@ -261,7 +269,7 @@ fn open_storage(
     let store = LogStore::open_as(&log_path, fault_latch.clone(), trust_data, clock, entropy)?;
     let mut state = StateDb::open(state_path)?;
     finish_received(&mut state, state_path, &store)?;
-    let log = RaftLog::open(store.clone(), identity.node)?;
+    let log = RaftLog::open(store.clone(), clock)?;
     storage::check_positions(state_path, state.applied(), log.purged_index())?;
     log.set_committed(state.applied());
     log.self_fence().persist_in(data);
@@ -290,16 +298,14 @@ fn open_storage(
 async fn start_raft(
     identity: &Identity,
     me: &Member,
-    network: &Network,
+    network: Network,
     log: &RaftLog,
     machine: ChatStateMachine,
 ) -> Result<Raft, StartError> {
     let raft_error = |error: &dyn std::fmt::Display| StartError::Raft(error.to_string());
     let config = Arc::new(config().validate().map_err(|error| raft_error(&error))?);
-    let raft = Raft::new(identity.node, config, network.clone(), log.clone(), machine)
-        .await
-        .map_err(|error| raft_error(&error))?;
-    network.know(&raft);
+    let raft =
+        Raft::new(identity.node, config, network, log.clone(), machine).await.map_err(|error| raft_error(&error))?;
     if identity.bootstrapped && !identity.begun && !raft.is_initialized().await.map_err(|error| raft_error(&error))? {
         let members = BTreeMap::from([(me.id, Peer::from_member(me))]);
         raft.initialize(members).await.map_err(|error| raft_error(&error))?;
@@ -390,8 +396,14 @@ impl Consensus {
             time.observe(newest);
         }
         let apply = ApplyThread::start(state, fault_latch.clone(), clock)?;
-        let (fsyncs, stamped) = (log.fsyncs().clone(), time.clone());
-        let machine = ChatStateMachine::new(apply.clone(), builder, applied.clone(), fsyncs, log.clone(), stamped);
+        let machine = ChatStateMachine {
+            apply: apply.clone(),
+            builder,
+            applied: applied.clone(),
+            durable_end: log.durable_end(),
+            log: log.clone(),
+            time: time.clone(),
+        };
 
         let server = Arc::new(PeerServer::default());
         let registry = Arc::new(rollback_guard.clone());
@@ -405,16 +417,9 @@ impl Consensus {
         )?;
         peers.set_reached_before(data.reached());
         let contact = LeaderContact::new(clock);
-        let network = Network::new(
-            clock,
-            peers.clone(),
-            identity.node,
-            log.fsyncs().clone(),
-            store.latency().clone(),
-            rollback_guard.peer_acks().clone(),
-        );
+        let network = Network { clock, peers: peers.clone(), log: log.clone() };
         let me = Member { id: identity.node, address: identity.address.clone(), name: identity.name.clone() };
-        let raft = start_raft(identity, &me, &network, &log, machine).await?;
+        let raft = start_raft(identity, &me, network, &log, machine).await?;
         data.begun(identity)?;
 
         let leadership = Leadership::new(
@@ -467,7 +472,7 @@ impl Consensus {
             roster: roster.clone(),
             chains: parts.chains,
         };
-        let candidate = Candidate { raft: raft.clone(), leadership: leadership.clone(), contact, entropy };
+        let candidate = Candidate { raft: raft.clone(), log: log.clone(), leadership: leadership.clone(), contact };
         spawn_membership_tasks(&rotator, &candidate, &own, &credentials, parts.peers, fault_latch);
         task::spawn(monitor::log_age::purge_old_entries(raft.clone(), clock));
         let forks = ForkDetector::new(leadership.clone(), roster.clone(), data.clone());
@@ -596,36 +601,24 @@ impl Consensus {
         tokio::time::timeout(CALL_TIMEOUT, asked).await.is_ok_and(|answered| answered.is_ok())
     }
 
-    /// Reads the positions in the log. `committed` is `None` if openraft does not answer within [`CALL_TIMEOUT`].
-    pub async fn indexes(&self) -> Indexes {
-        // openraft does not answer while a slow disk holds it up.
-        let asked = self.raft.with_raft_state(|state| state.committed);
-        let committed = tokio::time::timeout(CALL_TIMEOUT, asked).await.ok().and_then(Result::ok).flatten();
-        let index = |id: adapter::types::LogId| id.index;
-        Indexes { last_log: self.log.last_index(), committed: committed.map(index) }
+    /// Positions in the log.
+    pub fn indexes(&self) -> Indexes {
+        Indexes { last_log: self.log.last_index(), committed: self.log.committed_index() }
     }
 
     /// Histogram of this node's log fsync latencies.
     pub fn fsync_times(&self) -> Histogram {
-        self.log.fsync_times()
+        self.log.store().fsync_times().clone()
     }
 
     /// Returns the reason when consensus has stopped by itself. The process must end.
     pub async fn failed(&self) -> Failure {
         let mut ends = self.raft.server_metrics();
-        let raft = async {
-            // These metrics change seldom. The others of openraft change with every entry.
-            while ends.changed().await.is_ok() {}
-            match &self.raft.metrics().borrow().running_state {
-                Err(Fatal::StorageError(error)) => Failure::Storage(error.to_string()),
-                Err(fatal) => Failure::Defect(fatal.to_string()),
-                Ok(()) => Failure::Defect("consensus has ended".into()),
-            }
-        };
-        tokio::select! {
-            reason = raft => reason,
-            // openraft notices this failure only at its next append.
-            reason = self.log.fsyncs().failed() => Failure::Storage(reason),
+        while ends.changed().await.is_ok() {}
+        match &self.raft.metrics().borrow_watched().running_state {
+            Err(Fatal::StorageError(error)) => Failure::Storage(error.to_string()),
+            Err(fatal) => Failure::Defect(fatal.to_string()),
+            Ok(()) => Failure::Defect("consensus has ended".into()),
         }
     }
 

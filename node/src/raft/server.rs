@@ -13,11 +13,10 @@ use wire::replication::join::{CaCertificates, JoinRefusal, JoinReply, JoinReques
 use wire::replication::rpc::{AppendOutcome, CrossSignatures, Datagram, PeerReply, PeerRequest, Vote};
 use wire::replication::{decode, encode};
 
+use super::adapter::Raft;
 use super::adapter::log_storage::RaftLog;
-use super::adapter::types::Raft;
-use super::election::failover;
 use super::election::leader::Leadership;
-use super::election::pre_vote::Candidate;
+use super::election::timer::Candidate;
 use super::incoming::{self, SnapshotGate};
 use super::io::authorization::authorize;
 use super::io::batcher::{BatchError, Batcher};
@@ -32,7 +31,7 @@ use super::monitor::forks::ForkDetector;
 use super::monitor::settings::Settings;
 use crate::files::Files;
 use crate::host::is_host_port;
-use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
+use crate::limits::{CALL_TIMEOUT, HEARTBEAT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::fork_probe::{ForkProbe, Received};
 use crate::quic::incarnations::{KeyCheck, PeerRegistry as _};
@@ -170,21 +169,18 @@ impl Handler for PeerServer {
     }
 
     async fn datagram(&self, from: u64, datagram: Datagram) -> Option<Datagram> {
-        let parts = self.parts.get()?;
-        if parts.leadership.rollback_guard().self_fence().is_tripped() {
+        let (parts, Datagram::Heartbeat { vote, leader_commit }) = (self.parts.get()?, datagram) else { return None };
+        let guard = parts.leadership.rollback_guard();
+        if vote.node != from || guard.is_deposed(vote) || guard.self_fence().is_tripped() {
             return None;
         }
-        match datagram {
-            Datagram::Heartbeat { vote, .. } if parts.leadership.rollback_guard().is_deposed(vote) => None,
-            Datagram::Heartbeat { vote, leader_commit } if vote.node == from => {
-                parts.note_leader(vote);
-                if parts.leadership.rollback_guard().is_contradicted(vote, None, leader_commit) {
-                    return None;
-                }
-                incoming::heartbeat(&parts.raft, &parts.log, vote, leader_commit).await
-            }
-            Datagram::Heartbeat { .. } | Datagram::Acknowledged { .. } => None,
+        parts.note_leader(vote);
+        // The rest is for leaders of the previous release, which report commits this way and need the answer.
+        if leader_commit.is_some() && !guard.is_contradicted(vote, None, leader_commit) {
+            let append = incoming::append(&parts.raft, vote, None, leader_commit, Vec::new());
+            let _ = tokio::time::timeout(HEARTBEAT / 4, append).await;
         }
+        (!parts.log.knows_later_than(vote)).then_some(Datagram::Acknowledged { vote })
     }
 
     fn fork_probe(&self, received: Received) -> Option<ForkProbe> {
@@ -244,24 +240,25 @@ impl AnswerParts {
             | PeerRequest::Join { .. }
             | PeerRequest::Remove { .. }
             | PeerRequest::RemoveNow { .. }
-                if !self.leads() || !self.is_member(from) =>
+                if !self.leads().await || !self.is_member(from) =>
             {
                 self.not_leader()
             }
             PeerRequest::Vote { last_log_id, .. } if !self.leadership.may_vote(last_log_id) => PeerReply::Failed {
                 reason: "it has not heard from every voter since its start, or has lost something".into(),
             },
+            PeerRequest::Vote { .. } if self.candidate.has_leader() => {
+                PeerReply::Failed { reason: "it has a leader".into() }
+            }
             PeerRequest::Vote { vote, last_log_id } => {
-                let _voting = self.candidate.contact.voting();
-                let reply = incoming::vote(&self.raft, vote, last_log_id).await;
+                let reply = incoming::vote(&self.raft, &self.log, vote, last_log_id).await;
                 if matches!(reply, PeerReply::Vote { granted: true, .. }) {
                     trace_hooks::emit(Step::Voted(vote));
-                    self.candidate.contact.voted();
                 }
                 reply
             }
-            PeerRequest::PreVote { last_log_id, dead } => {
-                PeerReply::PreVote { granted: self.candidate.would_vote(last_log_id, dead) }
+            PeerRequest::PreVote { last_log_id, .. } => {
+                PeerReply::PreVote { granted: self.candidate.would_vote(last_log_id) }
             }
             PeerRequest::CurrentVote => PeerReply::CurrentVote(self.log.vote()),
             PeerRequest::Append { vote, .. } | PeerRequest::Snapshot { vote, .. }
@@ -276,8 +273,7 @@ impl AnswerParts {
                 if rollback_guard.is_contradicted(vote, prev_log_id, leader_commit) {
                     return PeerReply::Failed { reason: "the entries contradict what is committed here".into() };
                 }
-                let reply =
-                    incoming::append(&self.raft, self.log.fsyncs(), vote, prev_log_id, leader_commit, entries).await;
+                let reply = incoming::append(&self.raft, vote, prev_log_id, leader_commit, entries).await;
                 if matches!(reply, PeerReply::Append(AppendOutcome::Success)) {
                     rollback_guard.caught_up(vote.term, leader_commit);
                     if let Some(commit) = leader_commit.filter(|_| vote.node == from) {
@@ -348,10 +344,7 @@ impl AnswerParts {
                 self.leadership.peers().note_addresses(from, &plausible.collect::<Vec<_>>());
                 PeerReply::Done
             }
-            PeerRequest::Resign if self.leadership.leader() == Some(from) => {
-                failover::take_over(self.candidate.clone(), from);
-                PeerReply::Done
-            }
+            PeerRequest::Resign if self.candidate.contact.gone(from) => PeerReply::Done,
             PeerRequest::Resign => self.not_leader(),
             PeerRequest::CrossSign { request } => {
                 let known = key_distribution::key_of_member(&self.leadership, from);
@@ -388,7 +381,7 @@ impl AnswerParts {
 
     /// Records a member's new name or address, or has the leader do so.
     async fn answer_announce(&self, from: u64, member: Member) -> PeerReply {
-        if !self.leads() {
+        if !self.leads().await {
             // The member may not reach the leader itself. The announcement is passed on only once, so it does
             // not circulate.
             return if member.id == from { self.pass_on(member).await } else { self.not_leader() };
@@ -404,8 +397,8 @@ impl AnswerParts {
 
     /// Records a message of a leader, unless its term is over.
     fn note_leader(&self, vote: Vote) {
-        if vote.term >= self.leadership.role().1 {
-            self.candidate.contact.leader();
+        if vote.term >= self.leadership.term() {
+            self.candidate.contact.heard(vote);
         }
     }
 
@@ -429,7 +422,9 @@ impl AnswerParts {
         answer.unwrap_or_else(|| self.not_leader())
     }
 
-    fn leads(&self) -> bool {
+    /// Followers learn of a new leader before it has their acknowledgement, so this waits a moment for that.
+    async fn leads(&self) -> bool {
+        let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, self.leadership.led()).await;
         self.leadership.leader() == Some(self.leadership.node())
     }
 

@@ -131,7 +131,7 @@ pub enum PeerRequest<'a> {
     PreVote {
         /// End of the sender's log.
         last_log_id: Option<LogId>,
-        /// Leader whose process is known to have died; `None` if the sender has another reason.
+        /// Leader whose process is known to have died; only older releases send or read it.
         dead: Option<u64>,
     },
     /// Gossips presence, typing and failed logins. Delivery is best-effort, and nothing is stored.
@@ -407,7 +407,7 @@ pub enum PeerReply {
 pub enum AppendOutcome {
     /// All entries are fsynced.
     Success,
-    /// The entries up to this one are fsynced.
+    /// The entries up to this one are fsynced. No release sends it.
     Partial(Option<LogId>),
     /// The receiver has another entry before the first one sent.
     Conflict,
@@ -418,7 +418,7 @@ pub enum AppendOutcome {
 /// Description of a snapshot, sent before its content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotHeader {
-    /// Name of the snapshot in the nodes' logs.
+    /// Name of the snapshot in the logs of older releases; now empty.
     pub id: String,
     /// Last entry whose effects the snapshot includes.
     pub last_log_id: Option<LogId>,
@@ -436,14 +436,14 @@ pub struct SnapshotHeader {
 /// A lost one is not retransmitted, because the next one follows soon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Datagram {
-    /// Asserts leadership while an append is taking long.
+    /// Asserts leadership while the answer to a heartbeat on a stream is late.
     Heartbeat {
         /// Vote of the leader.
         vote: Vote,
         /// Last entry that a quorum has.
         leader_commit: Option<LogId>,
     },
-    /// Acknowledges a heartbeat.
+    /// Acknowledges a heartbeat. Only older releases read it.
     Acknowledged {
         /// Vote that the answering node holds now: the leader's, or a newer one.
         vote: Vote,

@@ -1,13 +1,11 @@
 //! Commit notifications, which can often be piggybacked on the next entry.
 //!
-//! After each commit openraft sends every follower an empty append, and the next entry waits for its reply. So a link
+//! After each commit openraft sends every follower an empty append, which costs as much as one with an entry. So a link
 //! delays the notification by a millisecond, and drops it if an entry follows, because that carries the commit index
 //! too.
 //!
 //! The delay is wasted if nothing follows, or if the next writer waits for this very notification. Each such miss
 //! doubles the number of notifications sent without delay (exponential backoff, ADR 39).
-
-use wire::replication::entry::LogId;
 
 /// Maximum backoff, in commit notifications, after delaying one did not help. Too few messages are delayed to show at
 /// p99, and a stream of messages is still detected within half a second.
@@ -16,8 +14,6 @@ const COMMIT_NOTIFICATION_BACKOFF_MAX: u32 = 256;
 /// Backoff state of one link.
 #[derive(Debug, Default)]
 pub(in crate::raft) struct CommitNotifications {
-    /// Commit in the last append of this link.
-    last: Option<LogId>,
     /// Notifications to send at once before the next one is delayed.
     unheld: u32,
     /// Current backoff, in notifications; 0 if the last delay helped.
@@ -25,11 +21,6 @@ pub(in crate::raft) struct CommitNotifications {
 }
 
 impl CommitNotifications {
-    /// Records the commit of an append, and returns whether it is another one than before.
-    pub(in crate::raft) fn is_new_commit(&mut self, commit: Option<LogId>) -> bool {
-        std::mem::replace(&mut self.last, commit) != commit
-    }
-
     /// Counts a notification, and returns whether to delay it.
     pub(in crate::raft) fn is_worth_holding(&mut self) -> bool {
         let is_due = self.unheld == 0;

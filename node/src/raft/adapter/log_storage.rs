@@ -4,12 +4,8 @@
 //! as soon as the log thread has received it. Older entries are read from the file, so an entry leaves the memory only
 //! after its fsync.
 //!
-//! openraft counts entries as appended when the log thread has received them. Whatever has to wait for the disk waits
-//! for [`FsyncTracker`].
-//!
 //! openraft reads all entries between applied and committed at once, and queues them for the apply thread. After a long
-//! absence these are many. So entries carry their content only up to [`crate::tunables::APPLY_BYTES_MAX`]. The content of
-//! the others is read again when they are applied ([`super::state_machine`]).
+//! absence these are many. So it gets them without their content, which is read when they are applied.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -17,23 +13,22 @@ use std::io;
 use std::ops::{Bound, RangeBounds};
 use std::sync::{Arc, Mutex};
 
-use openraft::storage::{LogFlushed, RaftLogStorage};
-use openraft::{Entry, ErrorSubject, ErrorVerb, LogState, OptionalSend, RaftLogReader, StorageError};
-use prometheus_client::metrics::histogram::Histogram;
-use tokio::sync::oneshot;
+use openraft::storage::{IOFlushed, RaftLogStorage};
+use openraft::{EntryPayload, LogIdOptionExt as _, LogState, RaftLogReader};
+use tokio::sync::{oneshot, watch};
+use tokio::time::Instant;
 use wire::replication::entry::LogId as WireLogId;
 use wire::replication::rpc::Vote as WireVote;
 use wire::replication::{decode, encode};
 
-use super::fsync::FsyncTracker;
 use super::types::{
-    LogId, TypeConfig, Vote, content_bytes, entry_in, entry_out, failed, leave_in_log, log_id_in, log_id_out, vote_in,
-    vote_out,
+    Entry, LogId, Proposal, TypeConfig, Vote, entry_in, entry_out, log_id_in, log_id_out, vote_in, vote_out,
 };
+use crate::env::Clock;
 use crate::limits::APPEND_BYTES_MAX;
 use crate::raft::monitor::self_fence::SelfFence;
-use crate::storage::raft_log::entry::LogEntry;
-use crate::storage::raft_log::log_store::{LogStore, Value};
+use crate::storage::raft_log::entry::{LogEntry, LogPayload};
+use crate::storage::raft_log::log_store::{Done, LogStore, Value};
 use crate::tunables::tunables;
 
 /// The log as openraft sees it. Clones share everything, and also serve as readers.
@@ -41,20 +36,8 @@ use crate::tunables::tunables;
 pub struct RaftLog {
     store: LogStore,
     tail: Arc<Mutex<Tail>>,
-    fsyncs: FsyncTracker,
-    to_apply: Arc<Mutex<Vec<HandedOut>>>,
-    /// Id of this node.
-    node: u64,
+    clock: Clock,
     self_fence: SelfFence,
-}
-
-/// Entries that openraft has read in order to apply them.
-#[derive(Debug)]
-struct HandedOut {
-    /// Index after the last of them.
-    end: u64,
-    /// Bytes of their content.
-    bytes: usize,
 }
 
 /// The newest entries, consecutive, and the state of the whole log.
@@ -63,13 +46,16 @@ struct Tail {
     entries: VecDeque<LogEntry>,
     bytes: usize,
     /// Index after the last entry that is on disk.
-    synced: u64,
+    synced: watch::Sender<u64>,
     last: Option<LogId>,
     purged: Option<LogId>,
     /// Furthest point at which a leader has truncated this log; see [`Value::Cut`].
     cut: Option<WireLogId>,
     committed: Option<LogId>,
     vote: Option<Vote>,
+    /// When this process had the vote on disk.
+    voted_at: Option<Instant>,
+    is_voting: bool,
     /// Index of the oldest entry, if there is one.
     start: u64,
     /// Number of times that entries were dropped, at either end.
@@ -81,10 +67,10 @@ struct Tail {
 impl Tail {
     fn push(&mut self, entry: LogEntry) {
         let index = entry.log_id.index;
-        self.cut(index);
         if self.entries.back().is_some_and(|last| last.log_id.index + 1 != index) {
             // The first entry after an installed snapshot need not continue the old ones.
-            self.clear();
+            self.entries.clear();
+            self.bytes = 0;
         }
         if self.last.is_none() {
             self.start = index;
@@ -99,18 +85,19 @@ impl Tail {
         while let Some(last) = self.entries.pop_back_if(|last| last.log_id.index >= index) {
             self.bytes -= last.weight();
         }
-        self.synced = self.synced.min(index);
+        self.synced.send_modify(|synced| *synced = index.min(*synced));
     }
 
-    fn clear(&mut self) {
-        self.entries.clear();
-        self.bytes = 0;
+    /// Records that the entries before `end` are on disk.
+    fn synced_upto(&mut self, end: u64) {
+        self.synced.send_modify(|synced| *synced = end.max(*synced));
+        self.trim();
     }
 
     /// Drops the oldest entries that exceed `LOG_CACHE_BYTES` and are on disk.
     fn trim(&mut self) {
         while self.bytes > tunables().log_cache_bytes
-            && let Some(first) = self.entries.pop_front_if(|first| first.log_id.index < self.synced)
+            && let Some(first) = self.entries.pop_front_if(|first| first.log_id.index < *self.synced.borrow())
         {
             self.bytes -= first.weight();
         }
@@ -118,16 +105,7 @@ impl Tail {
 
     /// Range of entries that a reader must find.
     fn extent(&self) -> Extent {
-        Extent {
-            start: self.start,
-            end: self.last.map_or(0, |last| last.index + 1),
-            drops: self.drops,
-            settled: !self.dropping,
-        }
-    }
-
-    fn first_index(&self) -> Option<u64> {
-        self.entries.front().map(|first| first.log_id.index)
+        Extent { start: self.start, end: self.last.next_index(), drops: self.drops, settled: !self.dropping }
     }
 }
 
@@ -145,7 +123,7 @@ impl RaftLog {
     ///
     /// # Errors
     /// The log cannot be read, or is damaged.
-    pub fn open(store: LogStore, node: u64) -> io::Result<Self> {
+    pub fn open(store: LogStore, clock: Clock) -> io::Result<Self> {
         let purged = match store.get(Value::Purged)? {
             None => None,
             Some(bytes) => match decode(&bytes) {
@@ -155,20 +133,14 @@ impl RaftLog {
         };
         let last = store.last()?.map(|entry| log_id_in(entry.log_id)).or(purged);
         let cut = store.get(Value::Cut)?.map(|bytes| decode(&bytes)).transpose().map_err(io::Error::other)?;
-        let synced = last.map_or(0, |last| last.index + 1);
-        let start = purged.map_or(0, |purged: LogId| purged.index + 1);
+        let vote =
+            store.get(Value::Vote)?.map(|bytes| decode(&bytes).map(vote_in)).transpose().map_err(io::Error::other)?;
+        let (synced, start) = (watch::Sender::new(last.next_index()), purged.next_index());
         if store.first_index()?.is_some_and(|first| first > start) {
             return Err(store.entry_missing(start));
         }
-        let tail = Arc::new(Mutex::new(Tail { last, purged, synced, start, cut, ..Tail::default() }));
-        Ok(RaftLog {
-            store,
-            tail,
-            fsyncs: FsyncTracker::new(synced),
-            to_apply: Arc::default(),
-            node,
-            self_fence: SelfFence::default(),
-        })
+        let tail = Arc::new(Mutex::new(Tail { last, purged, synced, start, cut, vote, ..Tail::default() }));
+        Ok(RaftLog { store, tail, clock, self_fence: SelfFence::default() })
     }
 
     /// Persists the other members' acknowledged indexes. If that fails, the next process lacks those of the last
@@ -179,9 +151,9 @@ impl RaftLog {
         }
     }
 
-    /// Histogram of fsync latencies.
-    pub fn fsync_times(&self) -> Histogram {
-        self.store.fsync_times().clone()
+    /// The log on disk.
+    pub fn store(&self) -> &LogStore {
+        &self.store
     }
 
     /// Self-fencing state. It trips when a leader tries to replace committed entries.
@@ -224,6 +196,12 @@ impl RaftLog {
         self.tail().vote.as_ref().map(vote_out)
     }
 
+    /// When this process last persisted a vote. While it is doing so, that is now.
+    pub(in crate::raft) fn voted_at(&self) -> Option<Instant> {
+        let tail = self.tail();
+        tail.is_voting.then(|| self.clock.now()).or(tail.voted_at)
+    }
+
     /// Whether this node's vote is for a later leader or candidate than this one.
     pub(in crate::raft) fn knows_later_than(&self, leader: WireVote) -> bool {
         self.tail().vote.is_some_and(|own| own.leader_id > vote_in(leader).leader_id)
@@ -235,9 +213,9 @@ impl RaftLog {
         tail.last.as_ref().map(log_id_out).max(tail.cut)
     }
 
-    /// Fsync progress of the log.
-    pub fn fsyncs(&self) -> &FsyncTracker {
-        &self.fsyncs
+    /// Index after the last entry that is on disk.
+    pub fn durable_end(&self) -> watch::Receiver<u64> {
+        self.tail().synced.subscribe()
     }
 
     fn tail(&self) -> std::sync::MutexGuard<'_, Tail> {
@@ -257,7 +235,7 @@ impl RaftLog {
     /// Reads the entries of a range. The result has all that exist, or as many of the first ones as fit `bytes_max`.
     ///
     /// They are always consecutive. A skipped entry would never be applied, because the next one hides the gap.
-    async fn entries(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry<TypeConfig>>> {
+    async fn entries(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<LogEntry>> {
         let before = self.tail().extent();
         // The disk may still hold entries before this one, because a purge reaches it last.
         let wanted = start.max(before.start);
@@ -273,7 +251,7 @@ impl RaftLog {
             // The entries were dropped during this read. Only a node that does not lead any more asks for such entries.
             entries.truncate(whole);
         }
-        Ok(entries.into_iter().map(entry_in).collect())
+        Ok(entries)
     }
 
     /// Collects the entries of a range from disk and memory. The second value is true if they were cut off at
@@ -281,7 +259,7 @@ impl RaftLog {
     async fn gathered(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<(Vec<LogEntry>, bool)> {
         let (from_memory, end_of_disk) = {
             let tail = self.tail();
-            let first = tail.first_index().unwrap_or(tail.last.map_or(0, |last| last.index + 1));
+            let first = tail.entries.front().map_or(tail.last.next_index(), |first| first.log_id.index);
             let skip = usize::try_from(start.saturating_sub(first)).unwrap_or(usize::MAX);
             let from_memory: Vec<LogEntry> = if end <= first {
                 Vec::new()
@@ -312,56 +290,19 @@ impl RaftLog {
         Ok((entries, false))
     }
 
-    fn to_apply(&self) -> std::sync::MutexGuard<'_, Vec<HandedOut>> {
-        self.to_apply.lock().expect("nobody panics while holding this lock")
-    }
-
-    /// Reads entries to apply. Those beyond the memory budget come without their content.
-    async fn entries_to_apply(&self, start: u64, end: u64) -> io::Result<Vec<Entry<TypeConfig>>> {
-        let handed_out: usize = self.to_apply().iter().map(|range| range.bytes).sum();
-        let mut budget = tunables().apply_bytes_max.saturating_sub(handed_out);
-        let (mut entries, mut bytes, mut next) = (Vec::new(), 0, start);
-        while next < end {
-            let read = self.entries(next, end, APPEND_BYTES_MAX).await?;
-            let Some(last) = read.last() else { break };
-            next = last.log_id.index + 1;
-            for mut entry in read {
-                let content = content_bytes(&entry);
-                if content <= budget {
-                    (budget, bytes) = (budget - content, bytes + content);
-                } else {
-                    // Later entries are applied after this one, so their content can wait too.
-                    budget = 0;
-                    leave_in_log(&mut entry);
-                }
-                entries.push(entry);
-            }
-        }
-        if bytes > 0 {
-            self.to_apply().push(HandedOut { end: next, bytes });
-        }
-        Ok(entries)
-    }
-
-    /// Reads entries from `start` on with their content, because they are applied now. Returns at least one, and at
-    /// most [`APPEND_BYTES_MAX`] of further ones.
+    /// Completes an entry that is applied now.
     ///
     /// # Errors
-    /// The entries cannot be read, or are missing.
-    pub async fn content_of(&self, start: u64, end: u64) -> io::Result<Vec<Entry<TypeConfig>>> {
-        let entries = self.entries(start, end, APPEND_BYTES_MAX).await?;
-        match entries.first() {
-            Some(first) if first.log_id.index == start => Ok(entries),
-            _ => Err(io::Error::other(format!("entry {start}, which is to be applied, is not in the log"))),
-        }
+    /// The entry cannot be read, or is missing.
+    pub(super) async fn with_content(&self, entry: &Entry) -> io::Result<LogEntry> {
+        let (EntryPayload::Normal(_), index) = (&entry.payload, entry.log_id.index) else {
+            return Ok(entry_out(entry));
+        };
+        let read = self.entries(index, index + 1, usize::MAX).await?.pop();
+        read.ok_or_else(|| io::Error::other(format!("entry {index}, which is to be applied, is not in the log")))
     }
 
-    /// Records that the entries up to this index are applied, which frees their share of the memory budget.
-    pub fn applied(&self, index: u64) {
-        self.to_apply().retain(|range| range.end > index + 1);
-    }
-
-    async fn stored(&self, start: impl FnOnce(crate::storage::raft_log::log_store::Done)) -> io::Result<()> {
+    async fn stored(&self, start: impl FnOnce(Done)) -> io::Result<()> {
         let (done, answer) = oneshot::channel();
         start(Box::new(move |result| {
             let _ = done.send(result);
@@ -383,11 +324,8 @@ fn diverged_history(index: u64, leader: u64) -> String {
 }
 
 impl RaftLogReader<TypeConfig> for RaftLog {
-    async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
-        &mut self,
-        range: RB,
-    ) -> Result<Vec<Entry<TypeConfig>>, StorageError<u64>> {
-        let start = match range.start_bound() {
+    async fn try_get_log_entries<R: RangeBounds<u64> + Debug + Send>(&mut self, range: R) -> io::Result<Vec<Entry>> {
+        let mut next = match range.start_bound() {
             Bound::Included(&start) => start,
             Bound::Excluded(&start) => start + 1,
             Bound::Unbounded => 0,
@@ -397,29 +335,40 @@ impl RaftLogReader<TypeConfig> for RaftLog {
             Bound::Excluded(&end) => end,
             Bound::Unbounded => u64::MAX,
         };
-        self.entries_to_apply(start, end).await.map_err(failed(ErrorVerb::Read, ErrorSubject::Logs))
+        let mut entries = Vec::new();
+        while next < end
+            && let read @ [.., last] = &*self.entries(next, end, APPEND_BYTES_MAX).await?
+        {
+            next = last.log_id.index + 1;
+            entries.extend(read.iter().map(|entry| match entry.payload {
+                LogPayload::Batch(_) => {
+                    Entry { log_id: log_id_in(entry.log_id), payload: EntryPayload::Normal(Proposal(Arc::default())) }
+                }
+                LogPayload::Blank | LogPayload::Membership(_) => entry_in(entry.clone()),
+            }));
+        }
+        Ok(entries)
     }
 
-    async fn limited_get_log_entries(
-        &mut self,
-        start: u64,
-        end: u64,
-    ) -> Result<Vec<Entry<TypeConfig>>, StorageError<u64>> {
-        let entries = self.entries(start, end, APPEND_BYTES_MAX).await;
-        let mut entries = entries.map_err(failed(ErrorVerb::Read, ErrorSubject::Logs))?;
+    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
+        let mut entries = self.entries(start, end, APPEND_BYTES_MAX).await?;
         if entries.first().is_some_and(|first| first.log_id.index != start) {
             // The first entries were purged while this node stopped leading. Sent without them, the others would leave
             // a hole in the follower's log.
             entries.clear();
         }
-        Ok(entries)
+        Ok(entries.into_iter().map(entry_in).collect())
+    }
+
+    async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
+        Ok(self.tail().vote)
     }
 }
 
 impl RaftLogStorage<TypeConfig> for RaftLog {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError<u64>> {
+    async fn get_log_state(&mut self) -> io::Result<LogState<TypeConfig>> {
         let tail = self.tail();
         Ok(LogState { last_purged_log_id: tail.purged, last_log_id: tail.last })
     }
@@ -428,7 +377,7 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
         self.clone()
     }
 
-    async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError<u64>> {
+    async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         let before = self.tail().vote.replace(*vote);
         if before.is_some_and(|before| before.leader_id == vote.leader_id) {
             // The vote is on disk already, and has now won. That need not survive a restart, and openraft's core would
@@ -436,33 +385,16 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
             // heartbeat.
             return Ok(());
         }
-        let bytes = encode(&vote_out(vote));
-        self.stored(|done| self.store.put(Value::Vote, bytes, done))
-            .await
-            .map_err(failed(ErrorVerb::Write, ErrorSubject::Vote))
-    }
-
-    /// Reads the vote. One that this node has won is returned as one that it has only cast.
-    ///
-    /// openraft would let the node lead on in the same term. But it may have lost entries of that term that others
-    /// hold, and new entries must not get the same log ids.
-    async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError<u64>> {
-        let vote = self
-            .store
-            .get(Value::Vote)
-            .and_then(|bytes| bytes.map(|bytes| decode(&bytes).map(vote_in)).transpose().map_err(io::Error::other))
-            .map_err(failed(ErrorVerb::Read, ErrorSubject::Vote))?;
-        let vote = vote.map(|mut vote: Vote| {
-            vote.committed &= vote.leader_id.node_id != self.node;
-            vote
-        });
-        self.tail().vote = vote;
-        Ok(vote)
+        self.tail().is_voting = true;
+        self.stored(|done| self.store.put(Value::Vote, encode(&vote_out(vote)), done)).await?;
+        let mut tail = self.tail();
+        (tail.is_voting, tail.voted_at) = (false, Some(self.clock.now()));
+        Ok(())
     }
 
     /// Does not wait for the disk, because openraft's core loop waits here. If this hint is lost, entries are only
     /// applied again from the log.
-    async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError<u64>> {
+    async fn save_committed(&mut self, committed: Option<LogId>) -> io::Result<()> {
         {
             let mut tail = self.tail();
             tail.committed = tail.committed.max(committed);
@@ -471,89 +403,53 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
         Ok(())
     }
 
-    async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError<u64>> {
-        self.store
-            .get(Value::Committed)
-            .and_then(|bytes| {
-                let decoded = bytes.map(|bytes| decode::<Option<_>>(&bytes)).transpose().map_err(io::Error::other)?;
-                // The hint must not point beyond the end of the log.
-                let last = self.tail().last;
-                Ok(decoded.flatten().map(log_id_in).filter(|committed| Some(*committed) <= last))
-            })
-            .map_err(failed(ErrorVerb::Read, ErrorSubject::Logs))
+    async fn read_committed(&mut self) -> io::Result<Option<LogId>> {
+        let bytes = self.store.get(Value::Committed)?;
+        let hint = bytes.map(|bytes| decode::<Option<_>>(&bytes)).transpose().map_err(io::Error::other)?;
+        // The hint must not point beyond the end of the log.
+        Ok(hint.flatten().map(log_id_in).filter(|committed| Some(*committed) <= self.tail().last))
     }
 
-    async fn append<I>(&mut self, entries: I, callback: LogFlushed<TypeConfig>) -> Result<(), StorageError<u64>>
-    where
-        I: IntoIterator<Item = Entry<TypeConfig>> + OptionalSend,
-        I::IntoIter: OptionalSend,
-    {
-        let entries: Vec<LogEntry> = entries.into_iter().map(|entry| entry_out(&entry)).collect();
-        let (Some(first), Some(last)) = (entries.first(), entries.last()) else {
-            callback.log_io_completed(Ok(()));
-            return Ok(());
-        };
-        let (first, end) = (first.log_id.index, last.log_id.index + 1);
-        let bytes = entries.iter().map(LogEntry::weight).sum();
-        self.fsyncs.wait_for_capacity().await;
-        {
+    async fn append<I: IntoIterator<Item = Entry>>(
+        &mut self,
+        entries: I,
+        flushed: IOFlushed<TypeConfig>,
+    ) -> io::Result<()> {
+        let entries = Vec::from_iter(entries.into_iter().map(|entry| entry_out(&entry)));
+        let end = {
             let mut tail = self.tail();
             entries.iter().cloned().for_each(|entry| tail.push(entry));
-        }
-        let (tail, fsyncs) = (self.tail.clone(), self.fsyncs.clone());
-        let number = fsyncs.begin(first);
-        fsyncs.queue(bytes);
-        self.store.append(
-            entries,
-            Box::new(move |result| {
-                let synced = result.map(|()| {
-                    let mut tail = tail.lock().expect("nobody panics while holding this lock");
-                    tail.synced = tail.synced.max(end).min(tail.last.map_or(end, |last| last.index + 1));
-                    tail.trim();
-                    tail.synced
-                });
-                fsyncs.unqueue(bytes);
-                fsyncs.finish(number, synced);
-            }),
-        );
-        callback.log_io_completed(Ok(()));
+            tail.last.next_index()
+        };
+        let tail = self.tail.clone();
+        let done = move |result: io::Result<()>| {
+            if result.is_ok() {
+                tail.lock().expect("nobody panics while holding this lock").synced_upto(end);
+            }
+            flushed.io_completed(result);
+        };
+        self.store.append(entries, Box::new(done));
         Ok(())
     }
 
-    async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError<u64>> {
+    async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
+        let end = last.next_index();
         let cut = {
             let mut tail = self.tail();
-            if tail.committed.is_some_and(|committed| log_id.index <= committed.index) {
-                let leader = tail.vote.map_or(0, |vote| vote.leader_id.node_id);
-                let reason = diverged_history(log_id.index, leader);
-                let refused = failed(ErrorVerb::Delete, ErrorSubject::Logs)(io::Error::other(reason.clone()));
-                self.self_fence.trip(reason);
-                return Err(refused);
+            if end < tail.committed.next_index() {
+                let reason = diverged_history(end, tail.vote.map_or(0, |vote| vote.leader_id.node_id));
+                self.self_fence.trip(reason.clone());
+                return Err(io::Error::other(reason));
             }
             tail.dropping = true;
             tail.drops += 1;
-            tail.vote.map(|Vote { leader_id, .. }| WireLogId {
-                term: leader_id.term,
-                node: leader_id.node_id,
-                index: log_id.index.saturating_sub(1),
-            })
+            tail.vote.map(|vote| log_id_out(&LogId::new(vote.leader_id, end.saturating_sub(1))))
         };
-        self.stored(|done| self.store.truncate(log_id.index, cut, done))
-            .await
-            .map_err(failed(ErrorVerb::Delete, ErrorSubject::Logs))?;
-        let previous = match log_id.index.checked_sub(1) {
-            None => None,
-            Some(index) => self
-                .entries(index, log_id.index, usize::MAX)
-                .await
-                .map_err(failed(ErrorVerb::Read, ErrorSubject::Logs))?
-                .first()
-                .map(|entry| entry.log_id),
-        };
+        self.stored(|done| self.store.truncate(end, cut, done)).await?;
         let mut tail = self.tail();
-        tail.cut(log_id.index);
+        tail.cut(end);
         tail.cut = tail.cut.max(cut);
-        tail.last = previous.or(tail.purged);
+        tail.last = tail.last.min(last).max(tail.purged);
         tail.dropping = false;
         Ok(())
     }
@@ -565,7 +461,7 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
     ///
     /// openraft's core sends no heartbeats while it waits here. So this waits for the disk only if the end of the log
     /// moves, after a received snapshot: the leader then counts that end as acknowledged.
-    async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError<u64>> {
+    async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
         let moves_the_end;
         {
             let mut tail = self.tail();
@@ -577,7 +473,7 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
             while let Some(first) = tail.entries.pop_front_if(|first| first.log_id.index <= log_id.index) {
                 tail.bytes -= first.weight();
             }
-            tail.synced = tail.synced.max(log_id.index + 1);
+            tail.synced_upto(log_id.index + 1);
         }
         let purged = encode(&log_id_out(&log_id));
         if !moves_the_end {
@@ -585,97 +481,47 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
             self.store.purge(log_id.index, purged, Box::new(drop));
             return Ok(());
         }
-        self.stored(|done| self.store.purge(log_id.index, purged, done))
-            .await
-            .map_err(failed(ErrorVerb::Delete, ErrorSubject::Logs))
+        self.stored(|done| self.store.purge(log_id.index, purged, done)).await
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use openraft::EntryPayload;
+    use openraft::storage::RaftLogStorageExt as _;
 
     use super::*;
-    use crate::raft::adapter::types::{Proposal, is_left_in_log};
     use crate::storage::fault::FaultLatch;
     use crate::storage::testing::open_log;
-    use crate::tunables::APPLY_BYTES_MAX;
-
-    const ENTRIES: u64 = 400;
-
-    fn entry(index: u64) -> Entry<TypeConfig> {
-        let bytes = vec![u8::try_from(index % 251).unwrap(); 64 << 10];
-        let log_id = LogId::new(openraft::CommittedLeaderId::new(1, 7), index);
-        Entry { log_id, payload: EntryPayload::Normal(Proposal(bytes.into())) }
-    }
-
-    /// Appends as openraft does. Only openraft can make the callback of the real function.
-    async fn append(log: &RaftLog, entry: Entry<TypeConfig>) {
-        let entry = entry_out(&entry);
-        let index = entry.log_id.index;
-        log.tail().push(entry.clone());
-        let number = log.fsyncs().begin(index);
-        log.stored(|done| log.store.append(vec![entry], done)).await.unwrap();
-        log.tail().synced = index + 1;
-        log.tail().trim();
-        log.fsyncs().finish(number, Ok(index + 1));
-    }
-
-    fn held(entries: &[Entry<TypeConfig>]) -> usize {
-        entries.iter().map(content_bytes).sum()
-    }
-
-    #[tokio::test]
-    async fn apply_backlog_is_read_within_the_memory_budget() {
-        let directory = tempfile::tempdir().unwrap();
-        let store = open_log(&directory.path().join("log.db"), FaultLatch::default());
-        let mut log = RaftLog::open(store, 7).unwrap();
-        for index in 0..ENTRIES {
-            append(&log, entry(index)).await;
-        }
-        log.fsyncs().all().await.unwrap();
-        // The content has 25 MiB, and the memory of the log keeps a part of it too.
-        let entries = log.try_get_log_entries(0..ENTRIES).await.unwrap();
-        assert!(entries.iter().map(|entry| entry.log_id.index).eq(0..ENTRIES));
-        assert!((APPLY_BYTES_MAX / 2..=APPLY_BYTES_MAX).contains(&held(&entries)), "{}", held(&entries));
-        let first_left = entries.iter().find(|entry| is_left_in_log(entry)).unwrap().log_id.index;
-        assert!(entries.iter().skip(usize::try_from(first_left).unwrap()).all(is_left_in_log));
-        // Nothing is applied yet, so the budget is still used up.
-        let again = log.try_get_log_entries(0..ENTRIES).await.unwrap();
-        assert!(held(&again) < 64 << 10, "{}", held(&again));
-        // Apply has reached the entries without content.
-        let content = log.content_of(first_left, ENTRIES).await.unwrap();
-        assert!(held(&content) <= APPEND_BYTES_MAX && content[0] == entry(first_left));
-        log.applied(ENTRIES - 1);
-        let entries = log.try_get_log_entries(0..10).await.unwrap();
-        assert!(entries.iter().enumerate().all(|(index, read)| *read == entry(index as u64)));
-        assert!(log.content_of(ENTRIES, ENTRIES + 5).await.is_err());
-    }
-
-    const NODE: u64 = 1;
 
     fn id(index: u64) -> LogId {
-        LogId::new(openraft::CommittedLeaderId::new(1, NODE), index)
+        log_id_in(WireLogId { term: 1, node: 1, index })
     }
 
-    async fn store(log: &RaftLog, entries: std::ops::Range<u64>) {
-        let entries = entries.map(|index| LogEntry {
-            log_id: log_id_out(&id(index)),
-            payload: crate::storage::raft_log::entry::LogPayload::Blank,
-        });
-        log.stored(|done| log.store.append(entries.collect(), done)).await.unwrap();
+    /// An entry so large that a read takes only some.
+    fn entry(index: u64) -> Entry {
+        let content = vec![u8::try_from(index).unwrap(); APPEND_BYTES_MAX / 16];
+        Entry { log_id: id(index), payload: EntryPayload::Normal(Proposal(content.into())) }
     }
 
     /// Opens a log with the entries 0 to 19 on disk, and none of them in memory.
     async fn opened(path: &std::path::Path, fault_latch: &FaultLatch) -> RaftLog {
-        let log = RaftLog::open(open_log(path, fault_latch.clone()), NODE).unwrap();
-        store(&log, 0..20).await;
-        drop(log);
-        RaftLog::open(open_log(path, fault_latch.clone()), NODE).unwrap()
+        let open = || RaftLog::open(open_log(path, fault_latch.clone()), Clock::system()).unwrap();
+        open().blocking_append((0..20).map(entry)).await.unwrap();
+        open()
     }
 
-    fn indexes(entries: &[Entry<TypeConfig>]) -> Vec<u64> {
+    fn indexes(entries: &[Entry]) -> Vec<u64> {
         entries.iter().map(|entry| entry.log_id.index).collect()
+    }
+
+    #[tokio::test]
+    async fn apply_backlog_holds_no_content() {
+        let directory = tempfile::tempdir().unwrap();
+        let mut log = opened(&directory.path().join("log.db"), &FaultLatch::default()).await;
+        let backlog = log.try_get_log_entries(..).await.unwrap();
+        assert!(backlog.iter().all(|entry| entry.payload == EntryPayload::Normal(Proposal(Arc::default()))));
+        assert_eq!(entry_in(log.with_content(&backlog[19]).await.unwrap()), entry(19));
+        assert!(log.with_content(&entry(20)).await.is_err());
     }
 
     #[tokio::test]
@@ -692,7 +538,7 @@ mod tests {
         assert_eq!(indexes(&log.limited_get_log_entries(5, 7).await.unwrap()), [5, 6]);
         // The first entries are purged, and the follower could not connect the rest to its log.
         assert_eq!(indexes(&log.limited_get_log_entries(3, 7).await.unwrap()), [0; 0]);
-        log.truncate(id(10)).await.unwrap();
+        log.truncate_after(Some(id(9))).await.unwrap();
         assert_eq!(indexes(&log.try_get_log_entries(8..).await.unwrap()), [8, 9]);
         assert_eq!(fault_latch.reason(), None);
     }

@@ -1,11 +1,11 @@
-//! Implementations of openraft's storage, network and runtime traits, and conversions of its types.
+//! Implementations of openraft's storage and network traits, and conversions of its types.
 
 pub(super) mod commit_notification;
-pub mod fsync;
 pub mod log_storage;
-pub mod network;
-pub mod runtime;
+pub(super) mod network;
 pub mod snapshot;
-pub mod snapshot_content;
 pub mod state_machine;
 pub mod types;
+
+/// openraft on this node.
+pub type Raft = openraft::Raft<types::TypeConfig, state_machine::ChatStateMachine>;

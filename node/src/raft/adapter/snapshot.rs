@@ -7,48 +7,54 @@
 //! asked for, so it is sent with a header of its own. The follower is then further ahead than openraft expects. Raft
 //! allows that, because everything in that file is committed.
 
+use std::io;
 use std::sync::{Arc, Mutex};
 
-use openraft::{ErrorSubject, ErrorVerb, RaftSnapshotBuilder, Snapshot, SnapshotMeta, StorageError};
-
-use super::snapshot_content::SnapshotContent;
-use super::types::{
-    LogId, StoredMembership, TypeConfig, failed, log_id_in, log_id_out, membership_out, stored_membership_in,
-};
-use crate::storage::machine::snapshot::{StateFileError, StateFiles};
+use openraft::RaftSnapshotBuilder;
+use openraft::alias::{SnapshotMetaOf, SnapshotOf};
+use wire::replication::entry::{LogId, Membership};
 use wire::replication::rpc::SnapshotHeader;
 
-/// Description of a snapshot: its last entry, its members and its name.
-pub type Meta = SnapshotMeta<u64, super::types::Peer>;
+use super::types::{TypeConfig, log_id_in, stored_membership_in};
+use crate::storage::machine::snapshot::{SnapshotFile, StateFileError, StateFiles};
 
-/// Describes a snapshot that ends at `last_log_id`.
-pub fn meta(last_log_id: Option<LogId>, last_membership: StoredMembership) -> Meta {
-    let snapshot_id = last_log_id.map_or_else(
-        || "empty".to_owned(),
-        |id| format!("{}-{:016x}-{}", id.leader_id.term, id.leader_id.node_id, id.index),
-    );
-    SnapshotMeta { last_log_id, last_membership, snapshot_id }
+/// Description of a snapshot: its last entry and its members.
+pub type Meta = SnapshotMetaOf<TypeConfig>;
+/// A description with its content.
+pub type Snapshot = SnapshotOf<TypeConfig, SnapshotContent>;
+
+/// The state database, on its way from or to another node.
+#[derive(Debug)]
+pub enum SnapshotContent {
+    /// The state database of this node. It is copied only when the content is needed.
+    Live(Arc<StateFiles>),
+    /// A received snapshot; see [`crate::storage::machine::snapshot`] for how long its file is kept.
+    File(SnapshotFile),
 }
 
-/// Converts the header of a received snapshot to openraft's metadata.
-pub fn meta_in(header: SnapshotHeader) -> Meta {
-    SnapshotMeta {
-        last_log_id: header.last_log_id.map(log_id_in),
-        last_membership: stored_membership_in((header.membership_log_id, header.membership)),
-        snapshot_id: header.id,
+impl SnapshotContent {
+    /// Returns a file with the content. Blocks; [`SnapshotContent::Live`] takes as long as copying the database.
+    ///
+    /// # Errors
+    /// The snapshot could not be created.
+    pub fn into_file(self) -> Result<SnapshotFile, StateFileError> {
+        match self {
+            SnapshotContent::Live(files) => files.create(),
+            SnapshotContent::File(file) => Ok(file),
+        }
     }
 }
 
-/// Builds the header for a snapshot with this metadata.
-pub fn header_out(meta: &Meta, bytes: u64, sha256: [u8; 32]) -> SnapshotHeader {
-    SnapshotHeader {
-        id: meta.snapshot_id.clone(),
-        last_log_id: meta.last_log_id.as_ref().map(log_id_out),
-        membership_log_id: meta.last_membership.log_id().as_ref().map(log_id_out),
-        membership: membership_out(meta.last_membership.membership()),
-        bytes,
-        sha256,
-    }
+/// Describes a snapshot that ends at `last`.
+pub fn meta(last: Option<LogId>, membership: (Option<LogId>, Membership)) -> Meta {
+    Meta { last_log_id: last.map(log_id_in), last_membership: stored_membership_in(membership) }
+}
+
+/// Builds the header with which a file is sent.
+pub fn header_of(file: &SnapshotFile) -> SnapshotHeader {
+    let (last_log_id, (membership_log_id, membership)) = (file.applied(), file.membership());
+    let (bytes, sha256) = (file.bytes(), file.sha256());
+    SnapshotHeader { id: String::new(), last_log_id, membership_log_id, membership, bytes, sha256 }
 }
 
 /// Builds snapshots for openraft, on another thread. Clones share everything.
@@ -70,9 +76,9 @@ impl SnapshotBuilder {
     }
 
     /// The newest snapshot that this process has made durable.
-    pub fn current(&self) -> Option<Snapshot<TypeConfig>> {
+    pub fn current(&self) -> Option<Snapshot> {
         let meta = self.durable.lock().expect("nobody panics while holding this lock").clone()?;
-        Some(Snapshot { meta, snapshot: Box::new(SnapshotContent::Live(self.files.clone())) })
+        Some(Snapshot { meta, snapshot: SnapshotContent::Live(self.files.clone()) })
     }
 
     /// Makes the state durable and describes it. Blocks on the disk.
@@ -81,8 +87,7 @@ impl SnapshotBuilder {
     /// The checkpoint failed.
     pub fn establish(&self) -> Result<Meta, StateFileError> {
         let (applied, membership) = self.files.checkpoint()?;
-        let meta = meta(applied.map(log_id_in), stored_membership_in(membership));
-        Ok(self.remember(meta))
+        Ok(self.remember(meta(applied, membership)))
     }
 
     /// Records a snapshot and returns the newest one. Two calls may end in another order than they began.
@@ -99,13 +104,12 @@ impl SnapshotBuilder {
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
-    async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError<u64>> {
+    type SnapshotData = SnapshotContent;
+
+    async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
         let builder = self.clone();
-        let meta = tokio::task::spawn_blocking(move || builder.establish())
-            .await
-            .map_err(failed(ErrorVerb::Write, ErrorSubject::Snapshot(None)))?
-            .map_err(failed(ErrorVerb::Write, ErrorSubject::Snapshot(None)))?;
-        Ok(Snapshot { meta, snapshot: Box::new(SnapshotContent::Live(self.files.clone())) })
+        let meta = tokio::task::spawn_blocking(move || builder.establish()).await?.map_err(io::Error::other)?;
+        Ok(Snapshot { meta, snapshot: SnapshotContent::Live(self.files.clone()) })
     }
 }
 
@@ -121,9 +125,7 @@ mod tests {
         let path = directory.path().join("state.db");
         drop(StateDb::open(&path).unwrap());
         let builder = SnapshotBuilder::new(Arc::new(StateFiles::open(&path, FaultLatch::default()).unwrap()));
-        let at = |index| {
-            meta(Some(log_id_in(wire::replication::entry::LogId { term: 1, node: 1, index })), Default::default())
-        };
+        let at = |index| meta(Some(LogId { term: 1, node: 1, index }), Default::default());
         let newest = || builder.current().and_then(|snapshot| snapshot.meta.last_log_id).map(|id| id.index);
         assert_eq!(builder.establish().unwrap().last_log_id, None);
         assert_eq!(newest(), None);

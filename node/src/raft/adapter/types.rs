@@ -3,64 +3,47 @@
 //! openraft's types never reach a disk or a link. Functions that end in `_in` convert to openraft, those that end in
 //! `_out` from it.
 
+use std::collections::BTreeMap;
+use std::fmt;
 use std::sync::Arc;
 
-use openraft::{
-    AnyError, CommittedLeaderId, Entry, EntryPayload, ErrorSubject, ErrorVerb, StorageError, StorageIOError,
-};
+use openraft::EntryPayload;
+use openraft::alias::{CommittedLeaderIdOf, EntryOf, LogIdOf, StoredMembershipOf, VoteOf};
 use wire::replication::command::Outcome;
 use wire::replication::entry::{LogId as WireLogId, Member, Membership as WireMembership};
 use wire::replication::rpc::Vote as WireVote;
 
-use super::runtime::Runtime;
-use super::snapshot_content::SnapshotContent;
 use crate::storage::raft_log::entry::{LogEntry, LogPayload};
 
 openraft::declare_raft_types!(
     /// openraft's type parameters for this node.
-    pub TypeConfig:
-        D = Proposal,
-        R = Applied,
-        NodeId = u64,
-        Node = Peer,
-        Entry = Entry<TypeConfig>,
-        SnapshotData = SnapshotContent,
-        AsyncRuntime = Runtime,
+    pub TypeConfig: D = Proposal, R = Applied, Node = Peer
 );
 
-/// openraft on this node.
-pub type Raft = openraft::Raft<TypeConfig>;
 /// openraft's log id: leader id and index.
-pub type LogId = openraft::LogId<u64>;
+pub type LogId = LogIdOf<TypeConfig>;
+/// openraft's log entry.
+pub type Entry = EntryOf<TypeConfig>;
 /// openraft's vote: term, node, and whether a quorum has granted it.
-pub type Vote = openraft::Vote<u64>;
+pub type Vote = VoteOf<TypeConfig>;
 /// openraft's members, with the log id of the entry that named them.
-pub type StoredMembership = openraft::StoredMembership<u64, Peer>;
+pub type StoredMembership = StoredMembershipOf<TypeConfig>;
 
-/// An encoded [`wire::replication::command::Batch`], shared by log, links and apply.
-///
-/// It is empty if the entry waits to be applied and its content exceeds the memory budget. The content is then read
-/// from the log again. An encoded batch is never empty.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// An encoded [`wire::replication::command::Batch`], shared by log, links and apply. It is empty in an entry that waits to
+/// be applied; see [`super::log_storage`].
+#[derive(Clone, PartialEq, Eq)]
 pub struct Proposal(pub Arc<[u8]>);
 
-/// Whether the content of an entry was left in the log; see [`Proposal`].
-pub fn is_left_in_log(entry: &Entry<TypeConfig>) -> bool {
-    matches!(&entry.payload, EntryPayload::Normal(Proposal(bytes)) if bytes.is_empty())
-}
-
-/// Drops the content of an entry from memory. It stays in the log.
-pub fn leave_in_log(entry: &mut Entry<TypeConfig>) {
-    if let EntryPayload::Normal(Proposal(bytes)) = &mut entry.payload {
-        *bytes = Arc::default();
+// openraft logs proposals, and these hold message text.
+impl fmt::Display for Proposal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} bytes", self.0.len())
     }
 }
 
-/// Bytes of an entry's content. Members count as zero, because they are few.
-pub fn content_bytes(entry: &Entry<TypeConfig>) -> usize {
-    match &entry.payload {
-        EntryPayload::Normal(Proposal(bytes)) => bytes.len(),
-        EntryPayload::Blank | EntryPayload::Membership(_) => 0,
+impl fmt::Debug for Proposal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, f)
     }
 }
 
@@ -91,7 +74,7 @@ impl Peer {
 
 /// Converts a log id to openraft's.
 pub fn log_id_in(id: WireLogId) -> LogId {
-    LogId::new(CommittedLeaderId::new(id.term, id.node), id.index)
+    LogId::new(CommittedLeaderIdOf::<TypeConfig> { term: id.term, node_id: id.node }, id.index)
 }
 
 /// Converts a log id from openraft's.
@@ -111,11 +94,10 @@ pub fn vote_out(vote: &Vote) -> WireVote {
 
 /// Converts members to openraft's.
 pub fn membership_in(membership: WireMembership) -> openraft::Membership<u64, Peer> {
-    let nodes = membership.nodes.iter().map(|member| (member.id, Peer::from_member(member)));
-    openraft::Membership::new(
-        membership.configs.into_iter().map(|config| config.into_iter().collect()).collect(),
-        nodes.collect::<std::collections::BTreeMap<_, _>>(),
-    )
+    let mut nodes = BTreeMap::from_iter(membership.configs.iter().flatten().map(|&voter| (voter, Peer::default())));
+    nodes.extend(membership.nodes.iter().map(|member| (member.id, Peer::from_member(member))));
+    let configs = membership.configs.into_iter().map(|config| config.into_iter().collect()).collect();
+    openraft::Membership::new(configs, nodes).expect("every voter has a node")
 }
 
 /// Converts members from openraft's.
@@ -132,7 +114,7 @@ pub fn stored_membership_in((log_id, membership): (Option<WireLogId>, WireMember
 }
 
 /// Converts an entry from openraft's.
-pub fn entry_out(entry: &Entry<TypeConfig>) -> LogEntry {
+pub fn entry_out(entry: &Entry) -> LogEntry {
     LogEntry {
         log_id: log_id_out(&entry.log_id),
         payload: match &entry.payload {
@@ -144,7 +126,7 @@ pub fn entry_out(entry: &Entry<TypeConfig>) -> LogEntry {
 }
 
 /// Converts an entry to openraft's.
-pub fn entry_in(entry: LogEntry) -> Entry<TypeConfig> {
+pub fn entry_in(entry: LogEntry) -> Entry {
     Entry {
         log_id: log_id_in(entry.log_id),
         payload: match entry.payload {
@@ -153,12 +135,4 @@ pub fn entry_in(entry: LogEntry) -> Entry<TypeConfig> {
             LogPayload::Membership(membership) => EntryPayload::Membership(membership_in(membership)),
         },
     }
-}
-
-/// Converts an error of the storage about `subject` to openraft's.
-pub(in crate::raft) fn failed<E: std::error::Error + 'static>(
-    verb: ErrorVerb,
-    subject: ErrorSubject<u64>,
-) -> impl FnOnce(E) -> StorageError<u64> {
-    move |error| StorageError::from(StorageIOError::new(subject, verb, AnyError::new(&error)))
 }

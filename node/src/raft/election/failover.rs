@@ -1,6 +1,6 @@
 //! Fast failover: leader transfer, and a failure detector for dead processes.
 //!
-//! A leader that is about to stop lets its last entries commit, and then asks all members to stand for election. So
+//! A leader that is about to stop lets its last entries commit, and then tells the voters that it has resigned. So
 //! nobody has to detect its exit.
 //!
 //! Election timeouts must be long enough for a busy machine, so they alone give a slow failover. But when a process
@@ -8,7 +8,7 @@
 //! ([`wire::limits::WATCH_PREFACE`]). If the connection breaks and the port refuses a new one, the process is certainly
 //! gone.
 //!
-//! If that process was the leader, all survivors stand for election at once. Its QUIC link is closed too, before the
+//! If that process was the leader, the survivors elect another at once ([`super::timer`]). Its QUIC link is closed too, before the
 //! idle timeout, so that the status does not show it as reachable. A machine that loses power or network closes
 //! nothing; the timeouts cover that case.
 
@@ -18,6 +18,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use openraft::async_runtime::WatchReceiver as _;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::task::{AbortHandle, JoinSet};
@@ -25,10 +26,10 @@ use wire::limits::WATCH_PREFACE;
 use wire::replication::rpc::PeerRequest;
 
 use super::leader::Leadership;
-use super::pre_vote::Candidate;
+use super::timer::Candidate;
 use crate::limits::LEADER_TRANSFER_TIMEOUT;
 use crate::quic::peer::{Lane, Peer};
-use crate::raft::adapter::types::Raft;
+use crate::raft::adapter::Raft;
 use crate::task;
 
 /// Connect timeout of the failure detector, both to watch a peer and to confirm that it is gone.
@@ -37,16 +38,6 @@ const WATCH_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 /// Interval at which the failure detector redials a peer. A node that has just come back may soon be leader, and until
 /// it is watched only timeouts detect its failure.
 const WATCH_RETRY_INTERVAL: Duration = Duration::from_millis(100);
-
-/// Unit of the backoff between elections after a leader has failed, longer than one election takes.
-///
-/// All survivors campaign at once. If none wins, each waits one unit per survivor, plus one per survivor ordered before
-/// it, and tries again.
-const FAST_ELECTION_STEP: Duration = Duration::from_millis(30);
-
-/// Rounds of such elections, each twice as long as the previous one. Afterwards the normal election timeouts apply;
-/// with three nodes that is half a second later.
-const FAST_ELECTION_ROUNDS: u32 = 3;
 
 /// Monitors all other members, with one task each.
 pub(in crate::raft) struct FailureDetector {
@@ -123,9 +114,8 @@ async fn watch(candidate: Candidate, peer: u64) {
                         if let (Some(dead), Some(link)) = (leadership.peers().find(peer), link.take()) {
                             task::spawn(async move { dead.end_unless_answered(link).await });
                         }
-                        if leadership.leader() == Some(peer) {
+                        if !leadership.has_leader_role() && candidate.contact.gone(peer) {
                             tracing::info!(peer = format_args!("{peer:016x}"), %address, "the leader is gone");
-                            campaign(&candidate, peer).await;
                         }
                     }
                 }
@@ -201,16 +191,17 @@ pub(in crate::raft) async fn resign(raft: &Raft, leadership: &Leadership) {
 /// crash it could not stand for election any more, and would refuse its vote to all shorter logs.
 pub(in crate::raft) async fn transfer_leadership(raft: &Raft, leadership: &Leadership) {
     let _resignation = leadership.resign();
-    // The last entries, the request, the votes and the first append each take a round trip.
-    hand_over(raft, leadership, LEADER_TRANSFER_TIMEOUT + 4 * leadership.round_trip()).await;
+    // The last entries, the request, the pre-votes, the votes and the first append each take a round trip.
+    hand_over(raft, leadership, LEADER_TRANSFER_TIMEOUT + 5 * leadership.round_trip()).await;
 }
 
 async fn hand_over(raft: &Raft, leadership: &Leadership, timeout: Duration) {
     let me = leadership.node();
     let handing_over = async {
         // Writes that are in the log already are answered from here, so that nobody has to repeat them.
-        let mut log = raft.data_metrics();
-        let _ = log.wait_for(|log| log.last_log == log.last_applied).await;
+        let _ = raft.data_metrics().wait_until(|log| log.last_log == log.last_applied).await;
+        // A heartbeat would cancel the others' pre-votes.
+        raft.runtime_config().heartbeat(false);
         let voters = leadership.members().into_iter().filter(|(member, voter)| *voter && member.id != me);
         let peers = voters.filter_map(|(member, _)| leadership.peers().find(member.id));
         let mut asked: JoinSet<_> = peers
@@ -223,43 +214,5 @@ async fn hand_over(raft: &Raft, leadership: &Leadership, timeout: Duration) {
         Ok(()) => tracing::info!("another server leads now"),
         Err(_) => tracing::warn!("leader transfer timed out"),
     }
-}
-
-/// Stands for election because the leader is resigning.
-pub(in crate::raft) fn take_over(candidate: Candidate, leader: u64) {
-    task::spawn(async move { campaign(&candidate, leader).await });
-}
-
-/// Stands for election until another node leads, or [`FAST_ELECTION_ROUNDS`] are over.
-///
-/// All survivors stand at once. None can vote for another before it has stood itself, because its lease still protects
-/// the dead leader. Among votes of one term the greater node id wins, unless its log is shorter, and that usually
-/// decides the election. Otherwise the survivors go on in turn. Then a node stands only if it could win and has not
-/// just voted for another.
-async fn campaign(candidate: &Candidate, dead: u64) {
-    let leadership = &candidate.leadership;
-    let members = leadership.members();
-    let survivors: Vec<u64> =
-        members.iter().filter(|(member, voter)| *voter && member.id != dead).map(|(member, _)| member.id).collect();
-    let Some(rank) = survivors.iter().position(|&id| id == leadership.node()) else { return };
-    if candidate.still_follows(dead).await && !candidate.elect().await {
-        return;
-    }
-    let steps = u32::try_from(survivors.len() + rank).unwrap_or(u32::MAX);
-    for round in 0..FAST_ELECTION_ROUNDS {
-        // Each round waits twice as long as the one before, because an election takes longer on a busy machine.
-        if led_by_another(leadership, dead, FAST_ELECTION_STEP * steps * (1 << round) + 2 * leadership.round_trip())
-            .await
-        {
-            return;
-        }
-        if candidate.would_win(Some(dead)).await && !candidate.elect().await {
-            return;
-        }
-    }
-}
-
-/// Whether another node leads within `timeout`.
-async fn led_by_another(leadership: &Leadership, dead: u64, timeout: Duration) -> bool {
-    tokio::time::timeout(timeout, leadership.led_by_another(dead)).await.is_ok()
+    raft.runtime_config().heartbeat(true);
 }

@@ -4,7 +4,7 @@
 //! with recent proof:
 //!
 //! * Another node leads if a message of a leader has arrived within [`LEADER_SILENCE`].
-//! * This node leads if a majority has acknowledged it within [`LEADER_SILENCE`], or has elected it in that time.
+//! * This node leads if a majority has acknowledged a message that it sent within [`LEADER_SILENCE`] and two round trips.
 //!
 //! So the answer also changes with time, without any event. [`Leadership::changed`] returns for these changes too: a
 //! timer runs out when the newest proof would be too old. The only voter of a cluster needs no proof and has no timer.
@@ -12,33 +12,36 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use openraft::metrics::RaftServerMetrics;
-use openraft::{ServerState, StoredMembership};
+use openraft::alias::WatchReceiverOf;
+use openraft::async_runtime::WatchReceiver as _;
+use openraft::metrics::{RaftDataMetrics, RaftServerMetrics};
+use openraft::{Instant as _, ServerState};
 use tokio::sync::watch;
-use tokio::time::Instant;
 use wire::replication::entry::{LogId, Member};
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
-use super::contact::LeaderContact;
+use super::contact::{LeaderContact, LeaderStatus};
 use crate::env::Clock;
-use crate::limits::{HEARTBEAT, LEADER_SILENCE, ROUND_TRIP_MAX};
+use crate::limits::{LEADER_SILENCE, ROUND_TRIP_MAX};
 use crate::quic::endpoint::Peers;
 use crate::quic::peer::Lane;
-use crate::raft::adapter::types::{Peer, Raft, Vote, vote_out};
+use crate::raft::adapter::Raft;
+use crate::raft::adapter::types::{StoredMembership, TypeConfig};
 use crate::raft::monitor::rollback_guard::RollbackGuard;
 use crate::storage::fault::FaultLatch;
 use crate::storage::raft_log::latency::FsyncLatency;
 
 /// View of the cluster from this node. Clones share it.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct Leadership {
     node: u64,
-    metrics: watch::Receiver<RaftServerMetrics<u64, Peer>>,
+    metrics: WatchReceiverOf<TypeConfig, RaftServerMetrics<TypeConfig>>,
+    progress: WatchReceiverOf<TypeConfig, RaftDataMetrics<TypeConfig>>,
     /// Number of changes of leader or members so far.
     changes: watch::Receiver<u64>,
     /// Whether a caller has been told that no node leads. The gap may end before [`Leadership::observe`] sees it, and
@@ -47,7 +50,6 @@ pub struct Leadership {
     peers: Arc<Peers>,
     contact: LeaderContact,
     rollback_guard: RollbackGuard,
-    won: Arc<Mutex<Option<(Vote, Instant)>>>,
     /// Number of [`Resignation`]s in effect.
     resignations: Arc<AtomicUsize>,
     latency: FsyncLatency,
@@ -71,15 +73,10 @@ impl Drop for Resignation<'_> {
     }
 }
 
-/// Proof that the leader named by openraft still leads.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Proof {
-    /// This node is the only voter, so no proof is needed.
-    Needless,
-    /// The newest proof is from this moment.
-    Since(Instant),
-    /// There is no proof.
-    Missing,
+impl std::fmt::Debug for Leadership {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Leadership").field("node", &self.node).finish_non_exhaustive()
+    }
 }
 
 impl Leadership {
@@ -93,16 +90,15 @@ impl Leadership {
         fault_latch: &FaultLatch,
     ) -> Self {
         let (changed, changes) = watch::channel(0);
-        let metrics = raft.server_metrics();
         let leadership = Leadership {
             node,
-            metrics,
+            metrics: raft.server_metrics(),
+            progress: raft.data_metrics(),
             changes,
             reported_none: Arc::default(),
             peers,
             contact,
             rollback_guard,
-            won: Arc::default(),
             resignations: Arc::default(),
             latency,
             paused: Arc::default(),
@@ -113,38 +109,26 @@ impl Leadership {
 
     /// Counts every change, also those that come with time alone.
     async fn observe(self, changed: watch::Sender<u64>) {
-        let mut metrics = self.metrics.clone();
-        let mut paused = self.paused.subscribe();
-        let mut shown = self.leader();
+        let (mut metrics, mut progress) = (self.metrics.clone(), self.progress.clone());
+        let (mut paused, mut shown) = (self.paused.subscribe(), None);
         loop {
-            let expiry = match (shown, self.proof()) {
-                (Some(_), Proof::Since(at)) => Some(at + LEADER_SILENCE),
-                // Acknowledgements of the others wake no task here, so this looks again after each heartbeat.
-                (None, _) if self.has_leader_role() => Some(self.clock().now() + HEARTBEAT),
-                // While no node leads, only an event can change that.
-                _ => None,
-            };
-            let expired = async {
-                match expiry {
-                    Some(at) => tokio::time::sleep_until(at).await,
-                    None => std::future::pending().await,
-                }
-            };
-            let metrics_changed = tokio::select! {
-                ended = metrics.changed() => match ended {
-                    Ok(()) => true,
-                    // openraft has ended, and the process is about to.
-                    Err(_) => return,
-                },
-                Ok(()) = paused.changed() => true,
-                () = self.contact.revived() => false,
-                () = expired => false,
-            };
             let leader = self.leader();
+            // The metrics also change with each message of the leader.
+            let view = {
+                let RaftServerMetrics { vote, state, membership_config, .. } = &*metrics.borrow_and_update();
+                Some((leader, *vote, *state, *membership_config.log_id(), *paused.borrow_and_update()))
+            };
             let is_back = leader.is_some() && self.reported_none.swap(false, Relaxed);
-            if metrics_changed || leader != shown || is_back {
-                shown = leader;
+            if std::mem::replace(&mut shown, view) != view || is_back {
                 changed.send_modify(|changes| *changes = changes.wrapping_add(1));
+            }
+            tokio::select! {
+                // An error means that openraft has ended, and the process is about to.
+                result = metrics.changed() => if result.is_err() { return },
+                Ok(()) = progress.changed(), if leader.is_none() && self.has_leader_role() => {}
+                Ok(()) = paused.changed() => {}
+                () = self.contact.changed() => {}
+                () = tokio::time::sleep(self.proof_valid_for(leader == Some(self.node))), if leader.is_some() => {}
             }
         }
     }
@@ -170,12 +154,12 @@ impl Leadership {
 
     /// All voters; during a change of the members those of both sets.
     pub(in crate::raft) fn voters(&self) -> Vec<u64> {
-        self.metrics.borrow().membership_config.membership().voter_ids().collect()
+        self.metrics.borrow_watched().membership_config.membership().voter_ids().collect()
     }
 
     /// Whether these nodes are a majority of the voters; during a change of the members, of both sets.
     pub(in crate::raft) fn is_majority(&self, nodes: &BTreeSet<u64>) -> bool {
-        let metrics = self.metrics.borrow();
+        let metrics = self.metrics.borrow_watched();
         let mut sets = metrics.membership_config.membership().get_joint_config().iter();
         sets.all(|voters| voters.intersection(nodes).count() > voters.len() / 2)
     }
@@ -214,24 +198,29 @@ impl Leadership {
 
     /// Id of the leader, if there is recent proof that it leads; see the module.
     pub fn leader(&self) -> Option<u64> {
-        let leader = self.proven_leader();
+        let named = self.metrics.borrow_watched().current_leader;
+        let leader = named.filter(|&leader| !self.proof_valid_for(leader == self.node).is_zero());
         if leader.is_none() {
             self.reported_none.store(true, Relaxed);
         }
         leader
     }
 
-    fn proven_leader(&self) -> Option<u64> {
-        let leader = self.metrics.borrow().current_leader?;
-        if leader == self.node && self.has_resigned() {
-            return None;
+    /// Time until the newest proof expires that this node leads, or else that another does.
+    fn proof_valid_for(&self, leads: bool) -> Duration {
+        match (leads, self.contact.last()) {
+            (false, Some(LeaderStatus::Heard(at))) => LEADER_SILENCE.saturating_sub(self.clock().now() - at),
+            (false, Some(LeaderStatus::Gone(_)) | None) => Duration::ZERO,
+            (true, _) if self.has_resigned() => Duration::ZERO,
+            (true, _) if self.voters() == [self.node] => Duration::MAX,
+            (true, _) => {
+                let sent = self.progress.borrow_watched().last_quorum_acked;
+                // The next heartbeat is sent after the answer to this one.
+                sent.map_or(Duration::ZERO, |sent| {
+                    (LEADER_SILENCE + 2 * self.round_trip()).saturating_sub(sent.elapsed())
+                })
+            }
         }
-        let proven = match self.proof() {
-            Proof::Needless => true,
-            Proof::Since(at) => self.clock().now() - at < LEADER_SILENCE,
-            Proof::Missing => false,
-        };
-        proven.then_some(leader)
     }
 
     /// The leader as clients are told it. A paused node names none, so that they move to a node with current data.
@@ -273,65 +262,27 @@ impl Leadership {
         self.members().into_iter().filter_map(|(member, _)| warning(member)).collect()
     }
 
-    /// Newest proof that the leader named by openraft still leads.
-    fn proof(&self) -> Proof {
-        // Two borrows at once could block for ever, if a writer waits between them.
-        let (leads, vote) = {
-            let metrics = self.metrics.borrow();
-            (metrics.current_leader == Some(self.node), metrics.vote)
-        };
-        if !leads {
-            return self.contact.leader_at().map_or(Proof::Missing, Proof::Since);
-        }
-        let followed_at = |voter| {
-            let contact = self.peers.find(voter).and_then(|peer| peer.stats().last_vote());
-            contact.filter(|contact| contact.vote == vote_out(&vote)).map(|contact| contact.at)
-        };
-        match acknowledged_by_majority(&self.deciding(), self.node, followed_at) {
-            Acknowledged::Alone => Proof::Needless,
-            Acknowledged::At(at) => Proof::Since(at.max(self.won_at(vote))),
-            Acknowledged::Never => Proof::Since(self.won_at(vote)),
-        }
-    }
-
-    /// Moment at which this node was first seen to lead under this vote. Its election counts as an acknowledgement.
-    fn won_at(&self, vote: Vote) -> Instant {
-        let mut won = self.won.lock().expect("nobody panics while holding this lock");
-        match *won {
-            Some((known, at)) if known == vote => at,
-            _ => won.insert((vote, self.clock().now())).1,
-        }
-    }
-
-    /// Whether this node leads, and a majority of the voters has acknowledged or elected it within this time.
-    pub fn is_followed_within(&self, time: Duration) -> bool {
-        self.has_leader_role()
-            && match self.proof() {
-                Proof::Needless => true,
-                Proof::Since(at) => self.clock().now() - at < time,
-                Proof::Missing => false,
-            }
-    }
-
     /// Whether this node leads in its own view. Another node may lead in a later term.
     pub(in crate::raft) fn has_leader_role(&self) -> bool {
-        self.metrics.borrow().state == ServerState::Leader
+        self.metrics.borrow_watched().state == ServerState::Leader
     }
 
     /// Role (`leader`, `follower`, `candidate`, `learner`) and term of this node. A leader that no majority
     /// acknowledges is shown as a candidate.
     pub fn role(&self) -> (&'static str, u64) {
-        let (state, term) = {
-            let metrics = self.metrics.borrow();
-            (metrics.state, metrics.vote.leader_id.term)
-        };
+        let state = self.metrics.borrow_watched().state;
         let role = match state {
             ServerState::Leader if self.leader() == Some(self.node) => "leader",
             ServerState::Leader | ServerState::Candidate => "candidate",
             ServerState::Learner => "learner",
             ServerState::Follower | ServerState::Shutdown => "follower",
         };
-        (role, term)
+        (role, self.term())
+    }
+
+    /// Term of this node.
+    pub(in crate::raft) fn term(&self) -> u64 {
+        self.metrics.borrow_watched().vote.leader_id.term
     }
 
     /// Returns when leader or members have changed since the last call on this clone.
@@ -374,11 +325,6 @@ impl Leadership {
     /// Returns once another node than `dead` leads.
     pub async fn led_by_another(&self, dead: u64) {
         self.until(|now| now.is_some_and(|leader| leader != dead)).await;
-    }
-
-    /// Returns once this node leads in its own view.
-    pub(in crate::raft) async fn elected(&self) {
-        self.until(|_| self.has_leader_role()).await;
     }
 
     /// Returns once there is a leader.
@@ -433,7 +379,7 @@ impl Leadership {
 
     /// Ids of the voters. In a joint configuration, the set that is closer to losing its majority.
     fn deciding(&self) -> Vec<u64> {
-        let sets = self.metrics.borrow().membership_config.clone();
+        let sets = self.metrics.borrow_watched().membership_config.clone();
         let margin = |voters: &BTreeSet<u64>| {
             let reached = voters.iter().filter(|&&voter| self.reaches(voter)).count();
             (reached.saturating_sub(voters.len() / 2), Reverse(voters.len()))
@@ -451,7 +397,7 @@ impl Leadership {
 
     /// Members in the order of their ids, each with whether it votes.
     pub fn members(&self) -> Vec<(Member, bool)> {
-        members(&self.metrics.borrow().membership_config)
+        members(&self.metrics.borrow_watched().membership_config)
     }
 
     /// Whether another member is linked from this IP address, or listed with it.
@@ -614,40 +560,12 @@ impl Quorum {
 pub const TWO_VOTERS: &str =
     "two servers survive no failure at all: with either gone nothing can be written. Add a third.";
 
-pub(in crate::raft) fn members(stored: &StoredMembership<u64, Peer>) -> Vec<(Member, bool)> {
+pub(in crate::raft) fn members(stored: &StoredMembership) -> Vec<(Member, bool)> {
     let membership = stored.membership();
     // During a change the first set is the old one. A node that is only in the second set does not count yet, because
     // decisions still need a majority of the old set.
     let voters = membership.get_joint_config().first().cloned().unwrap_or_default();
     membership.nodes().map(|(id, peer)| (peer.clone().into_member(*id), voters.contains(id))).collect()
-}
-
-/// Last acknowledgement of a leader by a majority of the voters.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Acknowledged {
-    /// The leader is a majority by itself.
-    Alone,
-    /// So many have acknowledged it at this moment or later.
-    At(Instant),
-    /// So many have never acknowledged it.
-    Never,
-}
-
-/// Latest moment such that a majority of the `voters` has acknowledged `leader` then or later. During a change the
-/// leader may be in the other set alone.
-fn acknowledged_by_majority(
-    voters: &[u64],
-    leader: u64,
-    acknowledged_at: impl Fn(u64) -> Option<Instant>,
-) -> Acknowledged {
-    let needed = voters.len() / 2 + 1 - usize::from(voters.contains(&leader));
-    let others = voters.iter().filter(|&&voter| voter != leader);
-    let mut times: Vec<Instant> = others.filter_map(|&voter| acknowledged_at(voter)).collect();
-    times.sort_unstable_by(|a, b| b.cmp(a));
-    match needed.checked_sub(1) {
-        None => Acknowledged::Alone,
-        Some(last) => times.get(last).map_or(Acknowledged::Never, |&at| Acknowledged::At(at)),
-    }
 }
 
 #[cfg(test)]
@@ -679,24 +597,5 @@ mod tests {
             warning(&["a"], &["a"]).ends_with(". Starting it again does not help: do what the warning about it says")
         );
         assert!(warning(&["a", "b"], &["b"]).contains(". Start what is down again, except b:"));
-    }
-
-    #[test]
-    fn finds_the_latest_acknowledgement_by_a_majority() {
-        let start = Clock::system().now();
-        let at = |second: u64| start + Duration::from_secs(second);
-        let check = |voters: &[u64], times: &[(u64, u64)], expected| {
-            let time = |voter| times.iter().find(|(id, _)| *id == voter).map(|(_, second)| at(*second));
-            assert_eq!(acknowledged_by_majority(voters, 1, time), expected, "{voters:?} {times:?}");
-        };
-        check(&[1], &[], Acknowledged::Alone);
-        check(&[1, 2], &[], Acknowledged::Never);
-        check(&[1, 2], &[(2, 5)], Acknowledged::At(at(5)));
-        check(&[1, 2, 3], &[(2, 5), (3, 9)], Acknowledged::At(at(9)));
-        check(&[1, 2, 3, 4], &[(2, 5), (3, 9)], Acknowledged::At(at(5)));
-        check(&[1, 2, 3, 4, 5], &[(2, 5), (3, 9), (4, 7)], Acknowledged::At(at(7)));
-        check(&[1, 2, 3, 4, 5], &[(3, 9)], Acknowledged::Never);
-        check(&[2, 3], &[(2, 5), (3, 9)], Acknowledged::At(at(5)));
-        check(&[2, 3], &[(3, 9), (7, 9)], Acknowledged::Never);
     }
 }

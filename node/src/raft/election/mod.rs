@@ -1,8 +1,7 @@
-//! Leader tracking, pre-vote, leader transfer and the failure detector.
+//! Leader tracking, the election timer, leader transfer and the failure detector.
 
 pub(super) mod contact;
 pub(super) mod failover;
 pub mod leader;
-pub(super) mod leader_term;
-pub(super) mod pre_vote;
+pub(super) mod timer;
 pub(super) mod vote_recovery;

@@ -8,16 +8,16 @@
 //! and adopts the latest vote, like a replica in the recovery protocol of Viewstamped Replication (Liskov and Cowling,
 //! section 4.3). The rollback guard decides what the node may do until then.
 
-use openraft::raft::VoteRequest;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
-use super::pre_vote::Candidate;
+use super::timer::Candidate;
 use crate::limits::{CALL_TIMEOUT, LEADER_RETRY_INTERVAL};
 use crate::quic::peer::Lane;
-use crate::raft::adapter::types::vote_in;
+use crate::raft::incoming;
 
 /// Collects the votes of the other voters and adopts the latest. Returns at once unless the data directory is a copy.
-pub(in crate::raft) async fn recover(Candidate { raft, leadership, .. }: Candidate) {
+pub(in crate::raft) async fn recover(candidate: Candidate) {
+    let Candidate { raft, log, leadership, .. } = &candidate;
     let guard = leadership.rollback_guard();
     while guard.is_recovering() {
         for voter in leadership.voters().into_iter().filter(|&voter| guard.needs_vote_of(voter)) {
@@ -30,9 +30,7 @@ pub(in crate::raft) async fn recover(Candidate { raft, leadership, .. }: Candida
             }
         }
         if let Some(vote) = guard.missing_vote() {
-            let last_log = raft.data_metrics().borrow().last_log;
-            // openraft declines until its previous leader has been silent for a while. The next round tries again.
-            let _ = raft.vote(VoteRequest::new(vote_in(vote), last_log)).await;
+            incoming::vote(raft, log, vote, candidate.log_end()).await;
         }
         leadership.changed_within(LEADER_RETRY_INTERVAL).await;
     }

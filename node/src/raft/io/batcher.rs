@@ -1,30 +1,22 @@
 //! Group commit on the leader: the batcher packs the runs of all nodes into log entries, with one entry in flight.
-//!
-//! If an entry gets no answer (see [`crate::raft::election::leader_term`]), the batcher abandons it and proposes the next. Its runs may
-//! still be applied. Retries are idempotent, because a writer reuses the sequence numbers.
 
 use std::sync::Arc;
-use std::time::Duration;
 
+use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::{mpsc, oneshot};
 use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
 use wire::replication::encode;
 
 use super::gaps::Gaps;
 use crate::env::{ClusterTime, Entropy};
-use crate::limits::WRITE_HOLD;
-use crate::raft::adapter::types::{Proposal, Raft};
+use crate::raft::adapter::Raft;
+use crate::raft::adapter::types::Proposal;
 use crate::raft::election::leader::Leadership;
-use crate::raft::election::leader_term::{Unanswered, while_leader};
 use crate::storage::fault::FaultLatch;
 use crate::tunables::tunables;
 
 /// Maximum runs queued in the leader's batcher. Each node has at most one in flight; the others were abandoned.
 const BATCHER_RUNS_MAX: usize = 64;
-
-/// How long a leader waits for openraft's answer to an entry before it proposes the next. No client waits this long for
-/// its write, so a slow link only makes other writes queue.
-const PROPOSAL_TIMEOUT: Duration = WRITE_HOLD.saturating_mul(3);
 
 /// Owned counterpart of [`Run`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -100,7 +92,7 @@ async fn run_batcher(
     leadership: Leadership,
     mut queue: mpsc::Receiver<QueuedRun>,
 ) {
-    let (mut held, mut gaps, metrics) = (None, Gaps::new(leadership.clock(), entropy), raft.server_metrics());
+    let (mut held, mut gaps) = (None, Gaps::new(leadership.clock(), entropy));
     loop {
         let next = match held.take() {
             Some(queued) => Some(queued),
@@ -135,7 +127,7 @@ async fn run_batcher(
                 continue;
             }
         }
-        let term = metrics.borrow().vote.leader_id.term;
+        let term = leadership.term();
         let Ok(gap) = gaps.due(term) else {
             tracing::error!("writes were not proposed, because the system's random source failed");
             continue;
@@ -143,16 +135,9 @@ async fn run_batcher(
         let gap = gap.map(|(writer, commands)| OwnedRun { writer, first_seq: 1, count: 1, commands });
         let runs = gap.iter().chain(batch.iter().map(|queued| &*queued.run)).map(OwnedRun::as_wire).collect();
         let encoded = encode(&Batch { cluster_version, time_ms: time.now_ms(), runs });
-        let write = raft.client_write(Proposal(encoded.into()));
-        let answers = match while_leader(&raft, PROPOSAL_TIMEOUT, write).await {
-            Ok(Ok(response)) => Ok(response.data.0),
-            // A deposed leader returns this both before and after it has logged the entry.
-            Ok(Err(error)) if error.forward_to_leader().is_some() => Err(BatchError::Unknown),
-            Ok(Err(error)) => {
-                tracing::warn!(%error, "a write was not proposed");
-                Err(BatchError::Unknown)
-            }
-            Err(Unanswered::NotLeading) => Err(BatchError::Refused),
+        let answers = match raft.client_write(Proposal(encoded.into())).await {
+            Ok(response) => Ok(response.data.0),
+            Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => Err(BatchError::Refused),
             Err(reason) => {
                 tracing::warn!(%reason, runs = batch.len(), "the outcome of proposed writes is unknown");
                 Err(BatchError::Unknown)

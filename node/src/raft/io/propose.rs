@@ -380,7 +380,11 @@ impl ProposerTask {
                 *handed_over = before;
                 return None;
             }
-            let answer = self.batcher.submit(run.clone()).await;
+            let answer = tokio::select! {
+                biased;
+                answer = self.batcher.submit(run.clone()) => answer,
+                () = self.leadership.not_any_more(leader) => return None,
+            };
             if answer == Err(BatchError::Refused) {
                 *handed_over = before;
             }

@@ -10,14 +10,15 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use openraft::ReadPolicy;
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::Instant;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use crate::env::Clock;
-use crate::limits::{LEADER_RETRY_INTERVAL, STALE_AFTER};
+use crate::limits::{CALL_TIMEOUT, LEADER_RETRY_INTERVAL, STALE_AFTER};
 use crate::quic::peer::Lane;
-use crate::raft::adapter::types::Raft;
+use crate::raft::adapter::Raft;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::FaultLatch;
 use crate::task;
@@ -82,7 +83,7 @@ async fn serve(reads: Reads, raft: Raft, leadership: Leadership, applied: watch:
             continue;
         }
         // All of them arrived before the question is asked, so one answer serves all, and the longest deadline counts.
-        // The question takes two round trips, to the leader and from there to a quorum. Twice that time is allowed.
+        // The question takes up to three round trips: to the leader, the heartbeat in flight, and the next one.
         let travel = 4 * leadership.round_trip();
         let Some(deadline) = readers.iter().map(|(_, since)| *since + timeout + travel).max() else { continue };
         let index = tokio::time::timeout_at(deadline, ask_until_answered(&raft, leadership.clone())).await;
@@ -145,10 +146,7 @@ async fn ask_until_answered(raft: &Raft, mut leadership: Leadership) -> u64 {
 /// On the leader, returns the read index after a quorum has confirmed that this node leads. `None` without that
 /// confirmation.
 pub(in crate::raft) async fn read_index(raft: &Raft) -> Option<u64> {
-    // openraft limits its questions to the others. This limit is for a core that cannot ask, for example behind a slow
-    // disk.
-    let answer = tokio::time::timeout(STALE_AFTER, raft.get_read_log_id());
-    let (read, _applied) = answer.await.ok()?.ok()?;
-    // There is always an index, because a new leader first logs an entry.
-    read.map(|id| id.index)
+    // openraft limits the wait for the others. This limit is for a core that waits for a slow disk.
+    let answer = tokio::time::timeout(CALL_TIMEOUT, raft.get_read_linearizer(ReadPolicy::ReadIndex));
+    Some(answer.await.ok()?.ok()?.read_log_id().index())
 }

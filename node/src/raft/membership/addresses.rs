@@ -22,7 +22,7 @@ use crate::cluster::identity::DataDir;
 use crate::host::{is_link_local, literal};
 use crate::limits::{CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL};
 use crate::quic::peer::Lane;
-use crate::raft::adapter::types::Raft;
+use crate::raft::adapter::Raft;
 use crate::raft::election::leader::Leadership;
 
 /// Maximum interval between checks that this machine still has the address that its peers know.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use chat_state::state::KnownCa;
 use openraft::ChangeMembers;
+use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::watch;
 use wire::replication::command::{CaStage, Command, Outcome, Refusal};
 use wire::replication::entry::Member;
@@ -22,11 +23,11 @@ use crate::host::is_host_port;
 use crate::host::valid_name;
 use crate::limits::{AUTH_FAILURE_DELAY, CALL_TIMEOUT, MEMBERSHIP_CHECK_INTERVAL, WRITE_HOLD};
 use crate::quic::peer::Lane;
-use crate::raft::adapter::types::{Peer, Raft};
+use crate::raft::adapter::Raft;
+use crate::raft::adapter::types::Peer;
 use crate::raft::election::failover::{FailureDetector, transfer_leadership};
 use crate::raft::election::leader::{Leadership, members};
-use crate::raft::election::leader_term::while_leader;
-use crate::raft::election::pre_vote::Candidate;
+use crate::raft::election::timer::Candidate;
 use crate::raft::io::propose::Proposer;
 use crate::raft::io::read::Reads;
 use crate::raft::monitor::clocks::Clocks;
@@ -112,13 +113,10 @@ impl MemberAdmission {
             Ok(other) => return Err(busy(format!("unexpected outcome {other:?}"))),
             Err(error) => return Err(busy(error.to_string())),
         }
-        let known = |raft: &Raft| members(&raft.server_metrics().borrow().membership_config);
+        let known = |raft: &Raft| members(&raft.server_metrics().borrow_watched().membership_config);
         if !known(raft).iter().any(|(other, _)| other.id == member.id) {
-            let add = raft.add_learner(member.id, Peer::from_member(&member), false);
-            while_leader(raft, MEMBERSHIP_CHANGE_TIMEOUT, add)
-                .await
-                .map_err(|unanswered| busy(unanswered.to_string()))?
-                .map_err(|error| busy(error.to_string()))?;
+            let learner = BTreeMap::from([(member.id, Peer::from_member(&member))]);
+            change_members(raft, ChangeMembers::AddNodes(learner)).await.map_err(busy)?;
         }
         tracing::info!(node = format_args!("{:016x}", member.id), member.name, member.address, "a node joins");
         for old in replaced {
@@ -260,7 +258,10 @@ pub(in crate::raft) async fn reconcile(
                 } else if let Some(change) = next
                     && new_voters_answer(&leadership, &members, &change).await
                 {
-                    make(&raft, change).await;
+                    match change_members(&raft, change.clone()).await {
+                        Ok(()) => tracing::info!(?change, "the members have changed"),
+                        Err(reason) => tracing::debug!(reason, ?change, "the members have not changed yet"),
+                    }
                 }
                 let _ = tokio::time::timeout(MEMBERSHIP_CHECK_INTERVAL, leadership.changed()).await;
             }
@@ -281,7 +282,7 @@ fn sparing_the_last_vote(mut removed: BTreeSet<u64>, members: &[(Member, bool)],
 
 /// Whether a voter is about to lose its vote. The change may be in the log before the removal is applied here.
 fn is_leaving(raft: &Raft, voter: u64, removed: &BTreeSet<u64>) -> bool {
-    let members = raft.server_metrics().borrow().membership_config.clone();
+    let members = raft.server_metrics().borrow_watched().membership_config.clone();
     removed.contains(&voter) || members.membership().get_joint_config().last().is_some_and(|new| !new.contains(&voter))
 }
 
@@ -293,7 +294,7 @@ fn next_change(
     removed: &BTreeSet<u64>,
     linked: impl Fn(u64) -> bool,
 ) -> Option<Option<ChangeMembers<u64, Peer>>> {
-    if raft.server_metrics().borrow().membership_config.membership().get_joint_config().len() > 1 {
+    if raft.server_metrics().borrow_watched().membership_config.membership().get_joint_config().len() > 1 {
         // A leader was lost between the two steps of a change. Until the second step is made, decisions need two
         // majorities.
         return Some(Some(ChangeMembers::AddVoterIds(BTreeSet::new())));
@@ -363,19 +364,17 @@ async fn new_voters_answer(
     true
 }
 
-async fn make(raft: &Raft, change: ChangeMembers<u64, Peer>) {
+/// After an error, the change may still be made.
+async fn change_members(raft: &Raft, change: ChangeMembers<u64, Peer>) -> Result<(), String> {
     // A voter that loses its vote here leaves the cluster altogether. Other changes drop no member.
     let retain = !matches!(change, ChangeMembers::RemoveVoters(_) | ChangeMembers::ReplaceAllVoters(_));
-    match while_leader(raft, MEMBERSHIP_CHANGE_TIMEOUT, raft.change_membership(change.clone(), retain)).await {
-        Ok(Ok(_)) => tracing::info!(?change, "the members have changed"),
-        Ok(Err(error)) => tracing::debug!(%error, ?change, "the members cannot be changed yet"),
-        Err(reason) => tracing::debug!(%reason, ?change, "the outcome of the membership change is unknown"),
-    }
+    let changed = tokio::time::timeout(MEMBERSHIP_CHANGE_TIMEOUT, raft.change_membership(change, retain)).await;
+    changed.map_err(|_| "no majority has confirmed it in time")?.map(drop).map_err(|error| error.to_string())
 }
 
 fn caught_up(raft: &Raft, learner: u64) -> bool {
     let metrics = raft.data_metrics();
-    let metrics = metrics.borrow();
+    let metrics = metrics.borrow_watched();
     let Some(last) = metrics.last_log.map(|id| id.index) else { return false };
     let matched =
         metrics.replication.as_ref().and_then(|replication| replication.get(&learner)).and_then(Option::as_ref);
@@ -392,19 +391,14 @@ pub(in crate::raft) async fn update_member(raft: &Raft, member: Member) -> Resul
     if !is_plausible(&member) {
         return Err("this is no name or no address of a server".into());
     }
-    let current = members(&raft.server_metrics().borrow().membership_config);
+    let current = members(&raft.server_metrics().borrow_watched().membership_config);
     match current.into_iter().find(|(other, _)| other.id == member.id) {
         None => return Err("not a member of this cluster".into()),
         Some((known, _)) if known == member => return Ok(()),
         Some(_) => {}
     }
     let nodes = BTreeMap::from([(member.id, Peer::from_member(&member))]);
-    let change = raft.change_membership(ChangeMembers::SetNodes(nodes), true);
-    match while_leader(raft, MEMBERSHIP_CHANGE_TIMEOUT, change).await {
-        Ok(Ok(_)) => Ok(()),
-        Ok(Err(error)) => Err(error.to_string()),
-        Err(unanswered) => Err(unanswered.to_string()),
-    }
+    change_members(raft, ChangeMembers::SetNodes(nodes)).await
 }
 
 /// Whether a member answers a question over its link now. The link alone may belong to a process that has just died.

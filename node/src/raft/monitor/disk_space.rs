@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use openraft::async_runtime::WatchReceiver as _;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use wire::replication::rpc::PeerRequest;
@@ -24,7 +25,7 @@ use wire::replication::rpc::PeerRequest;
 use crate::env::Clock;
 use crate::limits::{CALL_TIMEOUT, DISK_REPORT_INTERVAL, DISK_REPORT_VALIDITY, LEADER_FSYNC_TIMEOUT};
 use crate::quic::peer::{Lane, Peer};
-use crate::raft::adapter::types::Raft;
+use crate::raft::adapter::Raft;
 use crate::raft::election::failover::transfer_leadership;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::FaultLatch;
@@ -317,7 +318,7 @@ async fn shorten_log(raft: &Raft, begins: bool) {
     }
     let upto = {
         let metrics = raft.metrics();
-        let metrics = metrics.borrow();
+        let metrics = metrics.borrow_watched();
         let followers = metrics.replication.iter().flat_map(|replication| replication.values());
         let everywhere = followers.map(|matched| matched.map_or(0, |id| id.index)).min().unwrap_or(u64::MAX);
         let durable = metrics.snapshot.map_or(0, |id| id.index);

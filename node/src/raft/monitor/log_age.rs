@@ -6,8 +6,10 @@
 
 use std::time::Duration;
 
+use openraft::async_runtime::WatchReceiver as _;
+
 use crate::env::Clock;
-use crate::raft::adapter::types::Raft;
+use crate::raft::adapter::Raft;
 use crate::tunables::tunables;
 
 /// Length of a round. Two of them, and a restart in between, stay well below the 24 hours that are promised.
@@ -20,19 +22,19 @@ const FIRST_ROUND: Duration = Duration::from_secs(30 * 60);
 pub(in crate::raft) async fn purge_old_entries(raft: Raft, clock: Clock) {
     let metrics = raft.metrics();
     let poll_interval = Duration::from_millis(tunables().maintenance_poll_ms);
-    let (mut round, mut began_ms, mut applied) = (FIRST_ROUND, clock.unix_ms(), metrics.borrow().last_applied);
+    let (mut round, mut began_ms, mut applied) = (FIRST_ROUND, clock.unix_ms(), metrics.borrow_watched().last_applied);
     loop {
         // The time of day, because the monotonic clock stands still while a laptop sleeps. A clock that is
         // set back lengthens a round at most twofold.
         while u128::from(clock.unix_ms().abs_diff(began_ms)) < round.as_millis() {
             tokio::time::sleep(poll_interval).await;
         }
-        let upto = std::mem::replace(&mut applied, metrics.borrow().last_applied);
+        let upto = std::mem::replace(&mut applied, metrics.borrow_watched().last_applied);
         (round, began_ms) = (ROUND, clock.unix_ms());
         tracing::info!(purged_upto = upto.map(|id| id.index), "a round of log compaction begins");
-        let Some(upto) = upto.filter(|upto| Some(*upto) > metrics.borrow().purged) else { continue };
+        let Some(upto) = upto.filter(|upto| Some(*upto) > metrics.borrow_watched().purged) else { continue };
         // openraft ignores the request while it builds an earlier snapshot, so it is repeated.
-        while metrics.borrow().snapshot < Some(upto) {
+        while metrics.borrow_watched().snapshot < Some(upto) {
             if raft.trigger().snapshot().await.is_err() {
                 return;
             }

@@ -626,7 +626,7 @@ mod tests {
         let store = open_log(&copy.join("log.db"), FaultLatch::default());
         assert!(store.is_copy());
         let member = |id| Member { id, address: format!("h:{id}"), name: format!("n{id}") };
-        let log = RaftLog::open(store.clone(), 1).unwrap();
+        let log = RaftLog::open(store.clone(), clock).unwrap();
         let (_, roster) = watch::channel(Roster::default());
         let keys = Keys::new((1, Fingerprint([1; 32])), CertificateDer::from(Vec::new()), roster, BTreeMap::new());
         (directory, RollbackGuard::new(clock, keys, "n1".into(), store, log, VOTERS.map(member).into(), false))
