@@ -1,5 +1,6 @@
 //! Producer for the closed loop: encodes send requests and checks their replies, in each dialect.
 
+use std::collections::BTreeSet;
 use std::net::{SocketAddr, TcpStream};
 
 use anyhow::{Context, Result, anyhow, bail};
@@ -13,6 +14,9 @@ use super::producer::Producer;
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
 use crate::legacy_client::{CallError, Client};
 use crate::v2_client;
+
+/// Most conversations of all connections together.
+const CONVERSATIONS_TOTAL_MAX: usize = 1024;
 
 /// A source of messages for all conversations in turn.
 pub(super) struct ChatProducer {
@@ -28,9 +32,18 @@ enum Dialect {
     V2 { codec: Codec, conversations: Vec<u64>, text: String, next_id: u64, next_seq: u64 },
 }
 
+/// Names to which connection `index` of `connections` writes. Each connection begins with another one.
+fn receivers(index: usize, connections: usize) -> Vec<String> {
+    match (CONVERSATIONS_TOTAL_MAX / connections).min(CONVERSATIONS) {
+        0 | 1 => vec![receiver(index)],
+        count => (0..count).map(|turn| receiver((turn + index) % CONVERSATIONS)).collect(),
+    }
+}
+
 /// Creates the accounts that are missing.
 pub(super) fn accounts(target: SocketAddr, protocol: Protocol, connections: usize) -> Result<()> {
-    let names = (0..CONVERSATIONS).map(receiver).chain((0..connections).map(sender));
+    let receivers = BTreeSet::from_iter((0..connections).flat_map(|index| receivers(index, connections)));
+    let names = receivers.into_iter().chain((0..connections).map(sender));
     if protocol.is_legacy() {
         let mut setup = Client::connect(target, protocol.codec()).context("connecting")?;
         for name in names {
@@ -48,11 +61,15 @@ pub(super) fn accounts(target: SocketAddr, protocol: Protocol, connections: usiz
 }
 
 impl ChatProducer {
-    /// Logs in as the user of connection `index`, and opens the conversations.
-    pub(super) fn open(target: SocketAddr, protocol: Protocol, index: usize) -> Result<(Self, TcpStream)> {
+    /// Logs in as the user of connection `index` of `connections`, and opens the conversations.
+    pub(super) fn open(
+        target: SocketAddr,
+        protocol: Protocol,
+        index: usize,
+        connections: usize,
+    ) -> Result<(Self, TcpStream)> {
         let (me, text, codec) = (sender(index), "x".repeat(TEXT_BYTES), protocol.codec());
-        // Each connection begins with another conversation.
-        let receivers = (0..CONVERSATIONS).map(|i| receiver((i + index) % CONVERSATIONS));
+        let receivers = receivers(index, connections).into_iter();
         if !protocol.is_legacy() {
             let mut client = v2_client::Client::logged_in(target, codec, &me)?;
             let conversations = receivers.map(|name| client.open(&name)).collect::<Result<_>>()?;
@@ -90,11 +107,12 @@ impl ChatProducer {
 impl Producer for ChatProducer {
     fn write(&mut self, output: &mut Vec<u8>) -> Result<()> {
         let turn = self.turn;
-        self.turn = (turn + 1) % CONVERSATIONS;
+        self.turn += 1;
         match &mut self.dialect {
-            Dialect::Legacy { requests, .. } => output.extend_from_slice(&requests[turn]),
+            Dialect::Legacy { requests, .. } => output.extend_from_slice(&requests[turn % requests.len()]),
             Dialect::V2 { codec, conversations, text, next_id, next_seq } => {
-                let send = Send { conversation: conversations[turn], text, seq: *next_seq, ..Send::default() };
+                let conversation = conversations[turn % conversations.len()];
+                let send = Send { conversation, text, seq: *next_seq, ..Send::default() };
                 let request = FromClient { id: *next_id, request: Some(wire::v2::Request::Send(send)) };
                 codec.encode_frame_to_vec(&request, output)?;
                 *next_id += 1;

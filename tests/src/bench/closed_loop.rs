@@ -65,8 +65,8 @@ pub struct LoadRow {
 /// When a message is refused or a connection fails, because such a figure could not be compared with others.
 pub fn run(protocol: Protocol, target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
     chat_producer::accounts(target, protocol, plan.connections)?;
-    let producers =
-        (0..plan.connections).map(|index| ChatProducer::open(target, protocol, index)).collect::<Result<_>>()?;
+    let open = |index| ChatProducer::open(target, protocol, index, plan.connections);
+    let producers = (0..plan.connections).map(open).collect::<Result<_>>()?;
     drive(producers, || meter(nodes), plan)
 }
 

@@ -9,10 +9,11 @@ use super::baselines::{etcd, rabbitmq};
 use super::closed_loop::{self, LoadRow, Plan};
 use super::plot::{self, Bar, Panel};
 use super::{Protocol, TEXT_BYTES};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Node};
+use crate::raise_file_limit;
 
-/// Connections, and messages in flight on each.
-pub const LOADS: [(usize, usize); 4] = [(1, 1), (1, 64), (1, 512), (64, 1)];
+/// Connections, and messages in flight on each. The first load is closest to chat: 1,000 users in as many conversations.
+pub const LOADS: [(usize, usize); 5] = [(1000, 1), (64, 1), (1, 512), (1, 64), (1, 1)];
 
 /// Time of full load before each measurement, unless that is shorter.
 const WARM: Duration = Duration::from_secs(1);
@@ -51,7 +52,9 @@ impl System {
     fn measure(self, plans: &[Plan]) -> Result<Vec<LoadRow>> {
         match self {
             Self::Samira(protocol) => {
-                let cluster = Cluster::start(3);
+                // Hashing 3,000 passwords would take minutes, and logins are not measured.
+                let skip_hashing = |node: &mut Node| node.env.push(("SAMIRA_TEST_PASSWORDS".into(), "insecure".into()));
+                let cluster = Cluster::start_prepared(3, skip_hashing);
                 let leader = || cluster.nodes[cluster.leader()].address();
                 plans.iter().map(|&plan| closed_loop::run(protocol, leader(), &cluster.nodes, plan)).collect()
             }
@@ -87,7 +90,9 @@ impl Runs {
 }
 
 /// Measures each system under `loads` (see [`LOADS`]) in each of `runs`, so that a slow hour of the machine hits all
-/// alike. `begins` receives the number of the run and the system that is next.
+/// alike. A cluster gets the last load first, which should be the lightest.
+///
+/// `begins` receives the number of the run and the system that is next.
 ///
 /// # Errors
 /// When a system does not start, or refuses a message.
@@ -99,7 +104,8 @@ pub fn run(
     begins: impl Fn(usize, System),
 ) -> Result<Vec<Compared>> {
     let plan = |&(connections, window)| Plan { connections, window, warm: WARM.min(measure), measure };
-    let plans: Vec<_> = loads.iter().map(plan).collect();
+    let plans: Vec<_> = loads.iter().rev().map(plan).collect();
+    raise_file_limit();
     let no_results = |&load| Compared {
         load: match load {
             (1, window) => format!("{window} in flight"),
@@ -111,8 +117,10 @@ pub fn run(
     for run in 1..=runs {
         for (index, &system) in systems.iter().enumerate() {
             begins(run, system);
+            // The previous system has left dirty pages and deleted files, which this one's fsyncs would have to flush.
+            rustix::fs::sync();
             let rows = system.measure(&plans).with_context(|| format!("cannot measure {}", system.name()))?;
-            for (compared, row) in results.iter_mut().zip(rows) {
+            for (compared, row) in results.iter_mut().rev().zip(rows) {
                 compared.systems[index].runs.push(row);
             }
         }

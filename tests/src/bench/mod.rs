@@ -49,7 +49,7 @@ use wire::codec::Codec;
 /// Bytes of text in each measured message.
 pub const TEXT_BYTES: usize = 128;
 
-/// Number of conversations that the messages are spread over.
+/// Conversations over which a connection spreads its messages. Of more than 64 connections, each has fewer.
 pub const CONVERSATIONS: usize = 16;
 
 /// Protocol of the measuring client.
