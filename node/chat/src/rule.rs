@@ -1,6 +1,6 @@
 //! What all rules share: their context, their result type, and the checks that several features make.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use wire::limits::{NAME_CHARS_MAX, NAME_KEY_BYTES_MAX};
 use wire::replication::command::{Outcome, Refusal, Writer};
@@ -56,7 +56,7 @@ pub(crate) fn change_number<S: State>(state: &S) -> u64 {
 }
 
 /// The account with this id. A deleted or unknown one is refused.
-pub(crate) fn live<S: State>(state: &S, user: u64) -> Result<Rc<User>, Rejection<S::Error>> {
+pub(crate) fn live<S: State>(state: &S, user: u64) -> Result<Arc<User>, Rejection<S::Error>> {
     match state.user(user)? {
         Some(account) if account.live => Ok(account),
         _ => Err(Rejection::Refused(Refusal::NoSuchUser)),

@@ -7,7 +7,7 @@
 mod rows;
 
 use std::ops::Deref;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use serde::Serialize;
 use wire::replication::command::{CaStage, Writer};
@@ -24,7 +24,7 @@ pub trait Lookup {
     type Error;
 
     /// The account with this id, deleted or not.
-    fn user(&self, id: u64) -> Result<Option<Rc<User>>, Self::Error>;
+    fn user(&self, id: u64) -> Result<Option<Arc<User>>, Self::Error>;
 
     /// Id of the live account with this name.
     fn user_named(&self, name: &str) -> Result<Option<u64>, Self::Error>;
@@ -47,7 +47,7 @@ pub trait Lookup {
     }
 
     /// The direct conversation with this id.
-    fn conversation(&self, id: u64) -> Result<Option<Rc<Conversation>>, Self::Error>;
+    fn conversation(&self, id: u64) -> Result<Option<Arc<Conversation>>, Self::Error>;
 
     /// Id of the direct conversation of two users, in either order. Twice the same user means the notebook.
     fn direct(&self, one: u64, other: u64) -> Result<Option<u64>, Self::Error>;
@@ -99,7 +99,7 @@ pub trait Rows: Lookup + Sized {
     fn person(&self, user: u64) -> Result<Option<Person>, Self::Error>;
 
     /// The room with this id, deleted or not.
-    fn room(&self, id: u64) -> Result<Option<Rc<Room>>, Self::Error>;
+    fn room(&self, id: u64) -> Result<Option<Arc<Room>>, Self::Error>;
 
     /// Relation of a user to a room, or `None` if there never was one.
     fn membership(&self, room: u64, user: u64) -> Result<Option<Membership>, Self::Error>;

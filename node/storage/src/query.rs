@@ -22,7 +22,7 @@ pub mod transfer;
 use std::cell::RefCell;
 use std::ops::Range;
 use std::path::Path;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use chat_state::admin::Invitation;
 use chat_state::state::{Conversation, Lookup, User};
@@ -315,8 +315,8 @@ impl StateReader {
 impl Lookup for StateReader {
     type Error = QueryError;
 
-    fn user(&self, id: u64) -> Result<Option<Rc<User>>, QueryError> {
-        Ok(rows::user(&self.connection, id)?.map(Rc::new))
+    fn user(&self, id: u64) -> Result<Option<Arc<User>>, QueryError> {
+        Ok(rows::user(&self.connection, id)?.map(Arc::new))
     }
 
     fn user_named(&self, name: &str) -> Result<Option<u64>, QueryError> {
@@ -331,8 +331,8 @@ impl Lookup for StateReader {
         Ok(super::tables::name_keys::colliding(&self.connection, name, keys, since_ms)?)
     }
 
-    fn conversation(&self, id: u64) -> Result<Option<Rc<Conversation>>, QueryError> {
-        Ok(rows::conversation(&self.connection, id)?.map(|(conversation, _)| Rc::new(conversation)))
+    fn conversation(&self, id: u64) -> Result<Option<Arc<Conversation>>, QueryError> {
+        Ok(rows::conversation(&self.connection, id)?.map(|(conversation, _)| Arc::new(conversation)))
     }
 
     fn direct(&self, one: u64, other: u64) -> Result<Option<u64>, QueryError> {

@@ -61,7 +61,7 @@ fn node_with_lost_databases_rejoins_automatically_under_load() {
 #[test]
 fn node_that_detects_divergence_rejoins_automatically() {
     let cluster = Cluster::start(3);
-    let (_, chat) = Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
+    Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();
     cluster.settle();
     let node = &cluster.nodes[cluster.follower()];
     let before = node.id();
@@ -78,15 +78,13 @@ fn node_that_detects_divergence_rejoins_automatically() {
     assert_eq!(lost_directories(&node.dir).len(), 1);
     assert!(!node.dir.join("damage").exists());
 
-    // The snapshot that it has since installed is modified while in use, so the next message gets a different number
-    // here.
+    // Its new state is modified while in use, so the next sign-up finds its name taken here.
     let (before, process) = (node.id(), node.pid());
     let state = Connection::open(node.dir.join("state.db")).unwrap();
     state.busy_timeout(WAIT_TIMEOUT).unwrap();
-    state.execute("UPDATE conversations SET last_number = last_number + 1", []).unwrap();
+    state.execute("UPDATE users SET name = 'cat', fold = 'cat' WHERE name = 'bob'", []).unwrap();
     drop(state);
-    let mut ann = Client::logged_in(cluster.nodes[cluster.leader()].address(), Codec::Json, "ann").unwrap();
-    ann.send(&chat, "ann", "once more").unwrap();
+    Client::connect(cluster.nodes[cluster.leader()].address(), Codec::Json).unwrap().signup("cat").unwrap();
     wait_until("it to rejoin again", || node.admin("status").is_ok_and(|status| status["node_id"] != *before));
     assert_eq!((node.pid(), lost_directories(&node.dir).len()), (process, 2));
     cluster.wait_voters(3);

@@ -9,7 +9,7 @@
 //! Nothing is pushed to imported people, and nobody writes between imported messages: a room is private and archived
 //! until [`Item::Publish`], and an account has no password until [`Item::Activate`]. The importer sends those last.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{
@@ -408,7 +408,7 @@ impl<S: State> Importer<'_, S> {
         Ok(id)
     }
 
-    fn room(&self, id: u64) -> Step<S, Rc<Room>> {
+    fn room(&self, id: u64) -> Step<S, Arc<Room>> {
         let room = self.state.room(id)?.ok_or(Rejection::Refused(Refusal::NoSuchConversation))?;
         require(room.state != RoomState::Gone, RoomRefusal::Deleted).map(|()| room)
     }

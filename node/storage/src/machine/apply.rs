@@ -24,9 +24,13 @@ use node_base::env::Clock;
 /// Maximum queued jobs of the apply thread. openraft has one in flight at a time.
 const APPLY_JOBS_MAX: usize = 16;
 
-/// How long applied entries share one SQLite transaction, unless a read needs them. At full load they dirty half of the
-/// writer's cache in this time. A longer delay saves few more pages, and the next entry waits for the commit.
-const APPLY_COMMIT_DELAY: Duration = Duration::from_millis(50);
+/// How long applied entries share one SQLite transaction, unless a read needs them. The rows of a device and of a
+/// conversation are written once in this time, however many messages they have.
+const APPLY_COMMIT_DELAY: Duration = Duration::from_millis(200);
+
+/// Writes after which a transaction is committed early. They dirty half of the writer's page cache or more, and the next
+/// entry waits for the commit.
+const APPLY_COMMIT_WRITES: usize = 4096;
 
 /// Niceness of the apply thread. It is low: clients wait for this thread too, and on a machine with other work it must
 /// go on.
@@ -177,17 +181,18 @@ impl Applier {
         self.queue.recv().ok()
     }
 
-    /// Applies entries for one commit interval. Any other job ends the interval early, and is returned.
+    /// Applies entries until their transaction is due. Any other job ends it early, and is returned.
     fn apply_from(&self, first: Entries, open: &mut OpenState<'_, '_>) -> Result<Option<ApplyJob>, ApplyError> {
         let until = self.clock.monotonic() + self.commit_interval;
-        let mut next = Some(ApplyJob::Apply(first));
+        let (mut next, mut writes) = (Some(ApplyJob::Apply(first)), 0);
         while let Some(ApplyJob::Apply(Entries { entries, done })) = next {
             let applied = open.apply(entries.iter().map(LogEntry::as_wire));
             // Raise the fault before `done` is dropped, so that the node exits with the root cause.
             let applied = applied.inspect_err(|error| self.fault_latch.raise(CANNOT_APPLY, error))?;
+            writes += applied.iter().flat_map(|entry| &entry.outcomes).map(Vec::len).sum::<usize>();
             done(Ok(applied.into_iter().map(|entry| entry.outcomes).collect()));
             open.write_pending_rows()?;
-            let left = until.checked_duration_since(self.clock.monotonic());
+            let left = until.checked_duration_since(self.clock.monotonic()).filter(|_| writes < APPLY_COMMIT_WRITES);
             next = left.and_then(|left| self.queue.recv_timeout(left).ok());
         }
         Ok(next)

@@ -1,9 +1,8 @@
-//! The rooms and memberships that a transaction has read. With them a batch of messages into one room reads two rows,
-//! and updates one.
+//! The rooms and memberships in the row cache. With them a batch of messages into one room only updates one row.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
-use std::rc::Rc;
+use std::sync::Arc;
 
 use chat_state::room::{Membership, Room};
 use rusqlite::Connection;
@@ -18,13 +17,17 @@ pub(super) struct RoomCache {
 }
 
 pub(super) struct CachedRoom {
-    pub(super) room: Rc<Room>,
+    pub(super) room: Arc<Room>,
     pub(super) counters: Counters,
     /// Whether `counters` are ahead of the row.
     unwritten: bool,
 }
 
 impl RoomCache {
+    pub(super) fn rows(&self) -> usize {
+        self.rooms.len() + self.memberships.len()
+    }
+
     /// Whether `id` is known to be a room, without a query.
     pub(super) fn contains(&self, id: u64) -> bool {
         self.rooms.contains_key(&id)
@@ -34,13 +37,15 @@ impl RoomCache {
         Ok(match self.rooms.entry(id) {
             Entry::Occupied(cached) => Some(cached.into_mut()),
             Entry::Vacant(free) => rooms::room(connection, id)?
-                .map(|(room, counters)| free.insert(CachedRoom { room: Rc::new(room), counters, unwritten: false })),
+                .map(|(room, counters)| free.insert(CachedRoom { room: Arc::new(room), counters, unwritten: false })),
         })
     }
 
     pub(super) fn set_room(&mut self, connection: &Connection, id: u64, room: &Room) -> rusqlite::Result<()> {
+        // The floor of a member includes that of the room.
+        self.memberships.extract_if((id, 0)..=(id, u64::MAX), |_, _| true).for_each(drop);
         if let Some(cached) = self.rooms.get_mut(&id) {
-            cached.room = Rc::new(room.clone());
+            cached.room = Arc::new(room.clone());
         }
         rooms::set_room(connection, id, room)
     }
@@ -55,7 +60,6 @@ impl RoomCache {
     ) -> rusqlite::Result<()> {
         let Some(mut room) = self.room(connection, id)?.map(|cached| Room::clone(&cached.room)) else { return Ok(()) };
         room.retention.floor = floor;
-        self.memberships.retain(|(room, _), _| *room != id);
         self.set_room(connection, id, &room)?;
         self.count(connection, id, |counters| counters.touched = changed)
     }
@@ -91,8 +95,11 @@ impl RoomCache {
     }
 
     /// Writes the counters that have changed.
-    pub(super) fn finish(self, connection: &Connection) -> rusqlite::Result<()> {
-        let mut changed = self.rooms.into_iter().filter(|(_, cached)| cached.unwritten);
-        changed.try_for_each(|(id, cached)| rooms::set_counters(connection, id, cached.counters))
+    pub(super) fn flush(&mut self, connection: &Connection) -> rusqlite::Result<()> {
+        for (&id, cached) in self.rooms.iter_mut().filter(|(_, cached)| cached.unwritten) {
+            cached.unwritten = false;
+            rooms::set_counters(connection, id, cached.counters)?;
+        }
+        Ok(())
     }
 }

@@ -20,7 +20,7 @@ use super::changed_files::ChangedFiles;
 use super::hashes::{Hashes, StateHash};
 use super::progress::Progress;
 use super::state_snapshot;
-use super::state_tx::Tx;
+use super::state_tx::{RowCache, Tx};
 use crate::fault::FaultLatch;
 use crate::schema;
 use crate::sqlite::checkpoints::Checkpoints;
@@ -69,6 +69,7 @@ pub struct StateDb {
     connection: Connection,
     path: PathBuf,
     progress: Progress,
+    cache: RowCache,
     watchers: Watchers,
     checkpoints: Option<Checkpoints>,
     erase: SecureErase,
@@ -95,9 +96,9 @@ impl StateDb {
         let roster = Roster::load(&connection, &progress.membership, progress.cluster_version)?;
         let hashes = Hashes::default();
         hashes.replaced(applied_hash(&progress));
-        let (usage, files) = Default::default();
+        let (usage, files, cache) = Default::default();
         let watchers = Watchers { roster, observer: None, listener: None, hashes, usage, files };
-        Ok(StateDb { connection, path, progress, watchers, checkpoints: None, erase: SecureErase::new() })
+        Ok(StateDb { connection, path, progress, cache, watchers, checkpoints: None, erase: SecureErase::new() })
     }
 
     /// Starts the thread that keeps the write-ahead log short. The thread reports failures to `fault_latch`.
@@ -118,6 +119,12 @@ impl StateDb {
         let mut connection = Connection::open_in_memory().unwrap();
         schema::prepare_writer(&path, &mut connection).unwrap();
         StateDb::around(connection, path).unwrap()
+    }
+
+    /// Empties the row cache, as a restart does.
+    #[cfg(test)]
+    pub(crate) fn clear_cache(&mut self) {
+        self.cache = RowCache::default();
     }
 
     /// Time of the newest message in milliseconds since 1970, by the clock of the then leader.
@@ -198,14 +205,15 @@ impl StateDb {
         work: impl FnOnce(&mut OpenState<'_, '_>) -> Result<T, ApplyError>,
     ) -> Result<T, ApplyError> {
         let transaction = Transaction::begin(&mut self.connection)?;
-        let mut tx = Tx::new(&transaction, self.progress.clone());
+        // After an error the cache is lost, together with the changes in it.
+        let mut tx = Tx::new(&transaction, self.progress.clone(), mem::take(&mut self.cache));
         let result = work(&mut OpenState { connection: &transaction, tx: &mut tx, watchers: &mut self.watchers })?;
         if tx.deleted {
             self.erase.schedule();
         }
-        let progress = tx.finish()?;
+        let finished = tx.finish()?;
         transaction.commit()?;
-        self.progress = progress;
+        (self.progress, self.cache) = finished;
         self.erase.worked();
         Ok(result)
     }
@@ -272,6 +280,7 @@ impl StateDb {
     /// # Errors
     /// [`StateFileError`], as for [`StateDb::install`].
     pub fn install_checked(&mut self, snapshot: &Path) -> Result<(), StateFileError> {
+        self.cache = RowCache::default();
         state_snapshot::install(&mut self.connection, &self.path, snapshot)?;
         self.progress = Progress::load_or_begin(&self.connection).map_err(StateFileError::Sqlite)?;
         trace_hooks::emit(Step::Installed(self.progress.applied, self.progress.state_hash));

@@ -1,13 +1,13 @@
 //! One transaction of `state.db`, as the chat rules see it.
 //!
-//! The transaction caches the accounts, conversations, rooms and devices that it has read, and writes counters once
-//! at its end. So a batch of five hundred messages into one conversation reads and updates that conversation once.
+//! Rows that it reads stay in a [`RowCache`], and it writes counters once at its end. So a batch of five hundred
+//! messages into one conversation updates that conversation once, and usually reads nothing.
 
 mod changes;
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::rc::Rc;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use chat_state::admin::{ImportProgress, Invitation, Report};
 use chat_state::features::revisions::REACTION_QUOTA_BYTES;
@@ -31,17 +31,44 @@ use crate::tables::{
 };
 use node_base::tunables::tunables;
 
-/// A conversation in the cache of a transaction.
+/// Rows in a [`RowCache`] above which it is emptied. A user who writes to another takes seven, of about 100 bytes each.
+const CACHED_ROWS_MAX: usize = 16 << 10;
+
+/// A conversation in the cache.
 struct CachedConversation {
-    rules: Rc<Conversation>,
+    rules: Arc<Conversation>,
     last_number: u64,
-    /// Whether `last_number` is ahead of the row.
-    unwritten: bool,
 }
 
 type RecordValues = BTreeMap<(u64, u64), u64>;
 
-/// A transaction under way, with its cache.
+/// Cache of the rows that every message needs. It agrees with the database at each commit, and the next transaction
+/// takes it over.
+#[derive(Default)]
+pub(crate) struct RowCache {
+    users: RefCell<BTreeMap<u64, Arc<User>>>,
+    labels: RefCell<BTreeMap<String, u64>>,
+    conversations: RefCell<BTreeMap<u64, CachedConversation>>,
+    rooms: RefCell<RoomCache>,
+    devices: RefCell<BTreeMap<u64, Device>>,
+    /// Values of records by table, owner and key. Every direct message looks up two blocks.
+    records: RefCell<BTreeMap<String, RecordValues>>,
+    writers: Writers,
+}
+
+impl RowCache {
+    fn rows(&self) -> usize {
+        self.users.borrow().len()
+            + self.labels.borrow().len()
+            + self.conversations.borrow().len()
+            + self.rooms.borrow().rows()
+            + self.devices.borrow().len()
+            + self.records.borrow().values().map(BTreeMap::len).sum::<usize>()
+            + self.writers.rows()
+    }
+}
+
+/// A transaction under way.
 pub(crate) struct Tx<'c> {
     connection: &'c Connection,
     pub(crate) progress: Progress,
@@ -53,20 +80,15 @@ pub(crate) struct Tx<'c> {
     pub(crate) texts: Changes,
     /// Ids of the files that were begun, stored or removed.
     pub(crate) files: Vec<u64>,
-    users: RefCell<BTreeMap<u64, Rc<User>>>,
-    labels: RefCell<BTreeMap<String, u64>>,
-    conversations: RefCell<BTreeMap<u64, CachedConversation>>,
-    rooms: RefCell<RoomCache>,
-    devices: RefCell<BTreeMap<u64, Device>>,
-    /// Values of records by table, owner and key. Every direct message looks up two blocks.
-    records: RefCell<BTreeMap<String, RecordValues>>,
-    writers: Writers,
+    cache: RowCache,
+    /// Conversations whose last number in the cache is ahead of their row.
+    grown: BTreeSet<u64>,
     new_messages: RefCell<NewMessages>,
 }
 
 impl<'c> Tx<'c> {
-    /// Creates the cache. `connection` must be inside a transaction.
-    pub(crate) fn new(connection: &'c Connection, progress: Progress) -> Tx<'c> {
+    /// `connection` must be inside a transaction, and `cache` must agree with the database.
+    pub(crate) fn new(connection: &'c Connection, progress: Progress, cache: RowCache) -> Tx<'c> {
         Tx {
             connection,
             progress,
@@ -74,13 +96,8 @@ impl<'c> Tx<'c> {
             deleted: false,
             texts: Changes::new(),
             files: Vec::new(),
-            users: RefCell::default(),
-            labels: RefCell::default(),
-            conversations: RefCell::default(),
-            rooms: RefCell::default(),
-            devices: RefCell::default(),
-            records: RefCell::default(),
-            writers: Writers::default(),
+            cache,
+            grown: BTreeSet::new(),
             new_messages: RefCell::default(),
         }
     }
@@ -96,21 +113,19 @@ impl<'c> Tx<'c> {
         Ok(self.connection)
     }
 
-    /// Writes the buffered messages and counters, and returns the new progress. The caller commits.
-    pub(crate) fn finish(self) -> rusqlite::Result<Progress> {
+    /// Writes the buffered messages and counters. The caller commits, and the result is valid only if that succeeds.
+    pub(crate) fn finish(mut self) -> rusqlite::Result<(Progress, RowCache)> {
         self.messages()?;
-        for (id, conversation) in self.conversations.into_inner() {
-            if conversation.unwritten {
-                self.connection.write(
-                    "UPDATE conversations SET last_number = ?2 WHERE id = ?1",
-                    params![sql(id), sql(conversation.last_number)],
-                )?;
-            }
+        for id in &self.grown {
+            self.connection.write(
+                "UPDATE conversations SET last_number = ?2 WHERE id = ?1",
+                params![sql(*id), sql(self.cache.conversations.get_mut()[id].last_number)],
+            )?;
         }
-        self.rooms.into_inner().finish(self.connection)?;
-        self.writers.finish(self.connection)?;
+        self.cache.rooms.get_mut().flush(self.connection)?;
+        self.cache.writers.flush(self.connection)?;
         self.progress.store(self.connection)?;
-        Ok(self.progress)
+        Ok((self.progress, if self.cache.rows() > CACHED_ROWS_MAX { RowCache::default() } else { self.cache }))
     }
 
     /// Records that a change has used the number `changed`.
@@ -124,15 +139,15 @@ impl<'c> Tx<'c> {
         id: u64,
         look: impl FnOnce(&mut CachedConversation) -> T,
     ) -> rusqlite::Result<Option<T>> {
-        let mut cache = self.conversations.borrow_mut();
+        let mut cache = self.cache.conversations.borrow_mut();
         if let Some(found) = cache.get_mut(&id) {
             return Ok(Some(look(found)));
         }
-        if self.rooms.borrow().contains(id) {
+        if self.cache.rooms.borrow().contains(id) {
             return Ok(None);
         }
         let Some((rules, last_number)) = rows::conversation(self.connection, id)? else { return Ok(None) };
-        let conversation = CachedConversation { rules: Rc::new(rules), last_number, unwritten: false };
+        let conversation = CachedConversation { rules: Arc::new(rules), last_number };
         Ok(Some(look(cache.entry(id).or_insert(conversation))))
     }
 }
@@ -140,12 +155,12 @@ impl<'c> Tx<'c> {
 impl Lookup for Tx<'_> {
     type Error = rusqlite::Error;
 
-    fn user(&self, id: u64) -> rusqlite::Result<Option<Rc<User>>> {
-        if let Some(user) = self.users.borrow().get(&id) {
-            return Ok(Some(Rc::clone(user)));
+    fn user(&self, id: u64) -> rusqlite::Result<Option<Arc<User>>> {
+        if let Some(user) = self.cache.users.borrow().get(&id) {
+            return Ok(Some(Arc::clone(user)));
         }
-        let Some(user) = rows::user(self.connection, id)?.map(Rc::new) else { return Ok(None) };
-        self.users.borrow_mut().insert(id, Rc::clone(&user));
+        let Some(user) = rows::user(self.connection, id)?.map(Arc::new) else { return Ok(None) };
+        self.cache.users.borrow_mut().insert(id, Arc::clone(&user));
         Ok(Some(user))
     }
 
@@ -161,8 +176,8 @@ impl Lookup for Tx<'_> {
         name_keys::colliding(self.connection, name, keys, since_ms)
     }
 
-    fn conversation(&self, id: u64) -> rusqlite::Result<Option<Rc<Conversation>>> {
-        self.with_conversation(id, |found| Rc::clone(&found.rules))
+    fn conversation(&self, id: u64) -> rusqlite::Result<Option<Arc<Conversation>>> {
+        self.with_conversation(id, |found| Arc::clone(&found.rules))
     }
 
     fn direct(&self, one: u64, other: u64) -> rusqlite::Result<Option<u64>> {
@@ -170,12 +185,12 @@ impl Lookup for Tx<'_> {
     }
 
     fn conversation_by_legacy_id(&self, legacy_id: &str) -> rusqlite::Result<Option<u64>> {
-        if let Some(&id) = self.labels.borrow().get(legacy_id) {
+        if let Some(&id) = self.cache.labels.borrow().get(legacy_id) {
             return Ok(Some(id));
         }
         let found = rows::conversation_by_legacy_id(self.connection, legacy_id)?;
         if let Some(id) = found {
-            self.labels.borrow_mut().insert(legacy_id.to_owned(), id);
+            self.cache.labels.borrow_mut().insert(legacy_id.to_owned(), id);
         }
         Ok(found)
     }
@@ -206,6 +221,7 @@ impl Rows for Tx<'_> {
         match self.with_conversation(conversation, |found| found.last_number)? {
             Some(number) => Ok(number),
             None => Ok(self
+                .cache
                 .rooms
                 .borrow_mut()
                 .room(self.connection, conversation)?
@@ -258,12 +274,12 @@ impl Rows for Tx<'_> {
         rows::person(self.connection, user)
     }
 
-    fn room(&self, id: u64) -> rusqlite::Result<Option<Rc<Room>>> {
-        Ok(self.rooms.borrow_mut().room(self.connection, id)?.map(|cached| Rc::clone(&cached.room)))
+    fn room(&self, id: u64) -> rusqlite::Result<Option<Arc<Room>>> {
+        Ok(self.cache.rooms.borrow_mut().room(self.connection, id)?.map(|cached| Arc::clone(&cached.room)))
     }
 
     fn membership(&self, room: u64, user: u64) -> rusqlite::Result<Option<room::Membership>> {
-        self.rooms.borrow_mut().membership(self.connection, (room, user))
+        self.cache.rooms.borrow_mut().membership(self.connection, (room, user))
     }
 
     fn rooms_of(&self, user: u64) -> rusqlite::Result<Vec<u64>> {
@@ -275,11 +291,11 @@ impl Rows for Tx<'_> {
     }
 
     fn device(&self, id: u64) -> rusqlite::Result<Option<Device>> {
-        if let Some(device) = self.devices.borrow().get(&id) {
+        if let Some(device) = self.cache.devices.borrow().get(&id) {
             return Ok(Some(*device));
         }
         let Some(device) = device_rows::device(self.connection, id)? else { return Ok(None) };
-        self.devices.borrow_mut().insert(id, device);
+        self.cache.devices.borrow_mut().insert(id, device);
         Ok(Some(device))
     }
 
@@ -312,11 +328,11 @@ impl Rows for Tx<'_> {
     }
 
     fn position(&self, device: u64) -> rusqlite::Result<Option<Position>> {
-        self.writers.position(self.connection, device)
+        self.cache.writers.position(self.connection, device)
     }
 
     fn kept_run(&self, device: u64, seq: u64) -> rusqlite::Result<Option<KeptRun>> {
-        self.writers.kept_run(self.connection, device, seq)
+        self.cache.writers.kept_run(self.connection, device, seq)
     }
 
     fn outcomes_kept(&self) -> usize {
@@ -356,11 +372,11 @@ impl Rows for Tx<'_> {
     }
 
     fn record(&self, owner: u64, name: &str, key: u64) -> rusqlite::Result<u64> {
-        if let Some(&value) = self.records.borrow().get(name).and_then(|table| table.get(&(owner, key))) {
+        if let Some(&value) = self.cache.records.borrow().get(name).and_then(|table| table.get(&(owner, key))) {
             return Ok(value);
         }
         let value = records::value(self.connection, owner, name, key)?;
-        self.records.borrow_mut().entry(name.to_owned()).or_default().insert((owner, key), value);
+        self.cache.records.borrow_mut().entry(name.to_owned()).or_default().insert((owner, key), value);
         Ok(value)
     }
 
@@ -515,12 +531,12 @@ impl Rows for Tx<'_> {
             }
             Change::RoomSet { id, room, touched } => self.set_room(id, room, touched)?,
             Change::MembershipSet { room, user, membership, changed } => {
-                self.rooms.get_mut().invalidate((room, user));
+                self.cache.rooms.get_mut().invalidate((room, user));
                 rooms::set_membership(db, (room, user), membership, changed)?;
                 self.number(changed);
             }
             Change::RoomRead { room, user, read, changed } => {
-                self.rooms.get_mut().invalidate((room, user));
+                self.cache.rooms.get_mut().invalidate((room, user));
                 let statement = "UPDATE room_members SET read_mark = ?3, changed = ?4 WHERE user = ?1 AND room = ?2";
                 db.write(statement, [user, room, read, changed].map(sql))?;
                 self.number(changed);
@@ -531,11 +547,11 @@ impl Rows for Tx<'_> {
             }
             Change::RoomFloorRaised { room, floor, changed } => {
                 self.number(changed);
-                self.rooms.get_mut().raise_floor(db, room, floor, changed)?;
+                self.cache.rooms.get_mut().raise_floor(db, room, floor, changed)?;
             }
             Change::FlagsSet { id, flags, changed } => {
                 admin::set_flags(db, id, flags, changed)?;
-                self.users.get_mut().remove(&id);
+                self.cache.users.get_mut().remove(&id);
                 self.number(changed);
             }
             Change::PolicySet { setting, value } => admin::set_policy(db, setting, value)?,
@@ -573,7 +589,7 @@ impl Rows for Tx<'_> {
             }
             Change::RecordSet { owner, name, key, value, changed } => {
                 records::set(db, (owner, name, key), value, changed)?;
-                self.records.get_mut().remove(name);
+                self.cache.records.get_mut().get_mut(name).map(|table| table.remove(&(owner, key)));
                 self.number(changed);
             }
             Change::CodeAdded { hash, expires_ms } => {
@@ -588,7 +604,7 @@ impl Rows for Tx<'_> {
             )?,
             Change::WriterMoved { writer, last_seq, kept, kept_first, kept_count } => {
                 let kept = KeptOutcomes { first: kept_first, count: kept_count, outcomes: kept };
-                self.writers.moved(db, writer, last_seq, kept)?;
+                self.cache.writers.moved(db, writer, last_seq, kept)?;
             }
             Change::DeviceAdded { id, user, name, time_ms } => db.write(
                 "INSERT INTO devices (id, user, name, created_ms, seen_ms) VALUES (?1, ?2, ?3, ?4, ?4)",
@@ -603,17 +619,17 @@ impl Rows for Tx<'_> {
                     "UPDATE devices SET name = coalesce(?2, name), seen_ms = ?3 WHERE id = ?1",
                     params![sql(id), name, sql(time_ms)],
                 )?;
-                self.devices.get_mut().remove(&id);
+                self.cache.devices.get_mut().remove(&id);
             }
             Change::DeviceRevoked { id, time_ms, .. } => {
                 db.write("UPDATE devices SET revoked_ms = ?2 WHERE id = ?1", params![sql(id), sql(time_ms)])?;
                 db.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
-                self.writers.drop(db, id)?;
-                self.devices.get_mut().remove(&id);
+                self.cache.writers.drop(db, id)?;
+                self.cache.devices.get_mut().remove(&id);
             }
             Change::DeviceForgotten { id, .. } => {
                 db.write("DELETE FROM devices WHERE id = ?1", [sql(id)])?;
-                self.devices.get_mut().remove(&id);
+                self.cache.devices.get_mut().remove(&id);
             }
             Change::TokenSet { device, hash, role, rank } => device_rows::set_token(db, device, hash, role, rank)?,
             Change::TokenDropped { hash } => db.write("DELETE FROM device_tokens WHERE hash = ?1", [hash])?,

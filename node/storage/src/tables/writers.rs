@@ -13,10 +13,13 @@ use node_base::tunables::tunables;
 /// Number of commands after which outcomes that nobody may need any more are deleted.
 const PRUNE_EVERY: u64 = 64;
 
-/// Writers with a new position in this transaction.
+/// Writers that have written recently.
 #[derive(Debug, Default)]
 pub(crate) struct Writers {
+    /// Those with a new position in this transaction.
     moved: BTreeMap<u64, Moved>,
+    /// Positions that earlier transactions have written.
+    stored: BTreeMap<u64, Position>,
 }
 
 /// Position of a writer, and its buffered outcomes, which belong to `count` sequence numbers from `first` on.
@@ -39,10 +42,15 @@ pub(crate) struct KeptOutcomes<'a> {
 
 impl Writers {
     pub(crate) fn position(&self, connection: &Connection, device: u64) -> rusqlite::Result<Option<Position>> {
-        match self.moved.get(&device) {
-            Some(moved) => Ok(Some(moved.position)),
+        match self.moved.get(&device).map(|moved| &moved.position).or_else(|| self.stored.get(&device)) {
+            Some(&cached) => Ok(Some(cached)),
             None => position(connection, device),
         }
+    }
+
+    /// Number of cached positions, between transactions.
+    pub(crate) fn rows(&self) -> usize {
+        self.stored.len()
     }
 
     pub(crate) fn kept_run(&self, connection: &Connection, device: u64, seq: u64) -> rusqlite::Result<Option<KeptRun>> {
@@ -93,6 +101,7 @@ impl Writers {
     /// Removes a device that never writes again.
     pub(crate) fn drop(&mut self, connection: &Connection, device: u64) -> rusqlite::Result<()> {
         self.forget(connection, device)?;
+        self.stored.remove(&device);
         connection.write("DELETE FROM writers WHERE device = ?1", [sql(device)])
     }
 
@@ -103,8 +112,9 @@ impl Writers {
     }
 
     /// Writes the gathered positions and outcomes.
-    pub(crate) fn finish(self, connection: &Connection) -> rusqlite::Result<()> {
-        for (device, mut moved) in self.moved {
+    pub(crate) fn flush(&mut self, connection: &Connection) -> rusqlite::Result<()> {
+        for (device, mut moved) in std::mem::take(&mut self.moved) {
+            self.stored.insert(device, moved.position);
             let Position { epoch, last_seq } = moved.position;
             connection.write(
                 "INSERT INTO writers (device, epoch, last_seq) VALUES (?1, ?2, ?3)

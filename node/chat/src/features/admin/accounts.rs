@@ -1,6 +1,6 @@
 //! Promotion, suspension and deletion of accounts, and the resolution of reports.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
@@ -103,13 +103,13 @@ impl Op for Administer {
 }
 
 /// The live account `user`.
-pub(super) fn account<S: State>(state: &S, user: u64) -> Result<Rc<User>, Rejection<S::Error>> {
+pub(super) fn account<S: State>(state: &S, user: u64) -> Result<Arc<User>, Rejection<S::Error>> {
     // `Refusal::NoSuchUser` would mean the administrator's own account.
     state.user(user)?.filter(|account| account.live).map_or_else(|| refuse(AdminRefusal::UnknownUser(user)), Ok)
 }
 
 /// The live account `user`, which must not be an administrator unless an operator acts.
-pub(super) fn target<S: State>(state: &S, at: Context, user: u64) -> Result<Rc<User>, Rejection<S::Error>> {
+pub(super) fn target<S: State>(state: &S, at: Context, user: u64) -> Result<Arc<User>, Rejection<S::Error>> {
     let account = account(state, user)?;
     require(at.user == 0 || !account.flags.admin, AdminRefusal::NeedsOperator).map(|()| account)
 }

@@ -1,6 +1,6 @@
 //! Creating a room, changing its settings, and deleting it.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{EXPIRED_MESSAGES_PER_COMMAND_MAX, ITEMS_PER_REQUEST_MAX, TOPIC_BYTES_MAX};
@@ -230,7 +230,7 @@ impl Op for ConfigureRoom<'_> {
 }
 
 /// A room, the role of `user` in it, and whether the user is an administrator. Only administrators need not be members.
-fn manage<S: State>(state: &S, id: u64, user: u64) -> Result<(Rc<Room>, Role, bool), Rejection<S::Error>> {
+fn manage<S: State>(state: &S, id: u64, user: u64) -> Result<(Arc<Room>, Role, bool), Rejection<S::Error>> {
     if !is_admin(state, user)? {
         return enter(state, id, user).map(|(room, own)| (room, own.role, false));
     }

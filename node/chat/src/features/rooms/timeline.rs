@@ -1,6 +1,6 @@
 //! The timeline of a room: who may post and delete, read positions, and notices.
 
-use std::rc::Rc;
+use std::sync::Arc;
 
 use wire::replication::command::{Outcome, Reach, Refusal, RoomRefusal};
 use wire::v2::room::{Act, Role};
@@ -14,7 +14,7 @@ use crate::state::{Change, Rows, State};
 /// # Errors
 /// [`Refusal::NoSuchConversation`] if the user never had to do with the room, which then reveals nothing. A former
 /// member gets the reason.
-pub(crate) fn enter<S: State>(state: &S, id: u64, user: u64) -> Result<(Rc<Room>, Membership), Rejection<S::Error>> {
+pub(crate) fn enter<S: State>(state: &S, id: u64, user: u64) -> Result<(Arc<Room>, Membership), Rejection<S::Error>> {
     let (Some(room), Some(own)) = (state.room(id)?, state.membership(id, user)?) else {
         return Err(Rejection::Refused(Refusal::NoSuchConversation));
     };

@@ -18,8 +18,8 @@ impl Tx<'_> {
             params![sql(id), sql(time_ms), sql(changed)],
         )?;
         records::delete_all(self.connection, id)?;
-        self.records.get_mut().clear();
-        self.users.get_mut().remove(&id);
+        self.cache.records.get_mut().clear();
+        self.cache.users.get_mut().remove(&id);
         self.number(changed);
         Ok(())
     }
@@ -29,7 +29,7 @@ impl Tx<'_> {
             "UPDATE users SET view_limit = ?2, changed = max(changed, ?3) WHERE id = ?1",
             params![sql(id), limit, sql(changed)],
         )?;
-        self.users.get_mut().remove(&id);
+        self.cache.users.get_mut().remove(&id);
         self.number(changed);
         Ok(())
     }
@@ -76,12 +76,12 @@ impl Tx<'_> {
     /// Advances the counters of the conversation or room that has a new message.
     pub(super) fn message_added(&mut self, id: u64, conversation: u64, number: u64) -> rusqlite::Result<()> {
         self.number(id);
-        let direct =
-            self.with_conversation(conversation, |found| (found.last_number, found.unwritten) = (number, true))?;
-        if direct.is_some() {
+        if self.with_conversation(conversation, |found| found.last_number = number)?.is_some() {
+            self.grown.insert(conversation);
             return Ok(());
         }
-        self.rooms
+        self.cache
+            .rooms
             .get_mut()
             .count(self.connection, conversation, |room| (room.last_number, room.touched) = (number, id))
     }
@@ -102,11 +102,11 @@ impl Tx<'_> {
     }
 
     pub(super) fn set_room(&mut self, id: u64, room: &Room, touched: Option<u64>) -> rusqlite::Result<()> {
-        self.rooms.get_mut().set_room(self.connection, id, room)?;
+        self.cache.rooms.get_mut().set_room(self.connection, id, room)?;
         self.progress.next.conversation = self.progress.next.conversation.max(id + 1);
         let Some(touched) = touched else { return Ok(()) };
         self.number(touched);
-        self.rooms.get_mut().count(self.connection, id, |room| room.touched = touched)
+        self.cache.rooms.get_mut().count(self.connection, id, |room| room.touched = touched)
     }
 
     /// Removes messages and tombstones, and returns how many rows that were.
@@ -126,7 +126,7 @@ impl Tx<'_> {
         if self.remove_messages(id, u64::MAX, count_max)? >= count_max as usize {
             return Ok(());
         }
-        self.rooms.get_mut().count(self.connection, id, |room| room.last_number = 0)
+        self.cache.rooms.get_mut().count(self.connection, id, |room| room.last_number = 0)
     }
 
     /// Credits deleted text to its sender's quota. Notices count towards nobody's.
@@ -174,7 +174,8 @@ impl Tx<'_> {
     /// Records that the change number `changed` is a revision. Only a room has counters for that.
     pub(super) fn revised(&mut self, conversation: u64, changed: u64) -> rusqlite::Result<()> {
         self.number(changed);
-        self.rooms
+        self.cache
+            .rooms
             .get_mut()
             .count(self.connection, conversation, |room| (room.touched, room.revised) = (changed, changed))
     }

@@ -181,9 +181,9 @@ fn entries(payloads: &[Vec<u8>]) -> Vec<Entry<'_>> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// No sequence of commands stops apply, and the result depends neither on the grouping nor on the instance.
+    /// No sequence of commands stops apply, and the result depends neither on the grouping nor on the row cache.
     #[test]
-    fn same_log_same_outcomes_and_hash_however_grouped(log in logs(), cut in 1..5usize) {
+    fn same_log_same_outcomes_and_hash_however_grouped(log in logs(), cut in 1..5usize, is_cached: bool) {
         let payloads = payloads(&log);
         let all = entries(&payloads);
 
@@ -194,6 +194,9 @@ proptest! {
         let mut grouped: Vec<AppliedEntry> = Vec::new();
         for group in all.chunks(cut) {
             grouped.extend(in_groups.apply(group.to_vec()).unwrap());
+            if !is_cached {
+                in_groups.clear_cache();
+            }
         }
         prop_assert_eq!(&outcomes, &grouped);
         prop_assert_eq!(at_once.state_hash(), in_groups.state_hash());
@@ -228,6 +231,7 @@ proptest! {
         let outcomes = at_once.apply(entries(&payloads)).unwrap();
         for (entry, expected) in entries(&payloads).into_iter().zip(outcomes) {
             prop_assert_eq!(singly.apply([entry]).unwrap(), [expected]);
+            singly.clear_cache();
         }
         prop_assert_eq!(at_once.state_hash(), singly.state_hash());
     }
