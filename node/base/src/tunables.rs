@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{BATCH_BYTES_MAX, IDLE_TIMEOUT_MS_MAX, OUTCOMES_KEPT, RUN_COMMANDS_MAX};
+use wire::limits::{IDLE_TIMEOUT_MS_MAX, OUTCOMES_KEPT, RUN_COMMANDS_MAX};
 use wire::replication::command::CLUSTER_VERSION;
 
 /// Bytes of entries at which a job of the apply thread is full. Further ones stay in the log until it is done.
@@ -45,8 +45,6 @@ pub struct Tunables {
     pub checkpoint_bytes: u32,
     /// Writes that this node packs into one run.
     pub run_commands_max: usize,
-    /// Bytes of runs that a leader packs into one entry.
-    pub batch_bytes_max: usize,
     /// Outcomes that are kept for each writer, at least those of one run.
     pub outcomes_kept: usize,
     /// Idle timeout of a v2 connection.
@@ -94,7 +92,6 @@ impl Tunables {
         apply_bytes_max: APPLY_BYTES_MAX,
         checkpoint_bytes: CHECKPOINT_BYTES,
         run_commands_max: RUN_COMMANDS_MAX,
-        batch_bytes_max: BATCH_BYTES_MAX,
         outcomes_kept: OUTCOMES_KEPT,
         silence_ms_max: IDLE_TIMEOUT_MS_MAX,
         // Each time takes three lookups in small indexes.

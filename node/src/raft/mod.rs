@@ -11,7 +11,7 @@
 //!
 //! Above openraft:
 //!
-//! * [`io::propose`], [`io::batcher`], [`io::authorization`]: idempotent writes, group commit, and checks on
+//! * [`io::propose`], [`io::sequencer`], [`io::authorization`]: idempotent writes, their log entries, and checks on
 //!   forwarded writes.
 //! * [`io::gaps`]: rollback detection for client cursors, by gaps in the change numbers.
 //! * [`io::read`]: linearizable reads on any node.
@@ -81,10 +81,10 @@ use adapter::types::Peer;
 use election::contact::LeaderContact;
 use election::leader::Leadership;
 use election::timer::Candidate;
-use io::batcher::Batcher;
 use io::gossip::Gossip;
 use io::propose::{Completion, Proposer, ProposerTask};
 use io::read::{Freshness, Reads};
+use io::sequencer::Sequencer;
 use membership::ca_rotation::{Rotation, Rotator};
 use membership::changes::MemberAdmission;
 use membership::keys::Keys;
@@ -431,9 +431,10 @@ impl Consensus {
             store.latency().clone(),
             fault_latch,
         );
-        let batcher = Batcher::start(raft.clone(), time.clone(), entropy, leadership.clone(), fault_latch);
+        let sequencer = Sequencer::new(raft.clone(), time.clone(), entropy, leadership.clone());
         let proposer =
-            ProposerTask::start(entropy, leadership.clone(), batcher.clone(), store, completions, fault_latch).await?;
+            ProposerTask::start(entropy, leadership.clone(), sequencer.clone(), store, completions, fault_latch)
+                .await?;
         let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), fault_latch);
         let own = track_own_address(me, listed, identity, listen, &leadership, data, fault_latch);
         let space = Space::new(clock, data.path().to_owned(), parts.disk_reserve, fault_latch.clone());
@@ -493,7 +494,7 @@ impl Consensus {
             raft: raft.clone(),
             log: log.clone(),
             leadership: leadership.clone(),
-            batcher,
+            sequencer,
             admission,
             remover: remover.clone(),
             forks: forks.clone(),
@@ -613,8 +614,7 @@ impl Consensus {
 
     /// Returns the reason when consensus has stopped by itself. The process must end.
     pub async fn failed(&self) -> Failure {
-        let mut ends = self.raft.server_metrics();
-        while ends.changed().await.is_ok() {}
+        self.leadership.ended().await;
         match &self.raft.metrics().borrow_watched().running_state {
             Err(Fatal::StorageError(error)) => Failure::Storage(error.to_string()),
             Err(fatal) => Failure::Defect(fatal.to_string()),

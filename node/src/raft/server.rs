@@ -19,7 +19,7 @@ use super::election::leader::Leadership;
 use super::election::timer::Candidate;
 use super::incoming::{self, SnapshotGate};
 use super::io::authorization::authorize;
-use super::io::batcher::{BatchError, Batcher};
+use super::io::sequencer::{Sequencer, SequencerError};
 use super::io::{gossip, propose, read};
 use super::membership::changes::{self, MemberAdmission};
 use super::membership::key_distribution;
@@ -50,7 +50,7 @@ pub(super) struct AnswerParts {
     pub(super) leadership: Leadership,
     pub(super) clocks: Clocks,
     pub(super) settings: Settings,
-    pub(super) batcher: Batcher,
+    pub(super) sequencer: Sequencer,
     pub(super) admission: MemberAdmission,
     pub(super) remover: Remover,
     pub(super) forks: ForkDetector,
@@ -291,10 +291,10 @@ impl AnswerParts {
                 let Some(runs) = runs.iter().map(|run| authorize(from, run)).collect() else {
                     return PeerReply::Failed { reason: "a node may forward only its own writes".into() };
                 };
-                match propose::forwarded(&self.batcher, runs).await {
+                match propose::forwarded(&self.sequencer, runs).await {
                     Ok(outcomes) => PeerReply::Forwarded { outcomes },
-                    Err(BatchError::Refused) => PeerReply::Overloaded,
-                    Err(BatchError::Unknown) => PeerReply::Failed { reason: "the outcome is not known".into() },
+                    Err(SequencerError::Refused) => PeerReply::Overloaded,
+                    Err(SequencerError::Unknown) => PeerReply::Failed { reason: "the outcome is not known".into() },
                 }
             }
             PeerRequest::ReadIndex => match read::read_index(&self.raft).await {
@@ -424,7 +424,9 @@ impl AnswerParts {
 
     /// Followers learn of a new leader before it has their acknowledgement, so this waits a moment for that.
     async fn leads(&self) -> bool {
-        let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, self.leadership.led()).await;
+        if self.leadership.leader().is_none() {
+            let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, self.leadership.led()).await;
+        }
         self.leadership.leader() == Some(self.leadership.node())
     }
 

@@ -183,17 +183,10 @@ impl Plan {
         let cluster = Cluster::draw(seed / SEEDS_PER_CLUSTER as u64, nodes);
         if seed % (SEEDS_PER_CLUSTER as u64) < PERSISTENT_SEEDS {
             // With small tunables a slow disk could not keep up with the workload, and would install snapshots forever.
-            let Tunables {
-                run_commands_max, batch_bytes_max, outcomes_kept, log_kept_entries, checkpoint_bytes, ..
-            } = Tunables::DEFAULT;
-            let scale = Tunables {
-                run_commands_max,
-                batch_bytes_max,
-                outcomes_kept,
-                log_kept_entries,
-                checkpoint_bytes,
-                ..cluster.scale
-            };
+            let Tunables { run_commands_max, outcomes_kept, log_kept_entries, checkpoint_bytes, .. } =
+                Tunables::DEFAULT;
+            let scale =
+                Tunables { run_commands_max, outcomes_kept, log_kept_entries, checkpoint_bytes, ..cluster.scale };
             let persistent = Some(Persistent::draw(rng, cluster.nodes));
             return Plan {
                 seed,
@@ -393,7 +386,6 @@ fn small_tunables(rng: &mut Rng, has_admin: bool) -> Tunables {
         apply_bytes_max: pick(rng, &[100, 1 << 20]),
         checkpoint_bytes: pick(rng, &[64 << 10, 256 << 10]),
         run_commands_max,
-        batch_bytes_max: pick(rng, &[64, 1 << 20]),
         outcomes_kept: run_commands_max * rng.usize(1..3),
         silence_ms_max: pick(rng, &[2000, 5000, Tunables::DEFAULT.silence_ms_max]),
         password_cost: (8, 1, 1),

@@ -30,9 +30,11 @@ use crate::quic::peer::{Lane, Peer, Replies, Requests};
 use crate::storage::raft_log::entry::LogEntry;
 use crate::trace_hooks::{self, Step};
 
-/// Appends that may be unanswered at a time: a commit notification, and the next entry. A follower fsyncs one append
-/// after the other, so each adds to its lag, and a slow disk gets only one.
-const APPENDS_IN_FLIGHT_MAX: u32 = 2;
+/// Appends that may be unanswered at a time on a long link: the entries of one round trip, and their commits.
+const APPENDS_IN_FLIGHT_MAX: u32 = 8;
+
+/// Round trip from which a link counts as long.
+const LONG_ROUND_TRIP: Duration = Duration::from_millis(20);
 
 /// Time for the answer to an append, besides round trips, fsyncs and the transfer.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(3);
@@ -138,6 +140,19 @@ impl Link {
         self.peer.stats().slow_fsync(self.clock.now()).unwrap_or_default()
     }
 
+    /// Appends that may be unanswered now; a divisor of [`APPENDS_IN_FLIGHT_MAX`]. A follower fsyncs one after the
+    /// other, so each adds to its lag, whereas entries that wait here share an append.
+    fn window(&self) -> u32 {
+        if !self.peer_fsync().is_zero() {
+            1
+        } else if self.peer.round_trip() < LONG_ROUND_TRIP {
+            // A commit notification, and the next entry.
+            2
+        } else {
+            APPENDS_IN_FLIGHT_MAX
+        }
+    }
+
     /// Fails if this node's disk hangs. The leader then becomes silent, and another node takes over.
     fn check_own_disk(&self) -> Result<(), Unreachable<TypeConfig>> {
         let hangs = self.log.store().latency().busy_for() > LEADER_FSYNC_TIMEOUT + 2 * self.peer_fsync();
@@ -188,8 +203,7 @@ impl Link {
         let mut notifications = CommitNotifications::default();
         let mut appends = appends.fuse();
         let window = Arc::new(Semaphore::new(APPENDS_IN_FLIGHT_MAX as usize));
-        let share = || if self.peer_fsync().is_zero() { 1 } else { APPENDS_IN_FLIGHT_MAX };
-        while let Ok(permit) = window.clone().acquire_many_owned(share()).await
+        while let Ok(permit) = window.clone().acquire_many_owned(APPENDS_IN_FLIGHT_MAX / self.window()).await
             && let Some(mut append) = appends.next().await
         {
             if append.entries.is_empty() && notifications.is_worth_holding() {

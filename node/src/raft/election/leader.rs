@@ -293,6 +293,12 @@ impl Leadership {
         }
     }
 
+    /// Returns once openraft has ended.
+    pub(in crate::raft) async fn ended(&self) {
+        let mut changes = self.changes.clone();
+        while changes.changed().await.is_ok() {}
+    }
+
     /// Returns at the next change, or after `at_most`.
     pub async fn changed_within(&self, at_most: Duration) {
         let mut next = self.clone();
@@ -322,9 +328,9 @@ impl Leadership {
         }
     }
 
-    /// Returns once another node than `dead` leads.
-    pub async fn led_by_another(&self, dead: u64) {
-        self.until(|now| now.is_some_and(|leader| leader != dead)).await;
+    /// Returns once a node other than `former` leads.
+    pub async fn led_by_another(&self, former: u64) {
+        self.until(|now| now.is_some_and(|leader| leader != former)).await;
     }
 
     /// Returns once there is a leader.

@@ -6,7 +6,7 @@
 
 use wire::replication::command::{CaStage, Command, Run};
 
-use super::batcher::OwnedRun;
+use super::sequencer::OwnedRun;
 
 /// Returns a run that the member `from` has forwarded, as it may be proposed. `None` if it names another writer.
 ///

@@ -1,8 +1,8 @@
 //! Idempotent writes, group commit, linearizable reads and gossip.
 
 pub(super) mod authorization;
-pub(super) mod batcher;
 pub(super) mod gaps;
 pub mod gossip;
 pub mod propose;
 pub mod read;
+pub(super) mod sequencer;

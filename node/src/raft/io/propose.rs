@@ -1,26 +1,27 @@
 //! Idempotent writes: commands in, outcomes out, each applied exactly once.
 //!
 //! All writes of this node pass through one queue, in order. Those that arrive while a run is in flight form the next
-//! run, with this node's sequence numbers ([`Writer`]). A run goes to the [`Batcher`] if this node leads, and is
-//! forwarded to the leader otherwise.
+//! run, with this node's sequence numbers ([`Writer`]). A run goes to the [`Sequencer`] if this node leads, and is
+//! forwarded to the leader otherwise. If answers are slow, the next run does not wait for them (pipelining).
 //!
-//! If the answer is lost, the run is retried with the same numbers at the current leader, and apply deduplicates it. If
-//! a run is abandoned, this node begins a new epoch, which fences a late copy of that run from being applied after
-//! newer writes.
-//!
-//! The batcher packs the waiting runs of all nodes into the next log entry, so that they share one fsync.
+//! If an answer is lost, the unanswered runs are retried as one, with the same numbers, at the current leader
+//! (go-back-N). Apply deduplicates them. If they are abandoned, this node begins a new epoch, which fences a late copy
+//! from being applied after newer writes.
 
 use std::collections::VecDeque;
 use std::mem;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesOrdered;
 use prometheus_client::metrics::histogram::Histogram;
 use tokio::sync::{Notify, mpsc, oneshot};
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep_until, timeout_at};
 use wire::limits::RUN_BYTES_MAX;
 use wire::replication::command::{Command, Outcome, Refusal, Writer};
 
-use super::batcher::{BatchError, Batcher, OwnedRun};
+use super::sequencer::{OwnedRun, Sequencer, SequencerError};
 use crate::env::{Clock, Entropy};
 use crate::fairness::rate::RateLimited;
 use crate::histogram::times;
@@ -39,6 +40,13 @@ const PROPOSALS_MAX: usize = 16 << 10;
 
 /// Runs that these writes may fill. So their bytes are at most this many times [`wire::limits::RUN_BYTES_MAX`].
 const PROPOSED_RUNS_MAX: usize = 64;
+
+/// Runs of this node that may be unanswered at a time. They are sent at even intervals, so a write waits for at most
+/// this fraction of a round trip. A follower fsyncs them one by one, so more would delay writes on slow disks.
+const RUNS_IN_FLIGHT_MAX: u32 = 4;
+
+/// Shortest interval between runs in flight. On a LAN the answer comes sooner, and one larger run is cheaper than two.
+const RUN_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
 /// Receiver of the outcome of a write.
 #[derive(Debug)]
@@ -177,6 +185,28 @@ impl Proposer {
         self.queue.lock().expect("nobody panics while holding this lock")
     }
 
+    /// Takes the oldest queued run. Beside `unanswered` runs it waits until `due`, and for space in the window.
+    ///
+    /// Together they fit one run, so that they can be retried as one, and apply still has all their outcomes.
+    async fn next_run(&self, unanswered: &VecDeque<Packed>, due: Instant) -> Packed {
+        let fits = |next: &mut Packed| {
+            let all = || unanswered.iter().chain([&*next]);
+            unanswered.is_empty()
+                || unanswered.len() < RUNS_IN_FLIGHT_MAX as usize
+                    && all().map(|run| run.tickets.len()).sum::<usize>() <= tunables().run_commands_max
+                    && all().map(|run| run.commands.len()).sum::<usize>() <= RUN_BYTES_MAX / 2
+        };
+        while self.lock().runs.is_empty() {
+            self.filled.notified().await;
+        }
+        if !unanswered.is_empty() {
+            sleep_until(due).await;
+        }
+        let Some(run) = self.lock().runs.pop_front_if(fits) else { return std::future::pending().await };
+        self.lock().writes -= run.tickets.len();
+        run
+    }
+
     /// Queues one write and waits for its outcome.
     ///
     /// # Errors
@@ -189,16 +219,17 @@ impl Proposer {
 }
 
 /// The task that hands the queued writes to the leader.
-#[derive(Debug)]
 pub(in crate::raft) struct ProposerTask {
     entropy: Entropy,
     proposer: Proposer,
-    leadership: Leadership,
-    batcher: Batcher,
+    route: Arc<Route>,
     store: LogStore,
     completions: mpsc::Sender<Vec<Completion>>,
     writer: Writer,
+    /// Number of the first write that has no outcome yet.
     next_seq: u64,
+    /// When a run last got its outcomes.
+    committed_at: Instant,
     /// Steps by which the next epoch rises in addition, while the cluster knows a higher epoch of this node.
     leap: u64,
 }
@@ -209,6 +240,18 @@ enum Unsettled {
     /// The cluster knows a higher epoch of this node. Nothing of the run is applied.
     Behind,
     Failed(ProposeError),
+}
+
+/// Result of sending a new run.
+enum FirstAttempt {
+    Applied {
+        outcomes: Vec<Outcome>,
+        took: Duration,
+    },
+    /// `handed_over` is whether the run may be applied nevertheless.
+    Failed {
+        handed_over: bool,
+    },
 }
 
 /// Number of random bits in an epoch. Two processes that count from the same epoch still get different ones.
@@ -230,7 +273,7 @@ impl ProposerTask {
     pub(in crate::raft) async fn start(
         entropy: Entropy,
         leadership: Leadership,
-        batcher: Batcher,
+        sequencer: Sequencer,
         store: LogStore,
         completions: mpsc::Sender<Vec<Completion>>,
         fault_latch: &FaultLatch,
@@ -246,12 +289,12 @@ impl ProposerTask {
         let mut task = ProposerTask {
             entropy,
             proposer: proposer.clone(),
-            leadership,
-            batcher,
+            route: Arc::new(Route { leadership, sequencer }),
             store,
             completions,
             writer,
             next_seq: 1,
+            committed_at: clock.now(),
             leap: 0,
         };
         task.begin_epoch().await?;
@@ -274,71 +317,115 @@ impl ProposerTask {
     }
 
     async fn run(mut self) {
-        let mut committed_at = self.proposer.clock.now();
         loop {
-            self.proposer.filled.notified().await;
-            while let Some(Packed { tickets, commands, since }) = self.next_run() {
-                let count = u32::try_from(tickets.len()).expect("a run's length is bounded");
-                // Waiting behind a run that has committed does not count. Otherwise the writes queued during a slow
-                // failover would time out just after the new leader has begun to commit.
-                let deadline = since.max(committed_at) + WRITE_HOLD;
-                let run = OwnedRun { writer: self.writer, first_seq: self.next_seq, count, commands };
-                let mut run = Arc::new(run);
-                let result = loop {
-                    let result = self.settle(&run, deadline).await;
-                    if !matches!(result, Err(Unsettled::Behind)) || self.proposer.clock.now() >= deadline {
-                        break result;
-                    }
-                    // The node was started from an older directory, and its clock is behind too.
-                    self.leap = self.leap.saturating_mul(2).max(1);
-                    if let Err(error) = self.begin_epoch().await {
-                        tracing::error!(%error, "cannot begin a new epoch of writes");
-                        break result;
-                    }
-                    let again = Arc::make_mut(&mut run);
-                    (again.writer, again.first_seq) = (self.writer, self.next_seq);
-                };
-                self.proposer.times.observe((self.proposer.clock.now() - since).as_secs_f64());
-                let result = result.map_err(|unsettled| match unsettled {
-                    Unsettled::Failed(error) => error,
-                    Unsettled::Behind => {
-                        let missing = "the cluster knows newer writes of this server; try again".to_owned();
-                        ProposeError::NotStored { missing }
-                    }
-                });
-                if result.is_ok() {
-                    (self.leap, committed_at) = (0, self.proposer.clock.now());
-                    self.next_seq += u64::from(count);
-                } else if let Err(error) = self.begin_epoch().await {
-                    tracing::error!(%error, "cannot begin a new epoch of writes; no write is taken any more");
-                    self.answer(tickets, result).await;
-                    return self.close().await;
+            let (Packed { tickets, commands, since }, handed_over) = self.pipeline().await;
+            let mut run = self.number(self.next_seq, tickets.len(), commands);
+            let deadline = self.deadline(since);
+            let mut result = self.settle(&run, deadline, handed_over).await;
+            while matches!(result, Err(Unsettled::Behind)) && self.proposer.clock.now() < deadline {
+                // The node was started from an older directory, and its clock is behind too.
+                self.leap = self.leap.saturating_mul(2).max(1);
+                if let Err(error) = self.begin_epoch().await {
+                    tracing::error!(%error, "cannot begin a new epoch of writes");
+                    break;
                 }
-                self.answer(tickets, result).await;
+                run = self.number(self.next_seq, tickets.len(), run.commands.clone());
+                result = self.settle(&run, deadline, false).await;
             }
+            let result = result.map_err(|unsettled| match unsettled {
+                Unsettled::Failed(error) => error,
+                Unsettled::Behind => {
+                    let missing = "the cluster knows newer writes of this server; try again".to_owned();
+                    ProposeError::NotStored { missing }
+                }
+            });
+            if result.is_err()
+                && let Err(error) = self.begin_epoch().await
+            {
+                tracing::error!(%error, "cannot begin a new epoch of writes; no write is taken any more");
+                self.answer(tickets, result).await;
+                return self.close().await;
+            }
+            self.complete(tickets, since, result).await;
         }
     }
 
-    fn next_run(&self) -> Option<Packed> {
-        let mut queue = self.proposer.lock();
-        let run = queue.runs.pop_front()?;
-        queue.writes -= run.tickets.len();
-        Some(run)
+    /// Sends each run once, for as long as that succeeds. Then returns all unanswered writes, and whether a leader may
+    /// have logged any of them.
+    async fn pipeline(&mut self) -> (Packed, bool) {
+        let (mut unanswered, mut attempts) = (VecDeque::<Packed>::new(), FuturesOrdered::new());
+        let (mut interval, mut sent_at) = (RUN_INTERVAL_MIN, self.proposer.clock.now());
+        let handed_over = loop {
+            tokio::select! {
+                biased;
+                Some(attempt) = attempts.next() => {
+                    let (outcomes, took) = match attempt {
+                        FirstAttempt::Applied { outcomes, took } => (outcomes, took),
+                        FirstAttempt::Failed { handed_over } => break handed_over,
+                    };
+                    let Packed { tickets, since, .. } = unanswered.pop_front().expect("each attempt has its writes");
+                    interval = RUN_INTERVAL_MIN.max(took / RUNS_IN_FLIGHT_MAX);
+                    self.complete(tickets, since, Ok(outcomes)).await;
+                }
+                packed = self.proposer.next_run(&unanswered, sent_at + interval) => {
+                    let first_seq = self.next_seq + unanswered.iter().map(|run| run.tickets.len() as u64).sum::<u64>();
+                    let run = self.number(first_seq, packed.tickets.len(), packed.commands.clone());
+                    attempts.push_back(self.route.clone().first_attempt(run, self.deadline(packed.since)));
+                    unanswered.push_back(packed);
+                    sent_at = self.proposer.clock.now();
+                }
+            }
+        };
+        // Apply refuses a run whose predecessor is missing, so only the oldest decides whether any may be stored.
+        let mut all = unanswered.pop_front().expect("each attempt has its writes");
+        for later in unanswered {
+            all.tickets.extend(later.tickets);
+            all.commands.extend(later.commands);
+        }
+        (all, handed_over)
     }
 
-    /// Hands a run to leaders until one answers, or until `deadline`.
-    async fn settle(&self, run: &Arc<OwnedRun>, deadline: Instant) -> Result<Vec<Outcome>, Unsettled> {
-        let mut handed_over = false;
-        loop {
+    fn number(&self, first_seq: u64, count: usize, commands: Vec<u8>) -> Arc<OwnedRun> {
+        let count = u32::try_from(count).expect("a run's length is bounded");
+        Arc::new(OwnedRun { writer: self.writer, first_seq, count, commands })
+    }
+
+    /// When writes that arrived at `since` are abandoned. Waiting behind a run that has committed does not count.
+    /// Otherwise the writes queued during a slow failover would time out just after the new leader has begun to commit.
+    fn deadline(&self, since: Instant) -> Instant {
+        since.max(self.committed_at) + WRITE_HOLD
+    }
+
+    /// Answers the oldest unanswered writes.
+    async fn complete(&mut self, tickets: Vec<Ticket>, since: Instant, result: Result<Vec<Outcome>, ProposeError>) {
+        let now = self.proposer.clock.now();
+        self.proposer.times.observe((now - since).as_secs_f64());
+        if result.is_ok() {
+            (self.leap, self.committed_at) = (0, now);
+            self.next_seq += tickets.len() as u64;
+        }
+        self.answer(tickets, result).await;
+    }
+
+    /// Hands a run to leaders until one answers, or until `deadline`. `handed_over` is whether one may have it already.
+    async fn settle(
+        &self,
+        run: &Arc<OwnedRun>,
+        deadline: Instant,
+        mut handed_over: bool,
+    ) -> Result<Vec<Outcome>, Unsettled> {
+        let leadership = &self.route.leadership;
+        // An attempt after the deadline could only turn "not stored" into "unknown".
+        while self.proposer.clock.now() < deadline {
             let handed_over_before = handed_over;
-            let attempt = tokio::time::timeout_at(deadline, self.attempt(run, &mut handed_over));
+            let attempt = timeout_at(deadline, self.route.attempt(run, &mut handed_over));
             match attempt.await {
-                Ok(Some(outcomes)) if outcomes.len() == run.count as usize => {
-                    if matches!(outcomes.first(), Some(Outcome::Refused(Refusal::SequenceGap | Refusal::StaleEpoch))) {
+                Ok(Some(outcomes)) => {
+                    if is_out_of_sequence(&outcomes) {
                         // Another process has written from a copy of this directory. If the run was handed over before,
                         // it may have been applied before those writes.
                         return Err(if handed_over_before {
-                            Unsettled::Failed(ProposeError::Unknown { missing: self.leadership.missing() })
+                            Unsettled::Failed(ProposeError::Unknown { missing: leadership.missing() })
                         } else {
                             Unsettled::Behind
                         });
@@ -347,68 +434,24 @@ impl ProposerTask {
                 }
                 // A node that was joining may have learned only now that a voter runs an older release. The leader then
                 // refuses the run for good, and all later writes would wait behind it.
-                Ok(_)
+                Ok(None)
                     if !handed_over
                         && run.cluster_version() > self.proposer.rollback_guard.active_cluster_version() =>
                 {
                     let missing = "a server does not support this feature yet".to_owned();
                     return Err(Unsettled::Failed(ProposeError::NotStored { missing }));
                 }
-                Ok(_) if self.proposer.clock.now() < deadline => {
-                    // There is no leader, or it is not ready yet.
-                    self.leadership.changed_within(LEADER_RETRY_INTERVAL).await;
-                }
-                _ => {
-                    let missing = self.leadership.missing();
-                    return Err(Unsettled::Failed(if handed_over {
-                        ProposeError::Unknown { missing }
-                    } else {
-                        ProposeError::NotStored { missing }
-                    }));
-                }
+                // There is no leader, or it is not ready yet.
+                Ok(None) => leadership.changed_within(LEADER_RETRY_INTERVAL).await,
+                Err(_) => break,
             }
         }
-    }
-
-    /// Hands the run over once. `handed_over` becomes true as soon as a leader may have received the run.
-    async fn attempt(&self, run: &Arc<OwnedRun>, handed_over: &mut bool) -> Option<Vec<Outcome>> {
-        let leader = self.leadership.leader()?;
-        let before = mem::replace(handed_over, true);
-        if leader == self.leadership.node() {
-            if !self.leadership.reaches_majority() {
-                // This leader is cut off. It does not log the run, which is then certainly not stored.
-                *handed_over = before;
-                return None;
-            }
-            let answer = tokio::select! {
-                biased;
-                answer = self.batcher.submit(run.clone()) => answer,
-                () = self.leadership.not_any_more(leader) => return None,
-            };
-            if answer == Err(BatchError::Refused) {
-                *handed_over = before;
-            }
-            return answer.ok();
-        }
-        let Some(peer) = self.leadership.peers().find(leader).filter(|peer| peer.is_connected()) else {
-            *handed_over = before;
-            return None;
-        };
-        let request = PeerRequest::Forward { runs: vec![run.as_wire()] };
-        let answer = tokio::select! {
-            answer = peer.call(Lane::Forward, &request, WRITE_HOLD) => answer,
-            // The old leader may have received the run. The next one is asked under the same numbers, and its answer
-            // settles that.
-            () = self.leadership.not_any_more(leader) => return None,
-        };
-        match answer {
-            Ok(PeerReply::Forwarded { mut outcomes }) if outcomes.len() == 1 => outcomes.pop(),
-            Ok(PeerReply::NotLeader { .. } | PeerReply::Overloaded) | Err(CallError::Unreachable) => {
-                *handed_over = before;
-                None
-            }
-            _ => None,
-        }
+        let missing = leadership.missing();
+        Err(Unsettled::Failed(if handed_over {
+            ProposeError::Unknown { missing }
+        } else {
+            ProposeError::NotStored { missing }
+        }))
     }
 
     async fn answer(&self, tickets: Vec<Ticket>, result: Result<Vec<Outcome>, ProposeError>) {
@@ -441,20 +484,90 @@ impl ProposerTask {
     }
 }
 
+/// Whether apply has refused a whole run, because its numbers do not continue those of its writer.
+fn is_out_of_sequence(outcomes: &[Outcome]) -> bool {
+    matches!(outcomes.first(), Some(Outcome::Refused(Refusal::SequenceGap | Refusal::StaleEpoch)))
+}
+
+/// The way of a run to the leader, which may be this node.
+struct Route {
+    leadership: Leadership,
+    sequencer: Sequencer,
+}
+
+impl Route {
+    async fn first_attempt(self: Arc<Self>, run: Arc<OwnedRun>, deadline: Instant) -> FirstAttempt {
+        let (clock, mut handed_over) = (self.leadership.clock(), false);
+        let began = clock.now();
+        if began >= deadline {
+            return FirstAttempt::Failed { handed_over };
+        }
+        match timeout_at(deadline, self.attempt(&run, &mut handed_over)).await.ok().flatten() {
+            // Runs are forwarded on different streams, so this one may have overtaken its predecessor.
+            Some(outcomes) if is_out_of_sequence(&outcomes) => FirstAttempt::Failed { handed_over: false },
+            Some(outcomes) => FirstAttempt::Applied { outcomes, took: clock.now() - began },
+            None => FirstAttempt::Failed { handed_over },
+        }
+    }
+
+    /// Hands the run over once. `handed_over` becomes true as soon as a leader may have received the run.
+    async fn attempt(&self, run: &Arc<OwnedRun>, handed_over: &mut bool) -> Option<Vec<Outcome>> {
+        let leader = self.leadership.leader()?;
+        let before = mem::replace(handed_over, true);
+        if leader == self.leadership.node() {
+            if !self.leadership.reaches_majority() {
+                // This leader is cut off. It does not log the run, which is then certainly not stored.
+                *handed_over = before;
+                return None;
+            }
+            let answer = tokio::select! {
+                biased;
+                answer = self.sequencer.submit(run.clone()) => answer,
+                () = self.leadership.not_any_more(leader) => return None,
+            };
+            if answer == Err(SequencerError::Refused) {
+                *handed_over = before;
+            }
+            return answer.ok();
+        }
+        let Some(peer) = self.leadership.peers().find(leader).filter(|peer| peer.is_connected()) else {
+            *handed_over = before;
+            return None;
+        };
+        let request = PeerRequest::Forward { runs: vec![run.as_wire()] };
+        let answer = tokio::select! {
+            answer = peer.call(Lane::Forward, &request, WRITE_HOLD) => answer,
+            // The old leader may have received the run. The next one is asked under the same numbers, and its answer
+            // settles that.
+            () = self.leadership.not_any_more(leader) => return None,
+        };
+        match answer {
+            Ok(PeerReply::Forwarded { mut outcomes }) if outcomes.len() == 1 => {
+                outcomes.pop().filter(|outcomes| outcomes.len() == run.count as usize)
+            }
+            Ok(PeerReply::NotLeader { .. } | PeerReply::Overloaded) | Err(CallError::Unreachable) => {
+                *handed_over = before;
+                None
+            }
+            _ => None,
+        }
+    }
+}
+
 /// Proposes runs that another node has forwarded.
 ///
 /// # Errors
-/// [`BatchError::Refused`] means that none of them was proposed.
+/// [`SequencerError::Refused`] means that none of them was proposed.
 pub(in crate::raft) async fn forwarded(
-    batcher: &Batcher,
+    sequencer: &Sequencer,
     runs: Vec<OwnedRun>,
-) -> Result<Vec<Vec<Outcome>>, BatchError> {
+) -> Result<Vec<Vec<Outcome>>, SequencerError> {
     let mut outcomes = Vec::with_capacity(runs.len());
     for run in runs {
-        match batcher.submit(Arc::new(run)).await {
+        match sequencer.submit(Arc::new(run)).await {
             Ok(settled) => outcomes.push(settled),
-            Err(BatchError::Refused) if outcomes.is_empty() => return Err(BatchError::Refused),
-            Err(_) => return Err(BatchError::Unknown),
+            Err(SequencerError::Refused) if outcomes.is_empty() => return Err(SequencerError::Refused),
+            Err(_) => return Err(SequencerError::Unknown),
         }
     }
     Ok(outcomes)
