@@ -183,24 +183,26 @@ proptest! {
 
     /// No sequence of commands stops apply, and the result depends neither on the grouping nor on the row cache.
     #[test]
-    fn same_log_same_outcomes_and_hash_however_grouped(log in logs(), cut in 1..5usize, is_cached: bool) {
+    fn same_log_same_outcomes_and_hash_however_grouped(log in logs(), cut in 1..5usize) {
         let payloads = payloads(&log);
         let all = entries(&payloads);
 
         let mut at_once = StateDb::in_memory();
         let outcomes = at_once.apply(all.clone()).unwrap();
 
-        let mut in_groups = StateDb::in_memory();
-        let mut grouped: Vec<AppliedEntry> = Vec::new();
-        for group in all.chunks(cut) {
-            grouped.extend(in_groups.apply(group.to_vec()).unwrap());
-            if !is_cached {
-                in_groups.clear_cache();
+        for is_cached in [false, true] {
+            let mut in_groups = StateDb::in_memory();
+            let mut grouped: Vec<AppliedEntry> = Vec::new();
+            for group in all.chunks(cut) {
+                grouped.extend(in_groups.apply(group.to_vec()).unwrap());
+                if !is_cached {
+                    in_groups.clear_cache();
+                }
             }
+            prop_assert_eq!(&outcomes, &grouped);
+            prop_assert_eq!(at_once.state_hash(), in_groups.state_hash());
+            prop_assert_eq!(at_once.applied(), in_groups.applied());
         }
-        prop_assert_eq!(&outcomes, &grouped);
-        prop_assert_eq!(at_once.state_hash(), in_groups.state_hash());
-        prop_assert_eq!(at_once.applied(), in_groups.applied());
 
         for (entry, applied) in payloads.iter().zip(&outcomes) {
             let batch: Batch<'_> = decode(entry).unwrap();
