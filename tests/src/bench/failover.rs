@@ -1,4 +1,4 @@
-//! Measures failover: the write gap when the leader is killed, frozen or stopped.
+//! Measures failover: the write gap when the leader is killed, frozen or stopped, and the wait of a frozen node's client.
 //!
 //! Workers are spread over all nodes. Each has one message in flight and a connection to every node, like a
 //! cluster-aware client. A worker moves to another node after an error or after [`ATTEMPT_TIMEOUT`], with a delay of
@@ -14,15 +14,18 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
+use client_core::command::{Answer, Command};
+use client_core::model::Target;
 
 use super::acks::AckTracker;
 use super::usage::milliseconds;
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
-use crate::SetOnDrop;
 use crate::cluster::Cluster;
+use crate::device::Device;
 use crate::faults::disk::BadDisk;
 use crate::legacy_client::{Call, Client};
+use crate::{SetOnDrop, now};
 
 /// Number of workers, each with one message in flight.
 pub const WORKERS: usize = 64;
@@ -106,6 +109,30 @@ pub fn run(
             })
             .collect()
     })
+}
+
+/// Freezes the node of a client `trials` times, alternately the leader and a follower. The client runs the desktop
+/// client's library, and then sends a message. Returns the time until each was stored, in milliseconds.
+///
+/// # Errors
+/// When a message is not stored.
+pub fn frozen_node_waits(cluster: &Cluster, trials: usize) -> Result<Vec<f64>> {
+    (0..trials)
+        .map(|trial| {
+            let node = &cluster.nodes[if trial.is_multiple_of(2) { cluster.leader() } else { cluster.follower() }];
+            let name = sender(trial);
+            let mut device = Device::new_user(node, &name);
+            ensure!(device.model.link.node == node.name, "the client has connected to another node");
+            node.freeze();
+            let sent = now();
+            let answer = device.ask(Command::Send { to: Target::Username(name), text: "are you there?".into() });
+            let wait = sent.elapsed();
+            node.thaw();
+            cluster.wait_voters(cluster.nodes.len());
+            ensure!(matches!(answer, Ok(Answer::Stored { .. })), "the message was not stored: {answer:?}");
+            Ok(milliseconds(wait, 0))
+        })
+        .collect()
 }
 
 /// A client that sends one message after the other.

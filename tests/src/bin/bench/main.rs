@@ -55,7 +55,7 @@ enum Bench {
     },
     /// Write throughput and latency, then write gaps when the leader dies or hangs
     Cluster(ClusterArgs),
-    /// Only the write gaps
+    /// Only the write gaps, and the wait of a client whose node hangs
     Failover {
         #[command(flatten)]
         common: Common,
@@ -425,8 +425,8 @@ fn cluster(args: &ClusterArgs) -> Result<Value> {
         common.protocol.name()
     );
     let table = Table::start(
-        "in_flight connections ops_per_s p50_ms p99_ms p999_ms server_cores client_cores other_cores stolen_cores \
-         disk_flushes_per_s",
+        "in_flight connections ops_per_s p50_ms p99_ms p999_ms max_ms server_cores client_cores other_cores \
+         stolen_cores disk_flushes_per_s",
     );
     let mut shapes: Vec<_> = args.in_flight.iter().map(|&window| (1, usize::from(window))).collect();
     if args.connections > 0 {
@@ -482,16 +482,26 @@ fn failover(common: &Common, trials: usize, fsync: Duration) -> Result<Value> {
         let (cluster, disks) =
             if fsync.is_zero() { (Cluster::start(nodes), Vec::new()) } else { cluster_on_bad_disks(nodes) };
         let gaps = failover::run(protocol, &cluster, fault, trials, (&disks, fsync))?;
-        let (median, longest) = (tests::median(gaps.clone()), gaps.iter().copied().fold(0.0, f64::max));
-        println!("  {name:<28} median {median:>5.0}  longest {longest:>5.0}   {gaps:.0?}");
+        print_trials(name, &gaps);
         Ok(gaps)
     };
-    let gaps = json!({
+    let mut gaps = json!({
         "kill_gap_ms": measure("leader killed (-9)", Fault::Kill)?,
         "freeze_gap_ms": measure("leader frozen (SIGSTOP)", Fault::Freeze)?,
         "stop_gap_ms": measure("leader stopped (SIGTERM)", Fault::Stop)?,
     });
+    if trials > 0 {
+        println!("time until a message is stored, ms, for one client with the desktop client's library:");
+        let waits = failover::frozen_node_waits(&Cluster::start(usize::from(common.nodes)), trials)?;
+        print_trials("its node frozen (SIGSTOP)", &waits);
+        gaps["frozen_node_wait_ms"] = json!(waits);
+    }
     Ok(json!({ "nodes": common.nodes, "protocol": chosen.name(), "failover": gaps }))
+}
+
+fn print_trials(name: &str, trials: &[f64]) {
+    let (median, longest) = (tests::median(trials.iter().copied()), trials.iter().copied().fold(0.0, f64::max));
+    println!("  {name:<28} median {median:>5.0}  longest {longest:>5.0}   {trials:.0?}");
 }
 
 fn write_text(path: &Path, text: &str) -> Result<()> {
