@@ -90,9 +90,6 @@ struct Attempt {
     order: Option<SendOrder>,
 }
 
-/// Bits of a message id that the legacy protocol carries. Ids exceed them after the first change of leader (ADR 45).
-const LEGACY_ID_MASK: i64 = 0x7fff_ffff;
-
 /// Attempts to delete one message.
 #[derive(Debug, Clone, Default)]
 struct Deletion {
@@ -227,6 +224,7 @@ pub fn checkpoint(database: &Path) {
 /// A row of the table `messages`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct MessageRow {
+    /// Id that legacy clients see: the stored one without the numbers that leaders have skipped (ADR 45).
     id: i64,
     conversation: i64,
     number: i64,
@@ -260,6 +258,11 @@ impl Replica {
         assert_eq!(check, "ok", "{} is damaged", path.display());
         let (applied, state_hash) =
             database.query_row("SELECT applied, state_hash FROM progress", [], |row| Ok((row.get(0)?, row.get(1)?)))?;
+        let skipped: BTreeMap<i64, i64> = database
+            .prepare("SELECT next, sum(next - after - 1) OVER (ORDER BY next) FROM skipped_numbers")?
+            .query_map([], |row| Ok((row.get(0)?, row.get(1)?)))?
+            .collect::<rusqlite::Result<_>>()?;
+        let legacy_id = |id: i64| id - skipped.range(..=id).next_back().map_or(0, |(_, total)| *total);
         let messages = database
             .prepare(
                 "SELECT conversation, number, sender, deleted, device, epoch, seq, text, id FROM messages
@@ -273,7 +276,7 @@ impl Replica {
                     deleted: row.get(3)?,
                     write: (row.get(4)?, row.get(5)?, row.get(6)?),
                     text: row.get(7)?,
-                    id: row.get(8)?,
+                    id: legacy_id(row.get(8)?),
                 })
             })?
             .collect::<rusqlite::Result<_>>()?;
@@ -303,7 +306,7 @@ impl Replica {
     /// Checks the deletions, and gives deleted messages their texts back, so that the later checks find them.
     fn check_deletions(&mut self, name: &str, deletions: &BTreeMap<i64, Deletion>) {
         for row in &mut self.messages {
-            let deletion = deletions.get(&(row.id & LEGACY_ID_MASK));
+            let deletion = deletions.get(&row.id);
             if row.deleted {
                 let possible = deletion.is_some_and(|deletion| deletion.possible > 0);
                 assert!(possible, "{name}: message {} was deleted, which nobody may have done", row.id);

@@ -43,10 +43,6 @@ const RECONNECT_BACKOFF: Duration = Duration::from_millis(20);
 /// Idle time after which the node may consider a page closed. The node's own timeout is five seconds.
 const PAGE_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Distance up to which two legacy message ids show their order. Each leader skips a random number of ids (ADR 45), and
-/// the legacy protocol carries only the low 31 bits, so ids of different terms cannot be compared.
-const COMPARABLE_IDS: i64 = 4096;
-
 /// Most messages that are deleted at once.
 const DELETED_MAX: usize = 3;
 
@@ -394,7 +390,7 @@ impl Writer {
                 conn.count
             ));
         }
-        if ids.windows(2).any(|pair| (0..COMPARABLE_IDS).contains(&(pair[0] - pair[1]))) {
+        if !ids.is_sorted_by(|older, newer| older < newer) {
             self.shared.violations.report(format!("{} was shown a list out of order", self.me));
         }
         let new = messages.get(conn.count..).unwrap_or_default();
