@@ -111,7 +111,7 @@ pub(crate) fn open_for_checkpoints(path: &Path) -> Result<Connection, OpenError>
 
 /// Makes everything committed so far durable.
 pub(crate) fn checkpoint(connection: &Connection, path: &Path) -> Result<(), StateFileError> {
-    if passive_checkpoint(connection).map_err(StateFileError::Sqlite)? {
+    if passive_checkpoint(connection).map_err(StateFileError::Sqlite)?.is_complete {
         return Ok(());
     }
     let path = wal_path(path);

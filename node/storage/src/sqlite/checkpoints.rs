@@ -5,6 +5,9 @@
 //!
 //! SQLite then restarts the WAL at the beginning of the file, which keeps its length. From then on an fsync changes no
 //! file system metadata, and reads search few pages.
+//!
+//! The WAL grows during a long read, such as a backup. That backlog is left to the thread, because writes would stall
+//! while the writer copied it.
 
 use std::io;
 use std::sync::Arc;
@@ -15,7 +18,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use rusqlite::Connection;
 
-use super::wal::passive_checkpoint;
+use super::wal::{Checkpointed, passive_checkpoint};
 use crate::fault::FaultLatch;
 use crate::lower_thread_priority;
 use node_base::tunables::tunables;
@@ -30,8 +33,8 @@ pub(crate) struct Checkpoints {
     pages: Arc<AtomicU32>,
     /// Number of pages at which a checkpoint begins.
     threshold_pages: u32,
-    /// Whether the checkpoint thread has just finished a pass.
-    moved: Arc<AtomicBool>,
+    /// Whether the checkpoint thread has left the remainder to the writer.
+    handed_over: Arc<AtomicBool>,
     trigger: SyncSender<()>,
 }
 
@@ -61,13 +64,12 @@ impl Checkpoints {
             }))
             .map_err(io::Error::other)?;
         let (trigger, triggers) = sync_channel(1);
-        let moved = Arc::new(AtomicBool::new(false));
-        let done = moved.clone();
+        let handed_over = Arc::new(AtomicBool::new(false));
+        let done = handed_over.clone();
+        let passes = Passes { connection: checkpointer, pages: pages.clone(), threshold_pages, copied: 0 };
         let on_failure = move |error: &rusqlite::Error| fault_latch.raise(&format!("cannot write {database}"), error);
-        std::thread::Builder::new()
-            .name(name.into())
-            .spawn(move || run(&checkpointer, &triggers, &done, on_failure))?;
-        Ok(Self { pages, threshold_pages, moved, trigger })
+        std::thread::Builder::new().name(name.into()).spawn(move || run(passes, &triggers, &done, on_failure))?;
+        Ok(Self { pages, threshold_pages, handed_over, trigger })
     }
 
     /// Begins or completes a checkpoint if one is due. The writer must call this between two transactions.
@@ -75,7 +77,7 @@ impl Checkpoints {
     /// # Errors
     /// The SQLite error if the remainder cannot be checkpointed.
     pub(crate) fn checkpoint_if_due(&self, writer: &Connection) -> rusqlite::Result<()> {
-        if self.moved.swap(false, AcqRel) {
+        if self.handed_over.swap(false, AcqRel) {
             passive_checkpoint(writer)?;
         } else if self.pages.load(Relaxed) >= self.threshold_pages {
             // A full channel means that the thread is busy. A closed one means that it has failed and raised a fault.
@@ -91,16 +93,78 @@ impl Checkpoints {
     }
 }
 
-fn run(checkpointer: &Connection, triggers: &Receiver<()>, moved: &AtomicBool, on_failure: impl Fn(&rusqlite::Error)) {
+/// The thread's side of the checkpoints.
+struct Passes {
+    connection: Connection,
+    pages: Arc<AtomicU32>,
+    threshold_pages: u32,
+    /// Pages copied since the last handover to the writer.
+    copied: u32,
+}
+
+impl Passes {
+    /// Copies what the WAL has now, and returns whether the writer should copy the remainder.
+    fn pass(&mut self) -> rusqlite::Result<bool> {
+        let Checkpointed { pages, is_complete } = passive_checkpoint(&self.connection)?;
+        let remainder = self.pages.load(Relaxed).saturating_sub(pages);
+        // If the WAL grows faster than this thread copies, only backpressure on the writer bounds it.
+        let is_falling_behind = is_complete && remainder >= pages.saturating_sub(self.copied);
+        let hands_over = remainder <= self.threshold_pages || is_falling_behind;
+        self.copied = if hands_over { 0 } else { pages };
+        Ok(hands_over)
+    }
+}
+
+fn run(mut passes: Passes, triggers: &Receiver<()>, handed_over: &AtomicBool, on_failure: impl Fn(&rusqlite::Error)) {
     lower_thread_priority(CHECKPOINT_NICE);
     while triggers.recv().is_ok() {
-        if moved.load(Acquire) {
+        if handed_over.load(Acquire) {
             // This trigger arrived during the last checkpoint. The writer has yet to checkpoint the remainder.
             continue;
         }
-        match passive_checkpoint(checkpointer) {
-            Ok(_) => moved.store(true, Release),
+        match passes.pass() {
+            Ok(hands_over) => handed_over.store(hands_over, Release),
             Err(error) => return on_failure(&error),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const THRESHOLD_PAGES: u32 = 10;
+
+    /// A writer, and the checkpoints of its database, which has 100 pages in the WAL that no reader has seen.
+    fn with_backlog(path: &std::path::Path, reader: &Connection) -> (Connection, Passes) {
+        let writer = Connection::open(path).unwrap();
+        writer.execute_batch("PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; CREATE TABLE t (x)").unwrap();
+        reader.execute_batch("BEGIN; SELECT * FROM t").unwrap();
+        writer.execute_batch("INSERT INTO t VALUES (zeroblob(100 * 4096))").unwrap();
+        let connection = Connection::open(path).unwrap();
+        connection.execute_batch("SELECT * FROM t").unwrap();
+        (writer, Passes { connection, pages: Arc::new(100.into()), threshold_pages: THRESHOLD_PAGES, copied: 0 })
+    }
+
+    #[test]
+    fn backlog_of_a_long_read_is_not_left_to_the_writer() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("test.db");
+        let reader = Connection::open(&path).unwrap();
+        let (_writer, mut passes) = with_backlog(&path, &reader);
+        assert!(!passes.pass().unwrap(), "the read may end before the writer's checkpoint");
+        reader.execute_batch("COMMIT").unwrap();
+        assert!(passes.pass().unwrap());
+    }
+
+    #[test]
+    fn writer_takes_a_large_remainder_only_if_the_thread_falls_behind() {
+        for (written_meanwhile, hands_over) in [(50, false), (200, true)] {
+            let directory = tempfile::tempdir().unwrap();
+            let path = directory.path().join("test.db");
+            let (_writer, mut passes) = with_backlog(&path, &Connection::open(&path).unwrap());
+            passes.pages.fetch_add(written_meanwhile, Relaxed);
+            assert_eq!(passes.pass().unwrap(), hands_over, "{written_meanwhile} pages");
         }
     }
 }

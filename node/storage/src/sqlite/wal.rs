@@ -127,11 +127,20 @@ fn fill(source: &mut impl Read, buffer: &mut [u8]) -> io::Result<bool> {
     }
 }
 
-/// Checkpoints as much as possible without blocking, and returns whether that was everything.
-pub(crate) fn passive_checkpoint(connection: &Connection) -> rusqlite::Result<bool> {
+/// Result of a checkpoint.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Checkpointed {
+    /// Pages from the start of the WAL that are in the database now, also from earlier checkpoints.
+    pub(crate) pages: u32,
+    /// Whether those are all that the WAL had when the checkpoint began. A reader with an older snapshot prevents that.
+    pub(crate) is_complete: bool,
+}
+
+/// Checkpoints as much as possible without blocking.
+pub(crate) fn passive_checkpoint(connection: &Connection) -> rusqlite::Result<Checkpointed> {
     connection.query_row("PRAGMA wal_checkpoint(PASSIVE)", [], |row| {
         let (busy, frames, moved): (i64, i64, i64) = (row.get(0)?, row.get(1)?, row.get(2)?);
-        Ok(busy == 0 && frames == moved)
+        Ok(Checkpointed { pages: u32::try_from(moved).unwrap_or(0), is_complete: busy == 0 && frames == moved })
     })
 }
 

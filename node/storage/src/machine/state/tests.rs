@@ -70,13 +70,13 @@ fn checkpoint_is_durable_despite_a_concurrent_reader() {
         .snapshot(|reader| {
             reader.applied()?;
             machine.signup("carol");
-            assert!(!wal::passive_checkpoint(&machine.db.connection)?);
+            assert!(!wal::passive_checkpoint(&machine.db.connection)?.is_complete);
             assert_eq!(checkpointer.checkpoint().unwrap().applied, machine.db.applied());
             assert_eq!(machine.db.checkpoint().unwrap(), machine.db.applied());
             Ok(())
         })
         .unwrap();
-    assert!(wal::passive_checkpoint(&machine.db.connection).unwrap());
+    assert!(wal::passive_checkpoint(&machine.db.connection).unwrap().is_complete);
 }
 
 #[test]
