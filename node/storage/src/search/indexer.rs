@@ -33,6 +33,9 @@ const REMOVED_MAX: u64 = if cfg!(test) { 4 } else { 16_384 };
 /// Least time between two counts of them, each of which scans an index of all messages.
 const COUNT_INTERVAL_MS: u64 = 60_000;
 
+/// Most messages that one query of such a count scans, in about a millisecond.
+const COUNT_BATCH: u64 = if cfg!(test) { 2 } else { 16_384 };
+
 /// Polls that are skipped after a failure.
 const BACKOFF_POLLS: u32 = 60;
 
@@ -101,11 +104,7 @@ impl Schedule {
             return Ok(false);
         }
         self.counted = (now_ms, last);
-        let removed = state.count(
-            "SELECT ifnull(sum(last_number), 0) - (SELECT count(*) FROM messages INDEXED BY messages_live WHERE deleted = 0)
-             FROM conversations",
-            [],
-        )?;
+        let removed = count_removed(state)?;
         let has_many = removed.abs_diff(*self.removed.get_or_insert(removed)) >= REMOVED_MAX;
         if has_many {
             self.removed = Some(removed);
@@ -133,6 +132,24 @@ impl Schedule {
         }
         Ok(())
     }
+}
+
+/// Counts the messages that were deleted or have expired.
+///
+/// The queries are short, and share no snapshot. On a busy machine this thread may get 1% of a core, and the WAL of the
+/// state grows for as long as a snapshot is open.
+fn count_removed(state: &StateReader) -> rusqlite::Result<u64> {
+    let all = "SELECT id, last_number FROM conversations UNION ALL SELECT id, last_number FROM rooms";
+    let live = "SELECT count(*) FROM messages INDEXED BY messages_live
+                WHERE conversation = ?1 AND number > ?2 AND number <= ?3 AND deleted = 0";
+    let mut removed = 0;
+    for (id, last_number) in state.find_all(all, [], |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)))? {
+        for after in (0..last_number).step_by(COUNT_BATCH as usize) {
+            let last = last_number.min(after + COUNT_BATCH);
+            removed += last - after - state.count(live, [id, after, last].map(sql))?;
+        }
+    }
+    Ok(removed)
 }
 
 impl Indexer {

@@ -198,6 +198,22 @@ fn many_deletions_are_purged_within_a_minute() {
     );
 }
 
+#[test]
+fn room_messages_do_not_count_as_removed() {
+    let mut world = World::new();
+    (0..2).for_each(|_| world.send("jqx"));
+    world.index();
+    let mut schedule = indexer::Schedule::new(START_MS);
+    schedule.poll(&world.indexer, START_MS, || true).unwrap();
+    world.machine.write(world.users[0], ops::delete(Chat::Id(world.conversations[0]), vec![1]));
+    for _ in 0..9 {
+        world.machine.write(world.users[0], ops::send(Chat::Id(world.conversations[1]), "other"));
+    }
+    schedule.poll(&world.indexer, START_MS + 60_000, || true).unwrap();
+    let index = Index::open_if_valid(&world.reader).unwrap().unwrap();
+    assert_eq!(index.candidates("jqx", u64::MAX >> 1, 9).unwrap().len(), 2, "a round has begun early");
+}
+
 /// Texts from few pieces, so that queries often match, also across the borders of words.
 fn text(pieces_max: usize) -> impl Strategy<Value = String> {
     let piece = prop::sample::select(&["ab", "abc", "C", "4", "é", "ß", " ", " ", "-", "\"", "开", "👍", "test"][..]);
