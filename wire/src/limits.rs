@@ -338,8 +338,7 @@ pub const RUN_BYTES_MAX: usize = 512 << 10;
 /// Outcomes that the state keeps for each writer, so that a retried write receives its original outcome.
 pub const OUTCOMES_KEPT: usize = 512;
 
-/// Bytes of encoded commands that a leader has proposed and not yet applied. The previous release packs as many into
-/// one entry. They are thousands of small messages, and still replicate within a heartbeat at 100 Mbit/s.
+/// Bytes of encoded commands that the previous release packs into one entry. This one logs each run by itself.
 pub const BATCH_BYTES_MAX: usize = 1 << 20;
 
 /// Bytes of one frame between nodes, except snapshot content. One append holds several entries, each of at most

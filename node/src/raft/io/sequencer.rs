@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use openraft::errors::{ClientWriteError, RaftError};
 use tokio::sync::Semaphore;
-use wire::limits::BATCH_BYTES_MAX;
 use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
 use wire::replication::encode;
 
@@ -18,8 +17,11 @@ use crate::raft::adapter::types::Proposal;
 use crate::raft::election::leader::Leadership;
 use crate::task;
 
-/// Most entries that are proposed and not yet applied. Together they also have at most [`BATCH_BYTES_MAX`].
+/// Most entries that are proposed and not yet applied.
 const ENTRIES_IN_FLIGHT_MAX: usize = 32;
+
+/// Most bytes of commands in those entries: thousands of small messages, which replicate within a heartbeat at 100 Mbit/s.
+const BYTES_IN_FLIGHT_MAX: usize = 1 << 20;
 
 /// Owned counterpart of [`Run`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,7 +71,7 @@ pub(in crate::raft) struct Sequencer {
 impl Sequencer {
     pub(in crate::raft) fn new(raft: Raft, time: ClusterTime, entropy: Entropy, leadership: Leadership) -> Self {
         let gaps = Arc::new(Mutex::new(Gaps::new(leadership.clock(), entropy)));
-        Sequencer { raft, time, leadership, gaps, window: Arc::new(Semaphore::new(BATCH_BYTES_MAX)) }
+        Sequencer { raft, time, leadership, gaps, window: Arc::new(Semaphore::new(BYTES_IN_FLIGHT_MAX)) }
     }
 
     fn gaps(&self) -> MutexGuard<'_, Gaps> {
@@ -78,7 +80,7 @@ impl Sequencer {
 
     /// Proposes a run and waits for its outcomes.
     pub(in crate::raft) async fn submit(&self, run: Arc<OwnedRun>) -> Result<Vec<Outcome>, SequencerError> {
-        let bytes = run.commands.len().clamp(BATCH_BYTES_MAX / ENTRIES_IN_FLIGHT_MAX, BATCH_BYTES_MAX);
+        let bytes = run.commands.len().clamp(BYTES_IN_FLIGHT_MAX / ENTRIES_IN_FLIGHT_MAX, BYTES_IN_FLIGHT_MAX);
         let space = self.window.clone().acquire_many_owned(bytes as u32);
         let Ok(Ok(permit)) = tokio::time::timeout(CALL_TIMEOUT, space).await else {
             return Err(SequencerError::Refused);
