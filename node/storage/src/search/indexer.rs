@@ -88,8 +88,10 @@ pub(super) struct Schedule {
     indexed: u64,
     /// Time and last change number at the last count of removed messages.
     counted: (u64, u64),
-    /// That count when it last began a round, or else the first one.
-    removed: Option<u64>,
+    /// Result of that count.
+    counts: Option<Counts>,
+    /// Messages removed since a count last began a round.
+    removed: u64,
 }
 
 impl Schedule {
@@ -104,10 +106,13 @@ impl Schedule {
             return Ok(false);
         }
         self.counted = (now_ms, last);
-        let removed = count_removed(state)?;
-        let has_many = removed.abs_diff(*self.removed.get_or_insert(removed)) >= REMOVED_MAX;
+        let counts = Counts::read(state)?;
+        let before = self.counts.replace(counts).unwrap_or(counts);
+        // The number of sent messages falls when a deleted room is purged.
+        self.removed += (before.live + counts.sent.saturating_sub(before.sent)).saturating_sub(counts.live);
+        let has_many = self.removed >= REMOVED_MAX;
         if has_many {
-            self.removed = Some(removed);
+            self.removed = 0;
         }
         Ok(has_many)
     }
@@ -134,22 +139,30 @@ impl Schedule {
     }
 }
 
-/// Counts the messages that were deleted or have expired.
-///
-/// The queries are short, and share no snapshot. On a busy machine this thread may get 1% of a core, and the WAL of the
-/// state grows for as long as a snapshot is open.
-fn count_removed(state: &StateReader) -> rusqlite::Result<u64> {
-    let all = "SELECT id, last_number FROM conversations UNION ALL SELECT id, last_number FROM rooms";
-    let live = "SELECT count(*) FROM messages INDEXED BY messages_live
-                WHERE conversation = ?1 AND number > ?2 AND number <= ?3 AND deleted = 0";
-    let mut removed = 0;
-    for (id, last_number) in state.find_all(all, [], |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)))? {
-        for after in (0..last_number).step_by(COUNT_BATCH as usize) {
-            let last = last_number.min(after + COUNT_BATCH);
-            removed += last - after - state.count(live, [id, after, last].map(sql))?;
+/// Numbers of messages in all conversations.
+#[derive(Clone, Copy, Default)]
+struct Counts {
+    sent: u64,
+    /// Those that were neither deleted nor have expired.
+    live: u64,
+}
+
+impl Counts {
+    /// Counts in short queries that share no snapshot. On a busy machine this thread may get 1% of a core, and the WAL of
+    /// the state grows for as long as a snapshot is open.
+    fn read(state: &StateReader) -> rusqlite::Result<Counts> {
+        let all = "SELECT id, last_number FROM conversations UNION ALL SELECT id, last_number FROM rooms";
+        let live = "SELECT count(*) FROM messages INDEXED BY messages_live
+                    WHERE conversation = ?1 AND number > ?2 AND number <= ?3 AND deleted = 0";
+        let mut counts = Counts::default();
+        for (id, last_number) in state.find_all(all, [], |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)))? {
+            counts.sent += last_number;
+            for after in (0..last_number).step_by(COUNT_BATCH as usize) {
+                counts.live += state.count(live, [id, after, last_number.min(after + COUNT_BATCH)].map(sql))?;
+            }
         }
+        Ok(counts)
     }
-    Ok(removed)
 }
 
 impl Indexer {

@@ -18,7 +18,7 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use rusqlite::Connection;
 
-use super::wal::{Checkpointed, passive_checkpoint};
+use super::wal::passive_checkpoint;
 use crate::fault::FaultLatch;
 use crate::lower_thread_priority;
 use node_base::tunables::tunables;
@@ -66,7 +66,7 @@ impl Checkpoints {
         let (trigger, triggers) = sync_channel(1);
         let handed_over = Arc::new(AtomicBool::new(false));
         let done = handed_over.clone();
-        let passes = Passes { connection: checkpointer, pages: pages.clone(), threshold_pages, copied: 0 };
+        let passes = Passes { connection: checkpointer, pages: pages.clone(), threshold_pages, backfilled: 0 };
         let on_failure = move |error: &rusqlite::Error| fault_latch.raise(&format!("cannot write {database}"), error);
         std::thread::Builder::new().name(name.into()).spawn(move || run(passes, &triggers, &done, on_failure))?;
         Ok(Self { pages, threshold_pages, handed_over, trigger })
@@ -98,20 +98,20 @@ struct Passes {
     connection: Connection,
     pages: Arc<AtomicU32>,
     threshold_pages: u32,
-    /// Pages copied since the last handover to the writer.
-    copied: u32,
+    /// Position in the WAL up to which the last pass has copied.
+    backfilled: u32,
 }
 
 impl Passes {
     /// Copies what the WAL has now, and returns whether the writer should copy the remainder.
     fn pass(&mut self) -> rusqlite::Result<bool> {
-        let Checkpointed { pages, is_complete } = passive_checkpoint(&self.connection)?;
-        let remainder = self.pages.load(Relaxed).saturating_sub(pages);
+        let backfilled = passive_checkpoint(&self.connection)?.pages;
+        // After a restart of the WAL this is too low, which costs at most one more pass.
+        let copied = backfilled.saturating_sub(std::mem::replace(&mut self.backfilled, backfilled));
+        let remainder = self.pages.load(Relaxed).saturating_sub(backfilled);
         // If the WAL grows faster than this thread copies, only backpressure on the writer bounds it.
-        let is_falling_behind = is_complete && remainder >= pages.saturating_sub(self.copied);
-        let hands_over = remainder <= self.threshold_pages || is_falling_behind;
-        self.copied = if hands_over { 0 } else { pages };
-        Ok(hands_over)
+        let is_falling_behind = copied >= self.threshold_pages && remainder >= copied;
+        Ok(remainder <= self.threshold_pages || is_falling_behind)
     }
 }
 
@@ -143,7 +143,7 @@ mod tests {
         writer.execute_batch("INSERT INTO t VALUES (zeroblob(100 * 4096))").unwrap();
         let connection = Connection::open(path).unwrap();
         connection.execute_batch("SELECT * FROM t").unwrap();
-        (writer, Passes { connection, pages: Arc::new(100.into()), threshold_pages: THRESHOLD_PAGES, copied: 0 })
+        (writer, Passes { connection, pages: Arc::new(100.into()), threshold_pages: THRESHOLD_PAGES, backfilled: 0 })
     }
 
     #[test]
