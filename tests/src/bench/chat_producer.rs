@@ -8,7 +8,7 @@ use wire::codec::Codec;
 use wire::frame::{self, Splitter};
 use wire::legacy::reply::Outcome;
 use wire::v2::request::Send;
-use wire::v2::{FromClient, FromNode, Reply};
+use wire::v2::{Event, FromClient, FromNode, Reply};
 
 use super::producer::Producer;
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
@@ -88,13 +88,15 @@ impl ChatProducer {
         Ok((Self { turn: 0, splitter: Splitter::new(codec), dialect }, client.into_stream()))
     }
 
-    /// Checks that a frame acknowledges a message. Replies come in the order of the messages.
-    fn check(&self, reply: &mut [u8]) -> Result<()> {
+    /// Number of messages that a frame acknowledges: one, or none for an event. Replies come in the order of the messages.
+    fn acknowledged(&self, reply: &mut [u8]) -> Result<usize> {
         match &self.dialect {
-            Dialect::Legacy { stored, .. } if reply == stored.as_slice() => Ok(()),
+            Dialect::Legacy { stored, .. } if reply == stored.as_slice() => Ok(1),
             Dialect::Legacy { .. } => bail!("instead of an acknowledgement: {}", String::from_utf8_lossy(reply)),
             Dialect::V2 { codec, .. } => match codec.decode(frame::body(*codec, reply))? {
-                FromNode::Reply { reply: Some(Reply::Sent(_)), .. } => Ok(()),
+                FromNode::Reply { reply: Some(Reply::Sent(_)), .. } => Ok(1),
+                // An election changes the list of nodes.
+                FromNode::Event(Some(Event::Nodes(_))) => Ok(0),
                 FromNode::Reply { reply: Some(Reply::Error(error)), .. } => {
                     Err(anyhow!("{:?}: {}", error.code, error.text)).context("instead of an acknowledgement")
                 }
@@ -124,7 +126,6 @@ impl Producer for ChatProducer {
 
     fn read(&mut self, input: &mut [u8]) -> Result<Option<(usize, usize)>> {
         let Some(bytes) = self.splitter.push(input)? else { return Ok(None) };
-        self.check(&mut input[..bytes])?;
-        Ok(Some((bytes, 1)))
+        Ok(Some((bytes, self.acknowledged(&mut input[..bytes])?)))
     }
 }
