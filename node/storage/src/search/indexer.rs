@@ -15,6 +15,10 @@ use crate::query::StateReader;
 use crate::schema::OpenError;
 use crate::tables::rows::{Prepared as _, sql, u64_at};
 
+/// Niceness of the thread, the same as for queries. It is usually preempted with a snapshot open, so the WAL of the state
+/// cannot restart until it has finished its work. At 19 that took minutes on a busy machine.
+const INDEXER_NICE: i32 = 7;
+
 /// Changes since the previous poll above which indexing waits. That is 2,000 a second, which only imports and
 /// benchmarks reach, and not for long.
 const BURST_CHANGES: u64 = 10_000;
@@ -62,7 +66,7 @@ pub fn start_indexer(
             == Err(RecvTimeoutError::Timeout)
     };
     let run = move || {
-        lower_thread_priority(19);
+        lower_thread_priority(INDEXER_NICE);
         let mut schedule = Schedule::new(clock.unix_ms());
         let mut polls = 1;
         while sleep(polls) {
@@ -148,8 +152,7 @@ struct Counts {
 }
 
 impl Counts {
-    /// Counts in short queries that share no snapshot. On a busy machine this thread may get 1% of a core, and the WAL of
-    /// the state grows for as long as a snapshot is open.
+    /// Counts in short queries that share no snapshot, so that checkpoints of the state go on meanwhile.
     fn read(state: &StateReader) -> rusqlite::Result<Counts> {
         let all = "SELECT id, last_number FROM conversations UNION ALL SELECT id, last_number FROM rooms";
         let live = "SELECT count(*) FROM messages INDEXED BY messages_live

@@ -199,7 +199,7 @@ fn many_deletions_are_purged_within_a_minute() {
 }
 
 #[test]
-fn room_messages_do_not_count_as_removed() {
+fn room_messages_count_as_removed_only_when_they_are_gone() {
     let mut world = World::new();
     (0..2).for_each(|_| world.send("jqx"));
     world.index();
@@ -209,9 +209,14 @@ fn room_messages_do_not_count_as_removed() {
     for _ in 0..9 {
         world.machine.write(world.users[0], ops::send(Chat::Id(world.conversations[1]), "other"));
     }
-    schedule.poll(&world.indexer, START_MS + 60_000, || true).unwrap();
-    let index = Index::open_if_valid(&world.reader).unwrap().unwrap();
-    assert_eq!(index.candidates("jqx", u64::MAX >> 1, 9).unwrap().len(), 2, "a round has begun early");
+    world.send("other");
+    let mut candidates_after = |world: &World, minute: u64| {
+        schedule.poll(&world.indexer, START_MS + minute * 60_000, || true).unwrap();
+        Index::open_if_valid(&world.reader).unwrap().unwrap().candidates("jqx", u64::MAX >> 1, 9).unwrap().len()
+    };
+    assert_eq!(candidates_after(&world, 1), 2);
+    world.machine.write(world.users[0], ops::configure(world.conversations[1], Room { gone: true, ..Room::default() }));
+    assert_eq!(candidates_after(&world, 2), 1);
 }
 
 /// Texts from few pieces, so that queries often match, also across the borders of words.
