@@ -411,8 +411,8 @@ async fn serve(
     let parts = web::Parts { clock, consensus: consensus.clone(), data: data.clone(), identity: identity.clone() };
     let web = web::Web::start(parts, web::Settings::load(&config.web)?, &fault_latch);
     let queries = consensus.queries.clone();
-    let space = consensus.space.clone();
-    let _indexer = start_indexer(&data.file("state.db"), clock, move || space.has_free_space())?;
+    let (space, removed_texts) = (consensus.space.clone(), consensus.removed_texts.clone());
+    let _indexer = start_indexer(&data.file("state.db"), clock, removed_texts, move || space.has_free_space())?;
 
     let (to_service, batches) = mpsc::channel(INPUT_BATCHES_MAX);
     let tls = setup::client_server(chains.clone())?;

@@ -40,6 +40,7 @@ use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use chat_state::effect::Listener;
 use openraft::async_runtime::WatchReceiver as _;
@@ -197,6 +198,8 @@ pub struct Consensus {
     pub apply: ApplyThread,
     /// Readers of the state, which see every applied entry.
     pub queries: Queries,
+    /// Messages whose text apply has removed, for the search indexer.
+    pub removed_texts: Arc<AtomicU64>,
     /// The bytes of attachments.
     pub files: Arc<Files>,
     raft: Raft,
@@ -387,6 +390,7 @@ impl Consensus {
         let listed = state.membership().1.nodes.into_iter().find(|member| member.id == identity.node);
         state.set_listener(parts.listener);
         state.set_quota(parts.quota)?;
+        let removed_texts = state.removed_texts();
         let state_files = Arc::new(StateFiles::open(&state_path, fault_latch.clone())?);
         let (builder, changed_files) = (SnapshotBuilder::new(state_files.clone()), state.changed_files().clone());
         let applied = Arc::new(watch::Sender::new(state.applied().map(|id| id.index)));
@@ -524,6 +528,7 @@ impl Consensus {
             space,
             apply,
             queries,
+            removed_texts,
             files,
             raft,
             log,

@@ -9,6 +9,9 @@
 use std::io;
 use std::mem;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use chat_state::apply::{self, EntryError};
@@ -73,6 +76,7 @@ pub struct StateDb {
     watchers: Watchers,
     checkpoints: Option<Checkpoints>,
     erase: SecureErase,
+    removed_texts: Arc<AtomicU64>,
 }
 
 impl StateDb {
@@ -96,9 +100,18 @@ impl StateDb {
         let roster = Roster::load(&connection, &progress.membership, progress.cluster_version)?;
         let hashes = Hashes::default();
         hashes.replaced(applied_hash(&progress));
-        let (usage, files, cache) = Default::default();
+        let (usage, files, cache, removed_texts) = Default::default();
         let watchers = Watchers { roster, observer: None, listener: None, hashes, usage, files };
-        Ok(StateDb { connection, path, progress, cache, watchers, checkpoints: None, erase: SecureErase::new() })
+        Ok(StateDb {
+            connection,
+            path,
+            progress,
+            cache,
+            watchers,
+            checkpoints: None,
+            erase: SecureErase::new(),
+            removed_texts,
+        })
     }
 
     /// Starts the thread that keeps the write-ahead log short. The thread reports failures to `fault_latch`.
@@ -162,6 +175,11 @@ impl StateDb {
         &self.watchers.files
     }
 
+    /// Counter to which each commit adds the messages that it has deleted, edited or expired. Snapshots do not count.
+    pub fn removed_texts(&self) -> Arc<AtomicU64> {
+        self.removed_texts.clone()
+    }
+
     /// Members of the cluster, and the nodes that were removed.
     pub fn roster(&self) -> &Roster {
         &self.watchers.roster
@@ -211,8 +229,10 @@ impl StateDb {
         if tx.deleted {
             self.erase.schedule();
         }
+        let removed_texts = tx.removed_texts;
         let finished = tx.finish()?;
         transaction.commit()?;
+        self.removed_texts.fetch_add(removed_texts, Relaxed);
         (self.progress, self.cache) = finished;
         self.erase.worked();
         Ok(result)

@@ -76,6 +76,8 @@ pub(crate) struct Tx<'c> {
     pub(crate) nodes: bool,
     /// Whether a text was deleted.
     pub(crate) deleted: bool,
+    /// Number of messages that were deleted, edited or have expired.
+    pub(crate) removed_texts: u64,
     /// Bytes of text that were added and deleted, by sender.
     pub(crate) texts: Changes,
     /// Ids of the files that were begun, stored or removed.
@@ -94,6 +96,7 @@ impl<'c> Tx<'c> {
             progress,
             nodes: false,
             deleted: false,
+            removed_texts: 0,
             texts: Changes::new(),
             files: Vec::new(),
             cache,

@@ -2,6 +2,9 @@
 
 use std::error::Error;
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
 use std::time::Duration;
@@ -16,7 +19,7 @@ use crate::schema::OpenError;
 use crate::tables::rows::{Prepared as _, sql, u64_at};
 
 /// Niceness of the thread, the same as for queries. It is usually preempted with a snapshot open, so the WAL of the state
-/// cannot restart until it has finished its work. At 19 that took minutes on a busy machine.
+/// cannot restart until it has finished its work. At 19 that takes minutes on a busy machine.
 const INDEXER_NICE: i32 = 7;
 
 /// Changes since the previous poll above which indexing waits. That is 2,000 a second, which only imports and
@@ -31,14 +34,11 @@ const BATCH_BYTES_MAX: usize = 1 << 20;
 const FIRST_PURGE: Duration = Duration::from_secs(30 * 60);
 const PURGE_INTERVAL: Duration = Duration::from_secs(12 * 60 * 60);
 
-/// Removed messages at which a round begins early. Each costs a search a lookup that does not count as its work.
+/// Removed texts at which a round begins early. Each costs a search a lookup that does not count as its work.
 const REMOVED_MAX: u64 = if cfg!(test) { 4 } else { 16_384 };
 
-/// Least time between two counts of them, each of which scans an index of all messages.
-const COUNT_INTERVAL_MS: u64 = 60_000;
-
-/// Most messages that one query of such a count scans, in about a millisecond.
-const COUNT_BATCH: u64 = if cfg!(test) { 2 } else { 16_384 };
+/// Least time before such a round, so that a long erasure causes few.
+const EARLY_PURGE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Polls that are skipped after a failure.
 const BACKOFF_POLLS: u32 = 60;
@@ -52,12 +52,14 @@ pub struct Indexer {
 }
 
 /// Starts the thread for the state at `path`. It ends when the result is dropped, and pauses unless `has_free_space`.
+/// `removed_texts` is [`crate::machine::state::StateDb::removed_texts`], which the thread resets.
 ///
 /// # Errors
 /// [`OpenError`] if the state cannot be opened, or the thread cannot be started.
 pub fn start_indexer(
     path: &Path,
     clock: Clock,
+    removed_texts: Arc<AtomicU64>,
     has_free_space: impl Fn() -> bool + Send + 'static,
 ) -> std::result::Result<Sender<()>, OpenError> {
     let (indexer, (keep_running, stop)) = (Indexer::new(StateReader::open(path)?), mpsc::channel());
@@ -67,7 +69,7 @@ pub fn start_indexer(
     };
     let run = move || {
         lower_thread_priority(INDEXER_NICE);
-        let mut schedule = Schedule::new(clock.unix_ms());
+        let mut schedule = Schedule::new(clock.unix_ms(), removed_texts);
         let mut polls = 1;
         while sleep(polls) {
             polls = 1;
@@ -90,41 +92,20 @@ pub(super) struct Schedule {
     /// Last change number at the previous poll, and when the index last caught up.
     polled: u64,
     indexed: u64,
-    /// Time and last change number at the last count of removed messages.
-    counted: (u64, u64),
-    /// Result of that count.
-    counts: Option<Counts>,
-    /// Messages removed since a count last began a round.
-    removed: u64,
+    removed_texts: Arc<AtomicU64>,
 }
 
 impl Schedule {
-    pub(super) fn new(now_ms: u64) -> Self {
-        Self { purged_ms: now_ms, purge_after: FIRST_PURGE, ..Self::default() }
-    }
-
-    /// Whether [`REMOVED_MAX`] messages were deleted or have expired since this was last true. `last` is the last
-    /// change number of the state.
-    fn has_many_removed(&mut self, state: &StateReader, last: u64, now_ms: u64) -> Result<bool> {
-        if now_ms.abs_diff(self.counted.0) < COUNT_INTERVAL_MS || last == self.counted.1 {
-            return Ok(false);
-        }
-        self.counted = (now_ms, last);
-        let counts = Counts::read(state)?;
-        let before = self.counts.replace(counts).unwrap_or(counts);
-        // The number of sent messages falls when a deleted room is purged.
-        self.removed += (before.live + counts.sent.saturating_sub(before.sent)).saturating_sub(counts.live);
-        let has_many = self.removed >= REMOVED_MAX;
-        if has_many {
-            self.removed = 0;
-        }
-        Ok(has_many)
+    pub(super) fn new(now_ms: u64, removed_texts: Arc<AtomicU64>) -> Self {
+        Self { purged_ms: now_ms, purge_after: FIRST_PURGE, removed_texts, ..Self::default() }
     }
 
     pub(super) fn poll(&mut self, indexer: &Indexer, now_ms: u64, has_free_space: impl Fn() -> bool) -> Result<()> {
         let (last, path) = (indexer.state.last_change()?, index::path(&indexer.state));
-        let is_due = u128::from(now_ms.abs_diff(self.purged_ms)) >= self.purge_after.as_millis();
-        if is_due || self.has_many_removed(&indexer.state, last, now_ms)? {
+        let has_many_removed = self.removed_texts.load(Relaxed) >= REMOVED_MAX;
+        let interval = if has_many_removed { EARLY_PURGE_INTERVAL } else { self.purge_after };
+        if u128::from(now_ms.abs_diff(self.purged_ms)) >= interval.as_millis() {
+            self.removed_texts.store(0, Relaxed);
             (self.purged_ms, self.purge_after) = (now_ms, PURGE_INTERVAL);
             if has_free_space() { indexer.purge()? } else { index::discard(&path) }
         }
@@ -140,31 +121,6 @@ impl Schedule {
             }
         }
         Ok(())
-    }
-}
-
-/// Numbers of messages in all conversations.
-#[derive(Clone, Copy, Default)]
-struct Counts {
-    sent: u64,
-    /// Those that were neither deleted nor have expired.
-    live: u64,
-}
-
-impl Counts {
-    /// Counts in short queries that share no snapshot, so that checkpoints of the state go on meanwhile.
-    fn read(state: &StateReader) -> rusqlite::Result<Counts> {
-        let all = "SELECT id, last_number FROM conversations UNION ALL SELECT id, last_number FROM rooms";
-        let live = "SELECT count(*) FROM messages INDEXED BY messages_live
-                    WHERE conversation = ?1 AND number > ?2 AND number <= ?3 AND deleted = 0";
-        let mut counts = Counts::default();
-        for (id, last_number) in state.find_all(all, [], |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)))? {
-            counts.sent += last_number;
-            for after in (0..last_number).step_by(COUNT_BATCH as usize) {
-                counts.live += state.count(live, [id, after, last_number.min(after + COUNT_BATCH)].map(sql))?;
-            }
-        }
-        Ok(counts)
     }
 }
 

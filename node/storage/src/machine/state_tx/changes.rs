@@ -113,6 +113,7 @@ impl Tx<'_> {
     pub(super) fn remove_messages(&mut self, conversation: u64, upto: u64, count_max: u32) -> rusqlite::Result<usize> {
         self.deleted = true;
         let removed = expiry::remove(self.messages()?, conversation, upto, count_max)?;
+        self.removed_texts += removed.len() as u64;
         for &(sender, bytes, _) in &removed {
             self.free_text(sender, bytes);
         }
@@ -154,6 +155,7 @@ impl Tx<'_> {
             |row| Ok((rows::u64_at(row, 0)?, row.get::<_, i64>(1)?)),
         )?;
         if let Some((sender, bytes)) = stored {
+            self.removed_texts += 1;
             self.free_text(sender, bytes);
         }
         Ok(())
