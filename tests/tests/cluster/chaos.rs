@@ -20,6 +20,7 @@ fn short_chaos_run_violates_no_invariant() {
 #[test]
 fn oracle_recognizes_a_deletion_after_an_election() {
     let (cluster, ledger) = (Cluster::start(1), Ledger::default());
+    cluster.stop();
     cluster.restart(&[0]);
     let (mut client, chat) = Client::with_notes(cluster.nodes[0].address(), Codec::Json, "ann").unwrap();
     ledger.record("note", || client.send(&chat, "ann", "note")).unwrap();
