@@ -160,10 +160,10 @@ pub(crate) enum Moment {
     Purge,
     SnapshotSent,
     SnapshotReceived,
-    /// The joint configuration, which is the first step of a change of voters.
-    Joint,
-    /// The final configuration, or a change of learners.
-    Members,
+    /// An entry that changes the voters. Adding or removing one takes one entry, and replacing one may take two.
+    Voters,
+    /// An entry that changes only the learners.
+    Learners,
     /// A node reports that it has an attached file.
     FileHeld,
 }
@@ -370,7 +370,8 @@ fn target_membership_change(faults: &mut [Fault], rng: &mut Rng) {
     let Some(change) = faults.iter().copied().rfind(is_change) else { return };
     for fault in faults {
         if !is_change(fault) && rng.u8(..4) == 0 {
-            (fault.at_ms, fault.victim) = (change.at_ms, Victim::Next(pick(rng, &[Moment::Joint, Moment::Members])));
+            let moment = pick(rng, &[Moment::Voters, Moment::Voters, Moment::Learners]);
+            (fault.at_ms, fault.victim) = (change.at_ms, Victim::Next(moment));
         }
     }
 }

@@ -39,6 +39,8 @@ struct Watch {
     /// Whether the cluster is about to lose entries on purpose.
     files_have_ended: bool,
     triggers: Vec<Trigger>,
+    /// Sets of voters of the membership entry that was last logged at each index.
+    voters: BTreeMap<u64, Vec<Vec<u64>>>,
     /// Machines whose node has fenced itself because its data directory was rolled back.
     stale: BTreeSet<Machine>,
     has_ended: bool,
@@ -117,10 +119,18 @@ pub(crate) fn step(step: Step<'_>) {
     require(watch.consensus.step(node, step));
     let moment = match step {
         Step::Began(_) => Moment::Start,
-        Step::Logged(entry) => match decode(entry).map(|entry: Entry<'_>| entry.payload) {
-            Ok(Payload::Membership(members)) if members.configs.len() > 1 => Moment::Joint,
-            Ok(Payload::Membership(_)) => Moment::Members,
-            Ok(Payload::Batch(_)) => {
+        Step::Logged(entry) => match decode(entry).map(|entry: Entry<'_>| (entry.log_id.index, entry.payload)) {
+            Ok((index, Payload::Membership(members))) => {
+                let before = watch.voters.range(..index).next_back();
+                let moment = if before.is_some_and(|(_, voters)| *voters == members.configs) {
+                    Moment::Learners
+                } else {
+                    Moment::Voters
+                };
+                watch.voters.insert(index, members.configs);
+                moment
+            }
+            Ok((_, Payload::Batch(_))) => {
                 count_writes(&Commands::of(entry));
                 Moment::Append
             }
