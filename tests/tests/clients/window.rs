@@ -122,12 +122,11 @@ fn part_of_a_message_can_be_selected_and_copied() {
 #[test]
 fn oversized_text_is_kept_and_sent_in_parts() {
     let Some(screen) = &Screen::for_test(ONE) else { return };
-    let mut two = Two::with(&["hello"]);
     let line = format!("{}\n", "a long line of a log ".repeat(20).trim_end());
     // The clipboard gets an old long message. Pasted twice, it is longer than a message may be.
     let text = line.repeat(100);
     let text = text.trim_end();
-    two.bob.ask(Command::Send { to: Target::Conversation(two.conversation), text: text.into() }).unwrap();
+    let mut two = Two::with(&["hello", text]);
     let window = two.open(screen, &[]);
     window.press_often("Up", 2);
     window.press("ctrl+c");
