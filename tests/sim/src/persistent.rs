@@ -195,15 +195,21 @@ fn expect_writes(servers: &[Arc<Server>], within: Duration) -> Duration {
 }
 
 /// Waits until the status of every server has a warning with `text` about the disk of `faulty`.
+///
+/// The servers are asked concurrently, because each status waits for the slow disk when it counts the files.
 fn expect_warning(servers: &[Arc<Server>], faulty: &Server, text: &str) {
-    retry_until(sim_os::now() + DETECTION_TIMEOUT, "the status names a slow or full disk", || {
-        servers.iter().try_for_each(|server| {
-            let warnings = server.warnings()?;
-            let names_it = |warning: &String| server.machine == faulty.machine || warning.contains(&faulty.name);
-            let is_named = warnings.iter().any(|warning| warning.contains(text) && names_it(warning));
-            ensure!(is_named, "{} has {warnings:?} about {}", server.name, faulty.name);
-            Ok(())
-        })
+    let deadline = sim_os::now() + DETECTION_TIMEOUT;
+    let check = |server: &Server| {
+        let warnings = server.warnings()?;
+        let names_it = |warning: &String| server.machine == faulty.machine || warning.contains(&faulty.name);
+        let is_named = warnings.iter().any(|warning| warning.contains(text) && names_it(warning));
+        ensure!(is_named, "{} has {warnings:?} about {}", server.name, faulty.name);
+        Ok(())
+    };
+    std::thread::scope(|scope| {
+        for server in servers {
+            scope.spawn(|| retry_until(deadline, "the status names a slow or full disk", || check(server)));
+        }
     });
 }
 
