@@ -38,7 +38,7 @@ pub const DIAL_TIMEOUT: Duration = Duration::from_secs(8);
 /// the most links is closed.
 pub const HANDSHAKES_MAX: usize = 64;
 
-/// Streams that another node may have open on its link: one per lane, and some whose calls were given up.
+/// Streams that another node may have open on its link: one per call in flight, and some whose calls were given up.
 pub const PEER_STREAMS_MAX: u32 = 64;
 
 /// Maximum join requests handled at once. Further ones are queued.
@@ -93,7 +93,7 @@ pub const HEARTBEAT: Duration = Duration::from_millis(100);
 pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// openraft's leader lease. A leader takes no writes unless a quorum has acknowledged a message that it sent within this
-/// time, and that message can be two round trips old.
+/// time, and that message can be two round trips old. The rest is a margin.
 pub const QUORUM_LEASE: Duration = LEADER_SILENCE.saturating_add(ROUND_TRIP_MAX.saturating_mul(3));
 
 /// Silence after which a node reports that it has no leader.

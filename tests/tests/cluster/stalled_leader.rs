@@ -12,7 +12,7 @@ use tests::{now, wait_until};
 /// Entries between two checkpoints, and entries kept. They are so few that a follower needs a snapshot within a second.
 const LOG_ENTRIES: &str = "128,256";
 
-/// Number of attempts. Without the wait for openraft's core, the leader exited in the first one.
+/// Number of attempts. With the original fault, the leader exited in the first one.
 const ROUNDS: u32 = 3;
 
 /// Length of a stall. It exceeds the election timeout, so another node is elected.

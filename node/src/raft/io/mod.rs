@@ -1,4 +1,4 @@
-//! Idempotent writes, group commit, linearizable reads and gossip.
+//! Idempotent, pipelined writes, linearizable reads and gossip.
 
 pub(super) mod authorization;
 pub(super) mod gaps;

@@ -2,8 +2,8 @@
 //! snapshot.
 //!
 //! An incoming snapshot is written to `received.part`, verified in full, fsynced, and renamed to `received.db`. Only
-//! then is openraft notified. openraft drops its log as soon as it has passed a snapshot on, and acknowledges later
-//! entries while the snapshot is still being installed.
+//! then is openraft notified. It purges its log after the installation. Version 0.9 purged it first, so a directory
+//! from the previous release may depend on this file.
 //!
 //! After the rename a crash at any point loses nothing, because the next start-up installs the snapshot
 //! ([`finish_received`]). The file is deleted once its content is durable in the state. See
