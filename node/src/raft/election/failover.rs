@@ -35,6 +35,15 @@ use crate::task;
 /// Connect timeout of the failure detector, both to watch a peer and to confirm that it is gone.
 const WATCH_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// Time after which a connect is tried a second time. The kernel can drop a SYN that arrives while the listener of a
+/// dying process closes, and TCP would retransmit it only after a second.
+const SYN_RETRY_DELAY: Duration = Duration::from_millis(20);
+
+/// Backoff before redialling a port that has closed a new connection. A dying process does that for a millisecond or
+/// two. A node at its connection limit goes on doing it, so the backoff doubles up to [`REDIAL_BACKOFF_MAX`].
+const REDIAL_BACKOFF_MIN: Duration = Duration::from_millis(1);
+const REDIAL_BACKOFF_MAX: Duration = Duration::from_millis(25);
+
 /// Interval at which the failure detector redials a peer. A node that has just come back may soon be leader, and until
 /// it is watched only timeouts detect its failure.
 const WATCH_RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -80,6 +89,7 @@ async fn watch(candidate: Candidate, peer: u64) {
     // Address at which the connection has broken, and the number of the link to the same process. Both stay set until
     // the reason is known.
     let (mut broken, mut link) = (None, None);
+    let mut backoff = REDIAL_BACKOFF_MIN;
     'watch: loop {
         // Only the port that accepted the connection can show whether its process is gone. The member may also be at
         // another address by now.
@@ -101,9 +111,10 @@ async fn watch(candidate: Candidate, peer: u64) {
                         }
                     }
                     if leadership.clock().now() - since < WATCH_RETRY_INTERVAL {
-                        // The connection was accepted by a dying process, or refused by a full one. The next attempt
-                        // comes soon, but not at once.
-                        tokio::time::sleep(WATCH_RETRY_INTERVAL / 4).await;
+                        tokio::time::sleep(backoff).await;
+                        backoff = (2 * backoff).min(REDIAL_BACKOFF_MAX);
+                    } else {
+                        backoff = REDIAL_BACKOFF_MIN;
                     }
                     continue 'watch;
                 }
@@ -167,13 +178,16 @@ async fn end_of(mut held: TcpStream) {
 }
 
 async fn connect(address: SocketAddr, link: Option<Arc<Peer>>) -> io::Result<TcpStream> {
-    let open = async {
+    let open = || async {
         let mut connection = TcpStream::connect(address).await?;
         connection.write_all(&[WATCH_PREFACE]).await?;
         Ok(connection)
     };
     let round_trip = link.map(|link| link.round_trip()).unwrap_or_default();
-    tokio::time::timeout(WATCH_CONNECT_TIMEOUT + 2 * round_trip, open).await?
+    match tokio::time::timeout(SYN_RETRY_DELAY + 2 * round_trip, open()).await {
+        Ok(result) => result,
+        Err(_) => tokio::time::timeout(WATCH_CONNECT_TIMEOUT + 2 * round_trip, open()).await?,
+    }
 }
 
 /// Transfers leadership before this node stops. Returns once another node leads, or after a timeout. Does nothing
@@ -215,4 +229,27 @@ async fn hand_over(raft: &Raft, leadership: &Leadership, timeout: Duration) {
         Err(_) => tracing::warn!("leader transfer timed out"),
     }
     raft.runtime_config().heartbeat(true);
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+
+    use futures_util::FutureExt as _;
+    use tokio::net::TcpSocket;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn closed_port_is_detected_although_the_first_syn_is_lost() {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let (address, listener) = (socket.local_addr().unwrap(), socket.listen(0).unwrap());
+        // Linux drops SYNs while the accept queue is full.
+        let _queued = TcpStream::connect(address).await.unwrap();
+        let mut connecting = pin!(connect(address, None));
+        assert!(connecting.as_mut().now_or_never().is_none());
+        drop(listener);
+        assert_eq!(connecting.await.unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
+    }
 }
