@@ -41,6 +41,10 @@ use crate::link::{Address, Pin};
 /// late answer is cached for the next attempt.
 const CACHED_LOOKUP_MS_MAX: u64 = 500;
 
+/// Milliseconds without a `welcome` after which the other nodes are probed. The attempt goes on meanwhile, so on a slow
+/// link it still finishes first.
+const SLOW_HANDSHAKE_MS: u64 = 1_000;
+
 /// Error text for a DNS server that does not answer in time.
 pub const DNS_TIMEOUT_ERROR: &str = "DNS lookup timed out";
 
@@ -73,6 +77,8 @@ pub struct Dialler {
     link_pin: LinkPin,
     cache: DnsCache,
     probe: FailoverProbe,
+    /// Time at which the latest connection attempt counts as slow; `None` once that has passed.
+    slow_at: Option<Millis>,
     http_probe: HttpProbe,
     actions: Actions,
 }
@@ -115,7 +121,7 @@ impl Dialler {
     pub fn new(link_pin: LinkPin, dns_cache: &str) -> Self {
         let cache = DnsCache::load(dns_cache);
         let (probe, http_probe, actions) = Default::default();
-        Self { phase: Phase::Idle, link_pin, cache, probe, http_probe, actions }
+        Self { phase: Phase::Idle, link_pin, cache, probe, slow_at: None, http_probe, actions }
     }
 
     /// Established connection that carries the engine's bytes.
@@ -217,6 +223,7 @@ impl Dialler {
         if self.probe.until.take_if(|until| now.monotonic >= *until).is_some() {
             self.probe.cancel(&mut self.actions);
         }
+        self.slow_at.take_if(|at| now.monotonic >= *at);
         if self.deadline(engine).is_none_or(|deadline| now.monotonic < deadline) {
             return;
         }
@@ -255,7 +262,8 @@ impl Dialler {
     pub fn poll_timeout(&self, engine: &Engine) -> Option<Millis> {
         let next_round = self.http_probe.next_round.filter(|_| engine.why_leave().is_some());
         let refresh = self.http_probe.refresh_at.filter(|_| self.is_welcomed(engine));
-        [self.deadline(engine), self.probe.until, next_round, refresh].into_iter().flatten().min()
+        let slow_at = self.slow_at.filter(|_| self.is_handshaking(engine));
+        [self.deadline(engine), self.probe.until, slow_at, next_round, refresh].into_iter().flatten().min()
     }
 
     /// Returns the DNS cache if it has changed, to be stored in the profile. Losing it does no harm.
@@ -274,6 +282,11 @@ impl Dialler {
             | Phase::Connecting { deadline, .. } => Some(deadline),
             Phase::Connected { deadline, .. } => engine.is_greeting().then_some(deadline),
         }
+    }
+
+    /// Whether a connection is being opened, or waits for the answer to its `hello`.
+    fn is_handshaking(&self, engine: &Engine) -> bool {
+        matches!(self.phase, Phase::Connecting { .. }) || self.connection().is_some() && engine.is_greeting()
     }
 
     /// Whether a node has answered the `hello`, and so has listed the cluster's addresses.
@@ -350,6 +363,7 @@ impl Dialler {
         let link_pin = if let LinkPin::New(pin) = self.link_pin { Some(pin) } else { None };
         let id = self.actions.connect(target.clone(), link_pin, engine.identity());
         self.phase = Phase::Connecting { id, name, target, rest, deadline: now.monotonic.after(CONNECT_MS_MAX) };
+        self.slow_at = Some(now.monotonic.after(SLOW_HANDSHAKE_MS));
         true
     }
 
@@ -394,10 +408,17 @@ impl Dialler {
 
     /// Probes the other nodes while the current one is partitioned or silent, and leaves it for one that knows a leader.
     fn fail_over_early(&mut self, engine: &mut Engine, now: Now) {
-        if engine.why_leave().is_none() {
-            self.probe.cancel(&mut self.actions);
-        } else if let Some(better) = self.probe.better.take() {
-            self.hang_up(engine, engine.why_leave(), now);
+        let is_slow = self.slow_at.is_none() && self.is_handshaking(engine);
+        let Some(why) = engine.why_leave().or(is_slow.then_some(NO_ANSWER)) else {
+            return self.probe.cancel(&mut self.actions);
+        };
+        if let Some(better) = self.probe.better.take() {
+            if let Phase::Connecting { id, .. } = self.phase {
+                self.actions.close(id);
+                self.address_failed(engine, why, false, now);
+            } else {
+                self.hang_up(engine, Some(why), now);
+            }
             self.probe.cancel(&mut self.actions);
             engine.candidates().prefer(&better);
         } else if self.probe.until.is_none() {

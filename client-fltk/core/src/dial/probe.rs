@@ -1,4 +1,4 @@
-//! Failover probe: looks for a node with a majority while the connected node is partitioned or silent.
+//! Failover probe: looks for a node with a majority while the current node is partitioned or silent.
 //!
 //! A probe is a second connection that only reads a node's `welcome`. The main connection stays open, so the user can
 //! keep reading if no node is better.
@@ -77,8 +77,10 @@ impl FailoverProbe {
     pub(super) fn handle_received(&mut self, actions: &mut Actions, id: Id, bytes: &[u8], cluster: &str, now: Millis) {
         let Some((node, wire)) = self.open.get_mut(&id) else { return };
         let mut incoming = wire.receive(&mut bytes.to_vec(), now);
+        // A new profile has no cluster yet.
+        let is_ours = |id: &str| cluster.is_empty() || id == cluster;
         match wire.next(&mut incoming, now) {
-            Some(Received::Welcome(it)) if it.cluster == cluster && it.nodes.iter().any(|node| node.leader) => {
+            Some(Received::Welcome(it)) if is_ours(it.cluster) && it.nodes.iter().any(|node| node.leader) => {
                 self.better = Some(node.clone());
             }
             None if wire.state() == State::Greeting => return wire.put_back(incoming),

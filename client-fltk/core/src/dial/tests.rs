@@ -139,9 +139,23 @@ fn serve(bytes: &[u8], stale: bool, listed: &str) -> Vec<u8> {
 
 #[test]
 fn fails_over_from_nodes_that_refuse_or_never_answer() {
-    let mut client = Harness::of("refusing,unplugged,frozen,a");
-    assert_eq!(client.run(60_000), "refusing@0 unplugged@0 frozen@5000 a@10000");
-    assert!(client.open.values().eq(["a"]));
+    for (link, expected) in [
+        ("refusing,a", "refusing@0 a@0"),
+        ("frozen,a", "frozen@0 a@1000 a@1000"),
+        ("unplugged,frozen,a", "unplugged@0 frozen@1000 a@1000 a@1000"),
+    ] {
+        let mut client = Harness::of(link);
+        assert_eq!(client.run(60_000), expected);
+        assert!(client.open.values().eq(["a"]), "{link}");
+    }
+}
+
+#[test]
+fn slow_handshake_gets_the_whole_timeout_if_no_other_node_has_a_leader() {
+    for slow in ["frozen", "unplugged"] {
+        let mut client = Harness::of(&format!("{slow},partitioned"));
+        assert_eq!(client.run(5_000), format!("{slow}@0 partitioned@1000 partitioned@5000"));
+    }
 }
 
 #[test]
