@@ -89,7 +89,7 @@ pub const LEADER_FSYNC_TIMEOUT: Duration = Duration::from_secs(3);
 /// Heartbeat interval, regardless of the link and of other traffic on it.
 pub const HEARTBEAT: Duration = Duration::from_millis(100);
 
-/// Silence of the leader after which a voter stands for election, and supports other candidates.
+/// Silence of the leader after which a voter campaigns, and supports other candidates.
 pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// openraft's leader lease. A leader takes no writes unless a quorum has acknowledged a message that it sent within this

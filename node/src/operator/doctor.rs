@@ -158,8 +158,8 @@ impl Findings {
                 Err(format!("it serves clients, and the server has no link to it: let UDP port {port} through there and here"))
             }
             (_, None) if is_behind => Err(format!(
-                "it did not store a test write within {} s. Its disk may hang or be full, or it is still catching up. Run \
-                 `node doctor` there",
+                "it did not store a test write within {} s. It may be frozen, have a full or hung disk, or still be \
+                 catching up. Run `node doctor` there",
                 WRITE_CHECK_TIMEOUT.as_secs()
             )),
             (Err(error), None) => {

@@ -20,7 +20,7 @@ use super::election::timer::Candidate;
 use super::incoming::{self, SnapshotGate};
 use super::io::authorization::authorize;
 use super::io::sequencer::{Sequencer, SequencerError};
-use super::io::{gossip, propose, read};
+use super::io::{gossip, read};
 use super::membership::changes::{self, MemberAdmission};
 use super::membership::key_distribution;
 use super::membership::removal::{Removal, Remover};
@@ -288,11 +288,14 @@ impl AnswerParts {
                 incoming::snapshot(&self.raft, &self.snapshots, rollback_guard, vote, header, content).await
             }
             PeerRequest::Forward { runs } => {
-                let Some(runs) = runs.iter().map(|run| authorize(from, run)).collect() else {
+                let [run] = &runs[..] else {
+                    return PeerReply::Failed { reason: "a node forwards one run at a time".into() };
+                };
+                let Some(run) = authorize(from, run) else {
                     return PeerReply::Failed { reason: "a node may forward only its own writes".into() };
                 };
-                match propose::forwarded(&self.sequencer, runs).await {
-                    Ok(outcomes) => PeerReply::Forwarded { outcomes },
+                match self.sequencer.submit(Arc::new(run)).await {
+                    Ok(outcomes) => PeerReply::Forwarded { outcomes: vec![outcomes] },
                     Err(SequencerError::Refused) => PeerReply::Overloaded,
                     Err(SequencerError::Unknown) => PeerReply::Failed { reason: "the outcome is not known".into() },
                 }
@@ -344,7 +347,7 @@ impl AnswerParts {
                 self.leadership.peers().note_addresses(from, &plausible.collect::<Vec<_>>());
                 PeerReply::Done
             }
-            PeerRequest::Resign if self.candidate.contact.gone(from) => PeerReply::Done,
+            PeerRequest::Resign if self.candidate.contact.mark_gone(from) => PeerReply::Done,
             PeerRequest::Resign => self.not_leader(),
             PeerRequest::CrossSign { request } => {
                 let known = key_distribution::key_of_member(&self.leadership, from);

@@ -130,6 +130,11 @@ pub(crate) fn step(step: Step<'_>) {
                 watch.voters.insert(index, members.configs);
                 moment
             }
+            Ok((index, Payload::Blank)) => {
+                // A new leader may have replaced a membership entry.
+                watch.voters.remove(&index);
+                Moment::Append
+            }
             Ok((_, Payload::Batch(_))) => {
                 count_writes(&Commands::of(entry));
                 Moment::Append

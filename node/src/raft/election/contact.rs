@@ -47,7 +47,7 @@ impl LeaderContact {
     }
 
     /// Records that a node does not lead any more. Returns whether it was the leader.
-    pub(in crate::raft) fn gone(&self, node: u64) -> bool {
+    pub(in crate::raft) fn mark_gone(&self, node: u64) -> bool {
         let mut last = self.lock();
         let Some((_, status)) = last.as_mut().filter(|(leader, _)| leader.node == node) else { return false };
         *status = LeaderStatus::Gone(self.clock.now());

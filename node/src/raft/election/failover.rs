@@ -8,9 +8,9 @@
 //! ([`wire::limits::WATCH_PREFACE`]). If the connection breaks and the port refuses a new one, the process is certainly
 //! gone.
 //!
-//! If that process was the leader, the survivors elect another at once ([`super::timer`]). Its QUIC link is closed too, before the
-//! idle timeout, so that the status does not show it as reachable. A machine that loses power or network closes
-//! nothing; the timeouts cover that case.
+//! If that process was the leader, the survivors elect another at once ([`super::timer`]). Its QUIC link is closed too,
+//! before the idle timeout, so that the status does not show it as reachable. A machine that loses power or network
+//! closes nothing; the timeouts cover that case.
 
 use std::collections::HashMap;
 use std::io;
@@ -37,7 +37,7 @@ const WATCH_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Time after which a connect is tried a second time. The kernel can drop a SYN that arrives while the listener of a
 /// dying process closes, and TCP would retransmit it only after a second.
-const SYN_RETRY_DELAY: Duration = Duration::from_millis(20);
+const FIRST_CONNECT_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// Backoff before redialling a port that has closed a new connection. A dying process does that for a millisecond or
 /// two. A node at its connection limit goes on doing it, so the backoff doubles up to [`REDIAL_BACKOFF_MAX`].
@@ -111,8 +111,7 @@ async fn watch(candidate: Candidate, peer: u64) {
                         }
                     }
                     if leadership.clock().now() - since < WATCH_RETRY_INTERVAL {
-                        tokio::time::sleep(backoff).await;
-                        backoff = (2 * backoff).min(REDIAL_BACKOFF_MAX);
+                        back_off(&mut backoff).await;
                     } else {
                         backoff = REDIAL_BACKOFF_MIN;
                     }
@@ -125,13 +124,14 @@ async fn watch(candidate: Candidate, peer: u64) {
                         if let (Some(dead), Some(link)) = (leadership.peers().find(peer), link.take()) {
                             task::spawn(async move { dead.end_unless_answered(link).await });
                         }
-                        if !leadership.has_leader_role() && candidate.contact.gone(peer) {
+                        if !leadership.has_leader_role() && candidate.contact.mark_gone(peer) {
                             tracing::info!(peer = format_args!("{peer:016x}"), %address, "the leader is gone");
                         }
                     }
                 }
                 // The process died during the attempt, and the next one shows it.
                 Err(error) if matches!(error.kind(), io::ErrorKind::ConnectionReset | io::ErrorKind::BrokenPipe) => {
+                    back_off(&mut backoff).await;
                     continue 'watch;
                 }
                 Err(_) => {}
@@ -139,6 +139,11 @@ async fn watch(candidate: Candidate, peer: u64) {
         }
         wait_before_redial(leadership, peer).await;
     }
+}
+
+async fn back_off(backoff: &mut Duration) {
+    tokio::time::sleep(*backoff).await;
+    *backoff = (2 * *backoff).min(REDIAL_BACKOFF_MAX);
 }
 
 fn known_addresses(leadership: &Leadership, peer: u64) -> Vec<SocketAddr> {
@@ -184,7 +189,7 @@ async fn connect(address: SocketAddr, link: Option<Arc<Peer>>) -> io::Result<Tcp
         Ok(connection)
     };
     let round_trip = link.map(|link| link.round_trip()).unwrap_or_default();
-    match tokio::time::timeout(SYN_RETRY_DELAY + 2 * round_trip, open()).await {
+    match tokio::time::timeout(FIRST_CONNECT_TIMEOUT + 2 * round_trip, open()).await {
         Ok(result) => result,
         Err(_) => tokio::time::timeout(WATCH_CONNECT_TIMEOUT + 2 * round_trip, open()).await?,
     }
@@ -202,7 +207,7 @@ pub(in crate::raft) async fn resign(raft: &Raft, leadership: &Leadership) {
 /// Transfers the leadership of a node that keeps running: its disk is nearly full, or it is being removed.
 ///
 /// A removal is left to the successor, or the entry that takes this node's vote could be in its log alone. After a
-/// crash it could not stand for election any more, and would refuse its vote to all shorter logs.
+/// crash it could not campaign any more, and would refuse its vote to all shorter logs.
 pub(in crate::raft) async fn transfer_leadership(raft: &Raft, leadership: &Leadership) {
     let _resignation = leadership.resign();
     // The last entries, the request, the pre-votes, the votes and the first append each take a round trip.

@@ -140,7 +140,7 @@ impl Leadership {
 
     /// Whether this node may vote for a candidate whose log ends at `end`; see [`RollbackGuard::may_vote`].
     ///
-    /// A leader that has resigned votes only if the others need it. Otherwise it would stand again itself, or help
+    /// A leader that has resigned votes only if the others need it. Otherwise it would campaign again, or help
     /// elect a successor that is replaced a moment later.
     pub(in crate::raft) fn may_vote(&self, end: Option<LogId>) -> bool {
         let abstains = self.has_resigned() && self.is_dispensable();

@@ -5,10 +5,11 @@
 //! [`ELECTION_TIMEOUT`], or at once if the leader is known to be gone.
 //!
 //! Timers are staggered by node id, not randomized. Of the candidates of one term the greatest id wins, so votes do not
-//! split, and the one that stands first is not overtaken.
+//! split, and the one that campaigns first is not overtaken.
 //!
-//! A vote is fsynced before it is sent, which can take longer than any fixed timeout. So a node neither stands nor grants
-//! a pre-vote while it is persisting a vote. If elections fail for another reason, the timeout backs off exponentially.
+//! A vote is fsynced before it is sent, which can take longer than any fixed timeout. So a node neither campaigns nor
+//! grants a pre-vote while it is persisting a vote. If elections fail for another reason, the timeout backs off
+//! exponentially.
 
 use std::time::Duration;
 
@@ -34,7 +35,7 @@ const STAGGER: Duration = Duration::from_millis(2);
 /// Most times that the election timeout doubles after failed elections, to 3.2 s.
 const BACKOFF_DOUBLINGS_MAX: u64 = 3;
 
-/// This node as a voter that may stand for election. Clones share everything.
+/// This node as a voter that may campaign. Clones share everything.
 #[derive(Clone)]
 pub(in crate::raft) struct Candidate {
     pub(in crate::raft) raft: Raft,
@@ -72,7 +73,7 @@ impl Candidate {
             if leadership.leader().is_some() {
                 led_term = term;
             }
-            // A node that is only among the new voters stands too: it may have the longest log.
+            // A node that is only among the new voters campaigns too: it may have the longest log.
             if !leadership.voters().contains(&leadership.node()) || leadership.has_leader_role() {
                 leadership.changed().await;
                 continue;

@@ -554,25 +554,6 @@ impl Route {
     }
 }
 
-/// Proposes runs that another node has forwarded.
-///
-/// # Errors
-/// [`SequencerError::Refused`] means that none of them was proposed.
-pub(in crate::raft) async fn forwarded(
-    sequencer: &Sequencer,
-    runs: Vec<OwnedRun>,
-) -> Result<Vec<Vec<Outcome>>, SequencerError> {
-    let mut outcomes = Vec::with_capacity(runs.len());
-    for run in runs {
-        match sequencer.submit(Arc::new(run)).await {
-            Ok(settled) => outcomes.push(settled),
-            Err(SequencerError::Refused) if outcomes.is_empty() => return Err(SequencerError::Refused),
-            Err(_) => return Err(SequencerError::Unknown),
-        }
-    }
-    Ok(outcomes)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

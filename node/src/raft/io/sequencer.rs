@@ -119,7 +119,8 @@ impl Sequencer {
             }
             Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => Err(SequencerError::Refused),
             Err(reason) => {
-                tracing::warn!(%reason, "the outcome of proposed writes is unknown");
+                // Usual after a change of leader. The writer retries.
+                tracing::debug!(%reason, "the outcome of proposed writes is unknown");
                 Err(SequencerError::Unknown)
             }
         }
