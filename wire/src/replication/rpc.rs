@@ -97,7 +97,7 @@ pub enum PeerRequest<'a> {
     },
     /// Forwards writes to the leader, which proposes them.
     Forward {
-        /// Runs, which stay in this order.
+        /// Exactly one run. The leader refuses any other number.
         #[serde(borrow)]
         runs: Vec<Run<'a>>,
     },
