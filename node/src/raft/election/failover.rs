@@ -184,7 +184,7 @@ async fn end_of(mut held: TcpStream) {
 
 async fn connect(address: SocketAddr, link: Option<Arc<Peer>>) -> io::Result<TcpStream> {
     let open = || async {
-        let mut connection = TcpStream::connect(address).await?;
+        let mut connection = reject_self_connect(TcpStream::connect(address).await?)?;
         connection.write_all(&[WATCH_PREFACE]).await?;
         Ok(connection)
     };
@@ -193,6 +193,16 @@ async fn connect(address: SocketAddr, link: Option<Arc<Peer>>) -> io::Result<Tcp
         Ok(result) => result,
         Err(_) => tokio::time::timeout(WATCH_CONNECT_TIMEOUT + 2 * round_trip, open()).await?,
     }
+}
+
+/// A connect to a closed local port succeeds if the kernel picks that port as the source too (simultaneous open, RFC 9293
+/// section 3.5). The connection would keep the peer from restarting, so it is reset, which skips `TIME_WAIT`.
+fn reject_self_connect(connection: TcpStream) -> io::Result<TcpStream> {
+    if connection.peer_addr().ok() == Some(connection.local_addr()?) {
+        connection.set_zero_linger()?;
+        return Err(io::ErrorKind::ConnectionRefused.into());
+    }
+    Ok(connection)
 }
 
 /// Transfers leadership before this node stops. Returns once another node leads, or after a timeout. Does nothing
@@ -244,6 +254,16 @@ mod tests {
     use tokio::net::TcpSocket;
 
     use super::*;
+
+    #[tokio::test]
+    async fn self_connect_counts_as_refused_and_frees_the_port() {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+        let address = socket.local_addr().unwrap();
+        let connection = socket.connect(address).await.unwrap();
+        assert_eq!(reject_self_connect(connection).unwrap_err().kind(), io::ErrorKind::ConnectionRefused);
+        std::net::TcpListener::bind(address).unwrap();
+    }
 
     #[tokio::test]
     async fn closed_port_is_detected_although_the_first_syn_is_lost() {
