@@ -35,7 +35,9 @@ impl Two {
             bob.ask(Command::Send { to: Target::Username("ann".into()), text: (*text).into() }).unwrap();
         }
         let last = texts.len() as u64;
-        ann.wait("all messages", |model| model.conversations.values().any(|one| one.last_number == last));
+        for device in [&mut ann, &mut bob] {
+            device.wait("all messages", |model| model.conversations.values().any(|one| one.last_number == last));
+        }
         let conversation = *ann.model.conversations.keys().next().unwrap();
         drop(ann);
         Self { profile, bob, conversation, cluster }
