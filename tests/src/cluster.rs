@@ -7,9 +7,10 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output, Stdio};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -17,6 +18,7 @@ use anyhow::Result;
 use rig::child::{die_with_parent, spawn};
 use rig::node::{Process, log_path};
 use rig::{admin, wait};
+use rustix::net::{AddressFamily, SocketFlags, SocketType, bind, socket_with, sockopt};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -95,6 +97,7 @@ pub struct Node {
     /// Whether standard output is a terminal, as for an operator, or a pipe, as under a service manager.
     pub on_terminal: bool,
     address: Mutex<Option<SocketAddr>>,
+    reserved_port: OnceLock<OwnedFd>,
     process: Process,
 }
 
@@ -177,6 +180,7 @@ impl Node {
             typed: None,
             on_terminal: false,
             address: Mutex::new(None),
+            reserved_port: OnceLock::new(),
             process: Process::default(),
         }
     }
@@ -281,10 +285,29 @@ impl Node {
         self.wait_ready(&ready)
     }
 
-    /// While a node is down, the system may assign its port to a socket of another test.
-    fn wait_for_own_port(&self) {
+    /// Address of the next start, if it is known and on this machine.
+    fn local_address(&self) -> Option<SocketAddr> {
         let address = *self.address.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(address) = address.filter(|_| self.machine.is_none() && self.typed.is_none()) else { return };
+        address.filter(|_| self.machine.is_none() && self.typed.is_none())
+    }
+
+    /// Keeps the system from assigning the TCP port of a stopped node to another test. The socket does not listen, so
+    /// connections are still refused, and the node can bind the port again.
+    fn reserve_port(&self) {
+        let reserve = |address| -> Result<OwnedFd> {
+            let socket = socket_with(AddressFamily::INET, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
+            sockopt::set_socket_reuseaddr(&socket, true)?;
+            bind(&socket, &address)?;
+            Ok(socket)
+        };
+        if let Some(Ok(socket)) = self.local_address().map(reserve) {
+            self.reserved_port.get_or_init(|| socket);
+        }
+    }
+
+    /// The UDP port of a stopped node cannot be reserved, so another test may have it for a while.
+    fn wait_for_own_port(&self) {
+        let Some(address) = self.local_address() else { return };
         let binds = || UdpSocket::bind(address).and_then(|_| TcpListener::bind(address));
         wait_until(&format!("the port of {} to be free", self.name), || {
             !binds().is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
@@ -368,6 +391,7 @@ impl Node {
     /// Sends a signal and waits until the process has ended.
     fn end(&self, signal: Signal) -> ExitStatus {
         let status = self.process.stop(signal, WAIT_TIMEOUT);
+        self.reserve_port();
         status.unwrap_or_else(|| panic!("{} does not run, or did not stop within {WAIT_TIMEOUT:?}", self.name))
     }
 
@@ -384,7 +408,9 @@ impl Node {
     /// # Panics
     /// When the node still runs after [`WAIT_TIMEOUT`].
     pub fn wait_exit(&self) -> ExitStatus {
-        wait_for(&format!("{} to end by itself", self.name), || self.process.try_exit())
+        let status = wait_for(&format!("{} to end by itself", self.name), || self.process.try_exit());
+        self.reserve_port();
+        status
     }
 
     /// Sends the signal of Ctrl-C, and waits until the process has ended, with any status.
