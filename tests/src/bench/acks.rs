@@ -23,11 +23,16 @@ impl AckTracker {
 
     /// Records that a write was acknowledged now.
     pub fn record_ack(&self) {
+        self.end_gap();
+        self.stats().total += 1;
+    }
+
+    /// Records an acknowledgement that does not count towards [`AckTracker::total`].
+    pub fn end_gap(&self) {
         let (mut stats, time) = (self.stats(), now());
         if let Some(last) = stats.last.replace(time) {
             stats.longest_gap = stats.longest_gap.max(time - last);
         }
-        stats.total += 1;
     }
 
     /// Number of acknowledged writes so far.

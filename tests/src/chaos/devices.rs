@@ -59,6 +59,8 @@ fn write(person: usize, mut device: Device, mut rng: Rng, shared: &Shared) {
         assert!(matches!(answer, Ok(Answer::Stored { .. })), "`{text}` is not stored: {answer:?}");
         shared.ledger.note(&text, SendOrder { writer: person, number }, began, WriteOutcome::Stored);
         shared.of_devices.fetch_add(1, Relaxed);
+        // Legacy writers do not leave a frozen node, and may all be on it. Recovery still waits for their writes.
+        shared.acks.end_gap();
         if is_last {
             return;
         }
