@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::io::{ErrorKind, Read, Write};
-use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::io::{Read, Write};
+use std::net::{SocketAddr, TcpStream};
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output, Stdio};
@@ -18,13 +18,12 @@ use anyhow::Result;
 use rig::child::{die_with_parent, spawn};
 use rig::node::{Process, log_path};
 use rig::{admin, wait};
-use rustix::net::{AddressFamily, SocketFlags, SocketType, bind, socket_with, sockopt};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::netns::Machine;
-use crate::{WAIT_TIMEOUT, terminal, wait_for, wait_until};
+use crate::{WAIT_TIMEOUT, ports, terminal, wait_for, wait_until};
 
 pub use rig::admin::{Member, Status};
 pub use rig::node::{Join, Ready};
@@ -291,16 +290,8 @@ impl Node {
         address.filter(|_| self.machine.is_none() && self.typed.is_none())
     }
 
-    /// Keeps the system from assigning the TCP port of a stopped node to another test. The socket does not listen, so
-    /// connections are still refused, and the node can bind the port again.
     fn reserve_port(&self) {
-        let reserve = |address| -> Result<OwnedFd> {
-            let socket = socket_with(AddressFamily::INET, SocketType::STREAM, SocketFlags::CLOEXEC, None)?;
-            sockopt::set_socket_reuseaddr(&socket, true)?;
-            bind(&socket, &address)?;
-            Ok(socket)
-        };
-        if let Some(Ok(socket)) = self.local_address().map(reserve) {
+        if let Some(Ok(socket)) = self.local_address().map(ports::reserve) {
             self.reserved_port.get_or_init(|| socket);
         }
     }
@@ -308,10 +299,7 @@ impl Node {
     /// The UDP port of a stopped node cannot be reserved, so another test may have it for a while.
     fn wait_for_own_port(&self) {
         let Some(address) = self.local_address() else { return };
-        let binds = || UdpSocket::bind(address).and_then(|_| TcpListener::bind(address));
-        wait_until(&format!("the port of {} to be free", self.name), || {
-            !binds().is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
-        });
+        wait_until(&format!("the port of {} to be free", self.name), || !ports::is_in_use(address));
     }
 
     /// Starts the node and waits until it ends by itself.

@@ -58,6 +58,7 @@ pub mod netns;
 pub mod oracle;
 pub mod origin;
 pub mod people;
+mod ports;
 pub mod python;
 pub mod rooms;
 pub mod terminal;
