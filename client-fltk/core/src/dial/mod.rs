@@ -32,7 +32,7 @@ use self::action::{Actions, CONNECT_MS_MAX, NO_ANSWER};
 use self::dns_cache::{DnsCache, is_name};
 pub use self::http_probe::PROBE_MS_MAX;
 use self::http_probe::{Decision, HttpProbe, NodeInfo};
-use self::probe::FailoverProbe;
+use self::probe::{Endpoint, FailoverProbe};
 use crate::command::Command;
 use crate::engine::{Engine, Now};
 use crate::link::{Address, Pin};
@@ -41,8 +41,8 @@ use crate::link::{Address, Pin};
 /// late answer is cached for the next attempt.
 const CACHED_LOOKUP_MS_MAX: u64 = 500;
 
-/// Milliseconds without a `welcome` after which the other nodes are probed. The attempt goes on meanwhile, so on a slow
-/// link it still finishes first.
+/// Milliseconds without a `welcome` after which the other nodes are probed. The attempt goes on meanwhile, so on a
+/// high-latency link it still finishes first.
 const SLOW_HANDSHAKE_MS: u64 = 1_000;
 
 /// Error text for a DNS server that does not answer in time.
@@ -77,6 +77,8 @@ pub struct Dialler {
     link_pin: LinkPin,
     cache: DnsCache,
     probe: FailoverProbe,
+    /// Winner of the last probe, until the next attempt.
+    probed: Option<Endpoint>,
     /// Time at which the latest connection attempt counts as slow; `None` once that has passed.
     slow_at: Option<Millis>,
     http_probe: HttpProbe,
@@ -121,7 +123,7 @@ impl Dialler {
     pub fn new(link_pin: LinkPin, dns_cache: &str) -> Self {
         let cache = DnsCache::load(dns_cache);
         let (probe, http_probe, actions) = Default::default();
-        Self { phase: Phase::Idle, link_pin, cache, probe, slow_at: None, http_probe, actions }
+        Self { phase: Phase::Idle, link_pin, cache, probe, probed: None, slow_at: None, http_probe, actions }
     }
 
     /// Established connection that carries the engine's bytes.
@@ -310,6 +312,7 @@ impl Dialler {
             }
         };
         engine.dialling(&text, now);
+        let probed = self.probed.take().filter(|probed| probed.node == text);
         match text.parse::<Address>() {
             Err(error) => self.address_failed(engine, &error.to_string(), false, now),
             Ok(address) if !engine.may_use(&address) => {
@@ -317,6 +320,11 @@ impl Dialler {
             }
             Ok(address) if engine.in_browser() => self.probe_first(engine, address, now),
             Ok(name) if is_name(&name) => {
+                // DNS may list an unreachable address first, which would time out and cause the next failover.
+                if let Some(probed) = probed {
+                    self.connect(engine, name, Ok(vec![probed.ip]), now);
+                    return true;
+                }
                 let timeout_ms = if self.cache.get(&name).is_empty() { CONNECT_MS_MAX } else { CACHED_LOOKUP_MS_MAX };
                 let lookup = self.actions.resolve([name]).remove(0);
                 self.phase = Phase::Resolving { lookup, deadline: now.monotonic.after(timeout_ms) };
@@ -420,7 +428,8 @@ impl Dialler {
                 self.hang_up(engine, Some(why), now);
             }
             self.probe.cancel(&mut self.actions);
-            engine.candidates().prefer(&better);
+            engine.candidates().prefer(&better.node);
+            self.probed = Some(better);
         } else if self.probe.until.is_none() {
             self.probe.start_round(engine, &self.cache, &mut self.actions, now.monotonic.after(CONNECT_MS_MAX));
         }

@@ -18,15 +18,23 @@ use crate::link::Address;
 /// Maximum IP addresses per host that are probed. A machine has one or two of each family.
 const PROBES_PER_HOST_MAX: usize = 4;
 
-/// Probes all other nodes in parallel, in rounds. Nodes are named by their text among the engine's candidates.
+/// One IP address of a node.
+#[derive(Debug, Clone)]
+pub(super) struct Endpoint {
+    /// The node's text among the engine's candidates.
+    pub(super) node: String,
+    pub(super) ip: Address,
+}
+
+/// Probes all other nodes in parallel, in rounds.
 #[derive(Debug, Default)]
 pub(super) struct FailoverProbe {
     /// End of the current round; `None` between rounds.
     pub(super) until: Option<Millis>,
     /// Node of the same cluster that knows a leader.
-    pub(super) better: Option<String>,
+    pub(super) better: Option<Endpoint>,
     lookups: Vec<(String, Lookup)>,
-    open: BTreeMap<Id, (String, Wire)>,
+    open: BTreeMap<Id, (Endpoint, Wire)>,
 }
 
 impl FailoverProbe {
@@ -55,7 +63,7 @@ impl FailoverProbe {
     fn connect(&mut self, engine: &Engine, actions: &mut Actions, node: &str, targets: &[Address]) {
         for target in targets.iter().filter(|target| engine.may_use(target)).take(PROBES_PER_HOST_MAX) {
             let id = actions.connect(target.clone(), None, engine.identity());
-            self.open.insert(id, (node.to_owned(), Wire::new(Codec::Samira2)));
+            self.open.insert(id, (Endpoint { node: node.to_owned(), ip: target.clone() }, Wire::new(Codec::Samira2)));
         }
     }
 
@@ -75,13 +83,13 @@ impl FailoverProbe {
 
     /// Handles bytes from a node. The connection is closed after its first frame.
     pub(super) fn handle_received(&mut self, actions: &mut Actions, id: Id, bytes: &[u8], cluster: &str, now: Millis) {
-        let Some((node, wire)) = self.open.get_mut(&id) else { return };
+        let Some((endpoint, wire)) = self.open.get_mut(&id) else { return };
         let mut incoming = wire.receive(&mut bytes.to_vec(), now);
         // A new profile has no cluster yet.
         let is_ours = |id: &str| cluster.is_empty() || id == cluster;
         match wire.next(&mut incoming, now) {
             Some(Received::Welcome(it)) if is_ours(it.cluster) && it.nodes.iter().any(|node| node.leader) => {
-                self.better = Some(node.clone());
+                self.better = Some(endpoint.clone());
             }
             None if wire.state() == State::Greeting => return wire.put_back(incoming),
             Some(_) | None => {}

@@ -151,6 +151,14 @@ fn fails_over_from_nodes_that_refuse_or_never_answer() {
 }
 
 #[test]
+fn fails_over_to_the_ip_address_that_answered_the_probe() {
+    let mut client = Harness::of("one,two");
+    client.dns = |name| Some(if name.host == "one" { "unplugged,a" } else { "unplugged,b" });
+    assert_eq!(client.run(60_000), "unplugged@0 unplugged@1000 b@1000 b@1000");
+    assert!(client.open.values().eq(["b"]));
+}
+
+#[test]
 fn slow_handshake_gets_the_whole_timeout_if_no_other_node_has_a_leader() {
     for slow in ["frozen", "unplugged"] {
         let mut client = Harness::of(&format!("{slow},partitioned"));
