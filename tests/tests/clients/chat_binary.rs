@@ -225,6 +225,7 @@ fn quorum_loss_does_not_log_out_devices() {
     let sent = ann.chat(&["send", "ann", "now", "--timeout", "2s"]);
     assert!(sent.err.contains("is reachable"), "{}", sent.err);
     sent.failed(UNREACHABLE, "no majority");
+    ann.with_profile("new").chat(&["signup", "bob", "--timeout", "2s"]).failed(UNREACHABLE, "chat login");
     let second = ann.with_profile("second");
     let welcome = second.chat(&["login", "ann"]).done();
     let reading_only = "no majority answers: reading only, and not remembered: log in again once it does";

@@ -256,7 +256,14 @@ fn is_readable_by_others(link: &Link) -> bool {
 
 fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliError> {
     let before = client.model.account.as_ref().map(|account| account.user);
-    client.ask(ask)?;
+    let signs_up = matches!(ask, Command::SignUp { .. });
+    client.ask(ask).map_err(|error| match error {
+        // A node was reached, so the request may still commit.
+        CliError::Unreachable(why) if signs_up && !client.model.link.address.is_empty() => CliError::Unreachable(
+            format!("{why}. The account may still be created: if its name is taken next time, use `chat login`"),
+        ),
+        other => other,
+    })?;
     if client.model.reset_ms != 0 {
         warn(reset_warning(&show::date_and_time(client.model.reset_ms)));
     }
