@@ -1,5 +1,6 @@
 //! Address changes, host names with several addresses, and dual-stack nodes.
 
+use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 
 use tests::cluster::{Cluster, Node, program, run_to_end};
@@ -44,6 +45,38 @@ fn writes(lan: &Lan, cluster: &Cluster, index: usize, name: &str) {
         let mut client = Client::connect(local, Codec::Json).unwrap();
         wait_until(&format!("a write by way of {}", cluster.nodes[index].name), || client.signup(name).is_ok());
     });
+}
+
+/// Number of TCP connects attempted in the network namespace of this thread.
+fn connect_attempts() -> u64 {
+    let snmp = fs::read_to_string("/proc/thread-self/net/snmp").unwrap();
+    let mut rows = snmp.lines().filter(|line| line.starts_with("Tcp:")).map(str::split_whitespace);
+    let (names, values) = (rows.next().unwrap(), rows.next().unwrap());
+    names.zip(values).find(|&(name, _)| name == "ActiveOpens").unwrap().1.parse().unwrap()
+}
+
+#[test]
+fn node_restarts_on_an_ephemeral_port_that_a_local_peer_has_dialled() {
+    let Some(lan) = Lan::for_test(1) else { return };
+    let machine = &lan.machines[0];
+    let sysctl =
+        |name: &str, value: &str| machine.run(|| fs::write(format!("/proc/sys/net/ipv4/{name}"), value)).unwrap();
+    // TIME_WAIT would keep the port from being picked for a minute.
+    sysctl("tcp_max_tw_buckets", "0");
+    let mut cluster = cluster_on(&lan, 1);
+    let join = printed_join_args(&cluster.nodes[0]);
+    let args: Vec<&str> = join.iter().map(String::as_str).chain(["--listen", "0.0.0.0:5556"]).collect();
+    cluster.start_node(on(&cluster, machine, "n2", &args), None);
+    cluster.wait_voters(2);
+
+    // With only this source port, the first connect after the kill reaches its own socket.
+    sysctl("ip_local_port_range", &format!("{PORT} {PORT}"));
+    let before = machine.run(connect_attempts);
+    cluster.nodes[0].kill();
+    wait_until("the peer to dial the dead node", || machine.run(connect_attempts) > before);
+    sysctl("ip_local_port_range", "32768 60999");
+    cluster.nodes[0].start(None);
+    cluster.wait_voters(2);
 }
 
 #[test]
