@@ -10,7 +10,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Output, Stdio};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use std::{fs, thread};
 
@@ -96,7 +96,7 @@ pub struct Node {
     /// Whether standard output is a terminal, as for an operator, or a pipe, as under a service manager.
     pub on_terminal: bool,
     address: Mutex<Option<SocketAddr>>,
-    reserved_port: OnceLock<OwnedFd>,
+    reserved_port: Mutex<Option<OwnedFd>>,
     process: Process,
 }
 
@@ -179,7 +179,7 @@ impl Node {
             typed: None,
             on_terminal: false,
             address: Mutex::new(None),
-            reserved_port: OnceLock::new(),
+            reserved_port: Mutex::new(None),
             process: Process::default(),
         }
     }
@@ -292,7 +292,7 @@ impl Node {
 
     fn reserve_port(&self) {
         if let Some(Ok(socket)) = self.local_address().map(ports::reserve) {
-            self.reserved_port.get_or_init(|| socket);
+            *self.reserved_port.lock().unwrap_or_else(PoisonError::into_inner) = Some(socket);
         }
     }
 
