@@ -150,7 +150,10 @@ impl Administration {
             Row::Block { by, user, is_on: false } => _ = self.blocks.remove(&(by, user)),
             Row::Direct { id, ref members } => _ = self.directs.insert(id, members.clone()),
             Row::Message { conversation, ref message } => {
-                self.check_unblocked(conversation, row)?;
+                // With a reset link, a person can block another before their history has been imported.
+                if !group.is_import {
+                    self.check_unblocked(conversation, row)?;
+                }
                 self.messages.insert((conversation, message.number), message.clone());
             }
             Row::Edit { position, .. } | Row::Reaction { position, .. } => {
@@ -452,6 +455,14 @@ mod tests {
         for (writer, rows, words) in table {
             assert!(apply(&mut example(), writer, rows, &[]).unwrap_err().to_string().contains(words), "{words}");
         }
+    }
+
+    #[test]
+    fn block_does_not_stop_imported_history() {
+        let (state, digest) = (&mut example(), [7; 32]);
+        state.imports.insert(digest);
+        let rows = vec![Row::Message { conversation: 9, message: message() }, Row::ImportBatch { digest }];
+        apply(state, 0, rows, &[]).unwrap();
     }
 
     #[test]
