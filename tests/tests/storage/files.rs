@@ -99,6 +99,8 @@ fn upload_continues_on_another_node_and_a_deletion_reaches_one_that_was_down() {
     let mut ann = user(second, "ann");
     let (url, seq) = (fetch(&mut ann, file).unwrap().unwrap().url, ann.take_seq());
     ann.ask(Request::Delete(Delete { conversation, numbers: vec![number], seq }), |_| Ok(())).unwrap();
+    // A download is authorized from local state. This linearizable read waits until a follower has applied the deletion.
+    assert_eq!(fetch(&mut ann, file).unwrap(), Err(Code::NoSuchFile));
     assert_eq!(get(second.address(), &url, &[]).unwrap().status, 404);
     first.start(None);
     assert_eq!(fetch(&mut user(first, "ann"), file).unwrap(), Err(Code::NoSuchFile));
