@@ -13,6 +13,7 @@
 //! * [`app`]: the view model of a graphical client, a pure function from inputs to actions.
 //! * [`secret`], [`qr`]: codes of invitations, tokens of bots, and QR codes of links.
 //! * [`files`]: transfers of attachments, and their file names.
+//! * [`mod@format`], [`layout`]: the styles of a message, and its lines for a client that draws text itself.
 //! * [`sanitize`]: sanitizes untrusted text for display.
 //! * [`limits`]: limits and timeouts.
 #![forbid(unsafe_code)]
@@ -25,6 +26,7 @@ pub mod emoji;
 pub mod engine;
 pub mod files;
 pub mod format;
+pub mod layout;
 pub mod limits;
 pub mod link;
 pub mod mentions;

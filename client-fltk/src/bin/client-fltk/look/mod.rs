@@ -1,11 +1,10 @@
 //! Appearance of the window. [`palette`] has the colours by role, [`paint`] the shapes, and [`sizes`] the distances.
-//! [`text`] breaks messages into lines, and [`toolkit`] passes text to FLTK.
+//! [`toolkit`] passes text to FLTK.
 
 pub(crate) mod images;
 pub(crate) mod paint;
 pub(crate) mod palette;
 pub(crate) mod sizes;
-pub(crate) mod text;
 pub(crate) mod toolkit;
 
 pub(crate) use palette::{Palette, Rgb};

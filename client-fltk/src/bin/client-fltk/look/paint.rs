@@ -3,13 +3,13 @@
 use client_core::app::Avatar;
 use client_core::app::strings::{initial, name_and_tag};
 use client_core::format::{SpanKind, Style};
+use client_core::layout::{fitted, fitted_name, lay_out};
 use client_core::model::Delivery;
 use fltk::draw;
 use fltk::enums::{Color, Font};
 use fltk::prelude::WidgetExt;
 
 use super::palette::{QR_DARK, QR_LIGHT};
-use super::text::{fitted, fitted_name, lay_out};
 use super::{Palette, Rgb, sizes, toolkit};
 
 /// Rectangle in pixels.

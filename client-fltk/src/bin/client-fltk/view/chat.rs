@@ -373,7 +373,7 @@ impl Chat {
         }
         let width = f64::from((field - 30).max(50));
         let text = &text[..text.floor_char_boundary(BYTES)];
-        let block = crate::look::text::lay_out(text, width, |text| PLAIN.width(text));
+        let block = client_core::layout::lay_out(text, width, |text| PLAIN.width(text));
         i32::try_from(block.lines.len()).unwrap_or(LINES_MAX).clamp(1, LINES_MAX)
     }
 

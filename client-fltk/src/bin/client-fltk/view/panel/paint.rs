@@ -1,9 +1,9 @@
 //! Height and look of each kind of row in the panel.
 
 use client_core::app::panel::{Row, RowKind};
+use client_core::layout::lay_out;
 
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
-use crate::look::text::lay_out;
 use crate::look::{Palette, sizes};
 
 /// Distance between the edge of a row and its content.

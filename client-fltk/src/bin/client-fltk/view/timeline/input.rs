@@ -6,6 +6,7 @@ use std::rc::Rc;
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::panel::{Input, Screen};
 use client_core::app::{App, Msg, blocks, files, messages, rooms, strings, timeline};
+use client_core::layout::word_at;
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -17,7 +18,6 @@ use super::super::keys::{self, InMessages};
 use super::super::{Ui, add_to_menu, wheel};
 use super::layout::Cache;
 use super::{ARROW, Anchor, BAR_REACH, Pressed, TextSelection, TimelineState, WHEEL};
-use crate::look::text::word_at;
 use crate::look::toolkit;
 
 /// Recent emoji in the menu of a message. Each takes a line of it.

@@ -7,13 +7,13 @@ use client_core::app::chat::{MessageBody, RowContent, RowId};
 use client_core::app::timeline::{Heading, delivery_label};
 use client_core::app::{App, Msg, files, messages, strings};
 use client_core::format::{BlockKind, Formatted};
+use client_core::layout::{Block, TextLine, lay_out_formatted};
 use client_core::mentions;
 use client_core::model::Reaction;
 
 use super::cards;
 use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL, SMALL_BOLD, height_of_lines, run_width};
 use crate::look::sizes;
-use crate::look::text::{Block, TextLine, lay_out_formatted};
 
 /// Cached message layouts at which those that are not in use are dropped.
 const CACHED_MAX: usize = 200;

@@ -3,6 +3,7 @@
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::{App, Avatar, messages, strings, timeline};
 use client_core::format::{BlockKind, SpanKind};
+use client_core::layout::TextLine;
 use fltk::draw;
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -11,7 +12,6 @@ use wire::v2::item::is_mentioned;
 use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, MARGIN, NAME, QUOTE, Row, time_label};
 use super::{BAR, BAR_REACH, TimelineState, Ui, cards};
 use crate::look::paint::{self, PLAIN, Rect, SMALL, SMALL_BOLD};
-use crate::look::text::TextLine;
 use crate::look::{Palette, Rgb, sizes};
 
 impl TimelineState {

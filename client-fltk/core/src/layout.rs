@@ -8,59 +8,55 @@
 
 use std::ops::Range;
 
-use client_core::format::{BlockKind, Formatted, SpanKind, Style};
-use client_core::sanitize::is_direction;
+use crate::format::{BlockKind, Formatted, SpanKind, Style};
+use crate::sanitize::is_direction;
 use textwrap::WordSeparator;
 use unicode_bidi::{BidiClass, BidiDataSource, HardcodedBidiData, Level, ParagraphBidiInfo};
 use unicode_segmentation::UnicodeSegmentation;
 
 /// Part of a line that is drawn at once.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Run {
+pub struct Run {
     /// Range of the message, in bytes.
-    pub(crate) bytes: Range<usize>,
+    pub bytes: Range<usize>,
     /// Range of the whole URL, if the run is part of one.
-    pub(crate) link: Option<Range<usize>>,
-    pub(crate) style: Style,
+    pub link: Option<Range<usize>>,
+    pub style: Style,
     /// True if the letters go from right to left.
-    pub(crate) is_rtl: bool,
+    pub is_rtl: bool,
 }
 
 /// One line of a message.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct TextLine {
+pub struct TextLine {
     /// Range of the line in the text that was laid out, in bytes.
-    pub(crate) bytes: Range<usize>,
+    pub bytes: Range<usize>,
     /// Runs from left to right, as they are seen.
-    pub(crate) runs: Vec<Run>,
+    pub runs: Vec<Run>,
     /// Width of the line, in pixels.
-    pub(crate) width: f64,
+    pub width: f64,
     /// True if the paragraph is read from right to left.
-    pub(crate) is_rtl: bool,
+    pub is_rtl: bool,
     /// Kind and bytes of the block that the line is in.
-    pub(crate) block: (BlockKind, Range<usize>),
+    pub block: (BlockKind, Range<usize>),
     /// True for the empty line on top of a code block, which holds its button.
-    pub(crate) is_header: bool,
+    pub is_header: bool,
 }
 
 /// Space before the lines of a quote, and on both sides of those of a code block.
-pub(crate) const INSET: f64 = 10.0;
+pub const INSET: f64 = 10.0;
 
 /// Width of a line of a code block, at least.
 const CODE_WIDTH_MIN: f64 = 80.0;
 
 impl TextLine {
     /// Distance from the edge of the text to this line.
-    pub(crate) fn inset(&self) -> f64 {
+    pub fn inset(&self) -> f64 {
         if self.block.0 == BlockKind::Text { 0.0 } else { INSET }
     }
 
     /// Returns the runs from left to right, each with its left edge and its width.
-    pub(crate) fn placed(
-        &self,
-        text: &str,
-        measure: impl Fn(Style, &str) -> f64,
-    ) -> impl Iterator<Item = (&Run, f64, f64)> {
+    pub fn placed(&self, text: &str, measure: impl Fn(Style, &str) -> f64) -> impl Iterator<Item = (&Run, f64, f64)> {
         self.runs.iter().scan(0.0, move |right, run| {
             let width = if self.runs.len() > 1 { measure(run.style, &text[run.bytes.clone()]) } else { self.width };
             *right += width;
@@ -69,12 +65,12 @@ impl TextLine {
     }
 
     /// Finds the run at a distance from the line's left edge.
-    pub(crate) fn run_at(&self, text: &str, x: f64, measure: impl Fn(Style, &str) -> f64) -> Option<&Run> {
+    pub fn run_at(&self, text: &str, x: f64, measure: impl Fn(Style, &str) -> f64) -> Option<&Run> {
         self.placed(text, measure).find(|&(_, left, width)| (left..left + width).contains(&x)).map(|(run, ..)| run)
     }
 
     /// Finds the position between two letters that is nearest to a distance from the line's left edge.
-    pub(crate) fn caret(&self, text: &str, x: f64, measure: impl Fn(Style, &str) -> f64) -> usize {
+    pub fn caret(&self, text: &str, x: f64, measure: impl Fn(Style, &str) -> f64) -> usize {
         let mut nearest = self.bytes.start;
         for (run, left, width) in self.placed(text, &measure) {
             let (piece, along) = (&text[run.bytes.clone()], if run.is_rtl { left + width - x } else { x - left });
@@ -91,12 +87,7 @@ impl TextLine {
     }
 
     /// Left edges and widths of a part of the text on this line.
-    pub(crate) fn stripes(
-        &self,
-        text: &str,
-        part: &Range<usize>,
-        measure: impl Fn(Style, &str) -> f64,
-    ) -> Vec<(f64, f64)> {
+    pub fn stripes(&self, text: &str, part: &Range<usize>, measure: impl Fn(Style, &str) -> f64) -> Vec<(f64, f64)> {
         let stripe = |(run, left, width): (&Run, f64, f64)| {
             let (start, end) = (part.start.max(run.bytes.start), part.end.min(run.bytes.end));
             if start >= end {
@@ -113,19 +104,19 @@ impl TextLine {
 
 /// Message that was broken into lines.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub(crate) struct Block {
-    pub(crate) lines: Vec<TextLine>,
+pub struct Block {
+    pub lines: Vec<TextLine>,
     /// Width of the widest line, in pixels.
-    pub(crate) width: f64,
+    pub width: f64,
 }
 
 /// Breaks a plain text into lines of at most `max` pixels. `measure` returns the width of a text.
-pub(crate) fn lay_out(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Block {
+pub fn lay_out(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Block {
     lay_out_formatted(&Formatted::plain(text), max, |_, text| measure(text))
 }
 
 /// Like [`lay_out`], for a message with styles.
-pub(crate) fn lay_out_formatted(message: &Formatted, max: f64, measure: impl Fn(Style, &str) -> f64) -> Block {
+pub fn lay_out_formatted(message: &Formatted, max: f64, measure: impl Fn(Style, &str) -> f64) -> Block {
     let (text, mut laid_out) = (&message.text, Block::default());
     let width_of = |range: Range<usize>| message.parts(range).map(|(part, style, _)| measure(style, &text[part])).sum();
     for block in &message.blocks {
@@ -272,13 +263,13 @@ fn end_of_space(text: &str, from: usize) -> usize {
 }
 
 /// Finds the word, or the characters between two words, at a position of a text.
-pub(crate) fn word_at(text: &str, at: usize) -> Range<usize> {
+pub fn word_at(text: &str, at: usize) -> Range<usize> {
     let words = text.split_word_bound_indices().map(|(start, word)| start..start + word.len());
     words.take_while(|word| word.start <= at).last().unwrap_or(0..0)
 }
 
 /// Shortens a text to `max` pixels, with an ellipsis if something is left out.
-pub(crate) fn fitted(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> String {
+pub fn fitted(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> String {
     if measure(text) <= max {
         return text.to_owned();
     }
@@ -290,7 +281,7 @@ pub(crate) fn fitted(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Str
 
 /// Shortens a name to `max` pixels. The user name in brackets at its end is left out last, since it distinguishes
 /// people.
-pub(crate) fn fitted_name(name: &str, max: f64, measure: impl Fn(&str) -> f64) -> String {
+pub fn fitted_name(name: &str, max: f64, measure: impl Fn(&str) -> f64) -> String {
     let (shown, user) = name.rfind(" (@").map_or((name, ""), |at| name.split_at(at));
     let available = max - measure(user);
     if user.is_empty() || available < measure("…") {
@@ -301,7 +292,7 @@ pub(crate) fn fitted_name(name: &str, max: f64, measure: impl Fn(&str) -> f64) -
 
 #[cfg(test)]
 mod tests {
-    use client_core::format::links;
+    use crate::format::links;
 
     use super::*;
 
