@@ -97,7 +97,7 @@ const OWNED: &[Owned] = &[
     Owned { name: "accesskit_unix", owners: &["client-fltk/src/bin/client-fltk/view/accessibility.rs"] },
     Owned { name: "zbus", owners: &["tests/src/gui"] },
     Owned { name: "notify_rust", owners: &["client-fltk/src/bin/client-fltk/notify.rs"] },
-    Owned { name: "pulldown_cmark", owners: &["client-fltk/core/src/format"] },
+    Owned { name: "linkify", owners: &["client-fltk/core/src/format"] },
     Owned {
         name: "rusqlite",
         owners: &[

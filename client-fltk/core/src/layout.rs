@@ -3,263 +3,302 @@
 //! Lines break where Unicode allows it (UAX 14), so text without spaces wraps too. A word that is too long for a line
 //! is broken between graphemes. Lines are ranges of the message, so nothing is copied.
 //!
-//! A line with mixed directions has several runs, in visual order (UAX 9). Bidirectional overrides are ignored, so they
-//! cannot be used for spoofing.
+//! Each paragraph has the direction of its first letter. A line with mixed directions has several runs, in visual order
+//! (UAX 9). Code, links and mentions are isolated: they neither take nor give a direction.
 
+use std::iter::once;
 use std::ops::Range;
 
-use crate::format::{BlockKind, Formatted, SpanKind, Style};
-use crate::sanitize::is_direction;
 use textwrap::WordSeparator;
-use unicode_bidi::{BidiClass, BidiDataSource, HardcodedBidiData, Level, ParagraphBidiInfo};
+use unicode_bidi::{BidiClass, BidiInfo, Level, ParagraphBidiInfo, bidi_class};
 use unicode_segmentation::UnicodeSegmentation;
 
+use crate::format::{self, BlockKind, Formatted, SpanKind, Style};
+use crate::sanitize::{FSI, LRM, PDI, has_rtl};
+
+/// Space before the lines of a quote, and on both sides of those of a code block, in pixels.
+const INSET: f64 = 10.0;
+
+/// Width of a line of a code block, at least.
+const CODE_WIDTH_MIN: f64 = 80.0;
+
+/// Space between the columns of a table, at most.
+const COLUMN_GAP: f64 = 20.0;
+
+/// Bytes of a line, and so of any text that is measured or drawn, at most. Shaping takes quadratic time for some texts,
+/// and characters without a width would never fill a line.
+pub const LINE_BYTES_MAX: usize = 512;
+
 /// Part of a line that is drawn at once.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct Run {
     /// Range of the message, in bytes.
     pub bytes: Range<usize>,
-    /// Range of the whole URL, if the run is part of one.
+    /// Range of the whole address, if the run is part of a link.
     pub link: Option<Range<usize>>,
+    /// Style of all its letters.
     pub style: Style,
     /// True if the letters go from right to left.
     pub is_rtl: bool,
+    /// Distance from the left edge of the line, in pixels.
+    pub left: f64,
+    /// Width in pixels.
+    pub width: f64,
 }
 
 /// One line of a message.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TextLine {
-    /// Range of the line in the text that was laid out, in bytes.
+    /// Range of the line in the text that was laid out, in bytes. In a table it is that of the whole row.
     pub bytes: Range<usize>,
     /// Runs from left to right, as they are seen.
     pub runs: Vec<Run>,
-    /// Width of the line, in pixels.
-    pub width: f64,
+    /// Distance from the edge at which the paragraph begins, in pixels.
+    pub inset: f64,
     /// True if the paragraph is read from right to left.
     pub is_rtl: bool,
-    /// Kind and bytes of the block that the line is in.
-    pub block: (BlockKind, Range<usize>),
+    /// The block that the line is in.
+    pub block: format::Block,
     /// True for the empty line on top of a code block, which holds its button.
     pub is_header: bool,
+    /// True if a rule above the line separates two rows of a table.
+    pub has_rule: bool,
 }
 
-/// Space before the lines of a quote, and on both sides of those of a code block.
-pub const INSET: f64 = 10.0;
-
-/// Width of a line of a code block, at least.
-const CODE_WIDTH_MIN: f64 = 80.0;
-
 impl TextLine {
-    /// Distance from the edge of the text to this line.
-    pub fn inset(&self) -> f64 {
-        if self.block.0 == BlockKind::Text { 0.0 } else { INSET }
+    fn empty(bytes: Range<usize>, block: &format::Block) -> Self {
+        let block = block.clone();
+        Self { bytes, runs: Vec::new(), inset: 0.0, is_rtl: false, block, is_header: false, has_rule: false }
     }
 
-    /// Returns the runs from left to right, each with its left edge and its width.
-    pub fn placed(&self, text: &str, measure: impl Fn(Style, &str) -> f64) -> impl Iterator<Item = (&Run, f64, f64)> {
-        self.runs.iter().scan(0.0, move |right, run| {
-            let width = if self.runs.len() > 1 { measure(run.style, &text[run.bytes.clone()]) } else { self.width };
-            *right += width;
-            Some((run, *right - width, width))
-        })
+    /// Width in pixels, without the inset.
+    pub fn width(&self) -> f64 {
+        self.runs.last().map_or(0.0, |run| run.left + run.width)
     }
 
     /// Finds the run at a distance from the line's left edge.
-    pub fn run_at(&self, text: &str, x: f64, measure: impl Fn(Style, &str) -> f64) -> Option<&Run> {
-        self.placed(text, measure).find(|&(_, left, width)| (left..left + width).contains(&x)).map(|(run, ..)| run)
+    pub fn run_at(&self, x: f64) -> Option<&Run> {
+        self.runs.iter().find(|run| (run.left..run.left + run.width).contains(&x))
     }
 
     /// Finds the position between two letters that is nearest to a distance from the line's left edge.
     pub fn caret(&self, text: &str, x: f64, measure: impl Fn(Style, &str) -> f64) -> usize {
-        let mut nearest = self.bytes.start;
-        for (run, left, width) in self.placed(text, &measure) {
-            let (piece, along) = (&text[run.bytes.clone()], if run.is_rtl { left + width - x } else { x - left });
-            let ends: Vec<_> = piece.grapheme_indices(true).map(|(at, _)| at).chain([piece.len()]).collect();
-            let before = ends.partition_point(|&end| measure(run.style, &piece[..end]) <= along);
-            let (before, after) = (ends[before.saturating_sub(1)], ends[before.min(ends.len() - 1)]);
-            let is_after = along - measure(run.style, &piece[..before]) > measure(run.style, &piece[..after]) - along;
-            nearest = run.bytes.start + if is_after { after } else { before };
-            if x < left + width {
-                break;
-            }
-        }
-        nearest
+        let Some(run) = self.runs.iter().find(|run| x < run.left + run.width).or(self.runs.last()) else {
+            return self.bytes.start;
+        };
+        let (piece, along) =
+            (&text[run.bytes.clone()], if run.is_rtl { run.left + run.width - x } else { x - run.left });
+        let ends: Vec<_> = piece.grapheme_indices(true).map(|(at, _)| at).chain([piece.len()]).collect();
+        let before = ends.partition_point(|&end| measure(run.style, &piece[..end]) <= along);
+        let (before, after) = (ends[before.saturating_sub(1)], ends[before.min(ends.len() - 1)]);
+        let is_after = along - measure(run.style, &piece[..before]) > measure(run.style, &piece[..after]) - along;
+        run.bytes.start + if is_after { after } else { before }
     }
 
-    /// Left edges and widths of a part of the text on this line.
+    /// Left edges and widths of a part of the text on this line. Any range is valid, since a selection outlives an edit.
     pub fn stripes(&self, text: &str, part: &Range<usize>, measure: impl Fn(Style, &str) -> f64) -> Vec<(f64, f64)> {
-        let stripe = |(run, left, width): (&Run, f64, f64)| {
+        let stripe = |run: &Run| {
             let (start, end) = (part.start.max(run.bytes.start), part.end.min(run.bytes.end));
-            if start >= end {
-                return None;
-            }
-            let upto =
-                |end: usize| if end == run.bytes.end { width } else { measure(run.style, &text[run.bytes.start..end]) };
-            let (from, to) = (upto(start), upto(end));
-            Some((left + if run.is_rtl { width - to } else { from }, to - from))
+            let upto = |end: usize| measure(run.style, &text[run.bytes.start..text.floor_char_boundary(end)]);
+            let (from, to) = (start < end).then(|| (upto(start), upto(end)))?;
+            Some((run.left + if run.is_rtl { run.width - to } else { from }, to - from))
         };
-        self.placed(text, &measure).filter_map(stripe).collect()
+        self.runs.iter().filter_map(stripe).collect()
     }
 }
 
 /// Message that was broken into lines.
 #[derive(Debug, Clone, PartialEq, Default)]
-pub struct Block {
+pub struct Layout {
+    /// The lines, from top to bottom.
     pub lines: Vec<TextLine>,
-    /// Width of the widest line, in pixels.
+    /// Width of the widest line with its insets, in pixels.
     pub width: f64,
 }
 
 /// Breaks a plain text into lines of at most `max` pixels. `measure` returns the width of a text.
-pub fn lay_out(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Block {
+pub fn lay_out(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Layout {
     lay_out_formatted(&Formatted::plain(text), max, |_, text| measure(text))
 }
 
-/// Like [`lay_out`], for a message with styles.
-pub fn lay_out_formatted(message: &Formatted, max: f64, measure: impl Fn(Style, &str) -> f64) -> Block {
-    let (text, mut laid_out) = (&message.text, Block::default());
-    let width_of = |range: Range<usize>| message.parts(range).map(|(part, style, _)| measure(style, &text[part])).sum();
-    for block in &message.blocks {
-        let (mut start, of) = (block.range.start, (block.kind, block.range.clone()));
-        let insets = match block.kind {
-            BlockKind::Text => 0.0,
-            BlockKind::Quote => INSET,
-            BlockKind::Code => 2.0 * INSET,
+/// Like [`lay_out`], for a message with styles. Each byte is measured a bounded number of times.
+pub fn lay_out_formatted(message: &Formatted, max: f64, measure: impl Fn(Style, &str) -> f64) -> Layout {
+    let of_block = |block| Typesetter { message, block, measure: &measure }.lines(max);
+    let lines: Vec<_> = message.blocks.iter().flat_map(of_block).collect();
+    let outer_width = |line: &TextLine| match line.block.kind {
+        BlockKind::Code => (line.width() + 2.0 * INSET).max(CODE_WIDTH_MIN.min(max)),
+        _ => line.width() + line.inset,
+    };
+    Layout { width: lines.iter().map(outer_width).fold(0.0, f64::max), lines }
+}
+
+/// Lays out one block of a message. All ranges are bytes of the message.
+struct Typesetter<'m> {
+    message: &'m Formatted,
+    block: &'m format::Block,
+    measure: &'m dyn Fn(Style, &str) -> f64,
+}
+
+impl Typesetter<'_> {
+    fn lines(&self, max: f64) -> Vec<TextLine> {
+        let start = self.block.range.start;
+        let paragraphs =
+            |max, insets| self.message.lines(self.block).flat_map(move |line| self.paragraph(line, max, insets));
+        match self.block.kind {
+            BlockKind::Text => paragraphs(max, [0.0; 2]).collect(),
+            BlockKind::Item { marker_bytes } => {
+                paragraphs(max, [0.0, self.width(start..start + marker_bytes).min(max / 2.0)]).collect()
+            }
+            BlockKind::Quote => paragraphs(max, [INSET; 2]).collect(),
+            BlockKind::Code => {
+                let header = TextLine { is_header: true, ..TextLine::empty(start..start, self.block) };
+                once(header).chain(paragraphs(max - INSET, [INSET; 2])).collect()
+            }
+            BlockKind::Table => self.table(max),
+        }
+    }
+
+    /// Lays out a table. If it is wider than `max`, the cells of its widest columns wrap.
+    fn table(&self, max: f64) -> Vec<TextLine> {
+        let mut widths: Vec<f64> = Vec::new();
+        for (column, cell) in self.message.lines(self.block).flat_map(|row| self.message.cells(row).enumerate()) {
+            widths.resize(widths.len().max(column + 1), 0.0);
+            widths[column] = widths[column].max(self.width(cell));
+        }
+        let gap = COLUMN_GAP.min(max / widths.len() as f64 / 4.0);
+        let mut space = max - gap * (widths.len() - 1) as f64;
+        let mut widest_first = Vec::from_iter(&mut widths);
+        widest_first.sort_by(|a, b| b.total_cmp(a));
+        for (wider, width) in widest_first.into_iter().enumerate().rev() {
+            *width = width.min(space / (wider + 1) as f64);
+            space -= *width;
+        }
+        let mut lines: Vec<TextLine> = Vec::new();
+        for row in self.message.lines(self.block) {
+            let (top, mut left) = (lines.len(), 0.0);
+            for (cell, &width) in self.message.cells(row.clone()).zip(&widths) {
+                for (line, at) in self.paragraph(cell, width, [0.0; 2]).into_iter().zip(top..) {
+                    lines.resize(lines.len().max(at + 1), TextLine::empty(row.clone(), self.block));
+                    lines[at].runs.extend(line.runs.into_iter().map(|run| Run { left: left + run.left, ..run }));
+                }
+                left += width + gap;
+            }
+            lines[top].has_rule = top > 0;
+        }
+        lines
+    }
+
+    /// Lays out a paragraph as one line or more. `insets` are those of the first line and of the others.
+    fn paragraph(&self, range: Range<usize>, max: f64, insets: [f64; 2]) -> Vec<TextLine> {
+        let (text, start) = (&self.message.text, range.start);
+        let range = start..start + text[range].trim_end().len();
+        let (is_rtl, levels) = self.levels(range.clone());
+        let line = |(index, bytes): (usize, Range<usize>)| TextLine {
+            runs: self.runs(bytes.start, &levels[bytes.start - start..bytes.end - start]),
+            inset: insets[index.min(1)],
+            is_rtl,
+            ..TextLine::empty(bytes, self.block)
         };
-        if block.kind == BlockKind::Code {
-            let (bytes, block) = (start..start, of.clone());
-            laid_out.lines.push(TextLine {
+        self.wrap(range, insets.map(|inset| max - inset)).into_iter().enumerate().map(line).collect()
+    }
+
+    /// Width of a range in pixels; infinite if it is longer than any line.
+    fn width(&self, range: Range<usize>) -> f64 {
+        if range.len() > LINE_BYTES_MAX {
+            return f64::INFINITY;
+        }
+        self.message.parts(range).map(|(part, style, _)| (self.measure)(style, &self.message.text[part])).sum()
+    }
+
+    /// Breaks a paragraph into lines, of which the first is at most `first` pixels wide and the others `later`.
+    fn wrap(&self, paragraph: Range<usize>, [first, later]: [f64; 2]) -> Vec<Range<usize>> {
+        if self.width(paragraph.clone()) <= first {
+            return vec![paragraph];
+        }
+        let (text, mut at) = (&self.message.text, paragraph.start);
+        let (mut lines, mut line, mut space) = (Vec::new(), at..at, first);
+        let mut place = |piece: Range<usize>, width: f64| {
+            space -= self.width(line.end..piece.start) + width;
+            if space < 0.0 || piece.end - line.start > LINE_BYTES_MAX {
+                lines.extend((!line.is_empty()).then(|| line.clone()));
+                (line.start, space) = (piece.start, later - width);
+            }
+            line.end = piece.end;
+        };
+        let mut indent = 0.0;
+        for word in WordSeparator::UnicodeBreakProperties.find_words(&text[paragraph.clone()]) {
+            let range = at..at + word.word.len();
+            at = range.end + word.whitespace.len();
+            match self.width(range.clone()) {
+                // The first word stays behind its indentation, even if it must be broken for that.
+                _ if range.is_empty() => indent = self.width(range.start..at),
+                width if std::mem::take(&mut indent) + width <= later => place(range, width),
+                _ => letters(text, range).for_each(|letter| place(letter.clone(), self.width(letter))),
+            }
+        }
+        lines.push(line);
+        lines
+    }
+
+    /// Whether a paragraph is read from right to left, and the embedding level of each of its bytes.
+    fn levels(&self, paragraph: Range<usize>) -> (bool, Vec<Level>) {
+        if !has_rtl(&self.message.text[paragraph.clone()]) {
+            return (false, vec![Level::ltr(); paragraph.len()]);
+        }
+        let (mut marked, mut parts) = (String::new(), Vec::new());
+        for (part, style, _) in self.message.parts(paragraph) {
+            let (before, after): (&[char], _) = match style.kind {
+                SpanKind::Text => (&[], None),
+                SpanKind::Mention(_) => (&[FSI], Some(PDI)),
+                SpanKind::Code | SpanKind::Link => (&[FSI, LRM], Some(PDI)),
+            };
+            marked.extend(before);
+            parts.push(marked.len()..marked.len() + part.len());
+            for c in self.message.text[part].chars() {
+                // Only a line feed ends a paragraph.
+                let (c, count) = if bidi_class(c) == BidiClass::B { (' ', c.len_utf8()) } else { (c, 1) };
+                marked.extend(std::iter::repeat_n(c, count));
+            }
+            marked.extend(after);
+        }
+        let info = ParagraphBidiInfo::new(&marked, None);
+        (info.paragraph_level.is_rtl(), parts.into_iter().flat_map(|part| &info.levels[part]).copied().collect())
+    }
+
+    /// The runs, from left to right, of the line that begins at `start` and whose bytes have these `levels`.
+    fn runs(&self, start: usize, levels: &[Level]) -> Vec<Run> {
+        let (text, mut logical, mut from) = (&self.message.text, Vec::new(), start);
+        while let Some(&level) = levels.get(from - start) {
+            let mut chars = text[from..start + levels.len()].char_indices().map(|(at, _)| from + at);
+            let to = chars.find(|at| levels[at - start] != level).unwrap_or(start + levels.len());
+            logical.extend(self.message.parts(from..to).map(|part| (part, level)));
+            from = to;
+        }
+        let order = BidiInfo::reorder_visual(&Vec::from_iter(logical.iter().map(|&(_, level)| level)));
+        let place = |right: &mut f64, index: usize| {
+            let ((bytes, style, whole), level) = logical[index].clone();
+            let (left, width) = (*right, self.width(bytes.clone()));
+            *right += width;
+            Some(Run {
                 bytes,
-                runs: Vec::new(),
-                width: 0.0,
-                is_rtl: false,
-                block,
-                is_header: true,
-            });
-            laid_out.width = laid_out.width.max(CODE_WIDTH_MIN.min(max));
-        }
-        for paragraph in text[block.range.clone()].split('\n') {
-            let (shown, in_text) = (paragraph.trim_end(), |range: Range<usize>| start + range.start..start + range.end);
-            let order = Order::of(shown);
-            for range in wrap_paragraph(shown, max - insets, |range| width_of(in_text(range))) {
-                let mut runs = Vec::new();
-                for (run, is_rtl) in order.runs(range.clone()) {
-                    let first = runs.len();
-                    runs.extend(message.parts(in_text(run)).map(|(bytes, style, whole)| Run {
-                        bytes,
-                        link: (style.kind == SpanKind::Link).then_some(whole),
-                        style,
-                        is_rtl,
-                    }));
-                    if is_rtl {
-                        runs[first..].reverse();
-                    }
-                }
-                let width = runs.iter().map(|run| measure(run.style, &text[run.bytes.clone()])).sum();
-                laid_out.width = laid_out.width.max(width + insets);
-                let (bytes, is_rtl) = (in_text(range), order.has_rtl_direction());
-                laid_out.lines.push(TextLine { bytes, runs, width, is_rtl, block: of.clone(), is_header: false });
-            }
-            start += paragraph.len() + 1;
-        }
-    }
-    laid_out
-}
-
-/// Visual order of a paragraph's runs.
-enum Order<'t> {
-    /// The whole paragraph is read from left to right, as most are.
-    Plain,
-    Mixed(ParagraphBidiInfo<'t>),
-}
-
-impl<'t> Order<'t> {
-    fn of(paragraph: &'t str) -> Self {
-        if paragraph.chars().any(has_rtl_direction) {
-            Self::Mixed(ParagraphBidiInfo::new_with_data_source(&NoBidiOverrides, paragraph, None))
-        } else {
-            Self::Plain
-        }
-    }
-
-    fn has_rtl_direction(&self) -> bool {
-        matches!(self, Self::Mixed(info) if info.paragraph_level.is_rtl())
-    }
-
-    /// Returns the runs of a line from left to right, and whether each is read from right to left.
-    fn runs(&self, line: Range<usize>) -> Vec<(Range<usize>, bool)> {
-        match self {
-            _ if line.is_empty() => Vec::new(),
-            Self::Plain => vec![(line, false)],
-            Self::Mixed(info) => {
-                let (levels, runs) = info.visual_runs(line);
-                let is_rtl = |run: &Range<usize>| levels.get(run.start).is_some_and(Level::is_rtl);
-                runs.into_iter().map(|run| (run.clone(), is_rtl(&run))).collect()
-            }
-        }
+                link: (style.kind == SpanKind::Link).then_some(whole),
+                style,
+                is_rtl: level.is_rtl(),
+                left,
+                width,
+            })
+        };
+        order.into_iter().scan(0.0, place).collect()
     }
 }
 
-/// Unicode's bidi classes, except that bidirectional overrides are ignored and only line feeds end a paragraph.
-struct NoBidiOverrides;
-
-impl BidiDataSource for NoBidiOverrides {
-    fn bidi_class(&self, c: char) -> BidiClass {
-        match HardcodedBidiData.bidi_class(c) {
-            _ if is_direction(c) && !matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}') => BidiClass::BN,
-            BidiClass::B => BidiClass::WS,
-            class => class,
-        }
-    }
-}
-
-/// Whether a letter is written from right to left.
-fn has_rtl_direction(c: char) -> bool {
-    !c.is_ascii() && matches!(HardcodedBidiData.bidi_class(c), BidiClass::R | BidiClass::AL)
-}
-
-/// Breaks a paragraph into lines. `measure` returns the width of a range of it.
-fn wrap_paragraph(paragraph: &str, max: f64, measure: impl Fn(Range<usize>) -> f64) -> Vec<Range<usize>> {
-    // Most paragraphs fit into one line. Longer ones than this are not measured as a whole.
-    const AT_ONCE: usize = 400;
-    if paragraph.len() <= AT_ONCE && measure(0..paragraph.len()) <= max {
-        return std::iter::once(0..paragraph.len()).collect();
-    }
-    let mut lines = Vec::new();
-    let (mut start, mut end, mut width) = (0, 0, 0.0);
-    for word in WordSeparator::UnicodeBreakProperties.find_words(paragraph) {
-        let begin = end_of_space(paragraph, end);
-        let (gap, length) = (measure(end..begin), measure(begin..begin + word.word.len()));
-        if width > 0.0 && width + gap + length > max {
-            lines.push(start..end);
-            (start, width) = (begin, 0.0);
-        } else {
-            width += gap;
-        }
-        let finish = begin + word.word.len();
-        if length > max {
-            // No line is wide enough, so the word is broken between letters.
-            let mut piece = begin;
-            for (at, letter) in word.word.grapheme_indices(true) {
-                let wide = measure(begin + at..begin + at + letter.len());
-                if width > 0.0 && width + wide > max {
-                    lines.push(start.min(piece)..begin + at);
-                    (start, piece, width) = (begin + at, begin + at, 0.0);
-                }
-                width += wide;
-            }
-        } else {
-            width += length;
-        }
-        end = finish;
-    }
-    lines.push(start..end);
-    lines
-}
-
-/// End of the spaces that begin at `from`.
-fn end_of_space(text: &str, from: usize) -> usize {
-    from + text[from..].len() - text[from..].trim_start_matches(' ').len()
+/// The graphemes of a word. One with more combining marks than a line holds is divided.
+fn letters(text: &str, mut word: Range<usize>) -> impl Iterator<Item = Range<usize>> {
+    std::iter::from_fn(move || {
+        let (start, end) = (word.start, text.floor_char_boundary(word.start + LINE_BYTES_MAX).min(word.end));
+        word.start += text[start..end].graphemes(true).next()?.len();
+        Some(start..word.start)
+    })
 }
 
 /// Finds the word, or the characters between two words, at a position of a text.
@@ -270,7 +309,7 @@ pub fn word_at(text: &str, at: usize) -> Range<usize> {
 
 /// Shortens a text to `max` pixels, with an ellipsis if something is left out.
 pub fn fitted(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> String {
-    if measure(text) <= max {
+    if text.is_empty() || measure(text) <= max {
         return text.to_owned();
     }
     let ends: Vec<_> = text.grapheme_indices(true).map(|(at, _)| at).collect();
@@ -292,8 +331,6 @@ pub fn fitted_name(name: &str, max: f64, measure: impl Fn(&str) -> f64) -> Strin
 
 #[cfg(test)]
 mod tests {
-    use crate::format::links;
-
     use super::*;
 
     fn styled_ten(_: Style, text: &str) -> f64 {
@@ -319,7 +356,9 @@ mod tests {
             ("one  two three", 80.0, &["one  two", "three"]),
             ("a\n\nb", 100.0, &["a", "", "b"]),
             ("abcdefghij", 40.0, &["abcd", "efgh", "ij"]),
-            ("ab cdefghij", 40.0, &["ab", "cdef", "ghij"]),
+            ("ab cdefghij", 40.0, &["ab c", "defg", "hij"]),
+            ("  .WWWWWW", 40.0, &["  .W", "WWWW", "W"]),
+            ("  abc d", 40.0, &["  ab", "c d"]),
             ("バックアップ", 30.0, &["バック", "アップ"]),
             ("👨‍👩‍👧👨‍👩‍👧👨‍👩‍👧", 20.0, &["👨‍👩‍👧👨‍👩‍👧", "👨‍👩‍👧"]),
             ("end ", 30.0, &["end"]),
@@ -334,7 +373,7 @@ mod tests {
         let text = "The quick brown fox, jumpsoverthelazydogwithoutanyspace and バックアップは完了しました https://example.org/a/very/long/path?with=query ok".repeat(20);
         for max in [35.0, 120.0, 400.0] {
             let block = lay_out(&text, max, ten);
-            assert!(block.lines.iter().all(|line| line.width <= max), "{max}");
+            assert!(block.lines.iter().all(|line| line.width() <= max), "{max}");
             let kept: String =
                 block.lines.iter().flat_map(|line| &line.runs).map(|run| &text[run.bytes.clone()]).collect();
             let solid = |text: &str| text.replace(' ', "");
@@ -343,19 +382,16 @@ mod tests {
     }
 
     #[test]
-    fn links_exclude_trailing_punctuation() {
-        let found = |text: &str| links(text).into_iter().map(|link| text[link].to_owned()).collect::<Vec<_>>();
-        assert_eq!(found("see https://a.b/c?d=e, (http://x.y). https:// http"), ["https://a.b/c?d=e", "http://x.y"]);
-        assert_eq!(found("https://en.org/a_(b) \"http://q.r\""), ["https://en.org/a_(b)", "http://q.r"]);
-        let text = "go https://a.b/c now";
+    fn runs_of_a_link_have_the_whole_address() {
+        let text = "go https://a.bc/c now";
         let block = lay_out_formatted(&Formatted::parse(text), 1000.0, styled_ten);
         let pieces: Vec<_> =
             block.lines[0].runs.iter().map(|run| (&text[run.bytes.clone()], run.link.is_some())).collect();
-        assert_eq!(pieces, [("go ", false), ("https://a.b/c", true), (" now", false)]);
+        assert_eq!(pieces, [("go ", false), ("https://a.bc/c", true), (" now", false)]);
         // Each piece of an address that is broken over lines has the whole address.
-        let block = lay_out_formatted(&Formatted::parse("https://a.b/cdefgh"), 70.0, styled_ten);
+        let block = lay_out_formatted(&Formatted::parse("https://a.bc/cdefgh"), 70.0, styled_ten);
         assert!(block.lines.len() > 1);
-        assert!(block.lines.iter().flat_map(|line| &line.runs).all(|run| run.link == Some(0..18)));
+        assert!(block.lines.iter().flat_map(|line| &line.runs).all(|run| run.link == Some(0..19)));
     }
 
     #[test]
@@ -382,15 +418,15 @@ mod tests {
     #[test]
     fn runs_are_in_visual_order() {
         let cases: &[(&str, &[&str])] = &[
-            ("plain https://a.b/c text", &["plain ", "https://a.b/c", " text"]),
-            ("ראה https://a.b/c עכשיו", &[" עכשיו", "https://a.b/c", "ראה "]),
-            ("انظر https://a.b/c، ثم", &["، ثم", "https://a.b/c", "انظر "]),
-            ("see שלום https://a.b/c", &["see ", "שלום", " ", "https://a.b/c"]),
+            ("plain https://a.bc/c text", &["plain ", "https://a.bc/c", " text"]),
+            ("ראה https://a.bc/c עכשיו", &[" עכשיו", "https://a.bc/c", "ראה "]),
+            ("انظر https://a.bc/c، ثم", &["، ثم", "https://a.bc/c", "انظر "]),
+            ("see שלום https://a.bc/c", &["see ", "שלום", " ", "https://a.bc/c"]),
             ("מספר 123 כאן", &[" כאן", "123", "מספר "]),
         ];
         for (text, expected) in cases {
             assert_eq!(seen(text).0, *expected, "{text}");
-            assert!(seen(text).1.iter().all(|link| *link == "https://a.b/c"), "{text}");
+            assert!(seen(text).1.iter().all(|link| *link == "https://a.bc/c"), "{text}");
         }
         assert!(lay_out("مرحبا", 1000.0, ten).lines[0].is_rtl);
         assert!(lay_out("123 שלום", 1000.0, ten).lines[0].is_rtl);
@@ -398,41 +434,50 @@ mod tests {
     }
 
     #[test]
-    fn bidi_controls_end_links_and_are_ignored() {
-        for c in ['\u{202e}', '\u{202a}', '\u{2066}', '\u{2069}', '\u{200f}', '\u{61c}'] {
-            let text = format!("https://a.b/{c}gpj.exe");
-            assert_eq!(seen(&text).1, ["https://a.b/"], "{c:?}");
-            let shown: String = seen(&text).0.concat();
-            assert_eq!(shown, text, "{c:?}");
-        }
-        let text = "a\u{202e}bc ש\u{202c}d";
-        assert_eq!(seen(text).0.concat(), text);
+    fn code_and_mentions_are_isolated() {
+        let mut message = Formatted::parse("`ls;` ראה @bob!\n```\nשם = 1;\n```");
+        message.mark_mentions(&[(2, "bob")]);
+        let lines = lay_out_formatted(&message, 1000.0, styled_ten).lines;
+        let seen = Vec::from_iter(lines[0].runs.iter().map(|run| &message.text[run.bytes.clone()]));
+        assert_eq!((seen, lines[0].is_rtl, lines[2].is_rtl), (vec!["!", "@bob", " ראה ", "ls;"], true, false));
+    }
+
+    #[test]
+    fn list_items_hang_and_table_columns_align() {
+        let message = Formatted::parse("- aaa bbb ccc ddd eee\nn|text\n-|-\n100|aaa bbb ccc ddd");
+        let draw = |line: &TextLine| {
+            line.runs.iter().fold(String::new(), |row, run| {
+                format!("{row:0$}{1}", (line.inset + run.left) as usize / 10, &message.text[run.bytes.clone()])
+            })
+        };
+        let drawn = Vec::from_iter(lay_out_formatted(&message, 160.0, styled_ten).lines.iter().map(draw));
+        assert_eq!(drawn, ["- aaa bbb ccc", "  ddd eee", "n    text", "100  aaa bbb ccc", "     ddd"]);
     }
 
     #[test]
     fn hit_testing_follows_visual_order() {
-        // On the screen, the link comes first, then a space, then three letters that are read from the right.
-        let text = "https://a.b שלו";
+        // On the screen, the link comes first, then a word, then three letters that are read from the right.
+        let text = "www.a.org i שלו";
         let block = lay_out_formatted(&Formatted::parse(text), 1000.0, styled_ten);
         let line = &block.lines[0];
-        assert_eq!(line.run_at(text, 5.0, styled_ten).unwrap().bytes, 0..11);
+        assert_eq!(line.run_at(5.0).unwrap().bytes, 0..9);
         let check = |x: f64, expected: &str| assert_eq!(&text[line.caret(text, x, styled_ten)..], expected, "{x}");
-        check(-3.0, "https://a.b שלו");
-        check(14.0, "ttps://a.b שלו");
+        check(-3.0, "www.a.org i שלו");
+        check(14.0, "ww.a.org i שלו");
         check(119.0, "שלו");
         check(149.0, "שלו");
         check(126.0, "ו");
         check(121.0, "");
         let part = text.find("ש").unwrap()..text.find("ו").unwrap();
         assert_eq!(line.stripes(text, &part, styled_ten), [(130.0, 20.0)]);
-        assert_eq!(line.stripes(text, &(6..12), styled_ten), [(60.0, 50.0), (110.0, 10.0)]);
+        assert_eq!(line.stripes(text, &(6..12), styled_ten), [(60.0, 30.0), (90.0, 30.0)]);
         assert_eq!(line.stripes(text, &(3..3), styled_ten), []);
         // In a text that is read from the right, a link is to the left of the words before it.
-        let text = "של https://a.b";
+        let text = "של http://a.bc";
         let line = &lay_out_formatted(&Formatted::parse(text), 1000.0, styled_ten).lines[0];
-        assert!(line.run_at(text, 5.0, styled_ten).unwrap().link.is_some());
-        assert!(line.run_at(text, 125.0, styled_ten).unwrap().link.is_none());
-        assert!(lay_out("", 10.0, ten).lines[0].run_at("", 0.0, styled_ten).is_none());
+        assert!(line.run_at(5.0).unwrap().link.is_some());
+        assert!(line.run_at(125.0).unwrap().link.is_none());
+        assert!(lay_out("", 10.0, ten).lines[0].run_at(0.0).is_none());
         assert_eq!(lay_out("", 10.0, ten).lines[0].caret("", 5.0, styled_ten), 0);
     }
 
@@ -448,7 +493,7 @@ mod tests {
         let message = Formatted::parse("aa **bb** cc\n```\nx\n```");
         let block = lay_out_formatted(&message, 80.0, |style, text| ten(text) * if style.is_bold { 2.0 } else { 1.0 });
         let lines: Vec<_> =
-            block.lines.iter().map(|line| (&message.text[line.bytes.clone()], line.width, line.is_header)).collect();
+            block.lines.iter().map(|line| (&message.text[line.bytes.clone()], line.width(), line.is_header)).collect();
         assert_eq!(lines, [("aa bb", 70.0, false), ("cc", 20.0, false), ("", 0.0, true), ("x", 10.0, false)]);
     }
 }

@@ -26,6 +26,7 @@ pub mod emoji;
 pub mod engine;
 pub mod files;
 pub mod format;
+#[cfg(not(target_family = "wasm"))]
 pub mod layout;
 pub mod limits;
 pub mod link;

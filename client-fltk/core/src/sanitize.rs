@@ -5,11 +5,21 @@
 
 use std::borrow::Cow;
 
+use unicode_bidi::{BidiClass, Direction, bidi_class, get_base_direction};
 use wire::text::{is_control, json_for_terminal};
 pub use wire::text::{is_direction, is_separator};
 
 /// Replacement for unsafe characters.
 pub const REPLACEMENT: char = '\u{fffd}';
+
+/// First strong isolate: the text up to [`PDI`] has a direction of its own, and none for its neighbours (UAX 9, 2.4).
+pub const FSI: char = '\u{2068}';
+
+/// Pop directional isolate.
+pub const PDI: char = '\u{2069}';
+
+/// Left-to-right mark, an invisible letter.
+pub const LRM: char = '\u{200e}';
 
 /// Sanitizes text for the clipboard or a GUI toolkit: replaces control characters and converts CRLF to LF. The result
 /// has no NUL, which would truncate a C string.
@@ -22,7 +32,43 @@ pub fn plain(text: &str) -> Cow<'_, str> {
     Cow::Owned(text.chars().map(|c| if is_control(c) { REPLACEMENT } else { c }).collect())
 }
 
-/// Like [`plain`], but also converts tabs to spaces and replaces bidirectional controls and line separators.
+/// Removes bidirectional overrides, embeddings and isolates, with which a text could read differently from its copy.
+#[must_use]
+pub fn without_bidi_overrides(text: &str) -> Cow<'_, str> {
+    let is_override = |c| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    if text.contains(is_override) { text.replace(is_override, "").into() } else { text.into() }
+}
+
+/// Whether a text has a letter that is written from right to left.
+#[must_use]
+pub fn has_rtl(text: &str) -> bool {
+    !text.is_ascii() && text.contains(|c| matches!(bidi_class(c), BidiClass::R | BidiClass::AL))
+}
+
+/// Whether a line is read from right to left: its first letter outside of isolates is (UAX 9, P2).
+#[must_use]
+pub fn is_rtl(line: &str) -> bool {
+    !line.is_ascii() && get_base_direction(line) == Direction::Rtl
+}
+
+/// Keeps the `@` of `Name (@user)` to the left of the user name, if the name is read from right to left.
+#[must_use]
+pub fn with_ltr_username(name: &str) -> String {
+    match name.rsplit_once(" (@") {
+        Some((shown, user)) if has_rtl(shown) && !has_rtl(user) => format!("{shown} ({LRM}@{user}"),
+        _ => name.to_owned(),
+    }
+}
+
+/// Prepares a name or an excerpt for the inside of a sentence, so that its direction does not reorder its neighbours.
+#[must_use]
+pub fn isolated(text: &str) -> String {
+    let text = with_ltr_username(&without_bidi_overrides(text));
+    if has_rtl(&text) { format!("{FSI}{text}{PDI}") } else { text }
+}
+
+/// Like [`plain`], but also converts tabs to spaces and replaces bidirectional controls and line separators. The
+/// controls of [`isolated`] are dropped, because few terminals know them.
 #[must_use]
 pub fn for_terminal(text: &str) -> String {
     let shown = |c: char| match c {
@@ -30,7 +76,7 @@ pub fn for_terminal(text: &str) -> String {
         c if is_direction(c) || is_separator(c) => REPLACEMENT,
         c => c,
     };
-    plain(text).chars().map(shown).collect()
+    plain(text).chars().filter(|&c| !matches!(c, FSI | PDI | LRM)).map(shown).collect()
 }
 
 /// Like [`for_terminal`], but also replaces line feeds. For names and titles.
@@ -64,12 +110,13 @@ mod tests {
 
     #[test]
     fn terminal_text_has_no_escapes_or_bidi_controls() {
-        let turned = "a\u{61c}b\u{200e}c\u{2028}d\u{2029}e\u{202e}f\u{2066}g\u{85}h\u{9b}i\u{0}";
+        let turned = "a\u{61c}b\u{200f}c\u{2028}d\u{2029}e\u{202e}f\u{2066}g\u{85}h\u{9b}i\u{0}";
         assert_eq!(
             for_terminal(turned),
             "a\u{fffd}b\u{fffd}c\u{fffd}d\u{fffd}e\u{fffd}f\u{fffd}g\u{fffd}h\u{fffd}i\u{fffd}"
         );
         assert_eq!(for_terminal("a\tb\r\nc"), "a b\nc");
+        assert_eq!(for_line(&isolated("דן (@dan)")), "דן (@dan)");
         assert_eq!(for_line("a\nb"), "a\u{fffd}b");
     }
 

@@ -27,7 +27,7 @@ fn printed_link(cluster: &Cluster, node: usize) -> String {
 }
 
 /// Opens a window on a new profile with the link of the first node, and waits for its login page.
-fn open_login_page<'s>(screen: &'s Screen, profile: &Path, cluster: &Cluster) -> Window<'s> {
+pub(crate) fn open_login_page<'s>(screen: &'s Screen, profile: &Path, cluster: &Cluster) -> Window<'s> {
     let window = Window::open(screen, profile, &["--connect", &printed_link(cluster, 0)]);
     window.focus();
     wait_until("the login page", || window.picture().colours() > 16);

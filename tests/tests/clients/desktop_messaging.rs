@@ -18,7 +18,7 @@ use wire::v2::Request;
 use wire::v2::item::Mark;
 use wire::v2::request::Receipts;
 
-use crate::desktop::{say, sign_up};
+use crate::desktop::{open_login_page, say, sign_up};
 use crate::desktop_rooms::{screenshot, wait_shown};
 
 #[test]
@@ -127,4 +127,35 @@ fn file_is_announced_and_saved_with_the_keyboard() {
     ann.press("Return");
     hear("Saved as profile");
     assert!(fs::read(home.join("profile")).unwrap() == upload.bytes);
+}
+
+#[test]
+fn no_message_ends_the_client() {
+    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let cluster = Cluster::start(1);
+    let (profile, node) = (cluster.profile("ann"), &cluster.nodes[0]);
+    let ann = open_login_page(screen, &profile, &cluster);
+    sign_up(&ann, "ann", "Ann");
+    let mut bob = Client::connect(node.address(), Codec::Samira2).unwrap();
+    bob.sign_up("bob").unwrap();
+    let conversation = bob.open("ann").unwrap();
+    bob.send_text(conversation, "hello").unwrap();
+    ann.wait_title("(1) Samira");
+    ann.press("alt+Down");
+    ann.wait_title("bob – Samira");
+    for text in [
+        format!("     .{}", "W".repeat(70)),
+        format!("```\n        /{}\n```", "a_long_folder_name".repeat(9)),
+        "- ".repeat(16_000) + &"a\n".repeat(16_000),
+        format!("e{}", "\u{301}\u{316}".repeat(16_000)),
+        "aש".repeat(20_000),
+    ] {
+        let number = bob.send_text(conversation, &text).unwrap();
+        wait_until("the message to be read", || {
+            ann.assert_runs();
+            let model = held(&profile);
+            model.conversations[&conversation].members[&model.me()].read == number
+        });
+    }
+    ann.quit();
 }

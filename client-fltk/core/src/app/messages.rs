@@ -16,7 +16,7 @@ const LOADING_MAX: usize = 8;
 const QUICK_REACTIONS: usize = 6;
 
 /// Bytes of a message that are parsed for a quote or a preview.
-const EXCERPT_BYTES: usize = 512;
+const EXCERPT_BYTES: usize = 2048;
 
 /// The message that a reply refers to. It is looked up each time, so it follows an edit or a deletion.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -37,7 +37,9 @@ pub mod update;
 use wire::names::Pattern;
 
 use crate::admin::Policy;
+use crate::format::Formatted;
 use crate::model::{BLOCKED_MESSAGE, LinkState, Model, Person, WriteState, is_orphaned, only};
+use crate::sanitize::isolated;
 
 pub use avatar::Avatar;
 pub use chat::Chat;
@@ -435,7 +437,7 @@ impl App {
     pub fn preview(&self, conversation: u64, by: Option<u64>, text: &str) -> String {
         match by.filter(|&user| user != self.model.me() && self.model.room(conversation).is_some()) {
             Some(user) if self.model.is_blocked(user) => BLOCKED_MESSAGE.to_owned(),
-            Some(user) => format!("{}: {}", self.model.name(user), messages::excerpt(text)),
+            Some(user) => format!("{}: {}", isolated(&self.model.name(user)), messages::excerpt(text)),
             None => messages::excerpt(text),
         }
     }
@@ -466,7 +468,7 @@ impl App {
         let newest = found
             .newest()
             .filter(|newest| newest.sender != self.model.me() && !self.model.is_blocked(newest.sender))?;
-        Some(format!("{}: {}", self.model.name(newest.sender), newest.text.0))
+        Some(format!("{}: {}", self.model.name(newest.sender), Formatted::parse(&newest.text).text))
     }
 
     /// Other member of a conversation of two.
@@ -499,7 +501,8 @@ impl App {
 
     /// Text about the people who type in a conversation.
     pub fn typing(&self, conversation: u64) -> Option<String> {
-        let names: Vec<_> = self.model.typing(conversation, self.now_ms).map(|user| self.model.name(user)).collect();
+        let names: Vec<_> =
+            self.model.typing(conversation, self.now_ms).map(|user| isolated(&self.model.name(user))).collect();
         match names.len() {
             0 => None,
             1 => Some(strings::one_typing(&names[0])),

@@ -240,7 +240,7 @@ pub fn count(count: u64, thing: &str) -> String {
 
 /// Joins the parts that are not empty: `3 members · Sensors`.
 pub fn dotted<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
-    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · ")
+    parts.into_iter().filter(|part| !part.is_empty()).map(crate::sanitize::isolated).collect::<Vec<_>>().join(" · ")
 }
 
 /// Pattern for the text of a search field. Without wildcards it matches any part of a name.

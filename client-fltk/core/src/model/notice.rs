@@ -3,18 +3,19 @@
 use wire::v2::room::Act;
 
 use super::{Message, Model, Notice};
+use crate::sanitize::isolated;
 
 impl Model {
-    /// Words a notice, such as "Ann added Bob and 2 others". The result contains names and is not sanitized. `None`:
+    /// Words a notice, such as "Ann added Bob and 2 others". Names are [`isolated`], but not sanitized. `None`:
     /// the message is no notice, or only a newer release knows its act, in which case programs hide it.
     #[must_use]
     pub fn notice_text(&self, message: &Message) -> Option<String> {
         let Notice { act, by, user, count } = message.notice?;
-        let text = &*message.text;
+        let (text, name) = (&*isolated(&message.text), |user| isolated(&self.name(user)));
         let users = match count {
-            0 | 1 => self.name(user),
-            2 => format!("{} and 1 other", self.name(user)),
-            _ => format!("{} and {} others", self.name(user), count - 1),
+            0 | 1 => name(user),
+            2 => format!("{} and 1 other", name(user)),
+            _ => format!("{} and {} others", name(user), count - 1),
         };
         let made = |one, several| format!("made {users} {}", if count > 1 { several } else { one });
         let predicate = match Act::from_number(act)? {
@@ -45,7 +46,7 @@ impl Model {
                 days => format!("set messages to be deleted after {days} days"),
             },
         };
-        Some(format!("{} {predicate}", self.name(by)))
+        Some(format!("{} {predicate}", name(by)))
     }
 }
 
@@ -69,6 +70,7 @@ mod tests {
             (Act::MadeOwner, BO, 3, "", "al made U2 and 2 others owners"),
             (Act::MadeMember, ME, 1, "", "al is now an ordinary member"),
             (Act::Created, 0, 0, "Lab", "al created the room \"Lab\""),
+            (Act::Renamed, 0, 0, "שם!", "al renamed the room to \"\u{2068}שם!\u{2069}\""),
             (Act::SetTopic, 0, 0, "", "al removed the topic"),
             (Act::SetRetention, 0, 0, "30", "al set messages to be deleted after 30 days"),
             (Act::SetRetention, 0, 0, "0", "al removed the room's retention period"),

@@ -61,6 +61,8 @@ fn scale(text: &str) -> Result<f32, String> {
 
 fn main() -> ExitCode {
     client_fltk::env::disable_core_dumps();
+    // The default hook prints the panic's message, which can quote the text of a chat message.
+    std::panic::set_hook(Box::new(|panic| panic.location().iter().for_each(|at| eprintln!("error: panicked at {at}"))));
     let cli = Cli::parse();
     let settings = match cli.options.into_settings() {
         Ok(settings) => Settings { shares_profile: true, link: cli.link.or(settings.link), ..settings },

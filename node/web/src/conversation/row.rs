@@ -7,7 +7,7 @@ use std::ops::Range;
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::timeline::{self, Heading};
 use client_core::app::{App, Avatar, Confirmation, blocks, files, messages};
-use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style};
+use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style, link_target};
 use client_core::mentions;
 use client_core::model::{Delivery, Reaction};
 use client_core::sanitize;
@@ -26,9 +26,6 @@ pub(super) const SHOW_NEWEST: &str = "newest";
 pub(super) const SHOW_QUOTED: &str = "quoted";
 pub(super) const COPY_CODE: &str = "code";
 pub(super) const REACT: &str = "react";
-
-/// Bidirectional overrides, which would let a text read differently from what is copied. The desktop ignores them too.
-const OVERRIDES: [char; 2] = ['\u{202d}', '\u{202e}'];
 
 /// Everything that a row shows.
 #[derive(PartialEq)]
@@ -166,7 +163,7 @@ impl Row {
     pub(super) fn view(&self, app: &App) -> AnyView {
         let (kind, mut line) = match &self.content {
             Content::Bubble(bubble) => (bubble.class(), bubble.view(app)),
-            Content::Notice(notice) => ("event", vec![text("caption", displayed(notice))]),
+            Content::Notice(notice) => ("event", vec![text("caption", sanitize::plain(notice))]),
             Content::Collapsed(notice) => ("event collapsed", vec![text("caption", notice)]),
             Content::Gap(why) => ("gap", vec![text("caption", *why)]),
             Content::Backlog([caption, next, newest]) => {
@@ -227,7 +224,8 @@ impl Bubble {
             }
         }
         let quote = self.quote.as_ref().map(|quote| {
-            let lines = [quote.sender.as_ref().map(|name| text("who", name)), Some(text("", displayed(&quote.text)))];
+            let lines =
+                [quote.sender.as_ref().map(|name| text("who", name)), Some(text("", sanitize::plain(&quote.text)))];
             action(SHOW_QUOTED, "quoted", lines.into_iter().flatten().collect())
         });
         let body = html::div()
@@ -265,42 +263,70 @@ fn checkbox(is_checked: bool) -> AnyView {
     checkbox.attr("aria-label", strings::SELECT_MESSAGE).child(icon(Icon::Check)).into_any()
 }
 
-fn displayed(text: &str) -> String {
-    sanitize::plain(text).replace(OVERRIDES, "")
-}
-
 /// Turns a message into elements. `me` is the user's own id.
 fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
-    let part = |(range, style, _): (Range<usize>, Style, _)| {
-        let shown = displayed(&message.text[range]);
-        let mut view = match style.kind {
-            SpanKind::Text => shown.into_any(),
-            SpanKind::Code => html::code().child(shown).into_any(),
-            SpanKind::Mention(user) => text(if is_mentioned(&[user], me) { "mention me" } else { "mention" }, shown),
-            SpanKind::Link => {
-                let anchor =
-                    html::a().attr("href", shown.clone()).attr("target", "_blank").attr("rel", "noopener noreferrer");
-                anchor.attr("dir", "ltr").child(shown).into_any()
-            }
-        };
-        for (is_on, class) in [(style.is_italic, "italic"), (style.is_bold, "bold")] {
-            if is_on {
-                view = html::span().class(class).child(vec![view]).into_any();
-            }
-        }
-        view
+    let parts = |range: Range<usize>| {
+        Vec::from_iter(message.parts(range).map(|(part, style, _)| styled(&message.text[part], style, me)))
     };
     let block = |block: &Block| {
-        let mut parts: Vec<_> = message.parts(block.range.clone()).map(part).collect();
+        let Range { start, end } = block.range;
         match block.kind {
-            BlockKind::Text => parts.into_any(),
-            BlockKind::Quote => widgets::block("blockquote", parts),
+            // With the line feed after it, or an empty last line would have no height.
+            BlockKind::Text => parts(start..message.text.len().min(end + 1)).into_any(),
+            BlockKind::Item { marker_bytes } => {
+                let marker = &message.text[start..start + marker_bytes];
+                let content = vec![text("marker", marker), parts(start + marker_bytes..end).into_any()];
+                let item = html::div().class("item").attr("dir", "auto");
+                item.style(("--marker", marker_width(marker).to_string())).child(content).into_any()
+            }
+            BlockKind::Quote => html::div().class("blockquote").attr("dir", "auto").child(parts(start..end)).into_any(),
             BlockKind::Code => {
-                parts =
-                    vec![widgets::block("code", parts), action(COPY_CODE, "copy", vec![text("", strings::COPY_CODE)])];
-                widgets::block("codeblock", parts)
+                let copy = action(COPY_CODE, "copy", vec![text("", strings::COPY_CODE)]);
+                widgets::block("codeblock", vec![widgets::block("code", parts(start..end)), copy])
+            }
+            BlockKind::Table => {
+                let row = |line: Range<usize>| {
+                    let tag = if line.start == start { "th" } else { "td" };
+                    let cells = message.cells(line).map(|cell| html::custom(tag).child(parts(cell)).into_any());
+                    html::custom("tr").child(Vec::from_iter(cells)).into_any()
+                };
+                let table = html::custom("table").child(Vec::from_iter(message.lines(block).map(row)));
+                widgets::block("table", vec![table.into_any()])
             }
         }
     };
     message.blocks.iter().map(block).collect()
+}
+
+/// Width of a list's marker, in halves of a digit.
+fn marker_width(marker: &str) -> usize {
+    let width = |c| match c {
+        ' ' | '.' | ')' => 1,
+        '\t' => 4,
+        _ => 2,
+    };
+    marker.chars().map(width).sum()
+}
+
+/// A part of a message in one style. The attribute `dir` isolates an element from the direction of its paragraph.
+fn styled(shown: &str, style: Style, me: u64) -> AnyView {
+    // A paragraph separator would end the isolation.
+    let shown = sanitize::plain(shown).replace(sanitize::is_separator, " ");
+    let mut view = match style.kind {
+        SpanKind::Text => shown.into_any(),
+        SpanKind::Code => html::code().attr("dir", "ltr").child(shown).into_any(),
+        SpanKind::Mention(user) => {
+            html::bdi().class(if is_mentioned(&[user], me) { "mention me" } else { "mention" }).child(shown).into_any()
+        }
+        SpanKind::Link => {
+            let anchor = html::a().attr("href", link_target(&shown)).attr("target", "_blank");
+            anchor.attr("rel", "noopener noreferrer").attr("dir", "ltr").child(shown).into_any()
+        }
+    };
+    for (is_on, tag) in [(style.is_italic, "i"), (style.is_bold, "b"), (style.is_struck, "s")] {
+        if is_on {
+            view = html::custom(tag).child(vec![view]).into_any();
+        }
+    }
+    view
 }

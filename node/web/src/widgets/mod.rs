@@ -73,7 +73,7 @@ pub(crate) fn name(name: &str, is_bot: bool) -> AnyView {
     let (name, tag) = shared::name_and_tag(name, is_bot);
     html::span()
         .class("name")
-        .child(html::bdi().child(name.to_owned()))
+        .child(html::bdi().child(client_core::sanitize::with_ltr_username(name)))
         .child(tag.map(|tag| text("tag", tag)))
         .into_any()
 }

@@ -360,7 +360,7 @@ fn listed(model: &Model, page: &Page, if_empty: &str) -> Vec<Row> {
 
 fn readers(app: &App, page: &Page, number: u64) -> Vec<Row> {
     let text = app.shown(RowId::Message(number)).and_then(|message| message.text());
-    let mut rows = Vec::from_iter(text.map(|text| Row::text(format!("“{}”", strings::one_line(&text)))));
+    let mut rows = Vec::from_iter(text.map(|text| Row::text(format!("“{}”", crate::app::messages::excerpt(&text)))));
     rows.extend(listed(&app.model, page, strings::NO_READERS));
     rows
 }

@@ -48,3 +48,4 @@ pub fn more_unread(count: &dyn Display) -> String {
 pub fn show_next(count: &dyn Display) -> String {
     format!("Show next {count}")
 }
+pub const CANNOT_BE_SHOWN: &str = "This message cannot be shown. You can still copy it from its menu.";

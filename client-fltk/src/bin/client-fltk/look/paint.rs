@@ -5,6 +5,7 @@ use client_core::app::strings::{initial, name_and_tag};
 use client_core::format::{SpanKind, Style};
 use client_core::layout::{fitted, fitted_name, lay_out};
 use client_core::model::Delivery;
+use client_core::sanitize::{is_rtl, with_ltr_username};
 use fltk::draw;
 use fltk::enums::{Color, Font};
 use fltk::prelude::WidgetExt;
@@ -127,14 +128,14 @@ pub(crate) fn vertical(x: i32, y: i32, h: i32, rgb: Rgb) {
 pub(crate) fn text(text: &str, x: i32, baseline: i32, face: Face, rgb: Rgb) {
     face.set();
     color(rgb);
-    toolkit::draw(text, x, baseline);
+    toolkit::draw(text, is_rtl(text), x, baseline);
 }
 
 /// Draws a run of a message, in the same font as [`PLAIN`] text.
 pub(crate) fn run(shown: &str, style: Style, is_rtl: bool, x: i32, baseline: i32, rgb: Rgb) {
     set_style(style);
     color(rgb);
-    if is_rtl { toolkit::draw_rtl(shown, x, baseline) } else { toolkit::draw(shown, x, baseline) }
+    toolkit::draw(shown, is_rtl, x, baseline);
 }
 
 /// Width in pixels that [`run`] needs.
@@ -167,7 +168,8 @@ pub(crate) fn name(shown: &str, is_bot: bool, rect: Rect, face: Face, rgb: Rgb) 
     let (shown, tag) = name_and_tag(shown, is_bot);
     let tag_width = tag.map_or(0, |tag| TAG.width(tag).ceil() as i32 + 10);
     let available = rect.w - tag.map_or(0, |_| tag_width + 6);
-    let width = line(&fitted_name(shown, f64::from(available.max(0)), |text| face.width(text)), rect, face, rgb);
+    let shown = fitted_name(shown, f64::from(available.max(0)), |text| face.width(text));
+    let width = line(&with_ltr_username(&shown), rect, face, rgb);
     if let Some(tag) = tag {
         let outline = Rect::new(rect.x + width + 6, rect.y + (rect.h - 16) / 2, tag_width, 16);
         rounded_line(outline, 4, 1, rgb);

@@ -11,7 +11,7 @@ use std::cell::RefCell;
 use std::collections::HashMap;
 use std::hash::BuildHasher as _;
 
-use client_core::sanitize;
+use client_core::sanitize::{self, FSI, LRM, PDI};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::Shortcut;
@@ -39,8 +39,8 @@ pub(crate) fn select(text: &str) {
     app::copy2(&sanitize::plain(text));
 }
 
-/// Text as it is drawn, without control characters or bidirectional controls. The caller has already put the runs in
-/// visual order.
+/// Text as it is drawn, without control characters, and without bidirectional controls other than those of
+/// [`sanitize::isolated`].
 pub(crate) fn drawn(text: &str) -> Cow<'_, str> {
     let is_plain = |c: char| c >= ' ' && !c.is_control() && !sanitize::is_direction(c) && !sanitize::is_separator(c);
     if text.chars().all(is_plain) {
@@ -52,21 +52,17 @@ pub(crate) fn drawn(text: &str) -> Cow<'_, str> {
             '\t' => drawn.push_str(TAB),
             '\n' => drawn.push(' '),
             c if sanitize::is_separator(c) => drawn.push(' '),
-            c if sanitize::is_direction(c) => {}
+            c if sanitize::is_direction(c) && !matches!(c, FSI | PDI | LRM) => {}
             c => drawn.push(c),
         }
     }
     Cow::Owned(drawn)
 }
 
-/// Draws text on `baseline`, in the present font and colour.
-pub(crate) fn draw(text: &str, x: i32, baseline: i32) {
-    draw::draw_text_n(&drawn(text), x, baseline);
-}
-
-/// Draws text that is read from right to left, whatever its first letter is.
-pub(crate) fn draw_rtl(text: &str, x: i32, baseline: i32) {
-    draw::draw_text_n(&format!("{RTL_MARK}{}", drawn(text)), x, baseline);
+/// Draws text on `baseline`, in the present font and colour, and in this direction whatever its first letter is.
+pub(crate) fn draw(text: &str, is_rtl: bool, x: i32, baseline: i32) {
+    let mark = if is_rtl { Some(RTL_MARK) } else { sanitize::has_rtl(text).then_some(LRM) };
+    draw::draw_text_n(&(String::from_iter(mark) + &drawn(text)), x, baseline);
 }
 
 /// Width in pixels that [`draw`] needs for a text, in the present font.

@@ -31,7 +31,7 @@ fn number(row_id: RowId) -> u64 {
 }
 
 /// Text of a row for screen readers.
-fn accessible_label(app: &App, row_id: RowId) -> Option<String> {
+fn accessible_label(app: &App, row_id: RowId, shown: &str) -> Option<String> {
     let found = app.shown(row_id)?;
     let Some(body) = found.body() else {
         return Some(match found {
@@ -48,7 +48,7 @@ fn accessible_label(app: &App, row_id: RowId) -> Option<String> {
         None => "",
     };
     let edited = messages::edit_label(app, row_id).map(|word| format!(", {word}")).unwrap_or_default();
-    let mut label = format!("{who}, {}{how_far}{edited}: {}", strings::clock(body.time_ms), body.text);
+    let mut label = format!("{who}, {}{how_far}{edited}: {shown}", strings::clock(body.time_ms));
     label.extend(files::cards(app, row_id).iter().map(|card| format!(". File {}, {}", card.name, card.detail)));
     label.extend(messages::quote(app, row_id).map(|quote| format!(". In reply to: {}", quote.text)));
     label.extend(messages::reactions(app, row_id).iter().map(|one| format!(". {} {}", one.emoji, one.count)));
@@ -63,7 +63,8 @@ impl Accessible for AccessibleTimeline {
         let mut children = Vec::new();
         let in_sight = |top: i32, h: i32| top + h > 0 && top < self.widget.h();
         for row in state.rows.iter().filter(|row| in_sight(row.top, row.h) || state.cursor == Some(row.id)) {
-            let Some(words) = accessible_label(app, row.id) else { continue };
+            let shown = state.cache.laid_out(row.id).map_or("", |(text, _)| text);
+            let Some(words) = accessible_label(app, row.id, shown) else { continue };
             let mut node = node_at(Role::ListItem, &words, (x, y + row.top, row.w, row.h));
             if let RowId::Message(number) = row.id {
                 let is_chosen = app.chat.as_ref().is_some_and(|chat| chat.selected.contains(&number));

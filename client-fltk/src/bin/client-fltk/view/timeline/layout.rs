@@ -2,12 +2,13 @@
 
 use std::collections::HashMap;
 use std::hash::BuildHasher as _;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use client_core::app::chat::{MessageBody, RowContent, RowId};
 use client_core::app::timeline::{Heading, delivery_label};
 use client_core::app::{App, Msg, files, messages, strings};
-use client_core::format::{BlockKind, Formatted};
-use client_core::layout::{Block, TextLine, lay_out_formatted};
+use client_core::format::{BlockKind, Formatted, Style, link_target};
+use client_core::layout::{Layout, TextLine, lay_out_formatted};
 use client_core::mentions;
 use client_core::model::Reaction;
 
@@ -106,9 +107,9 @@ impl Row {
     pub(super) fn text_left(&self, line: &TextLine) -> f64 {
         let left = f64::from(self.bubble.x + BUBBLE_X);
         if line.is_rtl {
-            left + f64::from(self.bubble.w - 2 * BUBBLE_X) - line.width - line.inset()
+            left + f64::from(self.bubble.w - 2 * BUBBLE_X) - line.width() - line.inset
         } else {
-            left + line.inset()
+            left + line.inset
         }
     }
 
@@ -158,7 +159,7 @@ impl Row {
 pub(super) struct Cache {
     width: i32,
     /// With a hash of what each was made from.
-    blocks: HashMap<RowId, (u64, Formatted, Block)>,
+    blocks: HashMap<RowId, (u64, Formatted, Layout)>,
 }
 
 impl Cache {
@@ -181,7 +182,7 @@ impl Cache {
     }
 
     /// Text and lines of a message, if it was laid out.
-    pub(super) fn laid_out(&self, row_id: RowId) -> Option<(&str, &Block)> {
+    pub(super) fn laid_out(&self, row_id: RowId) -> Option<(&str, &Layout)> {
         self.blocks.get(&row_id).map(|(_, formatted, block)| (&*formatted.text, block))
     }
 
@@ -224,15 +225,18 @@ impl Cache {
         let mentions = messages::mentions(app, row_id);
         let source = self.blocks.hasher().hash_one((body.text, &mentions, mentions::named(&app.model, &mentions)));
         if self.blocks.get(&row_id).is_none_or(|(known, ..)| *known != source) {
-            let formatted = mentions::formatted(&app.model, body.text, &mentions);
-            let block = lay_out_formatted(&formatted, f64::from(inner), run_width);
+            let parse = || mentions::formatted(&app.model, body.text, &mentions);
+            let (formatted, block) = lay_out_or_replace(parse, f64::from(inner), run_width);
             self.blocks.insert(row_id, (source, formatted, block));
         }
         let block = &self.blocks[&row_id].2;
         let meta = meta_width(&found, &time_label(app, row_id, body), body, is_room);
         let quote = messages::quote(app, row_id);
-        let last = block.lines.last().map_or(0.0, |line| line.inset() + line.width).ceil() as i32;
-        let is_filled = block.lines.last().is_some_and(|line| line.is_rtl || line.block.0 == BlockKind::Code);
+        let last = block.lines.last().map_or(0.0, |line| line.inset + line.width()).ceil() as i32;
+        let is_filled = block
+            .lines
+            .last()
+            .is_some_and(|line| line.is_rtl || matches!(line.block.kind, BlockKind::Code | BlockKind::Table));
         let beside = last + META_GAP + meta <= inner && !is_filled;
         let quoted = quote.as_ref().map_or(0.0, |quote| {
             SMALL.width(&quote.text).max(SMALL_BOLD.width(quote.sender.as_deref().unwrap_or(""))) + 12.0
@@ -271,10 +275,10 @@ impl Cache {
         };
         let line = block.lines.get(at)?;
         if line.is_header {
-            return Some(Msg::Copy(text[line.block.1.clone()].to_owned()));
+            return Some(Msg::Copy(text[line.block.range.clone()].to_owned()));
         }
-        let run = line.run_at(text, f64::from(x) - row.text_left(line), run_width)?;
-        run.link.clone().map(|link| Msg::OpenUrl(text[link].to_owned()))
+        let run = line.run_at(f64::from(x) - row.text_left(line))?;
+        run.link.clone().map(|link| Msg::OpenUrl(link_target(&text[link])))
     }
 
     /// Position in the text that is nearest to the mouse.
@@ -288,6 +292,17 @@ impl Cache {
             },
         }
     }
+}
+
+/// Lays out a message, or a placeholder if that panics. The message is on disk, so a bug would otherwise end the program
+/// at every start, for everybody in the room.
+fn lay_out_or_replace(parse: impl Fn() -> Formatted, max: f64, measure: fn(Style, &str) -> f64) -> (Formatted, Layout) {
+    let with_layout = |formatted| {
+        let layout = lay_out_formatted(&formatted, max, measure);
+        (formatted, layout)
+    };
+    catch_unwind(AssertUnwindSafe(|| with_layout(parse())))
+        .unwrap_or_else(|_| with_layout(Formatted::plain(strings::CANNOT_BE_SHOWN)))
 }
 
 /// Time of a message, after the word for an edit.
@@ -306,4 +321,16 @@ fn meta_width(found: &RowContent<'_>, time: &str, body: MessageBody<'_>, is_room
         }
     }
     width
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn message_whose_layout_panics_becomes_a_placeholder() {
+        let measure = |_, text: &str| if text == "fatal" { panic!("a bug") } else { 1.0 };
+        let (shown, layout) = lay_out_or_replace(|| Formatted::parse("fatal"), 100.0, measure);
+        assert_eq!((&*shown.text, layout.lines.len()), (strings::CANNOT_BE_SHOWN, 1));
+    }
 }

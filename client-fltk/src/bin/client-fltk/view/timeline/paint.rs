@@ -122,16 +122,21 @@ impl TimelineState {
                 let left = f64::from(window.x) + row.text_left(line);
                 let strip = Rect { y: top, h: sizes::LINE, ..inner };
                 // Raising the code leaves a margin below its last line.
-                let baseline = baseline - if line.block.0 == BlockKind::Code { 2 } else { 0 };
-                match line.block.0 {
-                    BlockKind::Text => {}
+                let baseline = baseline - if line.block.kind == BlockKind::Code { 2 } else { 0 };
+                match line.block.kind {
+                    BlockKind::Table if line.has_rule => paint::horizontal(strip.x, top, strip.w, palette.surface),
+                    BlockKind::Text | BlockKind::Item { .. } | BlockKind::Table => {}
+                    BlockKind::Quote if line.is_rtl => {
+                        paint::fill(Rect { x: strip.x + strip.w - 3, w: 3, ..strip }, dim)
+                    }
                     BlockKind::Quote => paint::fill(Rect { w: 3, ..strip }, dim),
                     // The gap sets the block off from the line above.
                     BlockKind::Code if line.is_header => paint::fill(Rect { y: top + 4, ..strip }, palette.surface),
                     BlockKind::Code => paint::fill(strip, palette.surface),
                 }
                 if line.is_header {
-                    let is_this = |(id, code): &(RowId, String)| *id == row.id && *code == text[line.block.1.clone()];
+                    let is_this =
+                        |(id, code): &(RowId, String)| *id == row.id && *code == text[line.block.range.clone()];
                     let label = if self.copied.as_ref().is_some_and(is_this) {
                         strings::CODE_COPIED
                     } else {
@@ -145,14 +150,14 @@ impl TimelineState {
                         palette.accent,
                     );
                 }
-                for (run, from, width) in line.placed(text, paint::run_width) {
+                for run in &line.runs {
                     let ground = match run.style.kind {
-                        SpanKind::Code if line.block.0 != BlockKind::Code => palette.surface,
+                        SpanKind::Code if line.block.kind != BlockKind::Code => palette.surface,
                         SpanKind::Mention(user) if is_for_me(user) => palette.warning,
                         _ => continue,
                     };
                     paint::rounded(
-                        Rect::new((left + from) as i32, top + 1, width.ceil() as i32 + 2, sizes::LINE - 1),
+                        Rect::new((left + run.left) as i32, top + 1, run.width.ceil() as i32 + 2, sizes::LINE - 1),
                         4,
                         ground,
                     );
@@ -183,11 +188,14 @@ impl TimelineState {
 
 /// Draws one line of a message from its left edge on.
 fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), colour: impl Fn(SpanKind) -> Rgb) {
-    for (run, from, width) in line.placed(text, paint::run_width) {
-        let (x, rgb) = ((left + from).round() as i32, colour(run.style.kind));
+    for run in &line.runs {
+        let (x, rgb) = ((left + run.left).round() as i32, colour(run.style.kind));
         paint::run(&text[run.bytes.clone()], run.style, run.is_rtl, x, baseline, rgb);
         if run.link.is_some() {
-            paint::horizontal(x, baseline + 2, width.round() as i32, rgb);
+            paint::horizontal(x, baseline + 2, run.width.round() as i32, rgb);
+        }
+        if run.style.is_struck {
+            paint::horizontal(x, baseline - sizes::TEXT / 3, run.width.round() as i32, rgb);
         }
     }
 }

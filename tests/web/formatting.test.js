@@ -1,0 +1,73 @@
+// What readers see of a message (docs/user/messages.md#format-text).
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+
+import { composer, logIn, messages, openConversation, startBrowser, startCluster } from "./harness.js";
+
+const CASES = readFileSync(new URL("../../client-fltk/core/src/format/cases.jsonl", import.meta.url), "utf8");
+
+/** Left edge on the screen of the first occurrence of each character in an element. */
+function leftEdges(element, characters) {
+  return [...characters].map((character) => {
+    const [nodes, range] = [document.createTreeWalker(element, NodeFilter.SHOW_TEXT), new Range()];
+    while (nodes.nextNode() && !nodes.currentNode.data.includes(character));
+    range.setStart(nodes.currentNode, nodes.currentNode.data.indexOf(character));
+    range.setEnd(nodes.currentNode, range.startOffset + 1);
+    return Math.round([...range.getClientRects()].find(({ width }) => width > 0).left);
+  });
+}
+
+test("readers see what was typed", async (t) => {
+  const cluster = await startCluster(t);
+  const [ann, bob] = [await cluster.user("ann"), await cluster.user("bob")];
+  const conversation = await bob.createRoom("lab", [ann]);
+  const page = await (await startBrowser(t)).open(cluster.url);
+  await logIn(page, "ann");
+  await openConversation(page, "lab");
+  let count = 0;
+  const nextText = async () => {
+    const text = messages(page).locator(".text").nth(count++);
+    await text.waitFor();
+    return text;
+  };
+  const receive = (text) => bob.write("send", { conversation, text, mentions: [ann.id] }).then(nextText);
+
+  await t.test("only marks are removed", async () => {
+    const tags = { bold: "b", italic: "i", struck: "s", code: "code", links: "a" };
+    for (const { typed, shown, ...styles } of CASES.trim().split("\n").map((line) => JSON.parse(line))) {
+      const text = await receive(typed);
+      assert.equal((await text.innerText()).replace("Copy\n", ""), shown);
+      for (const [style, tag] of Object.entries(tags)) {
+        assert.deepEqual(await text.locator(tag).allTextContents(), styles[style] ?? [], `${style} in ${typed}`);
+      }
+    }
+    assert.equal(await page.getByRole("link", { name: "www.example.org" }).getAttribute("href"), "https://www.example.org");
+  });
+
+  await t.test("the first line keeps its indentation when it is sent", async () => {
+    await composer(page).fill("\n  port: 80\n  tls: on\n");
+    await composer(page).press("Enter");
+    assert.equal(await (await nextText()).textContent(), "  port: 80\n  tls: on");
+  });
+
+  await t.test("each paragraph has its own direction, and code and mentions are isolated", async () => {
+    for (const [typed, fromLeft] of [
+      ["مرحبا\n```\nls -la /tmp;\n```", "lp;"],
+      ["مرحبا\nls -la /tmp;", "lp;"],
+      ["مرحبا `ls -la /tmp;` @ann!", "!@nlp;م"],
+      ["hello\n@ann مرحبا!", "!م@n"],
+      ["مرحبا\n> yes?\n\n- no!", "y?"],
+    ]) {
+      const edges = await (await receive(typed)).evaluate(leftEdges, fromLeft);
+      assert.deepEqual(edges, [...edges].sort((a, b) => a - b), typed);
+    }
+  });
+
+  await t.test("a list has a hanging indent, and the columns of a table are aligned", async () => {
+    const text = await receive(`1. A ${"B".repeat(200)}\n\n| n | C |\n|-|-|\n| 10000 | D |`);
+    const [a, b, c, d] = await text.evaluate(leftEdges, "ABCD");
+    assert.deepEqual([a, c], [b, d]);
+  });
+});
