@@ -35,13 +35,13 @@ fn is_address(label: &str, target: &str) -> bool {
     label == target || target.split_once(':').is_some_and(|(_, rest)| rest.trim_start_matches('/') == label)
 }
 
-/// Converts a text into the Markdown of our clients. A link keeps the form of [`to_plain`], which every client can show.
+/// Converts a text into the formatting of our clients. A link keeps the form of [`to_plain`], which every client can show.
 pub(crate) fn to_markdown(text: &str) -> String {
     let (parts, mut markdown) = (Vec::from_iter(text.split("```")), String::new());
     for (index, part) in parts.iter().enumerate() {
         let plain = to_plain(part, |_| None);
         match (index % 2 == 1, index + 1 == parts.len()) {
-            (false, _) => markdown.extend(with_emoji(&plain).split_inclusive('\n').map(with_bold)),
+            (false, _) => markdown.extend(with_emoji(&plain).split_inclusive('\n').map(with_our_marks)),
             (true, true) => markdown.extend(["```", &plain]),
             // Slack's fences need no lines of their own.
             (true, false) => {
@@ -54,25 +54,36 @@ pub(crate) fn to_markdown(text: &str) -> String {
     markdown
 }
 
-/// Doubles the asterisks of `*bold*` outside of code.
-fn with_bold(line: &str) -> String {
-    let (mut doubled, mut opened, mut is_code, mut before) = (String::new(), None, false, ' ');
+/// Converts `*bold*`, `_italic_` and `~struck~`.
+fn with_our_marks(line: &str) -> String {
+    [('*', "**"), ('_', "*"), ('~', "~~")]
+        .into_iter()
+        .fold(line.to_owned(), |line, (theirs, ours)| with_mark(&line, theirs, ours))
+}
+
+/// Replaces the pairs of `theirs` that enclose whole words outside of code, unlike those in `/a/*/b/*` and `_build/_`.
+fn with_mark(line: &str, theirs: char, ours: &str) -> String {
+    let (mut converted, mut opened, mut is_code, mut before) = (String::new(), None, false, ' ');
     let mut characters = line.chars().peekable();
     while let Some(character) = characters.next() {
         let after = characters.peek().copied().unwrap_or(' ');
         is_code ^= character == '`';
-        if character == '*' && !is_code && before != '*' && after != '*' {
-            if let Some(at) = opened.take_if(|_| !before.is_whitespace() && !after.is_alphanumeric()) {
-                doubled.insert(at, '*');
-                doubled.push('*');
-            } else if !before.is_alphanumeric() && !after.is_whitespace() {
-                opened = Some(doubled.len());
+        let is_mark = character == theirs && !is_code && before != theirs && after != theirs;
+        let is_outside =
+            |c: char, punctuation: &str| !c.is_alphanumeric() && (!c.is_ascii_punctuation() || punctuation.contains(c));
+        let closes = is_mark && !before.is_whitespace() && before != '/' && is_outside(after, ".,:;!?)]*_~");
+        if let Some(at) = opened.take_if(|_| closes) {
+            converted.replace_range(at..=at, ours);
+            converted.push_str(ours);
+        } else {
+            if is_mark && is_outside(before, "([*_~") && !after.is_whitespace() && !".,)".contains(after) {
+                opened = Some(converted.len());
             }
+            converted.push(character);
         }
-        doubled.push(character);
         before = character;
     }
-    doubled
+    converted
 }
 
 /// Replaces known names such as `:warning:` by their emoji, unless they continue a word as in `fd00:100:1`.
@@ -118,7 +129,11 @@ mod tests {
     #[test]
     fn converts_bold_code_and_emoji() {
         for (markup, markdown) in [
-            ("*Down:* _db1_ (*twice*), **already**", "**Down:** _db1_ (**twice**), **already**"),
+            ("*Down:* _db1_ (*twice*), **already**", "**Down:** *db1* (**twice**), **already**"),
+            (
+                "~old~ *_both_* ~5 ~/a __init__ /a/*/b/* count(*), max(*)",
+                "~~old~~ ***both*** ~5 ~/a __init__ /a/*/b/* count(*), max(*)",
+            ),
             ("2 * 3 * 4, a*b*c, `*p*` and *one\nline*", "2 * 3 * 4, a*b*c, `*p*` and *one\nline*"),
             ("log: ```*a* &lt; :x:``` end ``` open", "log: \n```\n*a* < :x:\n```\n end ``` open"),
             (":fire::fire: at 10:100:5 :nothing:", "🔥🔥 at 10:100:5 :nothing:"),
