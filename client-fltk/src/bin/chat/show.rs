@@ -1,7 +1,6 @@
 //! Human-readable output, with local times, names and delivery status, wrapped to the terminal.
 
 use std::io::{self, IsTerminal};
-use std::ops::Range;
 
 use chrono::{DateTime, Local, NaiveDate};
 use client_core::model::{BLOCKED_MESSAGE, Delivery, Message, Model, Person, RoomSettings};
@@ -228,7 +227,8 @@ fn wrap_paragraph(paragraph: &str, first: usize, rest: usize) -> Vec<String> {
 fn pieces(paragraph: &str) -> Vec<&str> {
     /// First letter of the scripts without spaces. Those before it use spaces.
     const WITHOUT_SPACES: char = '\u{e00}';
-    let whole = kept_whole(paragraph);
+    // Links, and text between backquotes, are not broken.
+    let (mut is_link, mut is_code, last_backquote) = (false, false, paragraph.rfind('`').unwrap_or(0));
     let (mut pieces, mut start, mut at) = (Vec::new(), 0, 0);
     for word in WordSeparator::UnicodeBreakProperties.find_words(paragraph) {
         let before = at + word.word.len();
@@ -237,7 +237,9 @@ fn pieces(paragraph: &str) -> Vec<&str> {
         let may_break = !word.whitespace.is_empty()
             || is_wide(paragraph[..at].chars().next_back())
             || is_wide(paragraph[at..].chars().next());
-        if may_break && !whole.iter().any(|range| range.start < at && at < range.end) {
+        is_link = (is_link || word.word.contains("://")) && word.whitespace.is_empty();
+        is_code = (is_code ^ (word.word.matches('`').count() % 2 == 1)) && at <= last_backquote;
+        if may_break && !is_link && !is_code {
             pieces.push(&paragraph[start..at]);
             start = at;
         }
@@ -246,21 +248,6 @@ fn pieces(paragraph: &str) -> Vec<&str> {
         pieces.push(&paragraph[start..]);
     }
     pieces
-}
-
-/// Ranges that must not be broken: links, and text in backquotes.
-fn kept_whole(paragraph: &str) -> Vec<Range<usize>> {
-    let mut whole = Vec::new();
-    for (scheme, _) in paragraph.match_indices("://") {
-        let start = paragraph[..scheme].rfind(char::is_whitespace).map_or(0, |space| space + 1);
-        let end = paragraph[scheme..].find(char::is_whitespace).map_or(paragraph.len(), |space| scheme + space);
-        whole.push(start..end);
-    }
-    let mut quotes = paragraph.match_indices('`').map(|(at, _)| at);
-    while let (Some(start), Some(end)) = (quotes.next(), quotes.next()) {
-        whole.push(start..end + 1);
-    }
-    whole
 }
 
 /// Converts a time to the local time zone; `None` if no calendar has it.
