@@ -9,12 +9,15 @@
 //! * [`replication`]: the messages and log entries of nodes.
 //! * [`sniffer`]: a whole connection, from the first byte on.
 //! * [`session`]: both sides of a v2 connection, with their codecs.
+//! * [`message`], [`name`]: what a client does with the texts of other people.
 //! * [`device`], [`serial`]: the firmware client, and the serial link under it.
 //! * [`seeds`]: the seed corpus, from goldens and recordings.
 
 pub mod device;
 pub mod json;
 pub mod json2;
+pub mod message;
+pub mod name;
 pub mod replication;
 pub mod samira1;
 pub mod samira2;
@@ -53,6 +56,8 @@ pub const TARGETS: &[Target] = &[
     target("replication", replication::run, replication::seeds, "peer messages, log entries and commands"),
     target("sniffer", sniffer::run, sniffer::seeds, "a whole connection: first byte, handshake, requests"),
     target("session", session::run, session::seeds, "both sides of a v2 connection, with any peer input"),
+    target("message", message::run, message::seeds, "a client's parsing and layout of a message, at any width"),
+    target("name", name::run, name::seeds, "names of people, rooms and files in a client"),
     target("device", device::run, device::seeds, "the firmware client, with any input from a node"),
     target("serial", serial::run, serial::seeds, "both ends of a serial link, with an attacker between"),
 ];

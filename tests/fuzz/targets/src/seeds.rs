@@ -26,7 +26,7 @@ struct Record {
 }
 
 /// Root folder of the workspace.
-fn root() -> &'static Path {
+pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("this crate lies three folders deep")
 }
 

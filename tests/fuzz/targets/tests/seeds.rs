@@ -55,7 +55,7 @@ macro_rules! seed_tests {
     };
 }
 
-seed_tests!(splitter, device, serial, json, samira1, json2, samira2, replication, sniffer, session);
+seed_tests!(splitter, message, name, device, serial, json, samira1, json2, samira2, replication, sniffer, session);
 
 proptest! {
     #[test]
