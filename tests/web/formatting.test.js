@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 
-import { composer, logIn, messages, openConversation, startBrowser, startCluster } from "./harness.js";
+import { composer, logIn, messages, openConversation, startBrowser, startCluster, waitFor } from "./harness.js";
+import { panel } from "./support/tour.js";
 
 const CASES = readFileSync(new URL("../../client-fltk/core/src/format/cases.jsonl", import.meta.url), "utf8");
 
@@ -26,10 +27,11 @@ test("readers see what was typed", async (t) => {
   const page = await (await startBrowser(t)).open(cluster.url);
   await logIn(page, "ann");
   await openConversation(page, "lab");
-  let count = 0;
+  let previous;
   const nextText = async () => {
-    const text = messages(page).locator(".text").nth(count++);
-    await text.waitFor();
+    const text = messages(page).locator(".text").last();
+    await waitFor("the next message", async () => (await text.textContent()) !== previous);
+    previous = await text.textContent();
     return text;
   };
   const receive = (text) => bob.write("send", { conversation, text, mentions: [ann.id] }).then(nextText);
@@ -69,5 +71,13 @@ test("readers see what was typed", async (t) => {
     const text = await receive(`1. A ${"B".repeat(200)}\n\n| n | C |\n|-|-|\n| 10000 | D |`);
     const [a, b, c, d] = await text.evaluate(leftEdges, "ABCD");
     assert.deepEqual([a, c], [b, d]);
+  });
+
+  await t.test("search finds what the bubble shows, typed on any keyboard", async () => {
+    await receive("the **cold** room has the کتاب");
+    await page.keyboard.press("Control+f");
+    const search = await panel(page, "Search here");
+    await search.getByLabel("Words to find").fill("“cold room” كتاب");
+    await search.getByText("the cold room has the کتاب").waitFor();
   });
 });

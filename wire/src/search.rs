@@ -1,8 +1,8 @@
 //! The rules of message search: what matches a query, and the tokens by which an index finds candidates.
 //!
 //! A query consists of *terms*: its words, and phrases in double quotes. A message matches if it contains all of them,
-//! even inside longer words. Case, accents and the kind of apostrophe or hyphen make no difference, as for names. No
-//! other character has a special meaning.
+//! even inside longer words. Case, accents, formatting marks and the variants of a character on different keyboards make
+//! no difference. No other character has a special meaning.
 //!
 //! One exception keeps the index small. A term such as `42` or `C++`, without three letters or digits in a row, matches
 //! only whole words. Chinese, Japanese and Korean characters and emoji are words of their own.
@@ -23,16 +23,51 @@ const GRAM_CHARS: usize = 3;
 /// First character that is a word of its own. Symbols, the scripts of East Asia and emoji follow.
 const FIRST_SYMBOL: char = '\u{2190}';
 
+/// Double quotes, as the keyboards of different languages type them.
+pub const QUOTES: [char; 9] = ['"', '“', '”', '„', '‟', '«', '»', '「', '」'];
+
+/// Marks of bold, italic, struck and code text, which readers do not see.
+const MARKS: [char; 3] = ['*', '~', '`'];
+
+/// The stroke that only stretches an Arabic word.
+const TATWEEL: char = '\u{640}';
+
 /// Text in the form in which it is compared.
 #[must_use]
 pub fn fold(text: &str) -> String {
     let folded = if text.is_ascii() {
         text.to_ascii_lowercase()
     } else {
-        unaccented(text).chars().map(plain_punctuation).collect()
+        // Phones turn two hyphens into a dash.
+        unaccented(text).replace('—', "--").chars().filter(|&c| c != TATWEEL).map(plain).collect()
     };
     // A phrase may continue on the next line.
     if folded.contains('\n') { folded.replace('\n', " ") } else { folded }
+}
+
+/// One form for the characters that people type for each other, mostly on Arabic, Persian and Urdu keyboards.
+fn plain(c: char) -> char {
+    match c {
+        // The variants of alef, kaf, heh and yeh.
+        '\u{671}' => '\u{627}',
+        '\u{6a9}' => '\u{643}',
+        '\u{629}' | '\u{6be}' | '\u{6c1}' | '\u{6c3}' | '\u{6d5}' => '\u{647}',
+        '\u{649}' | '\u{6cc}' | '\u{6d2}' => '\u{64a}',
+        '\u{660}'..='\u{669}' | '\u{6f0}'..='\u{6f9}' => char::from(b'0' + c as u8 % 16),
+        _ if QUOTES.contains(&c) => '"',
+        _ => plain_punctuation(c),
+    }
+}
+
+/// A folded text without the [`MARKS`] at the edges of its words. It has the same tokens.
+fn without_marks(folded: &str) -> String {
+    let (mut shown, mut rest) = (String::new(), folded);
+    while let Some((before, marked)) = rest.find(MARKS).map(|at| rest.split_at(at)) {
+        rest = marked.trim_start_matches(MARKS);
+        let is_in_word = before.ends_with(is_letter) && rest.starts_with(is_letter);
+        shown.extend([before, if is_in_word { &marked[..marked.len() - rest.len()] } else { "" }]);
+    }
+    shown + rest
 }
 
 /// Tokens of a folded text, with repetitions: its symbols, its short words, and the trigrams of its other words.
@@ -83,7 +118,7 @@ impl Query {
         let has_phrases = folded.matches('"').count().is_multiple_of(2);
         let parts = folded.split(|c| c == '"' && has_phrases).zip([false, true].into_iter().cycle());
         let terms = parts.flat_map(|(part, is_phrase)| part.split(move |c: char| c.is_whitespace() && !is_phrase));
-        let terms = terms.filter(|term| !term.is_empty());
+        let terms = terms.map(str::trim).filter(|term| !term.is_empty());
         let term = |text: &str| Term { folded: text.into(), needs_whole_words: !tokens(text).any(is_substring_token) };
         Query { terms: terms.map(term).collect() }
     }
@@ -97,7 +132,9 @@ impl Query {
     /// Like [`Query::matches`], for the result of [`fold`].
     #[must_use]
     pub fn matches_folded(&self, folded: &str) -> bool {
-        self.terms.iter().all(|term| folded.contains(&*term.folded) && term.occurrences(folded).next().is_some())
+        let has = |text: &str, term: &Term| text.contains(&*term.folded) && term.occurrences(text).next().is_some();
+        let shown = MARKS.iter().any(|&mark| folded.contains(mark)).then(|| without_marks(folded));
+        self.terms.iter().all(|term| has(folded, term) || shown.as_ref().is_some_and(|shown| has(shown, term)))
     }
 
     /// Whether a text contains any of the terms. It is much faster than [`Query::hits`].
@@ -164,6 +201,15 @@ mod tests {
             ("*", "no star", false),
             ("( %", "(100%)", true),
             ("👍", "ok👍\u{fe0f}", true),
+            ("“cold room”", "the cold room", true),
+            ("„cold room“ «is» 「冷」", "冷 cold room is", true),
+            ("“cold room”", "a room that is cold", false),
+            ("—force", "push --force", true),
+            ("كتاب علي", "کتاب علی", true),
+            ("مدرسه 305", "مدرســة ۳۰۵", true),
+            ("\"do not open\"", "do **not** `open`", true),
+            ("是重点内", "这是**重点**内容", true),
+            ("234", "2*3*4", false),
             ("", "anything", true),
         ] {
             let (parsed, folded) = (Query::parse(query), fold(text));

@@ -235,7 +235,7 @@ pub(super) struct Listing {
     /// In the order of the replies, which is by user id.
     pub(super) members: Vec<ListedMember>,
     pub(super) admin: Fetched,
-    /// Messages that a search has found, with their conversations.
+    /// Messages that a search has found, with their conversations. Each text is cut to its snippet.
     pub(super) hits: Vec<(u64, Message)>,
     /// Where that search continues, and how much of the node's index is missing; see [`crate::command::Answer::Found`].
     pub(super) before: u64,

@@ -1,6 +1,7 @@
 //! Tests of rooms in the view model. They use the panel as a view does, by the labels of its rows.
 
 mod admin;
+mod search;
 
 use wire::v2::Code;
 

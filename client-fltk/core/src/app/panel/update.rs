@@ -200,7 +200,12 @@ pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome:
             store(&mut listing.members, members, is_next);
             (listing.total, listing.more) = (total, more);
         }
-        Ok(Answer::Found { hits, before, indexing, .. }) => {
+        Ok(Answer::People { people, .. }) if matches!(page.screen, Screen::Search(_)) => {
+            return if search::looked_up(&app.model, page, people) { load(app, false) } else { Vec::new() };
+        }
+        Ok(Answer::Found { mut hits, before, indexing, .. }) => {
+            let (query, listing) = (search::query(&app.model, page), &mut page.listing);
+            hits.iter_mut().for_each(|(_, hit)| hit.text = search::snippet(&query, &hit.text).into());
             // The node has stopped to let others in, and not because the page is full.
             let goes_on = before != 0 && hits.len() < SEARCH_HITS_MAX / 5;
             store(&mut listing.hits, hits, is_next);

@@ -96,7 +96,7 @@ pub fn search_messages_for(text: &dyn Display) -> String {
 }
 
 pub fn unknown_sender(name: &dyn Display) -> String {
-    format!("Nobody called {name} is known here. Use the user name.")
+    format!("Nobody has the username {name}.")
 }
 
 pub fn unknown_conversation(name: &dyn Display) -> String {

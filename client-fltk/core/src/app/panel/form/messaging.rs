@@ -1,8 +1,5 @@
 //! The screens for reactions, search and notifications.
 
-use std::borrow::Cow;
-
-use wire::search::Query;
 use wire::v2::notify::NotifyLevel;
 
 use super::super::state::{Field, Input, Page, Screen};
@@ -12,7 +9,6 @@ use crate::app::chat::RowId;
 use crate::app::{App, Msg, messages, notifications, strings};
 use crate::command::Command;
 use crate::emoji;
-use crate::format::Formatted;
 use crate::model::{Conversation, Message};
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
@@ -20,13 +16,6 @@ const DAY_MS: u64 = 24 * HOUR_MS;
 
 /// Emoji that a search shows.
 const FOUND_EMOJI_MAX: usize = 98;
-
-/// Bytes of a hit that are shown before its first match, and in all.
-const LEAD_BYTES: usize = 40;
-const SNIPPET_BYTES: usize = 160;
-
-/// Longest hit that is parsed, which happens for each frame.
-const PARSED_BYTES_MAX: usize = 1024;
 
 /// Rows of the emoji picker for the message `number`.
 pub(super) fn picker(app: &App, page: &Page, number: u64, group: Option<usize>) -> Vec<Row> {
@@ -75,11 +64,10 @@ pub(super) fn reactors(app: &App, page: &Page, number: u64, emoji: &str) -> Vec<
 /// Rows of the search for messages.
 pub(super) fn hits(app: &App, page: &Page, is_here: bool) -> Vec<Row> {
     let everywhere = is_here.then(|| Row::msg_link(strings::SEARCH_EVERYWHERE, Msg::SearchMessages(None)));
-    let Some(search) = search::parse(&app.model, &page.filter).ok().filter(|search| *search != Default::default())
-    else {
+    let (model, query, listing) = (&app.model, search::query(&app.model, page), &page.listing);
+    if listing.serial == 0 {
         return [Row::text(strings::SEARCH_ABOUT)].into_iter().chain(everywhere).collect();
-    };
-    let (model, query, listing) = (&app.model, Query::parse(&search.pattern), &page.listing);
+    }
     let is_visible = |(id, hit): &&(u64, Message)| {
         let is_deleted = |found: &Conversation| found.messages.get(&hit.number).is_some_and(|held| held.deleted);
         model
@@ -91,11 +79,9 @@ pub(super) fn hits(app: &App, page: &Page, is_here: bool) -> Vec<Row> {
     let entries = listing.hits.iter().filter(is_visible).map(|&(conversation, ref hit)| {
         let sender = model.name(hit.sender);
         let place = Some(model.title(conversation)).filter(|title| !is_here && *title != sender).unwrap_or_default();
-        let (text, label) = (
-            snippet(&query, &without_markup(&query, &hit.text)),
-            strings::dotted([&*sender, &place, &strings::day_and_time(hit.time_ms)]),
-        );
-        let kind = RowKind::Hit { matches: query.hits(&text), text: text.into() };
+        let time = format!("{}, {}", strings::day(hit.time_ms, app.now_ms), strings::clock(hit.time_ms));
+        let label = strings::dotted([&*sender, &place, &time]);
+        let kind = RowKind::Hit { matches: query.hits(&hit.text), text: hit.text.clone() };
         Row { msg: Some(Msg::Jump { conversation, number: hit.number }), ..Row::new(kind, label) }
     });
     let progress = (listing.indexing > 0).then(|| Row::text(strings::indexing(&listing.indexing)));
@@ -104,27 +90,6 @@ pub(super) fn hits(app: &App, page: &Page, is_here: bool) -> Vec<Row> {
         .chain(with_state(entries.collect(), listing, strings::NO_MESSAGES_FOUND))
         .chain(everywhere)
         .collect()
-}
-
-/// A short text as the conversation shows it, unless the match is in its markup.
-fn without_markup<'t>(query: &Query, text: &'t str) -> Cow<'t, str> {
-    let shown = (text.len() <= PARSED_BYTES_MAX).then(|| Formatted::parse(text).text);
-    shown.filter(|shown| query.matches(shown)).map_or(text.into(), Cow::Owned)
-}
-
-/// The part of a text around its first match, on one line.
-fn snippet(query: &Query, text: &str) -> String {
-    // This runs for each frame, and finding positions is slower than matching. So a long text is searched in pieces.
-    let bound = |at: usize| text.floor_char_boundary(at);
-    let piece = |start: usize| (bound(start), &text[bound(start)..bound(start + 3 * SNIPPET_BYTES)]);
-    let mut pieces =
-        (0..text.len()).step_by(2 * SNIPPET_BYTES).map(piece).filter(|(_, piece)| query.has_any_term(piece));
-    let first = pieces.find_map(|(start, piece)| Some(start + query.hits(piece).first()?.start)).unwrap_or(0);
-    let lead = bound(first.saturating_sub(LEAD_BYTES));
-    let start = if lead == 0 { 0 } else { text[lead..first].find(' ').map_or(lead, |space| lead + space + 1) };
-    let end = bound(start + SNIPPET_BYTES);
-    let dots = |is_cut| if is_cut { "…" } else { "" };
-    format!("{}{}{}", dots(start > 0), strings::one_line(&text[start..end]), dots(end < text.len()))
 }
 
 pub(super) fn date(app: &App, page: &Page) -> (Vec<FormField>, Vec<Row>) {

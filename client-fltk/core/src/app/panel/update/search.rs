@@ -1,38 +1,56 @@
 //! The search for messages, and the jump to a date.
 
-use wire::names::Pattern;
+use wire::limits::PEOPLE_PER_REPLY_MAX;
+use wire::names::{Pattern, collide};
+use wire::search::{QUOTES, Query};
 
-use super::super::state::{Field, Screen, Status};
+use super::super::state::{Field, Page, Screen, Status};
 use crate::app::{App, Cmd, Purpose, conversations, strings};
 use crate::command::{Command, MessageSearch};
-use crate::model::{Delta, Message, Model, Revision};
+use crate::format::Formatted;
+use crate::model::{Delta, Message, Model, Person, Revision};
+
+/// Bytes of a hit that are shown before its first match, and in all.
+const LEAD_BYTES: usize = 40;
+const SNIPPET_BYTES: usize = 160;
+
+/// Why the text of the search field is no search.
+enum Invalid {
+    /// `from:` has this name, which only a server may know.
+    Sender(String),
+    /// A sentence about a filter that names no conversation or no date.
+    Filter(String),
+}
 
 /// Splits the text of the search field into its words and its filters, such as `from:ann` or `in:"Cold room"`.
-///
-/// # Errors
-/// A sentence about the first filter that names nobody, nothing or no date.
-pub(in crate::app) fn parse(model: &Model, text: &str) -> Result<MessageSearch, String> {
+fn parse(model: &Model, page: &Page) -> Result<MessageSearch, Invalid> {
     let (mut search, mut words, mut is_quoted) = (MessageSearch::default(), Vec::new(), false);
-    let parts = text.split(|c: char| {
-        is_quoted ^= c == '"';
-        c == ' ' && !is_quoted
+    let parts = page.filter.split(|c: char| {
+        is_quoted ^= QUOTES.contains(&c);
+        c.is_whitespace() && !is_quoted
     });
-    for part in parts.filter(|part| !part.is_empty()) {
-        let (filter, value) =
-            part.split_once(':').map_or(("", ""), |(filter, value)| (filter, value.trim_matches(['"', '@', '#'])));
-        let day = |later_days| strings::parse_day(value, later_days).ok_or(strings::DATE_FORMAT);
-        match filter {
-            "from" | "in" | "before" | "after" | "on" if value.is_empty() => {}
+    let mut parts = parts.filter(|part| !part.is_empty());
+    while let Some(part) = parts.next() {
+        // Phones begin with a capital, and put a space after a colon.
+        let (filter, value) = part.split_once(':').unwrap_or_default();
+        let filter = filter.to_ascii_lowercase();
+        let is_filter = matches!(&*filter, "from" | "in" | "before" | "after" | "on");
+        let value = if is_filter && value.is_empty() { parts.next().unwrap_or_default() } else { value };
+        let value = value.trim_matches(QUOTES).trim_matches(['@', '#']);
+        let day = |later_days| {
+            strings::parse_day(value, later_days).ok_or_else(|| Invalid::Filter(strings::DATE_FORMAT.into()))
+        };
+        match &*filter {
+            _ if is_filter && value.is_empty() => {}
             "from" => {
-                let person = model.person_typed(value).map(|person| person.user);
                 search.sender =
-                    person.or((value == "me").then(|| model.me())).ok_or_else(|| strings::unknown_sender(&value))?;
+                    sender(model, &page.listing.people, value).ok_or_else(|| Invalid::Sender(value.into()))?
             }
             "in" => {
                 let (ids, pattern) = (conversations::in_order(model), Pattern::parse(value));
-                let exact = ids.iter().find(|&&id| wire::names::collide(value, &model.title(id)));
+                let exact = ids.iter().find(|&&id| collide(value, &model.title(id)));
                 let found = exact.or_else(|| ids.iter().find(|&&id| model.fits(id, &pattern)));
-                search.conversation = *found.ok_or_else(|| strings::unknown_conversation(&value))?;
+                search.conversation = *found.ok_or_else(|| Invalid::Filter(strings::unknown_conversation(&value)))?;
             }
             "before" => search.until_ms = day(0)?.max(1),
             "after" => search.since_ms = day(1)?,
@@ -44,11 +62,50 @@ pub(in crate::app) fn parse(model: &Model, text: &str) -> Result<MessageSearch, 
     Ok(search)
 }
 
-/// The request for the first or the next part of the search on top; `None` if there is nothing to search for.
+/// The user with this user name, or else the only one of those `looked_up` who has it as a display name.
+fn sender(model: &Model, looked_up: &[Person], name: &str) -> Option<u64> {
+    let mut called = looked_up.iter().filter(|person| collide(name, &person.nickname));
+    let person = model.person_typed(name).or_else(|| looked_up.iter().find(|person| collide(name, &person.username)));
+    let person = person.or_else(|| called.next().filter(|_| called.next().is_none()));
+    person.map(|person| person.user).or(name.eq_ignore_ascii_case("me").then(|| model.me()))
+}
+
+/// Handles the people that [`request`] has looked up. Returns whether the search can go on.
+pub(super) fn looked_up(model: &Model, page: &mut Page, people: Vec<Person>) -> bool {
+    page.listing.people = people;
+    let Err(Invalid::Sender(name)) = parse(model, page) else { return true };
+    (page.status, page.listing) = (Some(Status::info(strings::unknown_sender(&name))), Default::default());
+    false
+}
+
+/// The words in the search field.
+pub(in crate::app::panel) fn query(model: &Model, page: &Page) -> Query {
+    Query::parse(&parse(model, page).unwrap_or_default().pattern)
+}
+
+/// The part of a text around its first match, on one line. It has no marks, unless the match needs them.
+pub(super) fn snippet(query: &Query, source: &str) -> String {
+    let shown = Formatted::parse(source).text;
+    let text = if query.matches(&shown) { &shown } else { source };
+    // Finding positions is slower than matching. So a long text is searched in pieces.
+    let bound = |at: usize| text.floor_char_boundary(at);
+    let piece = |start: usize| (bound(start), &text[bound(start)..bound(start + 3 * SNIPPET_BYTES)]);
+    let mut pieces =
+        (0..text.len()).step_by(2 * SNIPPET_BYTES).map(piece).filter(|(_, piece)| query.has_any_term(piece));
+    let first = pieces.find_map(|(start, piece)| Some(start + query.hits(piece).first()?.start)).unwrap_or(0);
+    let lead = bound(first.saturating_sub(LEAD_BYTES));
+    let start = if lead == 0 { 0 } else { text[lead..first].find(' ').map_or(lead, |space| lead + space + 1) };
+    let end = bound(start + SNIPPET_BYTES);
+    let dots = |is_cut| if is_cut { "…" } else { "" };
+    format!("{}{}{}", dots(start > 0), strings::one_line(&text[start..end]), dots(end < text.len()))
+}
+
+/// The request for the first or the next part of the search on top, or for its sender; `None` if there is nothing to
+/// search for.
 pub(super) fn request(app: &mut App, is_here: bool, is_next: bool) -> Option<Command> {
     let page = app.panel.pages.last_mut()?;
     app.panel.searched.clone_from(&page.filter);
-    match parse(&app.model, &page.filter) {
+    match parse(&app.model, page) {
         Ok(search) if search != MessageSearch::default() => {
             let here = app.chat.as_ref().filter(|_| is_here && search.conversation == 0).map(|chat| chat.id);
             let (conversation, before) =
@@ -56,7 +113,10 @@ pub(super) fn request(app: &mut App, is_here: bool, is_next: bool) -> Option<Com
             return Some(Command::Search(MessageSearch { conversation, before, ..search }));
         }
         Ok(_) => {}
-        Err(why) => page.status = Some(Status::info(why)),
+        Err(Invalid::Sender(name)) => {
+            return Some(Command::Users { pattern: name + "*", skip: 0, limit: PEOPLE_PER_REPLY_MAX as u64 });
+        }
+        Err(Invalid::Filter(why)) => page.status = Some(Status::info(why)),
     }
     page.listing = Default::default();
     None
@@ -74,9 +134,10 @@ pub(in crate::app) fn changed(app: &mut App, deltas: &[Delta]) {
                     conversation,
                     revision: Revision::Edited { number, text, .. } | Revision::Current(Message { number, text, .. }),
                 } => {
+                    let query = query(&app.model, page);
                     let same =
                         page.listing.hits.iter_mut().filter(|(id, hit)| (id, &hit.number) == (conversation, number));
-                    same.for_each(|(_, hit)| hit.text.clone_from(text));
+                    same.for_each(|(_, hit)| hit.text = snippet(&query, text).into());
                 }
                 _ => {}
             }
