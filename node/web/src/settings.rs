@@ -12,7 +12,8 @@ use crate::widgets::field::{self, Feedback, Field, Kind};
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, text};
 
 const NICKNAME: Field = Field::new("own-nickname", strings::NICKNAME, Kind::Text);
-const VIEW_LIMIT: Field = Field::new("view-limit", strings::VIEW_LIMIT, Kind::Number);
+const VIEW_LIMIT: Field =
+    Field { hint: strings::NO_VIEW_LIMIT, ..Field::new("view-limit", strings::VIEW_LIMIT, Kind::Number) };
 const OLD_PASSWORD: Field = Field::new("old-password", strings::CURRENT_PASSWORD, Kind::Password);
 const NEW_PASSWORD: Field = Field::new("new-password", strings::NEW_PASSWORD, Kind::NewPassword);
 const REPEATED_PASSWORD: Field = Field::new("repeated-password", strings::REPEAT_PASSWORD, Kind::NewPassword);
@@ -52,7 +53,7 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
 fn reset(ui: Ui) {
     let Some(account) = ui.with(|app| app.model.account.clone()) else { return };
     NICKNAME.set(&account.nickname);
-    VIEW_LIMIT.set(&account.view_limit.to_string());
+    VIEW_LIMIT.set(&strings::view_limit(account.view_limit));
     for field in [OLD_PASSWORD, NEW_PASSWORD, REPEATED_PASSWORD, LAST_PASSWORD] {
         field.set("");
     }

@@ -60,7 +60,7 @@ pub(crate) const NOTIFICATIONS_UNAVAILABLE: &str =
     "Not available here. They need HTTPS, and on an iPhone the home screen.";
 pub(crate) const MESSAGES: &str = "Messages";
 pub(crate) const VIEW_LIMIT: &str = "Unread messages at a time";
-pub(crate) const VIEW_LIMIT_ABOUT: &str = "After an absence, unread messages appear in steps of this size.";
+pub(crate) const VIEW_LIMIT_ABOUT: &str = "After an absence, unread messages load in steps of this size as you scroll.";
 pub(crate) const CURRENT_PASSWORD: &str = "Current password";
 pub(crate) const REPEAT_PASSWORD: &str = "Confirm new password";
 pub(crate) const CHANGE_PASSWORD: &str = "Change password";

@@ -392,6 +392,8 @@ fn device_receives_a_backlog_of_several_pages_exactly_once() {
     let mut more = device.model.conversations[&conversation].has_backlog();
     assert!(more, "the backlog exceeds the view limit");
     assert_eq!(device.model.unread(conversation), last, "but counted");
+    device.wait("the preview", |model| model.is_settled(conversation));
+    assert_eq!(device.received.pop(), Some((conversation, last, text(last))));
     while more {
         let before = device.model.conversations[&conversation].received;
         let answer = device.ask(Command::Next { conversation }).unwrap();

@@ -1,7 +1,7 @@
 //! The open conversation: its rows, the messages loaded in memory, and the selection.
 //!
 //! A conversation may have a million messages. Only the newest ones and those near the viewport are in memory. A
-//! [`RowId::Gap`] represents the others, and is loaded when it scrolls into view.
+//! [`RowId::Gap`] represents the others, and is loaded when it scrolls into view. That includes a backlog of unread ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
@@ -38,8 +38,6 @@ pub struct Chat {
     pub fetching_before: Option<u64>,
     /// True if missing messages are not on disk either, and no server answers.
     pub history_unavailable: bool,
-    /// True while the next unread messages are being fetched.
-    pub is_fetching_next: bool,
     /// Number of the message that the user has jumped to, which is outlined.
     pub target: Option<u64>,
     /// What the composer is used for.
@@ -65,13 +63,6 @@ pub enum RowId {
         /// Number after the last one that is missing.
         before: u64,
     },
-    /// Gap between two numbers that holds the backlog of unread messages.
-    Backlog {
-        /// Number before the first message of the backlog.
-        after: u64,
-        /// Number after the last message of the backlog.
-        before: u64,
-    },
     /// Pending message, by its key.
     Outgoing(u64),
 }
@@ -81,7 +72,7 @@ impl RowId {
     pub fn number(self) -> Option<u64> {
         match self {
             Self::Message(number) => Some(number),
-            Self::Gap { .. } | Self::Backlog { .. } | Self::Outgoing(_) => None,
+            Self::Gap { .. } | Self::Outgoing(_) => None,
         }
     }
 }
@@ -141,10 +132,10 @@ impl Chat {
             let first = found.messages.range(read + 1..).find(|(_, message)| is_unread(message));
             chat.new_from = first.map(|(&number, _)| number);
             chat.new_count = found.unread(me);
-            // A device may lack the first unread messages of a room. They are fetched when they are shown.
+            // A device may lack the first unread messages. They are fetched when they are shown.
             let first = chat.new_from.unwrap_or(found.last_number);
             let is_in_memory = read + 1 >= found.tail_from(me) && found.spans.covers(read + 1, first);
-            if found.room.is_some() && chat.new_count > 0 && !is_in_memory {
+            if (found.room.is_some() || first > found.readable()) && chat.new_count > 0 && !is_in_memory {
                 chat.new_from = Some(read + 1);
             }
         }
@@ -219,7 +210,7 @@ impl Chat {
                 None => self.above_number(found?, found?.last_number + 1),
             },
             RowId::Message(number) => self.above_number(found?, number),
-            RowId::Gap { after, .. } | RowId::Backlog { after, .. } => {
+            RowId::Gap { after, .. } => {
                 let found = found?;
                 if after <= found.cleared { None } else { self.above_number(found, after + 1) }
             }
@@ -236,7 +227,7 @@ impl Chat {
         match row_id {
             RowId::Outgoing(key) => outgoing(Some(key)),
             RowId::Message(number) => self.below_number(found?, number).or_else(|| outgoing(None)),
-            RowId::Gap { before, .. } | RowId::Backlog { before, .. } => {
+            RowId::Gap { before, .. } => {
                 let found = found?;
                 let next = (before <= found.last_number).then(|| self.below_number(found, before - 1)).flatten();
                 next.or_else(|| outgoing(None))
@@ -279,9 +270,7 @@ impl Chat {
         match self.above_number(found, number + 1) {
             None => self.below_number(found, number.max(found.cleared)),
             // The row has to cover the whole gap, also the part of it below this number.
-            Some(RowId::Gap { after, .. } | RowId::Backlog { after, .. }) if !self.loaded.covers(number, number) => {
-                self.below_number(found, after)
-            }
+            Some(RowId::Gap { after, .. }) if !self.loaded.covers(number, number) => self.below_number(found, after),
             row_id => row_id,
         }
     }
@@ -293,7 +282,22 @@ impl Chat {
         let is_there = number > found.cleared && number <= found.last_number;
         let is_missing = is_there && !self.loaded.covers(number, number);
         (is_missing && matches!(self.at(model, number), Some(RowId::Gap { .. })))
-            .then(|| number.saturating_add(PAGE - PAGE / 4).min(found.last_number + 1))
+            .then(|| self.page_end(model, number).min(number.saturating_add(PAGE - PAGE / 4)))
+    }
+
+    /// Highest bound for [`Msg::Need`](super::Msg::Need) whose page reaches back to the message `first`. A page of a
+    /// direct conversation has no more unread messages than the view limit.
+    pub fn page_end(&self, model: &Model, first: u64) -> u64 {
+        let Some(found) = model.conversations.get(&self.id) else { return first };
+        let limit = model.account.as_ref().filter(|_| found.room.is_none()).map_or(PAGE, |own| own.view_limit.max(1));
+        let first_unread = first.max(found.read_by(model.me()).saturating_add(1));
+        first.saturating_add(PAGE).min(first_unread.saturating_add(limit)).min(found.last_number + 1)
+    }
+
+    /// Number up to which [`Msg::Seen`](super::Msg::Seen) counts. Whoever skips a backlog has read it, unless it could
+    /// not be loaded.
+    pub fn readable(&self, found: &Conversation) -> u64 {
+        if self.history_unavailable { found.readable() } else { found.last_number }
     }
 
     fn above_number(&self, found: &Conversation, number: u64) -> Option<RowId> {
@@ -304,7 +308,7 @@ impl Chat {
         }
         // Messages at the end of the gap that are known to be deleted need not be fetched.
         let end = self.loaded.iter().find(|&(first, last)| first < number && number - 1 <= last);
-        Some(Self::gap(found, after, end.map_or(number, |(first, _)| first)))
+        Some(RowId::Gap { after, before: end.map_or(number, |(first, _)| first) })
     }
 
     fn below_number(&self, found: &Conversation, number: u64) -> Option<RowId> {
@@ -313,15 +317,7 @@ impl Chat {
         if self.loaded.covers(number + 1, before - 1) {
             return shown.map(|(&below, _)| RowId::Message(below));
         }
-        Some(Self::gap(found, number, before))
-    }
-
-    fn gap(found: &Conversation, after: u64, before: u64) -> RowId {
-        if found.has_backlog() && before > found.received + 1 && after >= found.received {
-            RowId::Backlog { after, before }
-        } else {
-            RowId::Gap { after, before }
-        }
+        Some(RowId::Gap { after: number, before })
     }
 }
 
@@ -336,8 +332,6 @@ pub enum RowContent<'m> {
     Outgoing(&'m Outgoing, Delivery),
     /// Gap where messages may be missing.
     Gap,
-    /// Number of unread messages in the backlog.
-    Backlog(u64),
 }
 
 /// Text of a message, with everything that is shown beside it.
@@ -369,7 +363,7 @@ impl<'m> RowContent<'m> {
                 }
                 _ => None,
             },
-            RowContent::Notice(..) | RowContent::Gap | RowContent::Backlog(_) => None,
+            RowContent::Notice(..) | RowContent::Gap => None,
         }
     }
 

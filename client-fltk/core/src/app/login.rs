@@ -79,6 +79,10 @@ impl LoginForm {
 
     /// Switches between logging in and signing up. An invitation stays, in case the user switches back.
     pub(super) fn switch(&mut self) {
+        // The answer is taken to be for the form that is shown.
+        if self.waiting {
+            return;
+        }
         if self.reset_of().is_some() {
             return self.restart(false);
         }

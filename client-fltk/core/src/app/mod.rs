@@ -368,7 +368,6 @@ impl App {
                 RowContent::Outgoing(outgoing, model.outgoing_delivery(outgoing))
             }
             RowId::Gap { .. } => RowContent::Gap,
-            RowId::Backlog { .. } => RowContent::Backlog(model.conversations.get(&id)?.unheld),
         })
     }
 

@@ -92,8 +92,6 @@ pub enum Msg {
     Viewing { first: u64, last: u64 },
     /// Messages below this number are needed.
     Need { before: u64 },
-    /// The user requests the next messages of the backlog.
-    Next,
     /// The user wants to see the collapsed message with this number.
     Expand(u64),
     /// The user wants to see the newest message, whatever is unread before it.
@@ -139,7 +137,7 @@ pub enum Msg {
 
     /// The user has submitted a nickname.
     Nickname(String),
-    /// The user has submitted a view limit.
+    /// The user has submitted a view limit, or an empty text for none.
     ViewLimit(String),
     /// The user has submitted a password change.
     Password { old: String, new: String, again: String },
@@ -251,8 +249,6 @@ pub enum Purpose {
         /// Number below which messages are fetched.
         before: u64,
     },
-    /// Fetches the next unread messages of this conversation.
-    Next(u64),
     /// Fetches the people that match a search.
     People {
         /// Number of the search. Answers to an older one are ignored.

@@ -121,6 +121,8 @@ impl Notifier {
         let mut due = BTreeMap::new();
         for found in model.conversations.values() {
             if let Some(number) = newest_unread(model, found)
+                // The text is on its way.
+                && !(self.is_armed && found.lacks_newest())
                 && self.newest.get(&found.id).is_none_or(|&before| before < number)
             {
                 self.newest.insert(found.id, number);
@@ -218,12 +220,12 @@ fn outdated(delta: &Delta) -> Option<(u64, u64)> {
     }
 }
 
-/// Number of the newest unread message, unless the user has blocked its sender. A backlog only has its count.
+/// Number of the newest unread message, unless the user has blocked its sender.
 fn newest_unread(model: &Model, found: &Conversation) -> Option<u64> {
     let me = model.me();
     match found.newest() {
         _ if found.unread(me) == 0 => None,
-        newest if found.has_backlog() => newest.is_none_or(|one| one.sender != me).then_some(found.last_number),
+        _ if found.lacks_newest() => Some(found.last_number),
         newest => newest
             .filter(|one| one.sender != me && one.number > found.read(me) && !model.is_blocked(one.sender))
             .map(|one| one.number),

@@ -462,7 +462,7 @@ fn an_answer_to_an_older_search_is_not_shown() {
 fn settings_show_the_result_of_a_change() {
     let mut app = app();
     update(&mut app, Msg::Tab(Tab::Settings), NOW);
-    for wrong in ["", "0", "x", "100001"] {
+    for wrong in ["0", "x", "100001"] {
         assert!(update(&mut app, Msg::ViewLimit(wrong.into()), NOW).is_empty(), "{wrong}");
         assert!(app.settings.under(Setting::ViewLimit).is_some_and(|(done, _)| !done));
     }
@@ -513,17 +513,22 @@ fn refused_message_can_be_edited() {
 }
 
 #[test]
-fn backlog_is_fetched_only_on_request() {
+fn backlog_is_a_gap_that_is_filled_in_steps_of_the_view_limit() {
     let mut app = app();
     receive(&mut app, vec![Delta::Conversation(Summary { backlog: true, ..summary(&[ME, BO], 9, 9) })]);
     let next = Delta::Message { conversation: CHAT, message: message(1, BO), source: MessageSource::Next { after: 0 } };
     receive(&mut app, vec![next, Delta::Next { conversation: CHAT, last: 1, more: true }]);
     update(&mut app, Msg::Open(CHAT), NOW);
     let chat = app.chat.as_ref().unwrap();
-    assert_eq!(chat.below(&app.model, RowId::Message(1)), Some(RowId::Backlog { after: 1, before: 10 }));
-    let cmds = update(&mut app, Msg::Next, NOW);
-    assert_eq!(commands(&cmds), [&Command::Next { conversation: CHAT }]);
-    assert!(update(&mut app, Msg::Next, NOW).is_empty(), "one at a time");
+    assert_eq!(chat.below(&app.model, RowId::Message(1)), Some(RowId::Gap { after: 1, before: 10 }));
+    assert_eq!((chat.page_end(&app.model, 2), chat.needed_for(&app.model, 3)), (8, Some(9)));
+    let cmds = update(&mut app, Msg::Need { before: 8 }, NOW);
+    assert_eq!(commands(&cmds), [&Command::History { conversation: CHAT, before: 8, limit: 6 }]);
+
+    let from_disk = Answer::Messages { conversation: CHAT, messages: Vec::new(), more: false, stale: true };
+    update(&mut app, Msg::Answered(Purpose::History { conversation: CHAT, before: 8 }, Ok(from_disk)), NOW);
+    let cmds = update(&mut app, Msg::Seen(9), NOW);
+    assert_eq!(commands(&cmds), [&Command::MarkRead { conversation: CHAT, upto: 1 }], "offline, the rest stays unread");
 }
 
 #[test]
@@ -584,14 +589,12 @@ proptest! {
         held in proptest::collection::btree_map(1_u64..40, any::<bool>(), 0..30),
         ranges in proptest::collection::vec((1_u64..40, 0_u64..10), 0..6),
         cleared in 0_u64..10,
-        backlog in any::<bool>(),
     ) {
         let mut app = app();
         receive(&mut app, vec![Delta::Conversation(summary(&[ME, BO], 40, 0))]);
         update(&mut app, Msg::Open(CHAT), NOW);
         let found = app.model.conversations.get_mut(&CHAT).unwrap();
         found.cleared = cleared;
-        (found.backlog, found.received) = (backlog, 20);
         let messages = held.iter().filter(|(number, _)| **number > cleared);
         found.messages = messages
             .map(|(&number, &deleted)| (number, Message { deleted, ..message(number, BO) }))

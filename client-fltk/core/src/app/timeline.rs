@@ -100,18 +100,6 @@ pub fn gap_text(app: &App, chat: &Chat) -> &'static str {
     }
 }
 
-/// Texts of a [`RowId::Backlog`] with `count` messages, or an unknown number for 0: the caption, and the labels of the
-/// buttons for [`Msg::Next`] and [`Msg::Newest`].
-pub fn backlog_texts(app: &App, chat: &Chat, count: u64) -> [String; 3] {
-    let caption = if count == 0 { strings::MORE_UNREAD.to_owned() } else { strings::more_unread(&count) };
-    let next = match app.model.account.as_ref().map_or(0, |account| account.view_limit) {
-        _ if chat.is_fetching_next => strings::LOADING.to_owned(),
-        1 => strings::SHOW_NEXT.to_owned(),
-        limit => strings::show_next(&if count > 0 { limit.min(count) } else { limit }),
-    };
-    [caption, next, strings::SKIP_TO_NEWEST.to_owned()]
-}
-
 /// Label after the delivery icon of a sent message; empty if the icon says enough.
 pub fn delivery_label(content: &RowContent<'_>, is_room: bool) -> &'static str {
     match content.body().and_then(|body| body.delivery) {
@@ -149,7 +137,7 @@ pub fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
             }
             items.push(item(strings::DISCARD_UNSENT, Msg::Command(Command::Discard { key: outgoing.key })));
         }
-        RowContent::Outgoing(..) | RowContent::Gap | RowContent::Backlog(_) => {}
+        RowContent::Outgoing(..) | RowContent::Gap => {}
     }
     items
 }

@@ -27,7 +27,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     // No other input changes the people or the number of unread messages.
     let is_model_change = matches!(msg, Msg::Started(_) | Msg::Changed(_));
     let is_listing = matches!(msg, Msg::Answered(Purpose::Listing { .. }, _));
-    let is_page = matches!(msg, Msg::Answered(Purpose::History { .. } | Purpose::Quote { .. } | Purpose::Next(_), _));
+    let is_page = matches!(msg, Msg::Answered(Purpose::History { .. } | Purpose::Quote { .. }, _));
     let unread = if is_model_change { notifications::unread_total(app) } else { 0 };
     let mut cmds = Vec::new();
     let is_first_admin = matches!(msg, Msg::Answered(Purpose::Login, Ok(_))) && app.login.creates_admin();
@@ -170,6 +170,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             nickname => cmds.push(setting(app, Setting::Nickname, Command::nickname(nickname))),
         },
         Msg::ViewLimit(text) => match text.trim().parse::<u32>() {
+            _ if text.trim().is_empty() => cmds.push(setting(app, Setting::ViewLimit, no_view_limit())),
             Ok(limit @ 1..=VIEW_LIMIT_MAX) => {
                 cmds.push(setting(app, Setting::ViewLimit, Command::view_limit(limit.into())))
             }
@@ -427,6 +428,10 @@ fn ask_again(app: &mut App) -> Vec<Cmd> {
     cmds
 }
 
+fn no_view_limit() -> Command {
+    Command::view_limit(VIEW_LIMIT_MAX.into())
+}
+
 fn setting(app: &mut App, which: Setting, command: Command) -> Cmd {
     app.settings.waiting = Some(which);
     app.settings.result = None;
@@ -451,7 +456,7 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
     match msg {
         Msg::Seen(upto) => {
             let Some(found) = found else { return Vec::new() };
-            let upto = upto.min(found.readable());
+            let upto = upto.min(chat.readable(found));
             if app.has_focus && upto > found.read(app.model.me()) {
                 return vec![Cmd::Ask(Command::MarkRead { conversation, upto }, Purpose::Nothing)];
             }
@@ -459,10 +464,6 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
         Msg::Viewing { first, last } => chat.evict_distant(&mut app.model, first, last),
         Msg::Need { before } if chat.can_fetch() => {
             return vec![fetch(chat, before)];
-        }
-        Msg::Next if !chat.is_fetching_next => {
-            chat.is_fetching_next = true;
-            return vec![Cmd::Ask(Command::Next { conversation }, Purpose::Next(conversation))];
         }
         Msg::Newest if !chat.loaded.covers(last, last) && chat.fetching_before.is_none() => {
             return vec![fetch(chat, 0), Cmd::ShowNewest];
@@ -535,7 +536,11 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
 fn fetch(chat: &mut Chat, before: u64) -> Cmd {
     chat.fetching_before = Some(before);
     let conversation = chat.id;
-    Cmd::Ask(Command::History { conversation, before, limit: PAGE }, Purpose::History { conversation, before })
+    // A step of a backlog is shorter than a page, and the messages before it need not come again.
+    let from = before.saturating_sub(PAGE).max(1);
+    let missing = chat.loaded.missing(from, before.saturating_sub(1)).next();
+    let limit = missing.filter(|&(first, _)| first > from).map_or(PAGE, |(first, _)| before - first);
+    Cmd::Ask(Command::History { conversation, before, limit }, Purpose::History { conversation, before })
 }
 
 fn confirm(app: &mut App) -> Vec<Cmd> {
@@ -633,7 +638,12 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         }
         (Purpose::Locating(_), Err(failure)) => panel::search::fail(app, strings::failure(&failure)),
         (Purpose::Editing { .. } | Purpose::Completion { .. } | Purpose::Locating(_), _) => {}
-        (Purpose::Login, Ok(_)) => app.login.restart(false),
+        (Purpose::Login, Ok(_)) => {
+            let is_new = app.login.is_signup && app.login.reset_of().is_none();
+            app.login.restart(false);
+            // The node's default is that of the original, whose clients expect it.
+            return Vec::from_iter(is_new.then(|| Cmd::Ask(no_view_limit(), Purpose::Nothing)));
+        }
         (Purpose::Login, Err(failure)) => app.login.refused(&failure),
         (Purpose::Invitation, outcome) => return login::looked_up(app, outcome),
         (Purpose::Policy, Ok(Answer::Policy(policy))) => app.policy = Some(policy),
@@ -645,15 +655,6 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         // A late answer must not replace a conversation in which the user is typing.
         (Purpose::Opening, Ok(Answer::Opened(id))) if app.chat.is_none() => return open(app, id),
         (Purpose::History { conversation, before }, outcome) => history(app, conversation, before, outcome),
-        (Purpose::Next(conversation), outcome) => {
-            if let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) {
-                chat.is_fetching_next = false;
-                chat.refresh(&app.model);
-            }
-            if let Err(failure) = outcome {
-                app.notice = Some(strings::failure(&failure));
-            }
-        }
         (Purpose::People { serial }, outcome) if serial == app.search.serial => {
             app.search.waiting = false;
             match outcome {
@@ -726,7 +727,10 @@ fn history(app: &mut App, conversation: u64, before: u64, outcome: Result<Answer
     match outcome {
         Ok(Answer::Messages { messages, more, stale, .. }) => {
             let numbers: Vec<_> = messages.iter().map(|message| message.number).collect();
-            if stale && !found.spans.covers(numbers.iter().copied().min().unwrap_or(before), before.saturating_sub(1)) {
+            let last = before.saturating_sub(1);
+            // An empty page from disk is the beginning only if no node will ever have more.
+            let if_empty = if found.is_left() || is_orphaned(conversation) { before } else { last };
+            if stale && !found.spans.covers(numbers.iter().copied().min().unwrap_or(if_empty), last) {
                 // The messages are from disk, and others may be missing between them.
                 chat.history_unavailable = true;
                 numbers.iter().for_each(|&number| chat.loaded.add(number, number));

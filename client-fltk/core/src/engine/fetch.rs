@@ -1,4 +1,5 @@
-//! Background requests: revisions, and for rooms also summaries, unread messages, cut texts and names.
+//! Background requests: revisions, the newest message of a backlog, and for rooms summaries, unread messages, cut texts
+//! and names.
 //!
 //! What is missing follows from the model, so nothing here has to survive a reconnect or a restart.
 
@@ -170,7 +171,11 @@ fn wanted(found: &Conversation, model: &Model, view: Option<u64>) -> Vec<Fetch> 
     let (conversation, me, after) = (found.id, model.me(), found.revisions.known);
     let revisions =
         (found.lacks_revisions() && model.can_pull(found)).then_some(Fetch::Revisions { conversation, after });
-    let Some(room) = found.room.as_ref().filter(|room| room.role.is_member()) else { return Vec::from_iter(revisions) };
+    let Some(room) = found.room.as_ref().filter(|room| room.role.is_member()) else {
+        // Only the summary of a backlog is pushed, and it has no preview.
+        let newest = Fetch::Page { conversation, before: found.last_number.saturating_add(1), limit: 1 };
+        return revisions.into_iter().chain(found.lacks_newest().then_some(newest)).collect();
+    };
     let summary = room.outdated.then(|| Fetch::Summary {
         conversation,
         revised: found.revisions.latest,

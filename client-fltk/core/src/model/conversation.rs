@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use wire::limits::ROOM_UNREAD_MAX;
 
-use super::{Message, MessageSource, Receipts, Revisions, Room, Spans, Summary};
+use super::{Message, MessageSource, Receipts, Revisions, Room, Spans, Summary, is_orphaned};
 use crate::limits::{MEMORY_MESSAGES_MAX, TAIL_MESSAGES};
 
 /// Delivery status of a sent message. Messages in rooms do not get beyond `Stored`.
@@ -105,14 +105,20 @@ impl Conversation {
         self.room.is_none() && (self.backlog || self.unheld > 0)
     }
 
+    /// Whether a backlog holds back a message that may be newer than [`Self::newest`].
+    #[must_use]
+    pub fn lacks_newest(&self) -> bool {
+        let after = || self.newest().map_or(self.cleared, |newest| newest.number);
+        self.has_backlog() && !is_orphaned(self.id) && !self.spans.covers(after().saturating_add(1), self.last_number)
+    }
+
     /// Number after which the next unread messages begin, for the request `next`.
     #[must_use]
     pub fn next_after(&self, me: u64) -> u64 {
         self.received.max(self.read_by(me)).max(self.cleared)
     }
 
-    /// Number of the newest message that can be marked as read. With a backlog, this is the last one delivered in
-    /// order.
+    /// Number of the newest message that can be marked as read without skipping a backlog.
     #[must_use]
     pub fn readable(&self) -> u64 {
         if self.has_backlog() { self.received } else { self.last_number }

@@ -263,7 +263,7 @@ impl Model {
         }
     }
 
-    /// False while the engine has yet to pull the revisions of a conversation, or to fetch its summary again.
+    /// False while the engine has yet to pull the revisions of a conversation, or to fetch its summary or preview.
     #[must_use]
     pub fn is_settled(&self, conversation: u64) -> bool {
         let is_outdated = self.room(conversation).is_some_and(|room| room.role.is_member() && room.outdated);
@@ -271,7 +271,7 @@ impl Model {
             && !self
                 .conversations
                 .get(&conversation)
-                .is_some_and(|found| self.can_pull(found) && found.lacks_revisions())
+                .is_some_and(|found| found.lacks_newest() || (self.can_pull(found) && found.lacks_revisions()))
     }
 
     /// Whether the node answers `revisions` for a conversation.

@@ -15,7 +15,7 @@ use web_sys::{ScrollIntoViewOptions, ScrollLogicalPosition};
 
 use super::files::{PRESS_FILE, VIEW_PICTURE};
 use super::list::{Entry, focus_in_place};
-use super::row::{COPY_CODE, OPEN_MENU, REACT, SHOW_NEWEST, SHOW_NEXT, SHOW_QUOTED};
+use super::row::{COPY_CODE, OPEN_MENU, REACT, SHOW_QUOTED};
 use super::scroller::{Anchor, Scroller};
 use crate::strings;
 use crate::ui::Ui;
@@ -226,11 +226,6 @@ impl Log {
         let is_on_bubble = closest(&target, ".bubble").is_some() && closest(&target, "a").is_none();
         let is_refused = ui.with(|app| app.shown(id).is_some_and(|content| content.is_refused()));
         match (button.as_ref().and_then(|button| button.get_attribute("data-action")).as_deref(), id) {
-            (Some(SHOW_NEXT), _) => {
-                self.with(Scroller::hold);
-                ui.post(Msg::Next);
-            }
-            (Some(SHOW_NEWEST), _) => ui.post(Msg::Newest),
             (Some(OPEN_MENU), _) => self.open_menu(id, bottom_left(&button.unwrap_or(target))),
             (_, RowId::Message(number)) if ui.with(App::is_selecting) => {
                 event.prevent_default();

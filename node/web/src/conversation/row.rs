@@ -21,8 +21,6 @@ use crate::widgets::{self, Icon, action, icon, text};
 
 /// Values of `data-action`.
 pub(super) const OPEN_MENU: &str = "menu";
-pub(super) const SHOW_NEXT: &str = "next";
-pub(super) const SHOW_NEWEST: &str = "newest";
 pub(super) const SHOW_QUOTED: &str = "quoted";
 pub(super) const COPY_CODE: &str = "code";
 pub(super) const REACT: &str = "react";
@@ -49,7 +47,6 @@ enum Content {
     /// Message of a blocked person, which a click expands.
     Collapsed(String),
     Gap(&'static str),
-    Backlog([String; 3]),
 }
 
 #[derive(PartialEq)]
@@ -96,7 +93,6 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
     let heading = Heading::of(app, id, &shown, above.as_ref());
     let content = match &shown {
         RowContent::Gap => Content::Gap(timeline::gap_text(app, chat)),
-        RowContent::Backlog(count) => Content::Backlog(timeline::backlog_texts(app, chat, *count)),
         RowContent::Notice(_, text) if blocks::expand(app, id).is_some() => Content::Collapsed(text.clone()),
         RowContent::Notice(_, text) => Content::Notice(text.clone()),
         RowContent::Message(..) | RowContent::Outgoing(..) => {
@@ -166,13 +162,6 @@ impl Row {
             Content::Notice(notice) => ("event", vec![text("caption", sanitize::plain(notice))]),
             Content::Collapsed(notice) => ("event collapsed", vec![text("caption", notice)]),
             Content::Gap(why) => ("gap", vec![text("caption", *why)]),
-            Content::Backlog([caption, next, newest]) => {
-                let button = |action: &'static str, label: &String| {
-                    let button = html::button().attr("type", "button").class("button").attr("data-action", action);
-                    button.child(label.clone()).into_any()
-                };
-                ("backlog", vec![text("caption", caption), button(SHOW_NEXT, next), button(SHOW_NEWEST, newest)])
-            }
         };
         let is_bubble = matches!(self.content, Content::Bubble(_));
         match self.is_selected {

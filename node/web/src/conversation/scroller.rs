@@ -9,7 +9,7 @@
 
 use std::ops::Range;
 
-use client_core::app::chat::{PAGE, RowId};
+use client_core::app::chat::RowId;
 use client_core::app::{App, Chat, Msg};
 use client_core::model::LinkState;
 use web_sys::HtmlElement;
@@ -94,11 +94,6 @@ impl Scroller {
         (self.anchor, self.applied_at) = (anchor, None);
     }
 
-    /// Stops following new messages, so that those of a backlog appear below what is visible now.
-    pub(super) fn hold(&mut self, app: &App) {
-        self.jump(self.visible_anchor(app));
-    }
-
     /// Updates the rows and keeps the position. `has_changed`: the view model may have changed since the last call.
     /// Returns whether rows were added or removed, after which more may be due.
     pub(super) fn sync(&mut self, app: &App, has_changed: bool) -> bool {
@@ -164,7 +159,7 @@ impl Scroller {
             }
             None => match rest.first().map(Entry::id) {
                 Some(RowId::Message(number)) => Anchor::Number(number),
-                Some(RowId::Gap { after, .. } | RowId::Backlog { after, .. }) => Anchor::Number(after + 1),
+                Some(RowId::Gap { after, .. }) => Anchor::Number(after + 1),
                 Some(RowId::Outgoing(_)) | None => Anchor::Newest,
             },
         }
@@ -248,14 +243,15 @@ impl Scroller {
             self.held = found.messages.len();
             inputs.push(Msg::Viewing { first, last });
         }
-        let seen = self.newest_seen().unwrap_or(0).min(found.readable());
+        let seen = self.newest_seen().unwrap_or(0).min(chat.readable(found));
         if app.has_focus && seen > self.seen.max(found.read(app.model.me())) {
             self.seen = seen;
             inputs.push(Msg::Seen(seen));
         }
         if chat.can_fetch() {
-            inputs
-                .extend(self.missing_target(app, chat).or_else(|| self.gap_bound()).map(|before| Msg::Need { before }));
+            inputs.extend(
+                self.missing_target(app, chat).or_else(|| self.gap_bound(app, chat)).map(|before| Msg::Need { before }),
+            );
         }
         let Range { start, end } = self.visible();
         let near =
@@ -276,10 +272,10 @@ impl Scroller {
     }
 
     /// Bound for the fetch that fills the side of a gap that faces the viewport; `None` if no gap is in the DOM.
-    fn gap_bound(&self) -> Option<u64> {
+    fn gap_bound(&self, app: &App, chat: &Chat) -> Option<u64> {
         self.list.ids().rev().find_map(|id| match (id, self.anchor) {
             (RowId::Gap { after, before }, Anchor::Row(RowId::Message(number), _)) if number <= after => {
-                Some(before.min(after + 1 + PAGE))
+                Some(before.min(chat.page_end(&app.model, after + 1)))
             }
             (RowId::Gap { before, .. }, _) => Some(before),
             _ => None,
@@ -289,5 +285,5 @@ impl Scroller {
 
 /// Whether a row stands for messages that are missing.
 fn is_placeholder(id: RowId) -> bool {
-    matches!(id, RowId::Gap { .. } | RowId::Backlog { .. })
+    matches!(id, RowId::Gap { .. })
 }

@@ -103,8 +103,15 @@ pub fn many_typing(name: &dyn Display, others: &dyn Display) -> String {
     format!("{name} and {others} others are typing…")
 }
 
+pub const NO_VIEW_LIMIT: &str = "No limit";
+
+/// Text in the field of the view limit. The highest stands for none.
+pub fn view_limit(limit: u64) -> String {
+    if limit < u64::from(wire::limits::VIEW_LIMIT_MAX) { limit.to_string() } else { String::new() }
+}
+
 pub fn view_limit_range(view_limit_max: &dyn Display) -> String {
-    format!("Enter a number from 1 to {view_limit_max}.")
+    format!("Enter a number from 1 to {view_limit_max}, or nothing.")
 }
 
 pub fn room_deleted_notice(name: &dyn Display) -> String {

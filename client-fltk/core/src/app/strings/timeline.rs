@@ -7,10 +7,8 @@ pub const NO_MESSAGES_YET: &str = "No messages yet.";
 pub const NO_NOTES_YET: &str = "No messages yet. Only you can see these notes.";
 pub const CONVERSATION_CLEARED: &str = "Conversation cleared. New messages appear here.";
 pub const GAP_STAYS: &str = "Some messages are not on this device.";
-pub const GAP_OFFLINE: &str = "Older messages are not on this device. They load when the connection is back.";
-pub const MORE_UNREAD: &str = "More unread messages";
-pub const SHOW_NEXT: &str = "Show next";
-pub const SKIP_TO_NEWEST: &str = "Skip to newest";
+pub const GAP_OFFLINE: &str = "Some messages are not on this device. They load when the connection is back.";
+pub const CANNOT_BE_SHOWN: &str = "This message cannot be shown. You can still copy it from its menu.";
 pub const RECEIPT_REFUSED: &str = "not sent";
 pub const RECEIPT_QUEUED: &str = "queued";
 pub const RECEIPT_STORED: &str = "stored";
@@ -40,12 +38,3 @@ pub fn messages_selected(messages: &dyn Display) -> String {
 pub fn new_messages(count: &dyn Display) -> String {
     format!("{count} new")
 }
-
-pub fn more_unread(count: &dyn Display) -> String {
-    format!("{count} more unread")
-}
-
-pub fn show_next(count: &dyn Display) -> String {
-    format!("Show next {count}")
-}
-pub const CANNOT_BE_SHOWN: &str = "This message cannot be shown. You can still copy it from its menu.";

@@ -85,7 +85,7 @@ pub(super) enum InMessages {
     Page(i32),
     First,
     Newest,
-    /// Show the next messages of a backlog, a collapsed message, or who has read a message.
+    /// Show a collapsed message, or who has read a message.
     Open,
     Select,
     Copy,

@@ -118,7 +118,7 @@ impl Settings {
         });
         let mut nickname = Field::new(ui, FieldKind::Line, "").named("Nickname");
         let save_nickname = nickname.with_button(ui, Style::Plain, "Save", Msg::Nickname);
-        let mut limit = Field::new(ui, FieldKind::Line, "").named("Unread messages at a time");
+        let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named("Unread messages at a time");
         let save_limit = limit.with_button(ui, Style::Plain, "Save", Msg::ViewLimit);
         let mut old = Field::new(ui, FieldKind::Secret, "Current password");
         let mut new = Field::new(ui, FieldKind::Secret, "New password");
@@ -270,7 +270,7 @@ impl Settings {
         let app = ui.app();
         let Some(account) = &app.model.account else { return };
         self.nickname.set_value(&account.nickname);
-        self.limit.set_value(&account.view_limit.to_string());
+        self.limit.set_value(&strings::view_limit(account.view_limit));
         for field in [&mut self.old, &mut self.new, &mut self.again, &mut self.delete_password] {
             field.set_value("");
         }

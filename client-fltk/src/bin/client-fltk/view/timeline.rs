@@ -14,7 +14,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
-use client_core::app::chat::{PAGE, RowContent, RowId};
+use client_core::app::chat::{RowContent, RowId};
 use client_core::app::{App, Msg, files};
 use client_core::model::LinkState;
 use fltk::menu::MenuButton;
@@ -137,7 +137,7 @@ impl Timeline {
         state.cursor = None;
         let is_missing = |number| app.chat.as_ref().is_some_and(|chat| chat.needed_for(&app.model, number).is_some());
         state.anchor = match app.chat.as_ref().and_then(|chat| chat.new_from) {
-            // A room may have more unread messages than this device holds.
+            // There may be more unread messages than this device holds.
             Some(number) if is_missing(number) && app.model.link.state == LinkState::Online => {
                 Anchor::Number(number, 0)
             }
@@ -251,14 +251,12 @@ impl TimelineState {
         }
         // The row may not exist any more, because a gap was filled, or a message was stored or deleted.
         if let Anchor::At(row_id, top) = self.anchor
-            && app.shown(row_id).is_none_or(|found| matches!(found, RowContent::Gap | RowContent::Backlog(_)))
+            && app.shown(row_id).is_none_or(|found| matches!(found, RowContent::Gap))
         {
             let near = match row_id {
                 RowId::Message(number) => chat.at(&app.model, number),
                 // The view stays at the lower end of the gap.
-                RowId::Gap { before, after } | RowId::Backlog { before, after } => {
-                    chat.at(&app.model, before.saturating_sub(1).max(after))
-                }
+                RowId::Gap { before, after } => chat.at(&app.model, before.saturating_sub(1).max(after)),
                 RowId::Outgoing(_) => None,
             };
             self.anchor = near.map_or(Anchor::Newest, |row_id| Anchor::At(row_id, top));
@@ -335,7 +333,7 @@ impl TimelineState {
         {
             let row = self.cache.row(app, next, Some(row_id), y);
             y += row.h;
-            gap = row.is_gap() && matches!(row.id, RowId::Gap { .. });
+            gap = row.is_gap();
             rows.push(row);
             row_id = next;
         }
@@ -359,7 +357,7 @@ impl TimelineState {
         {
             // The fetched messages are next to those that the user looks at.
             let is_below = matches!(self.anchor, Anchor::At(RowId::Message(number), _) if number <= after);
-            let before = if is_below { before.min(after + 1 + PAGE) } else { before };
+            let before = if is_below { before.min(chat.page_end(&app.model, after + 1)) } else { before };
             wants.push(Msg::Need { before });
         }
         let numbers = || self.rows.iter().filter_map(Row::number);
@@ -371,7 +369,7 @@ impl TimelineState {
         if let Some(upto) = seen.filter_map(Row::number).max()
             && app.has_focus
             && let Some(found) = app.model.conversations.get(&chat.id)
-            && found.readable().min(upto) > found.read(app.model.me())
+            && chat.readable(found).min(upto) > found.read(app.model.me())
         {
             wants.push(Msg::Seen(upto));
         }
@@ -398,7 +396,7 @@ impl TimelineState {
             _ if let Anchor::Number(number, _) = self.anchor => (number, number),
             (Some(first), Some(last)) => (*first, *last),
             _ => match self.rows.iter().find(|row| row.top + row.h > 0)?.id {
-                RowId::Gap { after, before } | RowId::Backlog { after, before } => (after, before),
+                RowId::Gap { after, before } => (after, before),
                 _ => (found.last_number, found.last_number),
             },
         };

@@ -26,7 +26,6 @@ fn number(row_id: RowId) -> u64 {
         RowId::Message(number) => number << 2,
         RowId::Outgoing(key) => key << 2 | 1,
         RowId::Gap { after, .. } => after << 2 | 2,
-        RowId::Backlog { after, .. } => after << 2 | 3,
     }
 }
 
@@ -36,8 +35,7 @@ fn accessible_label(app: &App, row_id: RowId, shown: &str) -> Option<String> {
     let Some(body) = found.body() else {
         return Some(match found {
             RowContent::Notice(_, text) => return (!text.is_empty()).then_some(text),
-            RowContent::Backlog(count) => format!("{count} more unread. Enter shows the next"),
-            _ => "Older messages are not loaded yet".to_owned(),
+            _ => "Some messages are not loaded yet".to_owned(),
         });
     };
     let open = app.chat.as_ref().map_or(0, |chat| chat.id);
@@ -91,7 +89,6 @@ impl Accessible for AccessibleTimeline {
                 self.state.borrow_mut().cursor = found;
                 ui.post(Msg::Tick);
             }
-            (Action::Click, Some(RowId::Backlog { .. })) => ui.post(Msg::Next),
             (Action::Click, Some(RowId::Message(number))) if ui.app().is_selecting() => ui.post(Msg::Toggle(number)),
             (Action::Click, Some(row_id)) if let Some(msg) = blocks::expand(&ui.app(), row_id) => ui.post(msg),
             _ => {}

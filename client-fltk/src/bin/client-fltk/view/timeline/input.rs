@@ -95,9 +95,7 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
     let app = ui.app();
     let over = state.at(x, y).filter(|(_, on)| *on).map(|(row, _)| row.id);
     let is_collapsed = over.is_some_and(|row_id| blocks::expand(&app, row_id).is_some());
-    let is_link = state
-        .at(x, y)
-        .is_some_and(|(row, _)| row.backlog(x, y).is_some() || state.cache.click(&app, row, x, y).is_some());
+    let is_link = state.at(x, y).is_some_and(|(row, _)| state.cache.click(&app, row, x, y).is_some());
     draw::set_cursor(match over {
         _ if is_link || is_collapsed => Cursor::Hand,
         Some(_) if !app.is_selecting() => Cursor::Insert,
@@ -120,7 +118,7 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
 }
 
 fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32, y: i32) {
-    let (row_id, caret, backlog) = {
+    let (row_id, caret) = {
         let state = state.borrow();
         let app = ui.app();
         let Some((row, on)) = state.at(x, y) else { return };
@@ -130,13 +128,8 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
                 state.cache.click(&app, row, x, y).filter(|_| app::event_mouse_button() != app::MouseButton::Right);
             return ui.post(toggle.unwrap_or_else(who));
         }
-        (on.then_some(row.id), state.cache.caret(row, x, y), row.backlog(x, y))
+        (on.then_some(row.id), state.cache.caret(row, x, y))
     };
-    match backlog {
-        Some(true) => return ui.post(Msg::Next),
-        Some(false) => return ui.post(Msg::Newest),
-        None => {}
-    }
     let text_selection = state.borrow().text_selection;
     if app::event_mouse_button() != app::MouseButton::Right {
         state.borrow_mut().text_selection = None;
@@ -276,7 +269,6 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
         InMessages::Open => {
             let app = ui.app();
             match cursor.and_then(|row_id| app.shown(row_id)) {
-                Some(RowContent::Backlog(_)) => ui.post(Msg::Next),
                 _ if let Some(msg) = cursor.and_then(|row_id| blocks::expand(&app, row_id)) => ui.post(msg),
                 _ if let Some(msg) = cursor.and_then(|row_id| open_attachment(&app, row_id)) => ui.post(msg),
                 _ if let Some((quote, chat)) =

@@ -81,16 +81,7 @@ impl Row {
 
     /// Whether messages are missing here.
     pub(super) fn is_gap(&self) -> bool {
-        matches!(self.id, RowId::Gap { .. } | RowId::Backlog { .. })
-    }
-
-    /// Hit-tests the buttons of a backlog row: true for the next messages, false for the newest.
-    pub(super) fn backlog(&self, x: i32, y: i32) -> Option<bool> {
-        if !matches!(self.id, RowId::Backlog { .. }) {
-            return None;
-        }
-        let [next, newest] = self.buttons();
-        if next.contains(x, y) { Some(true) } else { newest.contains(x, y).then_some(false) }
+        matches!(self.id, RowId::Gap { .. })
     }
 
     /// Place of the first line of text, from the upper left corner of the window.
@@ -144,13 +135,6 @@ impl Row {
     /// Index of the line of text at a height, negative above the first.
     fn text_line(&self, y: i32) -> i32 {
         (y - self.top - self.bubble.y - self.text_top).div_euclid(sizes::LINE)
-    }
-
-    /// Positions of the two buttons of a backlog row.
-    pub(super) fn buttons(&self) -> [Rect; 2] {
-        const WIDTH: i32 = 130;
-        let (middle, y) = (self.w / 2, self.top + 22);
-        [Rect::new(middle - WIDTH - 6, y, WIDTH, 28), Rect::new(middle + 6, y, WIDTH, 28)]
     }
 }
 

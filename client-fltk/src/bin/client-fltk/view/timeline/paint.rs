@@ -53,9 +53,6 @@ impl TimelineState {
                 let rect = Rect::new(window.x + 20, y, window.w - 40, row.h);
                 return paint::paragraph(timeline::gap_text(app, chat), rect, SMALL, palette.text_dim);
             }
-            RowContent::Backlog(count) => {
-                return backlog(row, &timeline::backlog_texts(app, chat, *count), window, palette);
-            }
             RowContent::Message(..) | RowContent::Notice(..) | RowContent::Outgoing(..) => {}
         }
         let Some(time_ms) = found.time_ms() else { return };
@@ -243,13 +240,4 @@ fn divider(words: &str, window: Rect, y: i32, palette: &Palette) {
     paint::horizontal(left, y + 8, middle - width / 2 - 12 - left, palette.accent);
     paint::horizontal(middle + width / 2 + 12, y + 8, right - middle - width / 2 - 12, palette.accent);
     paint::centered(words, Rect::new(middle - width, y, 2 * width, 16), SMALL, palette.accent);
-}
-
-fn backlog(row: &Row, [caption, next, newest]: &[String; 3], window: Rect, palette: &Palette) {
-    paint::centered(caption, Rect::new(window.x, window.y + row.top, window.w, 22), SMALL, palette.text_dim);
-    for (rect, label) in row.buttons().into_iter().zip([next, newest]) {
-        let rect = Rect::new(rect.x + window.x, rect.y + window.y, rect.w, rect.h);
-        paint::rounded(rect, sizes::FIELD_RADIUS, palette.raised);
-        paint::centered(label, rect, SMALL, palette.accent);
-    }
 }
