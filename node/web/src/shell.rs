@@ -1,7 +1,7 @@
 //! The frame of the page: banners on top, and below them the login page or the columns.
 
 use client_core::app::panel::Screen;
-use client_core::app::{App, Cmd, Confirmation, Msg, Page, Tab};
+use client_core::app::{App, Cmd, Confirmation, Msg, Page, Tab, conversations};
 use leptos::prelude::*;
 use leptos::{ev, html};
 use web_worker::Stop;
@@ -186,7 +186,7 @@ fn certificate(Installation { is_untrusted, .. }: Installation) -> AnyView {
 
 /// Offers notifications below the list, once there is something to be notified of.
 fn notification_offer(ui: Ui, alerts: Alerts) -> AnyView {
-    let has_conversations = ui.memo(|app| !app.model.conversations.is_empty());
+    let has_conversations = ui.memo(|app| !conversations::listed(app).is_empty());
     when(
         move || has_conversations.get() && alerts.is_worth_asking(),
         move || {

@@ -41,6 +41,22 @@ pub fn in_order(model: &Model) -> Vec<u64> {
     all.into_iter().map(|found| found.id).collect()
 }
 
+/// Whether a conversation belongs into the list. Opening a person creates a direct conversation for both, which must not
+/// tell the other one that somebody has looked.
+pub fn is_begun(model: &Model, conversation: u64) -> bool {
+    model.conversations.get(&conversation).is_some_and(|found| found.last_number > 0 || found.room.is_some())
+        || model.outgoing(conversation).next().is_some()
+        || is_pinned(model, conversation)
+}
+
+/// Ids of the conversations in the list: those that have begun, and those in which the user is about to write.
+pub fn listed(app: &App) -> Vec<u64> {
+    let is_in_use = |id| {
+        app.chat.as_ref().is_some_and(|chat| chat.id == id) || !app.drafts.of(id).is_empty() || app.files.has_any(id)
+    };
+    in_order(&app.model).into_iter().filter(|&id| is_begun(&app.model, id) || is_in_use(id)).collect()
+}
+
 /// Item in the menu of the open conversation.
 #[derive(Debug)]
 pub struct Action {

@@ -377,7 +377,7 @@ impl App {
         let mut listed = Vec::new();
         if self.tab != Tab::People {
             let wanted = Pattern::parse(text);
-            let ids = conversations::in_order(&self.model).into_iter();
+            let ids = conversations::listed(self).into_iter();
             let fits = |id: &u64| text.is_empty() || self.model.fits(*id, &wanted);
             listed.extend(ids.filter(fits).map(Listed::Conversation));
             if text.is_empty() {
@@ -429,7 +429,7 @@ impl App {
     /// Whether the list is empty because the user has no conversations, so that the first steps are offered.
     pub fn is_new_user(&self) -> bool {
         let is_loaded = self.model.synced || self.model.cursor > 0;
-        is_loaded && self.model.conversations.is_empty() && self.tab != Tab::People && self.search.text.is_empty()
+        is_loaded && self.tab != Tab::People && self.search.text.is_empty() && conversations::listed(self).is_empty()
     }
 
     /// Text of a message on one line, for the list. In a room it begins with the name of the sender `by`.

@@ -532,6 +532,16 @@ fn backlog_is_a_gap_that_is_filled_in_steps_of_the_view_limit() {
 }
 
 #[test]
+fn empty_direct_conversation_is_listed_only_while_the_user_writes_in_it() {
+    let mut app = with_messages(0);
+    assert!(app.is_new_user());
+    for (msg, count) in [(Msg::Step(1), 0), (Msg::Open(CHAT), 1), (typed("hi"), 1), (Msg::Back, 1), (typed(""), 0)] {
+        update(&mut app, msg, NOW);
+        assert_eq!(app.listed().len(), count);
+    }
+}
+
+#[test]
 fn failed_history_fetch_is_retried_after_reconnect() {
     let mut app = opened(1);
     let need = |app: &mut App| !commands(&update(app, Msg::Need { before: 1 }, NOW)).is_empty();

@@ -132,7 +132,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::MorePeople => cmds.push(ask_people(app)),
         Msg::Open(id) => cmds.extend(open(app, id)),
         Msg::Step(step) => {
-            let ids = conversations::in_order(&app.model);
+            let ids = conversations::listed(app);
             let at = app.chat.as_ref().and_then(|chat| ids.iter().position(|&id| id == chat.id));
             let next = at.map_or(Some(0), |at| at.checked_add_signed(step as isize));
             if let Some(&id) = next.and_then(|next| ids.get(next)) {

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
-use client_core::app::conversations::{in_order, is_pinned, pin};
+use client_core::app::conversations::{in_order, is_begun, is_pinned, pin};
 use client_core::command::{Answer, Command, ListedDevice};
 use client_core::format::mention_starts;
 use client_core::link::Link;
@@ -447,7 +447,7 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let previews = rooms.iter().filter_map(|id| client.model.conversations.get(id)?.newest().cloned());
     client.fetch_names(&previews.collect::<Vec<_>>());
     let model = &client.model;
-    for id in in_order(model) {
+    for id in in_order(model).into_iter().filter(|&id| is_begun(model, id)) {
         let found = &model.conversations[&id];
         if out.json {
             out.object(&json::conversation(model, found));

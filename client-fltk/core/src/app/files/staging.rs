@@ -47,6 +47,13 @@ impl Prepared {
     }
 }
 
+impl super::Files {
+    /// Whether a conversation has files that are not yet in the outbox.
+    pub(in crate::app) fn has_any(&self, conversation: u64) -> bool {
+        self.staged.iter().any(|staged| staged.conversation == conversation)
+    }
+}
+
 /// Id of the open conversation, if files can be added to its composer.
 fn destination(app: &App) -> Option<u64> {
     let chat = app.chat.as_ref().filter(|chat| !chat.is_editing())?;
