@@ -107,6 +107,8 @@ pub struct Completion {
 pub struct Candidate {
     /// Id of the user.
     pub(super) user: u64,
+    /// How well the name matches; 0 is best.
+    pub(super) rank: usize,
     /// What is inserted: `@` and the user name.
     pub mention: String,
     /// Nickname, if it is another.

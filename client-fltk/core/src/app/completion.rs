@@ -1,7 +1,7 @@
 //! The list of people that opens when `@` is typed in the composer.
 
 use wire::limits::{NAME_CHARS_MAX, SMALL_ROOM_MEMBERS_MAX};
-use wire::names::Pattern;
+use wire::names::{Pattern, found_by};
 use wire::v2::item::MENTION_ALL;
 
 use super::chat::{Candidate, Completion};
@@ -14,12 +14,26 @@ use crate::model::Role;
 /// People in the list.
 const SHOWN_MAX: usize = 6;
 
+/// Members to ask for. The node does not rank them, so the best match may be far down.
+const FETCHED_MAX: u64 = 50;
+
 impl Completion {
+    /// Adds a person after those who match at least as well: `@ann` means ann rather than anna, and anna rather than joanna.
     fn offer(&mut self, user: u64, username: &str, nickname: &str) {
-        if self.candidates.len() < SHOWN_MAX && self.candidates.iter().all(|known| known.user != user) {
-            let detail = if nickname == username { String::new() } else { nickname.to_owned() };
-            self.candidates.push(Candidate { user, mention: format!("@{username}"), detail });
+        if self.candidates.iter().any(|known| known.user == user) {
+            return;
         }
+        let [typed, name, shown] = [&self.typed, username, nickname].map(found_by);
+        let matches =
+            [name == typed, [&*name, &shown].into_iter().chain(shown.split(' ')).any(|it| it.starts_with(&typed))];
+        // Everybody is chosen by default only if all of that word was typed.
+        let rank =
+            matches.into_iter().take_while(|&is_match| !is_match || (user == MENTION_ALL && name != typed)).count();
+        // No row moves under a selection that the user has made.
+        let at = self.candidates.iter().take_while(|known| known.rank <= rank || self.selected > 0).count();
+        let detail = if nickname == username { String::new() } else { nickname.to_owned() };
+        self.candidates.insert(at, Candidate { user, rank, mention: format!("@{username}"), detail });
+        self.candidates.truncate(SHOWN_MAX);
     }
 }
 
@@ -29,11 +43,10 @@ pub fn shown(app: &App) -> Option<&Completion> {
     app.chat.as_ref()?.completion.as_ref().filter(|list| !list.candidates.is_empty() && !list.typed.ends_with(' '))
 }
 
-/// Follows a change of the composer's text from `before` to `text`. The caret is taken to be at the end of the change.
-pub(super) fn typed(app: &mut App, before: &str, text: &str) -> Option<Cmd> {
+/// Follows a change of the composer's text, after which the caret is at the byte `caret`.
+pub(super) fn typed(app: &mut App, text: &str, caret: usize) -> Option<Cmd> {
     let previous = app.chat.as_mut()?.completion.take();
-    let common = text.bytes().rev().zip(before.bytes().rev()).take_while(|(new, old)| new == old).count();
-    let caret = text.ceil_char_boundary(text.len() - common);
+    let caret = text.floor_char_boundary(caret);
     let line = text.ceil_char_boundary(caret.saturating_sub(NAME_CHARS_MAX));
     let start = mention_starts(&text[..caret]).next_back().filter(|&start| start >= line)?;
     let typed = &text[start + 1..caret];
@@ -64,17 +77,15 @@ pub(super) fn typed(app: &mut App, before: &str, text: &str) -> Option<Cmd> {
     if may_mention_all && ALL.starts_with(typed) {
         list.candidates.truncate(SHOWN_MAX - 1);
         list.offer(MENTION_ALL, ALL, strings::EVERYBODY);
-        // Somebody who has typed all of it does not mean Allan.
-        list.selected = if typed == ALL { list.candidates.len() - 1 } else { 0 };
     }
     let filter = MemberFilter { pattern: typed.to_owned(), ..MemberFilter::default() };
-    let members = Command::Members { conversation: found.id, filter, after: 0, limit: SHOWN_MAX as u64 + 1 };
+    let members = Command::Members { conversation: found.id, filter, after: 0, limit: FETCHED_MAX };
     let ask = room.map(|_| Cmd::Ask(members, Purpose::Completion { conversation: found.id, typed: typed.to_owned() }));
     app.chat.as_mut()?.completion = Some(list);
     ask
 }
 
-/// Adds the members whom the node has found for `typed`. They go last, so that no row moves under the selection.
+/// Adds the members whom the node has found for `typed`.
 pub(super) fn listed(app: &mut App, conversation: u64, typed: &str, members: &[ListedMember]) {
     let me = app.model.me();
     let chat = app.chat.as_mut().filter(|chat| chat.id == conversation);

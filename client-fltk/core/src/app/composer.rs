@@ -5,7 +5,7 @@ use super::rooms::why_disabled;
 use super::{App, Cmd, Msg, messages, strings};
 
 /// Text in the composer of the open conversation.
-pub(super) fn text(app: &App) -> &str {
+pub fn text(app: &App) -> &str {
     app.chat.as_ref().map_or("", |chat| match &chat.composing {
         Composing::Edit(_, text) => text,
         Composing::New | Composing::Reply(_) => app.drafts.of(chat.id),

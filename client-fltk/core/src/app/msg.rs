@@ -82,8 +82,8 @@ pub enum Msg {
     SendLong(u64),
     /// The user has added a text that does not fit into the composer.
     TooLong { bytes: usize },
-    /// The text in the composer of this conversation has changed.
-    Typed { conversation: u64, text: String },
+    /// The text in the composer of this conversation has changed, and the caret is at this byte of it.
+    Typed { conversation: u64, text: String, caret: usize },
     /// The composer has lost focus, or the window is closed. So nothing more is typed for now.
     Left,
     /// Messages up to this number were visible.

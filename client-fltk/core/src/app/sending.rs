@@ -202,7 +202,7 @@ pub(super) fn stop_typing(app: &mut App) -> Vec<Cmd> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{NOW, opened};
+    use super::super::tests::{NOW, opened, typed};
     use super::super::{Msg, update};
     use super::*;
     use crate::command::Failure;
@@ -222,7 +222,7 @@ mod tests {
         let cmds = update(&mut app, Msg::Send { conversation: CHAT, text: "important".into() }, NOW);
         let (of, _) = sent(&cmds).remove(0);
         assert_eq!(app.drafts.of(CHAT), "");
-        update(&mut app, Msg::Typed { conversation: CHAT, text: "the next".into() }, NOW);
+        update(&mut app, typed("the next"), NOW);
         let cmds = update(&mut app, Msg::Answered(of.clone(), Err(Failure::Busy("too much waits".into()))), NOW);
         let text = "the next\nimportant".to_owned();
         assert!(cmds.contains(&Cmd::Write { conversation: CHAT, text: text.clone() }), "{cmds:?}");
@@ -239,7 +239,7 @@ mod tests {
         let mut app = opened(1);
         let line = format!("{}\n", "é".repeat(500));
         let text = line.repeat(200);
-        update(&mut app, Msg::Typed { conversation: CHAT, text: text.clone() }, NOW);
+        update(&mut app, typed(&text), NOW);
         assert!(long_draft(app.drafts.of(CHAT)).unwrap().contains("4 parts"));
         let cmds = update(&mut app, Msg::SendLong(CHAT), NOW);
         assert_eq!((sent(&cmds), &app.prompt), (Vec::new(), &Some(Confirmation::Parts(4))));

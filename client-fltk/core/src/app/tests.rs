@@ -77,8 +77,8 @@ pub(super) fn commands(cmds: &[Cmd]) -> Vec<&Command> {
     asked.collect()
 }
 
-fn typed(text: &str) -> Msg {
-    Msg::Typed { conversation: CHAT, text: text.into() }
+pub(super) fn typed(text: &str) -> Msg {
+    Msg::Typed { conversation: CHAT, text: text.into(), caret: text.len() }
 }
 
 fn sent(text: &str) -> Msg {

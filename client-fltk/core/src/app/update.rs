@@ -231,7 +231,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         Msg::SendLong(conversation) => sending::ask_for_parts(app, conversation),
         Msg::TooLong { bytes } => app.notice = Some(sending::too_long(bytes)),
         Msg::Left => cmds.extend(app.drafts.save()),
-        Msg::Typed { conversation, text } => cmds.extend(typed(app, conversation, &text)),
+        Msg::Typed { conversation, text, caret } => cmds.extend(typed(app, conversation, &text, caret)),
         msg => cmds.extend(in_chat(app, msg)),
     }
     if app.page() != page {
@@ -564,17 +564,16 @@ fn confirm(app: &mut App) -> Vec<Cmd> {
     vec![Cmd::Ask(command, Purpose::ReportFailure)]
 }
 
-fn typed(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
+fn typed(app: &mut App, conversation: u64, text: &str, caret: usize) -> Vec<Cmd> {
     if app.chat.as_ref().is_none_or(|chat| chat.id != conversation) {
         app.drafts.write(conversation, text, app.now_ms);
         return Vec::new();
     }
-    let before = composer::text(app).to_owned();
-    if before == text {
+    if composer::text(app) == text {
         return Vec::new();
     }
     composer::set_text(app, text);
-    let mut cmds = Vec::from_iter(completion::typed(app, &before, text));
+    let mut cmds = Vec::from_iter(completion::typed(app, text, caret));
     if text.is_empty() {
         cmds.extend(sending::stop_typing(app));
     } else if app.now_ms >= app.typing_until_ms && !app.chat.as_ref().is_some_and(Chat::is_editing) {

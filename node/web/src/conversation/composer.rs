@@ -128,11 +128,13 @@ impl Composer {
     fn handle_input(self) {
         let (conversation, text) = (self.recipient.get_value(), self.text());
         if text.len() > FIELD_BYTES_MAX {
-            self.ui.with(|app| self.set_text(app.drafts.of(conversation)));
+            self.ui.with(|app| self.set_text(composer::text(app)));
             return self.ui.post(Msg::TooLong { bytes: text.len() });
         }
         self.resize_for(&text);
-        self.ui.post(Msg::Typed { conversation, text });
+        let units = self.field.get_untracked().and_then(|field| field.selection_end().ok()?).unwrap_or(u32::MAX);
+        let caret = char::decode_utf16(text.encode_utf16().take(units as usize)).flatten().map(char::len_utf8).sum();
+        self.ui.post(Msg::Typed { conversation, text, caret });
     }
 
     fn handle_key(self, event: &KeyboardEvent) {

@@ -221,7 +221,7 @@ fn member_list_is_fetched_again_after_a_notice_but_not_after_a_message() {
 #[test]
 fn removed_user_sees_the_reason_and_keeps_the_draft_and_the_refused_message() {
     let mut app = in_room(Role::Member);
-    update(&mut app, Msg::Typed { conversation: CHAT, text: "half".into() }, NOW);
+    update(&mut app, Msg::Typed { conversation: CHAT, text: "half".into(), caret: 4 }, NOW);
     input(&mut app, Input::Show(Screen::Members));
     assert_eq!(rooms::why_read_only(&app), None);
     set_room(&mut app, Role::Out, lab());
@@ -292,7 +292,7 @@ fn left_room_is_removed_from_the_list_after_a_confirmation() {
 fn draft_in_a_room_survives_a_restore_of_the_cluster() {
     let mut app = in_room(Role::Member);
     receive(&mut app, vec![streamed(1, BO)]);
-    update(&mut app, Msg::Typed { conversation: CHAT, text: "half".into() }, NOW);
+    update(&mut app, Msg::Typed { conversation: CHAT, text: "half".into(), caret: 4 }, NOW);
     receive(&mut app, vec![Delta::OrphanHistory]);
     assert_eq!(app.drafts.of(CHAT), "half");
 }

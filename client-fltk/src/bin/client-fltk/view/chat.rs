@@ -136,7 +136,7 @@ impl Chat {
         let recipient = Rc::new(Cell::new(0));
         {
             let (ui, recipient) = (ui.clone(), Rc::clone(&recipient));
-            composer.on_change(move |text| ui.post(Msg::Typed { conversation: recipient.get(), text }));
+            composer.on_change(move |text, caret| ui.post(Msg::Typed { conversation: recipient.get(), text, caret }));
         }
         let sent = {
             let (composer, recipient) = (RefCell::new(composer.clone()), Rc::clone(&recipient));

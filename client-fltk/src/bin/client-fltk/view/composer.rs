@@ -105,15 +105,16 @@ impl Composer {
         });
     }
 
-    /// Calls `changed` with the new text after every change by the user.
-    pub(super) fn on_change(&mut self, changed: impl Fn(String) + 'static) {
+    /// Calls `changed` with the new text and the byte of the caret after every change by the user.
+    pub(super) fn on_change(&mut self, changed: impl Fn(String, usize) + 'static) {
         let (mut editor, is_quiet, whole) = (self.editor.clone(), Rc::clone(&self.is_quiet), self.buffer.clone());
-        self.buffer.add_modify_callback(move |_, inserted, deleted, _, _| {
+        self.buffer.add_modify_callback(move |at, inserted, deleted, _, _| {
             if inserted > 0 || deleted > 0 {
                 // The hint has to appear or disappear.
                 editor.redraw();
                 if !is_quiet.get() {
-                    changed(whole.text());
+                    // The editor has not moved its caret yet.
+                    changed(whole.text(), usize::try_from(at + inserted).unwrap_or(0));
                 }
             }
         });

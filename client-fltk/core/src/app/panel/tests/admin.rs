@@ -415,7 +415,7 @@ fn open_reports_are_polled_only_for_administrators() {
 #[test]
 fn suspended_user_has_no_composer_and_can_copy_the_draft() {
     let mut app = opened(1);
-    update(&mut app, Msg::Typed { conversation: CHAT, text: "half".into() }, NOW);
+    update(&mut app, Msg::Typed { conversation: CHAT, text: "half".into(), caret: 4 }, NOW);
     for (why, may_write) in [("logged out elsewhere", true), ("this account is suspended: ask", false)] {
         receive(
             &mut app,
