@@ -97,6 +97,14 @@ pub enum Command {
         /// Key of the message ([`Outgoing::key`](crate::model::Outgoing::key)).
         key: u64,
     },
+    /// Takes one file out of a queued or refused message, and discards the message if that was its last. Answered with
+    /// [`Answer::Count`] of the remaining files, or like [`Command::Discard`] if that is too late.
+    Detach {
+        /// Key of the message.
+        key: u64,
+        /// Key of the file's content.
+        content: u64,
+    },
     /// Queues a message like [`Command::Write`], and discards the refused one that it repeats. If the new one is not
     /// taken, the old one stays, with the bytes of its attachments.
     Resend {

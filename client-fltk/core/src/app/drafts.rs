@@ -16,6 +16,9 @@ pub(super) const SAVE_AFTER_MS: u64 = 300;
 #[derive(Debug, Default)]
 pub struct Drafts {
     texts: BTreeMap<u64, Text>,
+    /// Captions of the messages that wait for their files. They are stored before the draft, and so are a part of it
+    /// after a restart.
+    captions: BTreeMap<u64, Text>,
     /// Conversations whose draft the driver does not have in its present form.
     unsaved: BTreeSet<u64>,
     /// Saves that the driver has not answered. It reports a change before its answer.
@@ -27,8 +30,10 @@ pub struct Drafts {
 impl Drafts {
     /// Adopts the drafts that were on disk, except where the previous driver has failed to save a newer one.
     pub fn load(&mut self, mut texts: BTreeMap<u64, Text>) {
-        texts.retain(|conversation, _| !self.unsaved.contains(conversation));
-        self.texts.retain(|conversation, _| self.unsaved.contains(conversation));
+        let is_newer =
+            |conversation: &u64| self.unsaved.contains(conversation) || self.captions.contains_key(conversation);
+        texts.retain(|conversation, _| !is_newer(conversation));
+        self.texts.retain(|conversation, _| is_newer(conversation));
         self.texts.append(&mut texts);
     }
 
@@ -69,6 +74,21 @@ impl Drafts {
         true
     }
 
+    /// Replaces the captions that are stored with a draft.
+    pub(super) fn keep_captions(&mut self, conversation: u64, captions: String, now_ms: u64) {
+        if captions.is_empty() {
+            self.captions.remove(&conversation);
+        } else {
+            self.captions.insert(conversation, captions.into());
+        }
+        self.not_saved(conversation, now_ms);
+    }
+
+    /// Stops storing captions with the drafts.
+    pub(super) fn forget_captions(&mut self) {
+        self.captions.clear();
+    }
+
     /// Drops the draft of a conversation that no longer exists.
     pub fn forget(&mut self, conversation: u64) {
         self.texts.remove(&conversation);
@@ -85,7 +105,10 @@ impl Drafts {
         self.save_at_ms = None;
         self.in_flight += self.unsaved.len();
         let unsaved = std::mem::take(&mut self.unsaved).into_iter();
-        let draft = |conversation| Command::Draft { conversation, text: self.of(conversation).into() };
+        let draft = |conversation| {
+            let parts = [&self.captions, &self.texts].into_iter().filter_map(|texts| texts.get(&conversation));
+            Command::Draft { conversation, text: parts.map(|part| &**part).collect::<Vec<_>>().join("\n").into() }
+        };
         unsaved.map(|conversation| Cmd::Ask(draft(conversation), Purpose::Draft(conversation))).collect()
     }
 

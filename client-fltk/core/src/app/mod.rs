@@ -96,6 +96,8 @@ pub struct App {
     pub report_count: ReportCount,
     /// Texts that were typed and not sent.
     pub drafts: Drafts,
+    /// Messages that wait until their files are read.
+    submitted: Vec<sending::Submitted>,
     /// Files in the composer, and downloads.
     files: files::Files,
     /// State of the settings page.

@@ -228,6 +228,13 @@ pub enum Purpose {
         /// Its attachments.
         files: Vec<Attachment>,
     },
+    /// Cancels a file of a message. If it was the last, the caption returns to the composer.
+    Detaching {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Caption of the message.
+        caption: String,
+    },
     /// Asks for the location of the download with this serial.
     Fetch(u64),
     /// Stores the draft of this conversation.

@@ -1,7 +1,7 @@
 //! Sending the composer's text.
 //!
 //! Text is never lost: it stays a draft until the driver has the message, and returns to the composer if the driver's
-//! queue is full.
+//! queue is full. Enter fixes the content of a message, even if that has to wait until its files are read.
 
 use std::mem::take;
 
@@ -12,13 +12,25 @@ use super::chat::Composing;
 use super::{App, Cmd, Confirmation, Purpose, composer, files, messages, strings};
 use crate::command::Command;
 use crate::mentions;
-use crate::model::{Delta, Outgoing, References, Target, Write, WriteState};
+use crate::model::{Delta, Outgoing, References, Target, Text, Write, WriteState};
 
 /// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
 pub const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
 
 /// Bytes of a caption. The rest of a message is enough for the lines that stand for its attachments.
 const CAPTION_BYTES_MAX: usize = 60 << 10;
+
+/// What stood in the composer at Enter.
+#[derive(Debug)]
+pub(super) struct Submitted {
+    conversation: u64,
+    pub(super) text: Text,
+    reply_to: u64,
+    /// People who were chosen from the completion list.
+    chosen: Vec<u64>,
+    /// Sources of its files.
+    pub(super) sources: Vec<u64>,
+}
 
 /// Whether the composer can be sent without a text, because it has files or edits their caption.
 pub fn may_be_empty(app: &App) -> bool {
@@ -34,11 +46,6 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     if wanted.is_empty() && !may_be_empty(app) {
         return Vec::new();
     }
-    if files::is_any_staged(app) && files::is_preparing(app, conversation) {
-        app.files.waiting = Some(conversation);
-        app.drafts.write(conversation, text, app.now_ms);
-        return vec![Cmd::Write { conversation, text: text.to_owned() }];
-    }
     let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) else {
         // The user has just chosen another conversation. The text stays a draft in the one where it was typed.
         app.drafts.write(conversation, text, app.now_ms);
@@ -53,12 +60,51 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
         cmds.push(Cmd::Ask(Command::edit(conversation, number, &text, mentions), purpose));
         return cmds;
     }
-    let mut reply_to = if let Composing::Reply(number) = take(&mut chat.composing) { number } else { 0 };
+    let reply_to = if let Composing::Reply(number) = take(&mut chat.composing) { number } else { 0 };
     let chosen = take(&mut chat.chosen);
     chat.new_from = None;
     let mut cmds = stop_typing(app);
-    app.files.waiting = None;
-    let (mut files, mut parts) = (files::take(app, conversation, &mut cmds), parts(wanted));
+    let sources = files::in_composer_sources(app);
+    app.submitted.push(Submitted { conversation, text: wanted.into(), reply_to, chosen, sources });
+    app.drafts.write(conversation, "", app.now_ms);
+    cmds.extend(send_ready(app, conversation));
+    cmds.push(Cmd::ShowNewest);
+    cmds
+}
+
+/// Hands the submitted messages of a conversation to the driver, unless a file of theirs is still being read.
+pub(super) fn send_ready(app: &mut App, conversation: u64) -> Vec<Cmd> {
+    let is_ready = |one: &mut Submitted| one.conversation == conversation && app.files.are_read(&one.sources);
+    let ready: Vec<_> = app.submitted.extract_if(.., is_ready).collect();
+    let mut cmds: Vec<_> = ready.into_iter().flat_map(|one| queue(app, one)).collect();
+    // The draft is deleted after the message was queued. So the text may be on disk twice, but is never missing.
+    keep_captions(app, conversation);
+    cmds.extend(app.drafts.save());
+    cmds
+}
+
+fn keep_captions(app: &mut App, conversation: u64) {
+    let waiting = app.submitted.iter().filter(|one| one.conversation == conversation && !one.text.is_empty());
+    app.drafts.keep_captions(conversation, waiting.map(|one| &*one.text).collect::<Vec<_>>().join("\n"), app.now_ms);
+}
+
+/// Takes a file out of the submitted message that has it. The rest is sent if the user `is_cancelling` one of several
+/// files, and otherwise returns to the composer.
+pub(super) fn drop_file(app: &mut App, source: u64, is_cancelling: bool) -> Vec<Cmd> {
+    let Some(at) = app.submitted.iter().position(|one| one.sources.contains(&source)) else { return Vec::new() };
+    let Submitted { conversation, ref mut sources, .. } = app.submitted[at];
+    sources.retain(|&other| other != source);
+    if is_cancelling && !sources.is_empty() {
+        return send_ready(app, conversation);
+    }
+    let text = app.submitted.remove(at).text;
+    keep_captions(app, conversation);
+    append_to_draft(app, conversation, &text)
+}
+
+fn queue(app: &mut App, Submitted { conversation, text, mut reply_to, chosen, sources }: Submitted) -> Vec<Cmd> {
+    let mut cmds = Vec::new();
+    let (mut files, mut parts) = (files::take(app, &sources, &mut cmds), parts(&text));
     if !files.is_empty() && parts.first().is_none_or(|first| first.len() > CAPTION_BYTES_MAX) {
         parts.insert(0, "");
     }
@@ -70,10 +116,6 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
             References { reply_to: take(&mut reply_to), mentions, files: take(&mut files) },
         ));
     }
-    // The draft is deleted after the message was queued. So the text may be on disk twice, but is never missing.
-    app.drafts.write(conversation, "", app.now_ms);
-    cmds.extend(app.drafts.save());
-    cmds.push(Cmd::ShowNewest);
     cmds
 }
 
@@ -102,9 +144,20 @@ pub(super) fn resend(app: &App, conversation: u64, key: u64) -> Vec<Cmd> {
 
 /// Returns a message that the driver did not accept to the composer, after any text typed since.
 pub(super) fn put_back(app: &mut App, conversation: u64, text: &str, why: &str) -> Vec<Cmd> {
+    app.notice = Some(strings::sentence(why));
+    append_to_draft(app, conversation, text)
+}
+
+/// Cancels one file of a message in the outbox.
+pub(super) fn detach(app: &App, key: u64, content: u64) -> Option<Cmd> {
+    let Write::Send { text, .. } = &app.model.outbox.get(&key)?.write else { return None };
+    let purpose = Purpose::Detaching { conversation: app.chat.as_ref()?.id, caption: text.to_string() };
+    Some(Cmd::Ask(Command::Detach { key, content }, purpose))
+}
+
+pub(super) fn append_to_draft(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     let text = [app.drafts.of(conversation), text].map(str::trim_end).join("\n").trim().to_owned();
     app.drafts.write(conversation, &text, app.now_ms);
-    app.notice = Some(strings::sentence(why));
     let mut cmds = app.drafts.save();
     if app.chat.as_ref().is_some_and(|chat| chat.id == conversation && !chat.is_editing()) {
         cmds.push(Cmd::Write { conversation, text });
@@ -145,7 +198,7 @@ pub(super) fn ask_for_parts(app: &mut App, conversation: u64) {
 pub(super) fn send_parts(app: &mut App, conversation: u64) -> Vec<Cmd> {
     let text = app.drafts.of(conversation).to_owned();
     let mut cmds = send(app, conversation, &text);
-    cmds.extend(app.files.waiting.is_none().then(|| Cmd::Write { conversation, text: String::new() }));
+    cmds.push(Cmd::Write { conversation, text: String::new() });
     cmds
 }
 

@@ -335,6 +335,7 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     if deltas.iter().any(|delta| matches!(delta, Delta::Wipe)) {
         app.chat = None;
         app.drafts = Drafts::default();
+        app.submitted.clear();
         app.unfinished.clear();
         app.tab = Tab::Chats;
         app.prompt = None;
@@ -347,6 +348,9 @@ fn changed(app: &mut App, deltas: &[Delta]) {
     let was_orphaned = deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory));
     if was_orphaned {
         app.unfinished.clear();
+        // Their ids may now mean other conversations. The captions are in the drafts on disk.
+        app.submitted.clear();
+        app.drafts.forget_captions();
         app.notice = Some(strings::HISTORY_ORPHANED.to_owned());
     }
     let is_online = app.model.link.state == LinkState::Online;
@@ -620,7 +624,11 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::Sending { conversation, .. }, Err(Failure::Refused(_))) if app.model.room(conversation).is_some() => {
         }
         (Purpose::Sending { .. }, Err(Failure::Cancelled)) => {}
-        (Purpose::Sending { .. } | Purpose::ReportFailure, Ok(_)) | (Purpose::Nothing, _) => {}
+        (Purpose::Detaching { conversation, caption }, Ok(Answer::Count(0))) if !caption.is_empty() => {
+            return sending::append_to_draft(app, conversation, &caption);
+        }
+        (Purpose::Sending { .. } | Purpose::Detaching { .. } | Purpose::ReportFailure, Ok(_))
+        | (Purpose::Nothing, _) => {}
         (Purpose::Editing { conversation, text }, Err(failure)) => {
             return sending::put_edit_back(app, conversation, &text, &strings::failure(&failure));
         }
@@ -695,9 +703,10 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
             app.settings.show_result(Setting::Account, false, refusal(&failure))
         }
         (Purpose::CountUnread | Purpose::DeleteAccount, Ok(_)) => app.settings.waiting = None,
-        (Purpose::ReportFailure | Purpose::Opening | Purpose::Sending { .. }, Err(failure)) => {
-            app.notice = notice(&failure)
-        }
+        (
+            Purpose::ReportFailure | Purpose::Opening | Purpose::Sending { .. } | Purpose::Detaching { .. },
+            Err(failure),
+        ) => app.notice = notice(&failure),
         (Purpose::Opening, Ok(_)) => {}
     }
     Vec::new()

@@ -251,6 +251,26 @@ impl Outbox {
         local.answer(ticket, outcome);
     }
 
+    /// Takes a file out of a message, which keeps its place in the queue, unless the message may have been sent.
+    pub(super) fn detach(&mut self, local: &mut Local, ticket: Ticket, key: u64, content: u64) {
+        let Some(mut outgoing) = local.model.outbox.get(&key).filter(|outgoing| may_cancel(outgoing)).cloned() else {
+            return self.discard(local, ticket, key);
+        };
+        // Only the uploads that no queued message has any more are discarded.
+        self.uploader.cancelled(&outgoing);
+        let Write::Send { references, .. } = &mut outgoing.write else {
+            return local.reject(ticket, "this is not a message");
+        };
+        references.files.retain(|file| file.content.key != content);
+        let left = references.files.len() as u64;
+        if left == 0 {
+            self.cancel(local, key)
+        } else {
+            local.change(Delta::Queued(outgoing))
+        }
+        local.answer(ticket, Ok(Answer::Count(left)));
+    }
+
     /// Removes a room that the user is no longer in, and cancels the messages to it.
     pub(super) fn remove_room(&mut self, local: &mut Local, ticket: Ticket, conversation: u64) {
         if !local.model.is_removable(conversation) {

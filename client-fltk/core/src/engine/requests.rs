@@ -28,6 +28,7 @@ impl Engine {
             Command::Write(write) => return self.outbox.queue(&mut self.local, ticket, write),
             Command::Resend { key, write } => return self.outbox.resend(&mut self.local, ticket, key, write),
             Command::Discard { key } => return self.outbox.discard(&mut self.local, ticket, key),
+            Command::Detach { key, content } => return self.outbox.detach(&mut self.local, ticket, key, content),
             Command::RemoveRoom { conversation } => {
                 return self.outbox.remove_room(&mut self.local, ticket, conversation);
             }

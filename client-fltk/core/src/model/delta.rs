@@ -189,7 +189,7 @@ pub enum Delta {
         /// Number of the last message that was read.
         upto: u64,
     },
-    /// Adds a write to the outbox.
+    /// Adds a write to the outbox, or replaces the one with its key.
     Queued(Outgoing),
     /// Changes the state of a write.
     WriteState {

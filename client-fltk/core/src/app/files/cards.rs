@@ -6,7 +6,6 @@ use super::downloads::{self, Download, State, Use};
 use super::{Input, attachments, id_of, preview_of};
 use crate::app::chat::RowId;
 use crate::app::{App, Msg, strings};
-use crate::command::Command;
 use crate::model::{Attachment, WriteState};
 
 /// Largest and smallest box of a picture in the timeline, in pixels.
@@ -28,7 +27,7 @@ pub struct Card {
     pub button: Option<&'static str>,
     /// The picture, which [`Input::View`] opens.
     pub picture: Option<Picture>,
-    press: Press,
+    press: Input,
 }
 
 /// A picture, whose box is known before its bytes are, so that nothing moves when they arrive.
@@ -42,40 +41,30 @@ pub struct Picture {
     pub size: (u32, u32),
 }
 
-#[derive(Debug, Clone, PartialEq)]
-enum Press {
-    Input(Input),
-    /// Discards the message with this key.
-    Discard(u64),
-}
-
 impl Card {
     /// Input for its button.
     pub fn press(self) -> Msg {
-        match self.press {
-            Press::Input(input) => input.into(),
-            Press::Discard(key) => Msg::Command(Command::Discard { key }),
-        }
+        self.press.into()
     }
 
-    fn with_status(self, detail: String, button: &'static str, press: Press) -> Card {
+    fn with_status(self, detail: String, button: &'static str, press: Input) -> Card {
         Card { detail, has_status: true, button: Some(button), press, ..self }
     }
 
-    fn with_progress(self, done: u64, total: u64, press: Press) -> Card {
+    fn with_progress(self, done: u64, total: u64, press: Input) -> Card {
         let percent = Some((done.saturating_mul(100) / total.max(1)).min(100) as u8);
         Card { percent, ..self.with_status(strings::bytes_of(&Size(done), &Size(total)), strings::CANCEL, press) }
     }
 
     fn with_download(self, Download { job, bytes, state, .. }: &Download) -> Card {
-        let (cancel, again) = (Press::Input(Input::Cancel(job.serial)), self.press.clone());
+        let (cancel, again) = (Input::Cancel(job.serial), self.press.clone());
         match state {
             State::Running => self.with_progress(*bytes, job.size, cancel),
             State::Offline => self.with_status(strings::FILE_OFFLINE.to_owned(), strings::CANCEL, cancel),
             State::Failed(why) => self.with_status(why.clone(), strings::SAVE, again),
             State::Saved(path) => {
                 let (name, show) = (path.rsplit('/').next().unwrap_or(path), Input::ShowFolder(path.clone()));
-                self.with_status(strings::saved_as(&name), strings::SHOW_FOLDER, Press::Input(show))
+                self.with_status(strings::saved_as(&name), strings::SHOW_FOLDER, show)
             }
         }
     }
@@ -100,17 +89,16 @@ fn card(app: &App, row_id: RowId, attachment: &Attachment) -> Card {
         percent: None,
         button: Some(strings::SAVE),
         picture,
-        press: Press::Input(Input::Save(attachment.clone())),
+        press: Input::Save(attachment.clone()),
     };
     if let RowId::Outgoing(key) = row_id {
         let is_queued = app.model.outbox.get(&key).is_some_and(|outgoing| outgoing.state == WriteState::Queued);
+        let cancel = Input::Detach { key, content: attachment.content.key };
         return match app.model.upload.filter(|upload| upload.key == key) {
             _ if !is_queued => Card { button: None, ..card },
-            Some(upload) if upload.sent < upload.total => {
-                card.with_progress(upload.sent, upload.total, Press::Discard(key))
-            }
-            Some(_) => card.with_status(strings::FILE_REPLICATING.to_owned(), strings::CANCEL, Press::Discard(key)),
-            None => card.with_status(strings::FILE_WAITING.to_owned(), strings::CANCEL, Press::Discard(key)),
+            Some(upload) if upload.sent < upload.total => card.with_progress(upload.sent, upload.total, cancel),
+            Some(_) => card.with_status(strings::FILE_REPLICATING.to_owned(), strings::CANCEL, cancel),
+            None => card.with_status(strings::FILE_WAITING.to_owned(), strings::CANCEL, cancel),
         };
     }
     let preview = picture.and_then(|picture| downloads::find(app, Use::Preview, picture.preview));
@@ -146,8 +134,12 @@ pub fn viewed(app: &App) -> Option<Card> {
 /// Items for the menu of a row, so that the keyboard reaches every attachment.
 pub(in crate::app) fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
     let mut items = Vec::new();
-    for (index, card) in cards(app, row_id).into_iter().enumerate().filter(|_| row_id.number().is_some()) {
-        items.extend(card.picture.map(|_| (strings::view_file(&card.name), Input::View(row_id, index).into())));
+    for (index, card) in cards(app, row_id).into_iter().enumerate() {
+        items.extend(
+            card.picture
+                .and(row_id.number())
+                .map(|_| (strings::view_file(&card.name), Input::View(row_id, index).into())),
+        );
         items.extend(card.button.map(|verb| (format!("{verb} {}", card.name), card.press())));
     }
     items

@@ -15,12 +15,12 @@ pub use cards::{Card, Picture, cards, viewed};
 pub use downloads::{Ended, Job, Use, missing_previews};
 pub(super) use downloads::{fetched, retry_offline};
 pub use staging::{Prepared, attach, is_any_staged, picture_choice, staged};
-pub(super) use staging::{is_preparing, put_back, staged_actions, take};
+pub(super) use staging::{in_composer_sources, put_back, staged_actions, take};
 
 use wire::limits::FILE_PREVIEW_BYTES_MAX;
 
 use super::chat::RowId;
-use super::{App, Cmd, Msg, messages};
+use super::{App, Cmd, Msg, messages, sending};
 use crate::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 use crate::model::{Attachment, Blob};
 
@@ -28,8 +28,6 @@ use crate::model::{Attachment, Blob};
 #[derive(Debug, Default)]
 pub struct Files {
     staged: Vec<staging::Staged>,
-    /// Conversation whose draft is sent as soon as its files are read.
-    pub(super) waiting: Option<u64>,
     downloads: Vec<downloads::Download>,
     last_serial: u64,
 }
@@ -46,6 +44,8 @@ pub enum Input {
     Prepared(u64, Result<Box<Prepared>, String>),
     /// The user removes this source from the composer.
     Remove(u64),
+    /// The user cancels a file in the outbox; see [`Command::Detach`](crate::command::Command::Detach).
+    Detach { key: u64, content: u64 },
     /// The user switches between sending pictures and sending their original files.
     ToggleAsFiles,
     /// A view lacks this preview; see [`missing_previews`].
@@ -92,7 +92,8 @@ pub(super) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
         Input::Choose => return vec![Cmd::Files(Action::Choose)],
         Input::Add { source, name, size } => return staging::add(app, source, &name, size),
         Input::Prepared(source, outcome) => return staging::prepared(app, source, outcome),
-        Input::Remove(source) => return staging::remove(app, |staged| staged.source == source),
+        Input::Remove(source) => return staging::remove(app, source, true),
+        Input::Detach { key, content } => return Vec::from_iter(sending::detach(app, key, content)),
         Input::ToggleAsFiles => staging::toggle_as_files(app),
         Input::NeedPreview(blob) => return downloads::start(app, Use::Preview, &blob, ""),
         Input::View(row_id, index) => {
@@ -119,7 +120,7 @@ pub(super) fn release_unused(app: &mut App) -> Vec<Cmd> {
     let mut cmds =
         downloads::cancel(app, |job| is_session_over || (job.purpose == Use::View && viewed != Some(job.id)));
     if is_session_over {
-        cmds.extend(staging::remove(app, |_| true));
+        cmds.extend(staging::remove_all(app));
     }
     cmds
 }

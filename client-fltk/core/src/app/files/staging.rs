@@ -16,7 +16,7 @@ pub(super) struct Staged {
     conversation: u64,
     name: Text,
     prepared: Option<Prepared>,
-    /// Whether it is sent byte for byte even if it is a picture. That is the same for all files of a conversation.
+    /// Whether it is sent byte for byte even if it is a picture. That is the same for all files of a message.
     as_file: bool,
 }
 
@@ -48,6 +48,11 @@ impl Prepared {
 }
 
 impl super::Files {
+    /// Whether none of these sources is still being read.
+    pub(in crate::app) fn are_read(&self, sources: &[u64]) -> bool {
+        self.staged.iter().all(|staged| staged.prepared.is_some() || !sources.contains(&staged.source))
+    }
+
     /// Whether a conversation has files that are not yet in the outbox.
     pub(in crate::app) fn has_any(&self, conversation: u64) -> bool {
         self.staged.iter().any(|staged| staged.conversation == conversation)
@@ -60,8 +65,22 @@ fn destination(app: &App) -> Option<u64> {
     (rooms::why_disabled(app, chat.id).is_none() && rooms::why_read_only(app).is_none()).then_some(chat.id)
 }
 
-fn in_composer(app: &App) -> impl Iterator<Item = &Staged> {
+/// The files above the composer, including those that were submitted and wait for one that is being read.
+fn shown(app: &App) -> impl Iterator<Item = &Staged> {
     app.files.staged.iter().filter(|staged| Some(staged.conversation) == destination(app))
+}
+
+/// Caption with which a file was submitted; `None` before Enter.
+fn caption<'a>(app: &'a App, staged: &Staged) -> Option<&'a str> {
+    app.submitted.iter().find(|one| one.sources.contains(&staged.source)).map(|one| &*one.text)
+}
+
+fn in_composer(app: &App) -> impl Iterator<Item = &Staged> {
+    shown(app).filter(|staged| caption(app, staged).is_none())
+}
+
+pub(in crate::app) fn in_composer_sources(app: &App) -> Vec<u64> {
+    in_composer(app).map(|staged| staged.source).collect()
 }
 
 /// Input that lets the user choose files; `None` if none can be attached.
@@ -74,14 +93,17 @@ pub fn is_any_staged(app: &App) -> bool {
     in_composer(app).next().is_some()
 }
 
-/// The source, name and size or state of each file in the composer.
+/// The source, name and size or state of each file above the composer.
 pub fn staged(app: &App) -> Vec<(u64, String, String)> {
     let detail = |staged: &Staged| {
+        if let Some(caption) = caption(app, staged) {
+            return strings::dotted([strings::SENDING_FILE, &strings::one_line(caption)]);
+        }
         let Some(prepared) = &staged.prepared else { return strings::READING_FILE.to_owned() };
         let warning = if prepared.picture.is_none() && is_photo(&staged.name) { strings::KEEPS_LOCATION } else { "" };
         strings::dotted([warning, &Size(prepared.choose(staged.as_file).0.content.size).to_string()])
     };
-    in_composer(app).map(|staged| (staged.source, staged.name.to_string(), detail(staged))).collect()
+    shown(app).map(|staged| (staged.source, staged.name.to_string(), detail(staged))).collect()
 }
 
 /// Whether a file with this name may come from a camera.
@@ -95,11 +117,11 @@ fn as_files(app: &App) -> bool {
 }
 
 pub(super) fn toggle_as_files(app: &mut App) {
-    let (open, as_file) = (destination(app), !as_files(app));
+    let (sources, as_file) = (in_composer_sources(app), !as_files(app));
     app.files
         .staged
         .iter_mut()
-        .filter(|staged| Some(staged.conversation) == open)
+        .filter(|staged| sources.contains(&staged.source))
         .for_each(|staged| staged.as_file = as_file);
 }
 
@@ -114,7 +136,7 @@ pub fn picture_choice(app: &App) -> Option<(bool, &'static str)> {
 pub(in crate::app) fn staged_actions(app: &App) -> impl Iterator<Item = conversations::Action> {
     let label = |(as_files, _)| if as_files { strings::SEND_AS_PICTURES } else { strings::SEND_AS_FILES };
     let toggle = picture_choice(app).map(|choice| (label(choice), Input::ToggleAsFiles));
-    let remove = in_composer(app).last().map(|staged| (strings::REMOVE_LAST_FILE, Input::Remove(staged.source)));
+    let remove = shown(app).last().map(|staged| (strings::REMOVE_LAST_FILE, Input::Remove(staged.source)));
     toggle.into_iter().chain(remove).map(|(label, input)| conversations::Action {
         label,
         shortcut: None,
@@ -146,33 +168,36 @@ pub(super) fn add(app: &mut App, source: u64, name: &str, size: u64) -> Vec<Cmd>
 
 pub(super) fn prepared(app: &mut App, source: u64, outcome: Result<Box<Prepared>, String>) -> Vec<Cmd> {
     match (app.files.staged.iter_mut().find(|staged| staged.source == source), outcome) {
-        (Some(staged), Ok(prepared)) => staged.prepared = Some(*prepared),
+        (Some(staged), Ok(prepared)) => {
+            staged.prepared = Some(*prepared);
+            let conversation = staged.conversation;
+            if app.submitted.is_empty() { Vec::new() } else { sending::send_ready(app, conversation) }
+        }
         (Some(staged), Err(why)) => {
             app.notice = Some(strings::cannot_attach(&&*staged.name, &why));
-            return remove(app, |staged| staged.source == source);
+            remove(app, source, false)
         }
-        (None, outcome) => return outcome.map_or_else(|_| Vec::new(), |prepared| prepared.release()),
-    }
-    match app.files.waiting.filter(|&conversation| !is_preparing(app, conversation)) {
-        Some(conversation) if app.files.waiting.take() == destination(app) => sending::send_parts(app, conversation),
-        _ => Vec::new(),
+        (None, outcome) => outcome.map_or_else(|_| Vec::new(), |prepared| prepared.release()),
     }
 }
 
-pub(super) fn remove(app: &mut App, is_removed: impl Fn(&Staged) -> bool) -> Vec<Cmd> {
-    app.files.waiting = None;
-    let removed = app.files.staged.extract_if(.., |staged| is_removed(staged));
-    removed.filter_map(|staged| staged.prepared).flat_map(|prepared| prepared.release()).collect()
+/// Removes a file because the user `is_cancelling` it, or else because it cannot be sent.
+pub(super) fn remove(app: &mut App, source: u64, is_cancelling: bool) -> Vec<Cmd> {
+    let removed = app.files.staged.extract_if(.., |staged| staged.source == source);
+    let mut cmds: Vec<_> =
+        removed.filter_map(|staged| staged.prepared).flat_map(|prepared| prepared.release()).collect();
+    cmds.extend(sending::drop_file(app, source, is_cancelling));
+    cmds
 }
 
-/// Whether a file of this conversation is still being read.
-pub(in crate::app) fn is_preparing(app: &App, conversation: u64) -> bool {
-    app.files.staged.iter().any(|staged| staged.conversation == conversation && staged.prepared.is_none())
+pub(super) fn remove_all(app: &mut App) -> Vec<Cmd> {
+    let sources: Vec<_> = app.files.staged.iter().map(|staged| staged.source).collect();
+    sources.into_iter().flat_map(|source| remove(app, source, false)).collect()
 }
 
-/// Takes the files of a conversation for its message, and adds the commands that release their other forms.
-pub(in crate::app) fn take(app: &mut App, conversation: u64, cmds: &mut Vec<Cmd>) -> Vec<Attachment> {
-    let taken = app.files.staged.extract_if(.., |staged| staged.conversation == conversation);
+/// Takes the files of a message, and adds the commands that release their other forms.
+pub(in crate::app) fn take(app: &mut App, sources: &[u64], cmds: &mut Vec<Cmd>) -> Vec<Attachment> {
+    let taken = app.files.staged.extract_if(.., |staged| sources.contains(&staged.source));
     let choose = |staged: Staged| {
         let (sent, other) = staged.prepared.as_ref()?.choose(staged.as_file);
         cmds.extend(other.into_iter().flat_map(release));

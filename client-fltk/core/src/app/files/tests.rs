@@ -1,5 +1,5 @@
 use super::*;
-use crate::app::tests::{NOW, commands, opened, receive};
+use crate::app::tests::{NOW, commands, opened, receive, typed};
 use crate::app::update;
 use crate::command::{Command, Failure};
 use crate::model::tests::{CHAT, ME, message};
@@ -59,9 +59,27 @@ fn message_waits_for_its_files_and_keeps_its_caption() {
     let mut app = opened(1);
     add(&mut app);
     let cmds = update(&mut app, Msg::Send { conversation: CHAT, text: "look".into() }, NOW);
-    assert_eq!((sent(&cmds).0, app.drafts.of(CHAT)), (vec![], "look"));
+    assert_eq!(commands(&cmds), [&Command::Draft { conversation: CHAT, text: "look".into() }]);
+    update(&mut app, typed("next"), NOW);
+    update(&mut app, Msg::Back, NOW);
     let cmds = input(&mut app, Input::Prepared(9, Ok(photo())));
-    assert_eq!((sent(&cmds), app.drafts.of(CHAT)), ((vec![("look", 2)], vec![1]), ""));
+    assert_eq!((sent(&cmds), app.drafts.of(CHAT)), ((vec![("look", 2)], vec![1]), "next"));
+}
+
+#[test]
+fn waiting_message_goes_without_a_cancelled_file_but_not_without_an_unreadable_one() {
+    for (end, expected) in [
+        (Input::Remove(8), (vec![("look", 2)], "", false)),
+        (Input::Prepared(8, Err("it is empty".into())), (vec![], "look", true)),
+    ] {
+        let mut app = opened(1);
+        add(&mut app);
+        input(&mut app, Input::Add { source: 8, name: "b.txt".into(), size: 5 });
+        update(&mut app, Msg::Send { conversation: CHAT, text: "look".into() }, NOW);
+        input(&mut app, Input::Prepared(9, Ok(photo())));
+        let cmds = input(&mut app, end);
+        assert_eq!((sent(&cmds).0, app.drafts.of(CHAT), is_any_staged(&app)), expected);
+    }
 }
 
 #[test]

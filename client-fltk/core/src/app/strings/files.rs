@@ -6,6 +6,7 @@ use std::fmt::Display;
 pub const ATTACH: &str = "Attach files";
 pub const ATTACH_ITEM: &str = "Attach files…";
 pub const READING_FILE: &str = "Reading…";
+pub const SENDING_FILE: &str = "Sending";
 pub const SEND_AS_FILES: &str = "Send original files";
 pub const SEND_AS_PICTURES: &str = "Send as pictures";
 pub const REMOVE_LAST_FILE: &str = "Remove last file";
