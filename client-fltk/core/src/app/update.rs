@@ -31,7 +31,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     let unread = if is_model_change { notifications::unread_total(app) } else { 0 };
     let mut cmds = Vec::new();
     let is_first_admin = matches!(msg, Msg::Answered(Purpose::Login, Ok(_))) && app.login.creates_admin();
-    match msg {
+    match panel::guard_unsaved(app, msg) {
         Msg::Started(model) => {
             let was_editing = app.chat.as_ref().is_some_and(Chat::is_editing);
             app.drafts.load(model.drafts.clone());

@@ -164,6 +164,7 @@ pub fn title(app: &App) -> Option<String> {
         Screen::Banned => strings::BANNED_PEOPLE.to_owned(),
         Screen::Readers(_) => strings::READ_BY.to_owned(),
         Screen::Settings => strings::ROOM_SETTINGS.to_owned(),
+        Screen::Unsaved => strings::UNSAVED_TITLE.to_owned(),
         Screen::Confirm(change) => confirmation(change, "").title,
         Screen::React(_, group) => {
             group.and_then(|at| strings::EMOJI_GROUPS.get(at)).unwrap_or(&strings::REACT).to_string()
@@ -200,6 +201,7 @@ pub fn form(app: &App) -> Option<Form> {
         (Screen::Banned, Some(_)) => (Vec::new(), listed(model, page, strings::NOBODY_IS_BANNED)),
         (Screen::Readers(number), Some(_)) => (Vec::new(), readers(app, page, *number)),
         (Screen::Settings, Some(room)) => settings(page, room),
+        (Screen::Unsaved, Some(_)) => (Vec::new(), unsaved()),
         (Screen::Confirm(change), Some(room)) => (Vec::new(), confirm(change, room)),
     };
     if page.is_writing && matches!(page.screen, Screen::Confirm(_) | Screen::Admin(AdminScreen::Confirm(_))) {
@@ -319,6 +321,15 @@ fn settings(page: &Page, room: &Room) -> (Vec<FormField>, Vec<Row>) {
         rows.push(Row::confirmed(strings::DELETE_ROOM_ITEM, Change::Delete));
     }
     (fields, rows)
+}
+
+fn unsaved() -> Vec<Row> {
+    vec![
+        Row::new(RowKind::Text { is_dim: false }, strings::UNSAVED_QUESTION),
+        Row::new(RowKind::Cancel, strings::KEEP_EDITING).on(Input::Back),
+        Row::new(RowKind::Cancel, strings::DISCARD_CHANGES).on(Input::LeaveSettings(false)),
+        Row::button(strings::SAVE, Input::LeaveSettings(true)),
+    ]
 }
 
 fn members(model: &Model, page: &Page, room: &Room) -> Vec<Row> {

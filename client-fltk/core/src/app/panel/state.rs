@@ -27,6 +27,8 @@ pub enum Screen {
     Readers(u64),
     /// Settings of the room.
     Settings,
+    /// Question whether to save the settings below, which the user is about to leave.
+    Unsaved,
     /// Confirmation of a change that is hard to undo.
     Confirm(Change),
     /// Administration, or blocks and reports.
@@ -79,6 +81,7 @@ impl Screen {
             | Self::Banned
             | Self::Readers(_)
             | Self::Settings
+            | Self::Unsaved
             | Self::Confirm(_) => true,
         }
     }
@@ -148,6 +151,8 @@ pub enum Input {
     Back,
     /// Closes the panel.
     Close,
+    /// Leaves the settings of the room, and saves (true) or discards their changes.
+    LeaveSettings(bool),
     /// The text in a field has changed.
     Type(Field, String),
     /// Enter was pressed in a field.

@@ -326,3 +326,18 @@ fn new_messages_begin_after_notices_and_in_a_gap_if_they_are_missing() {
     assert_eq!(reopened(&mut app), Some(1));
     assert!(app.chat.as_ref().unwrap().needed_for(&app.model, 1).is_some());
 }
+
+#[test]
+fn every_way_out_of_changed_settings_asks_first() {
+    let ways = || [Msg::Escape, Msg::Panel(Input::Close), Msg::Open(CHAT), Msg::Uncover, Msg::SearchMessages(None)];
+    for (choice, screen, writes) in [("Save", Some(&Screen::Settings), 1), ("Discard changes", None, 0)] {
+        for way in ways() {
+            let mut app = in_room(Role::Owner);
+            input(&mut app, Input::Show(Screen::Settings));
+            choose(&mut app, "Announcements only");
+            update(&mut app, way, NOW);
+            assert_eq!(app.panel.screen(), Some(&Screen::Unsaved));
+            assert_eq!((commands(&choose(&mut app, choice)).len(), app.panel.screen()), (writes, screen));
+        }
+    }
+}

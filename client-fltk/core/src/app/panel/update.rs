@@ -9,7 +9,7 @@ use wire::v2::Code;
 
 use super::admin::AdminScreen;
 use super::state::{Change, Field, Input, Listing, Scope, Screen, Status, Switch};
-use crate::app::{App, Chat, Cmd, Purpose, Tab, messages, rooms, strings};
+use crate::app::{App, Chat, Cmd, Msg, Purpose, Tab, Top, messages, rooms, strings};
 use crate::command::{Answer, Command, Failure, MemberFilter};
 use crate::emoji;
 use crate::model::{Role, RoomSettings};
@@ -36,6 +36,14 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
         Input::Close => {
             app.panel.close();
             vec![Cmd::FocusFirst]
+        }
+        Input::LeaveSettings(saves) => {
+            let Some(at) = unsaved(app) else { return self::input(app, Input::Back) };
+            // A save closes the form when it has succeeded, and otherwise shows its error there.
+            app.panel.pages.truncate(at + usize::from(saves));
+            let mut cmds = if saves { apply(app, Change::Save) } else { Vec::new() };
+            cmds.extend(focus_and_load(app));
+            cmds
         }
         Input::Type(field, text) => {
             let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
@@ -97,6 +105,38 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
         Input::ShowLink(invitation) => admin::show_link(app, &invitation),
         Input::Copy => admin::copy(app),
         Input::JumpTo(time_ms) => search::jump_to(app, time_ms),
+    }
+}
+
+/// Position of the room's settings in the stack, if they have changes that were not submitted.
+fn unsaved(app: &App) -> Option<usize> {
+    let at = app.panel.pages.iter().position(|page| page.screen == Screen::Settings && !page.is_writing)?;
+    let saved = &rooms::open(app)?.settings;
+    (app.panel.pages[at].edits.apply(Some(saved)) != *saved).then_some(at)
+}
+
+/// Replaces an input that would drop changed settings with the question whether to save them.
+pub(in crate::app) fn guard_unsaved(app: &App, msg: Msg) -> Msg {
+    let Some(at) = unsaved(app) else { return msg };
+    let is_on_top = at + 1 == app.panel.depth();
+    let leaves = match msg {
+        Msg::Back | Msg::Escape => is_on_top && app.on_top() == Some(Top::Panel),
+        Msg::Panel(Input::Back) => is_on_top,
+        Msg::Panel(Input::Show(_) | Input::Close | Input::Push(Screen::Confirm(Change::Archive(_))))
+        | Msg::Tab(_)
+        | Msg::Open(_)
+        | Msg::OpenPerson(_)
+        | Msg::Step(_)
+        | Msg::Uncover
+        | Msg::Jump { .. }
+        | Msg::SearchMessages(_) => true,
+        _ => false,
+    };
+    match app.panel.screen() {
+        _ if !leaves => msg,
+        Some(Screen::Unsaved) if matches!(msg, Msg::Panel(Input::Close)) => Msg::Panel(Input::Back),
+        Some(Screen::Unsaved) => Msg::Tick,
+        _ => Msg::Panel(Input::Push(Screen::Unsaved)),
     }
 }
 
@@ -172,6 +212,7 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
         Screen::Create
         | Screen::Member(..)
         | Screen::Settings
+        | Screen::Unsaved
         | Screen::Confirm(_)
         | Screen::React(..)
         | Screen::Reactors(..)

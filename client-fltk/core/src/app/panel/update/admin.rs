@@ -55,6 +55,7 @@ pub(super) fn prefetch(app: &App) -> Vec<Cmd> {
         | Screen::Banned
         | Screen::Readers(_)
         | Screen::Settings
+        | Screen::Unsaved
         | Screen::Confirm(_) => Vec::new(),
     }
 }
