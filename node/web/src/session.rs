@@ -104,6 +104,7 @@ impl Session {
             Cmd::Write { .. }
             | Cmd::FocusFirst
             | Cmd::FocusSearch
+            | Cmd::OfferSearch
             | Cmd::ClearSettings
             | Cmd::ShowChat
             | Cmd::ShowNewest

@@ -17,24 +17,19 @@ const SEARCH: Field = Field { hint: strings::SEARCH, ..Field::new("search", stri
 
 pub(crate) fn view(ui: Ui) -> AnyView {
     ui.on_command(|cmd| {
-        if *cmd == Cmd::FocusSearch {
+        if *cmd == Cmd::FocusSearch || (*cmd == Cmd::OfferSearch && !widgets::is_touch()) {
             SEARCH.focus();
         }
     });
     let search = SEARCH
         .bound(ui.memo(|app| app.search.text.clone()), Memo::new(|_| None), move |text| ui.post(Msg::Search(text)));
-    let open_first = move || {
-        if let Some(msg) = ui.with(|app| app.listed().into_iter().find_map(Listed::chosen)) {
-            ui.post(msg);
-        }
-    };
     let name = ui.memo(|app| if app.tab == Tab::People { strings::PEOPLE } else { strings::CONVERSATIONS });
     html::nav()
         .class("sidebar")
         .attr("aria-label", move || name.get())
         .on(ev::keydown, |event| menu::step_focus(&event, "#search, .listed"))
         .child(head(ui))
-        .child(field::form("", open_first, vec![search]))
+        .child(field::form("", move || ui.post(Msg::SubmitSearch), vec![search]))
         .child(block("list", vec![conversations(ui), people(ui), empty(ui)]))
         .into_any()
 }

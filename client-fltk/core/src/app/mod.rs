@@ -164,6 +164,8 @@ pub struct Search {
     /// Why the search has failed.
     pub failure: Option<String>,
     serial: u64,
+    /// True from Enter until a row is chosen.
+    is_submitted: bool,
 }
 
 /// Prompt that the user must confirm before an action runs.

@@ -54,6 +54,8 @@ pub enum Msg {
     Tab(Tab),
     /// The text in the search field has changed.
     Search(String),
+    /// The user has pressed Enter in the search field. It chooses a row, once the search is answered if need be.
+    SubmitSearch,
     /// The user wants the next page of people.
     MorePeople,
     /// The user has chosen a conversation, by its id.
@@ -190,6 +192,8 @@ pub enum Cmd {
     FocusFirst,
     /// Focuses the search field.
     FocusSearch,
+    /// Like [`Cmd::FocusSearch`], unless that would open an on-screen keyboard.
+    OfferSearch,
     /// Resets the fields of the settings page.
     ClearSettings,
     /// Scrolls to the first new message, or to the newest.

@@ -1,7 +1,9 @@
 //! Opening and closing conversations, and the search field of the list.
 
+use wire::names::found_by;
+
 use super::chat::Composing;
-use super::{App, Chat, Cmd, PEOPLE_PAGE, Purpose, Search, Tab, composer, sending, strings};
+use super::{App, Chat, Cmd, Listed, Msg, PEOPLE_PAGE, Purpose, Search, Tab, composer, sending, strings};
 use crate::command::Command;
 
 /// Opens a conversation, and closes whatever covers it.
@@ -72,6 +74,22 @@ pub(super) fn search(app: &mut App) -> Option<Cmd> {
     let waiting = app.tab == Tab::People || !text.trim().is_empty();
     app.search = Search { text, waiting, serial: app.search.serial + 1, ..Search::default() };
     waiting.then(|| ask_people(app))
+}
+
+/// Input for Enter in the search field, once there is a row for it: the person with exactly that user name, or else the first.
+pub(super) fn poll_submitted(app: &mut App) -> Option<Msg> {
+    let (listed, typed) = app.search.is_submitted.then(|| (app.listed(), found_by(app.search.text.trim())))?;
+    let is_exact = |row: &Listed<'_>| {
+        let person = match *row {
+            Listed::Person(person) if app.tab == Tab::People => Some(person),
+            Listed::Conversation(id) => app.peer(id),
+            _ => None,
+        };
+        person.is_some_and(|person| found_by(&person.username) == typed)
+    };
+    let chosen = listed.iter().copied().filter(is_exact).chain(listed.iter().copied()).find_map(Listed::chosen);
+    app.search.is_submitted = chosen.is_none() && app.search.waiting && !typed.is_empty();
+    chosen
 }
 
 /// Requests the next page of the current search.

@@ -9,7 +9,7 @@ use super::chat::{Composing, Missing};
 use super::chat::{PAGE, RowId};
 use super::composer;
 use super::messages;
-use super::navigation::{ask_people, close_chat, end_search, jump, open, search, uncover};
+use super::navigation::{ask_people, close_chat, end_search, jump, open, poll_submitted, search, uncover};
 use super::panel::admin::AdminScreen;
 use super::panel::state::{Input, Scope, Screen};
 use super::panel::update::{self as panel, Outcome};
@@ -123,12 +123,15 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
                 cmds.push(Cmd::ClearSettings);
             } else {
                 cmds.extend(search(app));
+                // What is typed next is a name, and not a message to the open conversation.
+                cmds.push(Cmd::OfferSearch);
             }
         }
         Msg::Search(text) => {
             app.search.text = text;
             cmds.extend(search(app));
         }
+        Msg::SubmitSearch => app.search.is_submitted = true,
         Msg::MorePeople => cmds.push(ask_people(app)),
         Msg::Open(id) => cmds.extend(open(app, id)),
         Msg::Step(step) => {
@@ -276,6 +279,9 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     if app.has_focus == app.wants_attention && (app.has_focus || arrived) {
         app.wants_attention = !app.has_focus;
         cmds.push(Cmd::Attention(app.wants_attention));
+    }
+    if let Some(chosen) = poll_submitted(app) {
+        cmds.extend(update(app, chosen, now_ms));
     }
     cmds
 }
@@ -577,6 +583,8 @@ fn typed(app: &mut App, conversation: u64, text: &str, caret: usize) -> Vec<Cmd>
         return Vec::new();
     }
     composer::set_text(app, text);
+    // A late answer must not take the user away in mid-sentence.
+    app.search.is_submitted = false;
     let mut cmds = Vec::from_iter(completion::typed(app, text, caret));
     if text.is_empty() {
         cmds.extend(sending::stop_typing(app));

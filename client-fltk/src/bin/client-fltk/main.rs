@@ -206,16 +206,22 @@ impl Program {
         self.posted.borrow_mut().push_back(Msg::NotStarted(why));
     }
 
-    fn run(&mut self) {
+    fn run(mut self) {
         self.turn();
+        let (fltk, ui, frames) = (self.fltk, self.shell.ui.clone(), self.frames.clone());
+        let program = Rc::new(RefCell::new(self));
+        let weak = Rc::downgrade(&program);
+        // A dialog handles events during a turn, which is then not begun again.
+        ui.on_flush(move || _ = weak.upgrade().map(|program| program.try_borrow_mut().map(|mut it| it.turn())));
         // FLTK handles events and drawing itself. Only the turn that follows is measured here.
-        while self.fltk.wait() {
-            self.frames.clone().measure(frames::TURN, || self.turn());
-            self.shell.update_accessibility();
+        while fltk.wait() {
+            let mut program = program.borrow_mut();
+            frames.measure(frames::TURN, || program.turn());
+            program.shell.update_accessibility();
         }
         // Takes actions from the moment before the window was closed.
-        self.take_posted();
-        self.handle(Msg::Left);
+        program.borrow_mut().take_posted();
+        program.borrow_mut().handle(Msg::Left);
     }
 
     /// Handles everything that has happened, and updates the window once.

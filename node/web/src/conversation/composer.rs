@@ -4,10 +4,12 @@ use client_core::app::sending::{self, FIELD_BYTES_MAX};
 use client_core::app::{Cmd, Msg, Tab, completion, composer, files, rooms};
 use leptos::prelude::*;
 use leptos::{ev, html};
+use wasm_bindgen::JsCast;
 use web_sys::KeyboardEvent;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 use super::log::Log;
+use crate::browser::listen;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, icon, is_touch};
@@ -55,6 +57,7 @@ impl Composer {
             Cmd::FocusFirst if ui.with(|app| app.panel.screen().is_none() && app.tab != Tab::Settings) => self.focus(),
             _ => {}
         });
+        listen(&window(), "keydown", move |event| _ = event.dyn_ref().map(|event| self.take_stray_key(event)));
         // A draft must not stay in the page after a logout.
         let is_closed = ui.memo(|app| app.chat.is_none());
         widgets::effect(move || {
@@ -89,6 +92,23 @@ impl Composer {
         let parts =
             vec![widgets::icon_button(Icon::Paperclip, strings::ATTACH, attach), field.into_any(), send.into_any()];
         html::div().class("composer").attr("hidden", move || is_hidden.get()).child(parts).into_any()
+    }
+
+    /// Takes focus for text that is typed or pasted elsewhere in the conversation. The browser then inserts it here.
+    fn take_stray_key(self, event: &KeyboardEvent) {
+        let is_on = |selector| document().active_element().is_some_and(|it| it.matches(selector).unwrap_or(false));
+        // Windows reports AltGr as Ctrl and Alt.
+        let is_command = event.meta_key() || (event.ctrl_key() && !event.alt_key());
+        let is_text = match event.key().as_str() {
+            key if is_command => key == "v",
+            " " => !is_on("button, input"),
+            "Dead" | "Process" | "Backspace" => true,
+            key => key.chars().count() == 1,
+        };
+        let is_stray = is_on(".conversation *") || (is_on("body") && self.ui.with(|app| app.panel.screen().is_none()));
+        if is_text && is_stray && !event.default_prevented() {
+            self.field.get_untracked().inspect(|field| _ = field.focus());
+        }
     }
 
     /// Takes focus if no visible element has it.

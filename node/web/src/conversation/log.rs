@@ -31,6 +31,8 @@ pub(super) struct Log {
     /// `None` until the elements exist.
     scroller: StoredValue<Option<Scroller>, LocalStorage>,
     is_sync_requested: StoredValue<bool>,
+    /// True if a row has focus only because it was clicked. Keys then do not act on it.
+    is_clicked: StoredValue<bool>,
     offers: RwSignal<Offers>,
 }
 
@@ -65,7 +67,7 @@ impl Drop for SizeWatch {
 impl Log {
     pub(super) fn new(ui: Ui) -> Self {
         let (scroller, is_sync_requested) = (StoredValue::new_local(None), StoredValue::new(false));
-        Self { ui, scroller, is_sync_requested, offers: RwSignal::default() }
+        Self { ui, scroller, is_sync_requested, is_clicked: StoredValue::new(false), offers: RwSignal::default() }
     }
 
     pub(super) fn view(self) -> AnyView {
@@ -97,6 +99,7 @@ impl Log {
             .attr("aria-label", strings::MESSAGE_LOG)
             .attr("tabindex", "0")
             .on(ev::scroll, move |_| self.request_sync())
+            .on(ev::mousedown, move |_| self.is_clicked.set_value(true))
             .on(ev::click, move |event| self.handle_click(&event))
             .on(ev::contextmenu, move |event| self.handle_context_menu(&event))
             .on(ev::keydown, move |event| self.handle_key(&event))
@@ -188,6 +191,7 @@ impl Log {
 
     /// Focuses the last message in view, and returns whether there is one.
     pub(super) fn focus_visible_message(self) -> bool {
+        self.is_clicked.set_value(false);
         self.with(|scroller, _| scroller.list.entries[scroller.visible()].last().map(reveal)).flatten().is_some()
     }
 
@@ -277,7 +281,7 @@ impl Log {
         let (ui, target) = (self.ui, self.target(event));
         let id = target.as_ref().map(|&(_, id)| id);
         // Links and buttons handle Enter and Space themselves.
-        let row = target.filter(|(target, _)| closest(target, "a, button").is_none());
+        let row = target.filter(|(target, _)| closest(target, "a, button").is_none() && !self.is_clicked.get_value());
         let is_command = event.ctrl_key() || event.meta_key();
         match (event.key().as_str(), row) {
             ("ArrowUp" | "ArrowDown", _) if event.shift_key() => {
@@ -313,6 +317,7 @@ impl Log {
 
     /// Moves focus by `rows` from the row `from`.
     fn step(self, from: Option<RowId>, rows: isize) {
+        self.is_clicked.set_value(false);
         let Some(from) = from else {
             self.focus_visible_message();
             return;

@@ -54,7 +54,10 @@ impl Button {
         button.super_draw(false);
         button.draw(move |button| draw(button, style, &drawn));
         let posted = ui.clone();
-        button.set_callback(move |_| posted.post(pressed()));
+        button.set_callback(move |_| {
+            posted.post(pressed());
+            posted.flush();
+        });
         button.super_handle_first(false);
         button.handle(move |button, event| match event {
             Event::Enter | Event::Leave => {

@@ -152,9 +152,11 @@ impl Chat {
                 if event == Event::Unfocus {
                     ui.post(Msg::Left);
                 }
-                if event != Event::KeyDown {
+                if event != Event::KeyDown || keys::is_text() {
                     return false;
                 }
+                // What the key does depends on the text before it.
+                ui.flush();
                 let (is_completing, edit) = (completion::shown(&ui.app()).is_some(), edit_last(&ui.app()));
                 match keys::in_composer(is_empty, is_completing) {
                     Some(InComposer::Send) => ui.post(sent()),
@@ -166,6 +168,7 @@ impl Chat {
                     None => return false,
                 }
                 ui.post(Msg::Tick);
+                ui.flush();
                 true
             });
         }

@@ -201,6 +201,14 @@ impl Composer {
         let _ = self.editor.take_focus();
     }
 
+    /// Takes focus and the current key, which another widget has declined. Returns false if the user cannot write.
+    pub(super) fn take_key(&mut self) -> bool {
+        !self.has_focus()
+            && self.editor.visible_r()
+            && self.editor.take_focus().is_ok()
+            && self.editor.handle_event(Event::KeyDown)
+    }
+
     pub(super) fn has_focus(&self) -> bool {
         self.editor.has_focus()
     }

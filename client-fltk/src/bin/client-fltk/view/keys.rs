@@ -202,6 +202,13 @@ pub(super) fn is_enter() -> bool {
     matches!(app::event_key(), Key::Enter | Key::KPEnter)
 }
 
+/// Whether the key would change the text of a field.
+pub(super) fn is_text() -> bool {
+    let is_printable = app::event_text().chars().next().is_some_and(|first| !first.is_control());
+    is_paste()
+        || ((is_printable || app::event_key() == Key::BackSpace) && !app::is_event_ctrl() && !app::is_event_alt())
+}
+
 /// Whether the key pastes the clipboard.
 pub(super) fn is_paste() -> bool {
     (app::event_key() == V && app::is_event_ctrl()) || (app::event_key() == Key::Insert && app::is_event_shift())

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::{App, ListEntry, Listed, Msg, Tab, strings};
+use client_core::app::{App, ListEntry, Listed, Tab, strings};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -58,7 +58,7 @@ impl List {
         }
         {
             let (ui, state) = (ui.clone(), Rc::clone(&state));
-            widget.handle(move |widget, event| handle(&state, widget, event, &ui));
+            widget.handle(move |widget, event| ui.flush_after(event, handle(&state, widget, event, &ui)));
         }
         ui.add_accessible(&widget, AccessibleList { widget: widget.clone(), state: Rc::clone(&state) });
         Self { widget, state }
@@ -94,9 +94,8 @@ impl List {
         let _ = self.widget.take_focus();
     }
 
-    /// Message to post when Enter is pressed in the search field, which chooses the first line.
-    pub(super) fn first(app: &App) -> Option<Msg> {
-        app.listed().into_iter().find_map(Listed::chosen)
+    pub(super) fn has_focus(&self) -> bool {
+        self.widget.has_focus()
     }
 }
 

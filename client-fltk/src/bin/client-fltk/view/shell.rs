@@ -99,13 +99,19 @@ impl Shell {
         });
         {
             let ui = ui.clone();
-            let mut composer = chat.composer.clone();
+            let (mut composer, conversation, list) = (chat.composer.clone(), chat.group.clone(), sidebar.list.clone());
             window.super_handle_first(false);
             window.handle(move |window, event| match event {
                 // Focus may also move between two widgets. So the next turn checks whether the window still has it.
                 Event::Focus | Event::Unfocus => {
                     ui.post(Msg::Tick);
                     false
+                }
+                // No widget wants this text. In the list or the panel it is more likely a name than a message.
+                Event::KeyDown if keys::is_text() => {
+                    let is_inside = app::focus().is_some_and(|focused| focused.inside(&conversation));
+                    let is_message = is_inside || (!list.has_focus() && ui.app().panel.screen().is_none());
+                    is_message && composer.take_key()
                 }
                 Event::KeyDown | Event::Shortcut => key(&ui, is_narrow(window.w()), &mut composer),
                 _ => false,
@@ -178,7 +184,7 @@ impl Shell {
         match cmd {
             Cmd::Write { conversation, text } => self.chat.write(*conversation, text),
             Cmd::FocusFirst => self.focus(),
-            Cmd::FocusSearch => self.sidebar.search.focus(),
+            Cmd::FocusSearch | Cmd::OfferSearch => self.sidebar.search.focus(),
             Cmd::ClearSettings => self.settings.clear(&self.ui),
             Cmd::Attention(wanted) => self.attention.want(self.window.os_id(), *wanted),
             Cmd::ShowChat | Cmd::ShowNew => self.chat.timeline.show_first_new(&self.ui.app()),
@@ -323,6 +329,7 @@ fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
     let action = keys::in_conversation(&ui.app());
     if let Some(msg) = action.filter(|_| is_main) {
         ui.post(msg);
+        ui.flush();
         return true;
     }
     let Some(key) = keys::in_window() else { return false };
@@ -340,7 +347,10 @@ fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
             // The state decides what to leave, because the screen may not show it yet.
             ui.post(Msg::Escape);
         }
-        InWindow::Quit => app::quit(),
+        InWindow::Quit => {
+            app::quit();
+            return true;
+        }
         _ if !is_main => return false,
         InWindow::Step(by) => ui.post(Msg::Step(by)),
         InWindow::DoNotDisturb => ui.post(ui.app().settings.notifications.toggle_do_not_disturb()),
@@ -353,5 +363,6 @@ fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
             ui.post(if let InWindow::Open(tab) = key { Msg::Tab(tab) } else { Msg::Find });
         }
     }
+    ui.flush();
     true
 }

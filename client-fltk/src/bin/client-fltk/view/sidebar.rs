@@ -73,10 +73,11 @@ impl Sidebar {
             let (ui, list) = (ui.clone(), list.clone());
             search.on_event(move |_, event| {
                 match keys::in_search().filter(|_| event == Event::KeyDown) {
-                    Some(InSearch::First) => List::first(&ui.app()).into_iter().for_each(|msg| ui.post(msg)),
+                    Some(InSearch::First) => ui.post(Msg::SubmitSearch),
                     Some(InSearch::List) => list.clone().focus(),
                     None => return false,
                 }
+                ui.flush();
                 true
             });
         }

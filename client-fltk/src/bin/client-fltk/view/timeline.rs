@@ -120,7 +120,7 @@ impl Timeline {
         }
         {
             let (ui, state, menu) = (ui.clone(), Rc::clone(&state), menu.clone());
-            widget.handle(move |widget, event| input::handle(&state, widget, event, &ui, &menu));
+            widget.handle(move |widget, event| ui.flush_after(event, input::handle(&state, widget, event, &ui, &menu)));
         }
         widget.set_visible_focus();
         ui.add_accessible(&widget, AccessibleTimeline { widget: widget.clone(), state: Rc::clone(&state) });

@@ -1,11 +1,12 @@
 //! The views' handle to the application state, and the registry of accessible widgets.
 
-use std::cell::{Ref, RefCell, RefMut};
+use std::cell::{OnceCell, Ref, RefCell, RefMut};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId};
 use client_core::app::{App, Msg, Theme};
+use fltk::enums::Event;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -14,11 +15,15 @@ use crate::look::images::Images;
 use crate::look::palette::{CONTRAST, DARK, LIGHT};
 use crate::transfers::Reporter;
 
+/// Runs a turn of the event loop.
+type Turn = Box<dyn Fn()>;
+
 /// Handle that every view has. It reads the state, and reports what the user has done.
 #[derive(Clone)]
 pub(crate) struct Ui {
     app: Rc<RefCell<App>>,
     posted: Rc<RefCell<VecDeque<Msg>>>,
+    turn: Rc<OnceCell<Turn>>,
     accessible_parts: Parts,
     images: Rc<RefCell<Images>>,
     /// Takes the files that are dropped or pasted.
@@ -27,7 +32,7 @@ pub(crate) struct Ui {
 
 impl Ui {
     pub(crate) fn new(app: Rc<RefCell<App>>, posted: Rc<RefCell<VecDeque<Msg>>>, files: Reporter) -> Self {
-        Self { app, posted, accessible_parts: Parts::default(), images: Rc::default(), files }
+        Self { app, posted, turn: Rc::default(), accessible_parts: Parts::default(), images: Rc::default(), files }
     }
 
     pub(crate) fn images(&self) -> RefMut<'_, Images> {
@@ -44,7 +49,7 @@ impl Ui {
         self.accessible_parts.borrow()
     }
 
-    /// Returns the state, which changes only between events.
+    /// Returns the state, which changes only between events and in [`Ui::flush`].
     pub(super) fn app(&self) -> Ref<'_, App> {
         self.app.borrow()
     }
@@ -52,6 +57,27 @@ impl Ui {
     /// Reports what the user has done.
     pub(super) fn post(&self, msg: Msg) {
         self.posted.borrow_mut().push_back(msg);
+    }
+
+    /// Handles what was posted, and updates the window. Nothing may be borrowed.
+    ///
+    /// FLTK delivers all waiting events before the loop gets its turn. Without this, the keys after one that moves focus
+    /// or fills the composer would go to the old place.
+    pub(super) fn flush(&self) {
+        self.turn.get().inspect(|turn| turn());
+    }
+
+    /// Flushes after a key or a click that a widget has handled. Returns `is_handled`.
+    pub(super) fn flush_after(&self, event: Event, is_handled: bool) -> bool {
+        if is_handled && matches!(event, Event::KeyDown | Event::Push) {
+            self.flush();
+        }
+        is_handled
+    }
+
+    /// Sets what [`Ui::flush`] does.
+    pub(crate) fn on_flush(&self, turn: impl Fn() + 'static) {
+        self.turn.get_or_init(|| Box::new(turn));
     }
 
     pub(super) fn palette(&self) -> &'static Palette {

@@ -57,6 +57,9 @@ pub(super) fn handle(
             } else {
                 pushed(state, ui, menu, x, y);
             }
+            // Only the keyboard selects a row. Otherwise a letter that is typed after a click would be its shortcut.
+            state.borrow_mut().cursor = None;
+            widget.redraw();
         }
         Event::Drag => {
             let (grip, pressed) = (state.borrow().dragged, state.borrow().pressed);
@@ -151,7 +154,6 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
         }
         _ => {
             let mut state = state.borrow_mut();
-            state.cursor = None;
             let Some(at) = caret else { return };
             if !app::event_clicks() {
                 state.pressed = Some(Pressed { row_id, at });
