@@ -313,6 +313,11 @@ impl<'s> Window<'s> {
         self.xdotool(&["mouseup", "1"]);
     }
 
+    /// Clicks at a position in the window.
+    pub fn click(&self, x: i32, y: i32) {
+        self.drag([(x, y)]);
+    }
+
     /// Double-clicks at a position in the window.
     pub fn double_click(&self, x: i32, y: i32) {
         let (x, y) = (x.to_string(), y.to_string());

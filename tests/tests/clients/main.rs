@@ -30,5 +30,6 @@ mod serial;
 mod small_frames;
 mod texts;
 mod v2;
+mod view_model;
 mod webhooks;
 mod window;

@@ -6,9 +6,12 @@ use client_core::command::Command;
 use client_core::model::{Delta, Message, MessageSource, Target};
 use client_fltk::store::Store;
 use tests::cluster::Cluster;
-use tests::device::Device;
+use tests::device::{Device, link};
 use tests::gui::desktop::{Screen, Window, draft, held};
 use tests::wait_until;
+
+use crate::desktop::say;
+use crate::desktop_rooms::screenshot;
 
 /// Screen size that fits one window.
 const ONE: (u32, u32) = (1280, 800);
@@ -50,6 +53,13 @@ impl Two {
         window.press("alt+Down");
         wait_until("the conversation", || window.title().ends_with("bob – Samira"));
         window
+    }
+
+    /// Waits until Bob has the message with this number, and returns its text.
+    fn received(&mut self, number: u64) -> String {
+        let id = self.conversation;
+        self.bob.wait("a message", |model| model.conversations[&id].messages.contains_key(&number));
+        self.bob.model.conversations[&id].messages[&number].text.to_string()
     }
 }
 
@@ -189,4 +199,71 @@ fn window_fits_a_small_screen() {
     wait_until("it to be stored", || held(&two.profile).conversations.values().any(|one| one.last_number == 2));
     window.quit();
     two.cluster.stop();
+}
+
+#[test]
+fn typing_after_a_click_in_the_messages_goes_to_the_composer() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let mut two = Two::with(&["hello"]);
+    let window = two.open(screen, &[]);
+    say(&window, "Meeting at 10");
+    assert_eq!(two.received(2), "Meeting at 10");
+    let (x, y) = only_message(&window);
+    for (number, text) in [(3, "hello team"), (4, "everybody")] {
+        // The click also ends a selection that was made with the keyboard.
+        window.press("shift+Tab");
+        window.click(x, y);
+        say(&window, text);
+        assert_eq!(two.received(number), text);
+    }
+}
+
+/// The window is frozen, so that it gets all keys at once, as on a slow machine.
+#[test]
+fn keys_after_a_shortcut_go_where_it_leads() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let mut two = Two::with(&["hello"]);
+    let _matt = Device::new_user(&two.cluster.nodes[0], "matt");
+    let window = two.open(screen, &[]);
+    window.freeze();
+    window.press("ctrl+2");
+    say(&window, "matt");
+    window.thaw();
+    window.wait_title("matt – Samira");
+    window.freeze();
+    window.write("@matt");
+    window.press("Tab");
+    window.write("later");
+    window.press("ctrl+1");
+    say(&window, "bob");
+    say(&window, "for bob");
+    window.thaw();
+    assert_eq!(two.received(2), "for bob");
+    wait_draft(&window, "the mention", |draft| draft == "@matt later");
+}
+
+#[test]
+fn backlog_loads_while_scrolling_and_stays_live() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let mut two = Two::with(&["hello"]);
+    let (id, profile) = (two.conversation, two.profile.clone());
+    let send =
+        |two: &mut Two, text: String| two.bob.ask(Command::Send { to: Target::Conversation(id), text: text.into() });
+    (2..=150).for_each(|number| _ = send(&mut two, format!("message {number}")).unwrap());
+    // A conversation that is open already would follow the new messages.
+    Device::start(&profile, link(&two.cluster.nodes[0])).wait_synced();
+    let window = two.open(screen, &[]);
+    let found = || held(&profile).conversations[&id].clone();
+    wait_until("the preview and a screenful", || found().spans.covers(150, 150) && found().read_here > 7);
+    screenshot(&window, "backlog");
+    wait_until("further steps", || {
+        window.press("Next");
+        found().spans.covers(1, 50)
+    });
+    assert!(found().read_here < 150, "only what was shown is read");
+    window.press("shift+Tab");
+    window.press("End");
+    window.wait_title("bob – Samira");
+    send(&mut two, "live".into()).unwrap();
+    wait_until("the live message to be seen", || found().read_here == 151);
 }
