@@ -79,6 +79,8 @@ struct TimelineState {
     copied: Option<(RowId, String)>,
     /// True if the whole conversation is visible.
     fits: bool,
+    /// True unless gaps cannot be filled. Scrolling down waits at them, or it would skip their messages as read.
+    awaits_gaps: bool,
     frames: Frames,
 }
 
@@ -238,6 +240,7 @@ impl TimelineState {
             return;
         }
         self.cache.for_width(w);
+        self.awaits_gaps = !chat.history_unavailable;
         if let Anchor::Number(number, top) = self.anchor {
             if chat.needed_for(&app.model, number).is_some()
                 && let Some(gap) = chat.at(&app.model, number)
@@ -275,7 +278,7 @@ impl TimelineState {
         let bottom = h - FOOT;
         let ends = |rows: &[Row]| (rows.first().map_or(0, |row| row.top), rows.last().map_or(0, |row| row.top + row.h));
         // A gap that is about to be filled is not the end. Otherwise reading up to it would skip to the newest message.
-        let awaits_gaps = self.anchor != Anchor::Newest && !chat.history_unavailable;
+        let awaits_gaps = self.anchor != Anchor::Newest && self.awaits_gaps;
         let is_end = |id| chat.below(&app.model, id).is_none() && !(awaits_gaps && matches!(id, RowId::Gap { .. }));
         let is_last = |rows: &[Row]| rows.last().is_some_and(|row| is_end(row.id));
         let is_first = |rows: &[Row]| rows.first().is_some_and(|row| chat.above(&app.model, row.id).is_none());
@@ -379,6 +382,11 @@ impl TimelineState {
     fn scroll(&mut self, by: i32) {
         let row = self.rows.iter().find(|row| row.top + row.h > 0).or(self.rows.last());
         let Some(row) = row else { return };
+        let by = match self.rows.last().filter(|last| last.is_gap() && self.awaits_gaps && by > 0) {
+            Some(_) if self.rows.len() == 1 => return,
+            Some(gap) => by.min((gap.top - GAP).max(0)),
+            None => by,
+        };
         self.anchor = Anchor::At(row.id, row.top - by);
     }
 
@@ -438,7 +446,7 @@ impl TimelineState {
             Some(row_id) => chat.above(&app.model, row_id),
             None => self.rows.iter().rev().find(in_sight).map(|row| row.id),
         };
-        let Some(next) = next else { return };
+        let Some(next) = next.filter(|next| !(self.awaits_gaps && matches!(next, RowId::Gap { .. }))) else { return };
         self.cursor = Some(next);
         let row = self.rows.iter().find(|row| row.id == next).map(|row| (row.top, row.h));
         match row {
