@@ -40,9 +40,15 @@ pub fn may_be_empty(app: &App) -> bool {
     }
 }
 
+/// The part of a text that is sent. The first line keeps its indentation, like the others.
+pub fn trimmed(text: &str) -> &str {
+    let blank = &text[..text.len() - text.trim_start().len()];
+    text[blank.rfind('\n').map_or(0, |at| at + 1)..].trim_end()
+}
+
 /// Sends a text that was taken out of the composer, in as many messages as it needs.
 pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
-    let wanted = text.trim();
+    let wanted = trimmed(text);
     if wanted.is_empty() && !may_be_empty(app) {
         return Vec::new();
     }
@@ -156,7 +162,7 @@ pub(super) fn detach(app: &App, key: u64, content: u64) -> Option<Cmd> {
 }
 
 pub(super) fn append_to_draft(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
-    let text = [app.drafts.of(conversation), text].map(str::trim_end).join("\n").trim().to_owned();
+    let text = trimmed(&[app.drafts.of(conversation), text].map(str::trim_end).join("\n")).to_owned();
     app.drafts.write(conversation, &text, app.now_ms);
     let mut cmds = app.drafts.save();
     if app.chat.as_ref().is_some_and(|chat| chat.id == conversation && !chat.is_editing()) {
@@ -212,8 +218,8 @@ pub fn notice(app: &App) -> Option<String> {
 
 /// Hint about a text in the field that is too long for one message.
 pub fn long_draft(text: &str) -> Option<String> {
-    (text.trim().len() > MESSAGE_TEXT_BYTES_MAX).then(|| {
-        let (kib, kib_max) = (text.trim().len().div_ceil(1024), MESSAGE_TEXT_BYTES_MAX / 1024);
+    (trimmed(text).len() > MESSAGE_TEXT_BYTES_MAX).then(|| {
+        let (kib, kib_max) = (trimmed(text).len().div_ceil(1024), MESSAGE_TEXT_BYTES_MAX / 1024);
         let parts = parts(text).len();
         strings::long_draft_hint(&kib, &kib_max, &parts)
     })
@@ -227,15 +233,15 @@ pub(super) fn too_long(bytes: usize) -> String {
 
 /// Splits a text into messages at line breaks, or else between words, and never within a character.
 fn parts(text: &str) -> Vec<&str> {
-    let (mut rest, mut parts) = (text.trim(), Vec::new());
+    let (mut rest, mut parts) = (trimmed(text), Vec::new());
     while rest.len() > MESSAGE_TEXT_BYTES_MAX {
         let most = &rest[..rest.floor_char_boundary(MESSAGE_TEXT_BYTES_MAX)];
         // An end in the first half would make more parts than necessary.
         let half = MESSAGE_TEXT_BYTES_MAX / 2;
         let end = [most.rfind('\n'), most.rfind(char::is_whitespace)].into_iter().flatten().find(|&end| end > half);
         let (part, after) = rest.split_at(end.unwrap_or(most.len()));
-        parts.push(part.trim());
-        rest = after.trim_start();
+        parts.push(trimmed(part));
+        rest = trimmed(after.strip_prefix(char::is_whitespace).unwrap_or(after));
     }
     parts.push(rest);
     parts.retain(|part| !part.is_empty());
@@ -319,6 +325,7 @@ mod tests {
         let late = format!("{}\n{}", "x".repeat(10), "y".repeat(max));
         assert_eq!(parts(&late).len(), 2, "the end of a line far before the bound is none");
         assert_eq!(parts(&format!("{}{}", " ".repeat(max), "x")), ["x"]);
+        assert_eq!(parts(" \n  a: 1\n  b: 2\n"), ["  a: 1\n  b: 2"]);
         assert_eq!(long_draft("x"), None);
     }
 }

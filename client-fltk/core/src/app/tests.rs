@@ -258,7 +258,7 @@ fn sending_clears_the_draft_and_typing_is_rate_limited() {
     let now = NOW + TYPING_REPEAT_MS;
     assert!(typing(&update(&mut app, typed("hel"), now)));
     assert!(update(&mut app, sent(" \n "), now).is_empty());
-    let cmds = update(&mut app, sent(" hello "), now);
+    let cmds = update(&mut app, sent("\nhello "), now);
     let expected = [
         &Command::Typing { conversation: CHAT, on: false },
         &Command::Write(Write::send(Target::Conversation(CHAT), "hello".into())),

@@ -528,12 +528,9 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
                 let is_visible = found.is_some_and(|found| references.reply_to > found.cleared);
                 chat.composing = if is_visible { Composing::Reply(references.reply_to) } else { Composing::New };
                 chat.chosen.extend(&references.mentions);
-                // The text goes after the one that was begun meanwhile.
-                let text = [app.drafts.of(conversation), text].map(str::trim_end).join("\n").trim_start().to_owned();
-                app.drafts.write(conversation, &text, app.now_ms);
-                let mut cmds = app.drafts.save();
+                let text = text.clone();
+                let mut cmds = sending::append_to_draft(app, conversation, &text);
                 cmds.push(Cmd::Ask(Command::Discard { key }, Purpose::ReportFailure));
-                cmds.push(Cmd::Write { conversation, text });
                 return cmds;
             }
         }

@@ -185,7 +185,7 @@ impl Composer {
 
     fn send(self) {
         let (conversation, text) = (self.recipient.get_value(), self.text());
-        match text.trim().len() {
+        match sending::trimmed(&text).len() {
             0 if !self.ui.with(sending::may_be_empty) => {}
             0..=MESSAGE_TEXT_BYTES_MAX => {
                 self.set_text("");

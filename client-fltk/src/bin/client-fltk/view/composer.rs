@@ -8,7 +8,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::sending::FIELD_BYTES_MAX;
+use client_core::app::sending::{FIELD_BYTES_MAX, trimmed};
 use client_core::app::{App, Msg};
 use fltk::app;
 use fltk::draw;
@@ -190,7 +190,7 @@ impl Composer {
         if text.trim().is_empty() {
             return Some(String::new());
         }
-        if text.trim().len() > MESSAGE_TEXT_BYTES_MAX {
+        if trimmed(&text).len() > MESSAGE_TEXT_BYTES_MAX {
             return None;
         }
         self.set_value("");
