@@ -73,6 +73,26 @@ test("readers see what was typed", async (t) => {
     assert.deepEqual([a, c], [b, d]);
   });
 
+  await t.test("no text takes many times longer to show than ordinary lines", async () => {
+    const devtools = await page.context().newCDPSession(page);
+    // CPU time, unlike elapsed time, does not depend on the load of the machine.
+    await devtools.send("Performance.enable", { timeDomain: "threadTicks" });
+    const used = async () => (await devtools.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration").value;
+    const cost = async (typed) => {
+      const before = await used();
+      const text = await receive(typed);
+      await waitFor("the whole text", async () => (previous = await text.textContent()).endsWith("."));
+      return (await used()) - before;
+    };
+    const ordinary = await cost("a b\n".repeat(16_000) + ".");
+    for (const typed of ["- ".repeat(16_000) + "a\n".repeat(16_000), "\u0301\u0316".repeat(16_000), "ب".repeat(32_000)]) {
+      const ratio = (await cost(`${typed}.`)) / ordinary;
+      t.diagnostic(`${ratio.toFixed(1)} times`);
+      assert.ok(ratio < 4, `${ratio} times as long for ${typed.slice(0, 4)}`);
+    }
+    await waitFor("long messages to leave the page", async () => (await messages(page).count()) <= 4);
+  });
+
   await t.test("search finds what the bubble shows, typed on any keyboard", async () => {
     await receive("the **cold** room has the کتاب");
     await page.keyboard.press("Control+f");

@@ -25,6 +25,13 @@ pub(super) const SHOW_QUOTED: &str = "quoted";
 pub(super) const COPY_CODE: &str = "code";
 pub(super) const REACT: &str = "react";
 
+/// Bytes of text that a browser lays out together. Chromium needs quadratic time for combining marks, joined letters and
+/// mixed directions: three seconds for one message.
+const CHUNK_BYTES_MAX: usize = 4096;
+
+/// Bytes up to which the cell of a table does not wrap, so that a number stays beside its unit.
+const SHORT_CELL_BYTES: usize = 12;
+
 /// Everything that a row shows.
 #[derive(PartialEq)]
 pub(super) struct Row {
@@ -254,8 +261,12 @@ fn checkbox(is_checked: bool) -> AnyView {
 
 /// Turns a message into elements. `me` is the user's own id.
 fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
-    let parts = |range: Range<usize>| {
-        Vec::from_iter(message.parts(range).map(|(part, style, _)| styled(&message.text[part], style, me)))
+    let spans = |range| Vec::from_iter(message.parts(range).map(|part| styled(&message.text, part, me)));
+    let parts = |range: Range<usize>| match range.len() {
+        ..=CHUNK_BYTES_MAX => spans(range),
+        _ => chunks(&message.text, range)
+            .map(|chunk| html::span().class("chunk").child(spans(chunk)).into_any())
+            .collect(),
     };
     let block = |block: &Block| {
         let Range { start, end } = block.range;
@@ -276,7 +287,10 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
             BlockKind::Table => {
                 let row = |line: Range<usize>| {
                     let tag = if line.start == start { "th" } else { "td" };
-                    let cells = message.cells(line).map(|cell| html::custom(tag).child(parts(cell)).into_any());
+                    let cells = message.cells(line).map(|cell| {
+                        let class = if cell.len() <= SHORT_CELL_BYTES { "short" } else { "" };
+                        html::custom(tag).class(class).child(parts(cell)).into_any()
+                    });
                     html::custom("tr").child(Vec::from_iter(cells)).into_any()
                 };
                 let table = html::custom("table").child(Vec::from_iter(message.lines(block).map(row)));
@@ -285,6 +299,17 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
         }
     };
     message.blocks.iter().map(block).collect()
+}
+
+/// Divides a range into pieces of at most [`CHUNK_BYTES_MAX`], after a line or else after a word if it can.
+fn chunks(text: &str, mut range: Range<usize>) -> impl Iterator<Item = Range<usize>> {
+    std::iter::from_fn(move || {
+        let (start, rest) = (range.start, &text[range.clone()]);
+        let most = &rest[..rest.floor_char_boundary(CHUNK_BYTES_MAX)];
+        let last = most.rfind('\n').or_else(|| most.rfind(' ')).filter(|_| most.len() < rest.len());
+        range.start += last.map_or(most.len(), |last| last + 1);
+        (!rest.is_empty()).then_some(start..range.start)
+    })
 }
 
 /// Width of a list's marker, in halves of a digit.
@@ -298,9 +323,9 @@ fn marker_width(marker: &str) -> usize {
 }
 
 /// A part of a message in one style. The attribute `dir` isolates an element from the direction of its paragraph.
-fn styled(shown: &str, style: Style, me: u64) -> AnyView {
+fn styled(text: &str, (part, style, whole): (Range<usize>, Style, Range<usize>), me: u64) -> AnyView {
     // A paragraph separator would end the isolation.
-    let shown = sanitize::plain(shown).replace(sanitize::is_separator, " ");
+    let shown = sanitize::plain(&text[part]).replace(sanitize::is_separator, " ");
     let mut view = match style.kind {
         SpanKind::Text => shown.into_any(),
         SpanKind::Code => html::code().attr("dir", "ltr").child(shown).into_any(),
@@ -308,7 +333,7 @@ fn styled(shown: &str, style: Style, me: u64) -> AnyView {
             html::bdi().class(if is_mentioned(&[user], me) { "mention me" } else { "mention" }).child(shown).into_any()
         }
         SpanKind::Link => {
-            let anchor = html::a().attr("href", link_target(&shown)).attr("target", "_blank");
+            let anchor = html::a().attr("href", link_target(&text[whole])).attr("target", "_blank");
             anchor.attr("rel", "noopener noreferrer").attr("dir", "ltr").child(shown).into_any()
         }
     };

@@ -25,6 +25,10 @@ const ROWS_MAX: usize = 112;
 /// Rows that are wanted beyond each edge of the viewport. A gap among them is fetched before it comes into view.
 const MARGIN_ROWS: usize = 24;
 
+/// Bytes of text beyond each edge of the viewport after which no further row is wanted. A margin full of the longest
+/// messages would freeze the page for seconds.
+const MARGIN_BYTES: usize = 48 << 10;
+
 /// Rows that are added to one side in a frame. At 60 frames a second that is faster than any fling.
 const STEP_ROWS: usize = 8;
 
@@ -206,7 +210,12 @@ impl Scroller {
             }
             (Anchor::Row(..) | Anchor::Number(_), _) => (STEP_ROWS, MARGIN_ROWS),
         };
-        chat.around(&app.model, middle, above, below)
+        let ids = chat.around(&app.model, middle, above, below);
+        let is_in_view =
+            |&id: &RowId| id == middle || self.list.entries[visible.clone()].iter().any(|entry| entry.id() == id);
+        let start = ids.iter().position(is_in_view).unwrap_or(0);
+        let end = ids.iter().rposition(is_in_view).map_or(0, |last| last + 1);
+        ids[start - margin_rows(app, ids[..start].iter().rev())..end + margin_rows(app, ids[end..].iter())].to_vec()
     }
 
     fn apply_anchor(&mut self, app: &App, chat: &Chat) {
@@ -286,4 +295,10 @@ impl Scroller {
 /// Whether a row stands for messages that are missing.
 fn is_placeholder(id: RowId) -> bool {
     matches!(id, RowId::Gap { .. })
+}
+
+/// How many of the rows from the viewport `outwards` begin within [`MARGIN_BYTES`].
+fn margin_rows<'r>(app: &App, outwards: impl Iterator<Item = &'r RowId>) -> usize {
+    let lengths = outwards.map(|&id| app.shown(id).and_then(|row| row.body()).map_or(0, |body| body.text.len()));
+    lengths.scan(0, |sum, length| (std::mem::replace(sum, *sum + length) < MARGIN_BYTES).then_some(())).count()
 }

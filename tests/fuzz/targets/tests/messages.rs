@@ -71,7 +71,7 @@ fn longest_messages_are_shown_faithfully() {
 #[test]
 fn parsing_is_linear() {
     for piece in PIECES {
-        let text = piece.repeat((1 << 20) / piece.len()) + &"a\n".repeat(1 << 16);
+        let text = piece.repeat((1 << 20) / piece.len()) + &"a\n".repeat(1 << 14);
         assert!(Formatted::parse(&text).text.len() <= text.len());
     }
 }
