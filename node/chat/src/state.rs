@@ -424,7 +424,8 @@ pub enum Change<'a> {
         /// Time of the use in milliseconds since 1970.
         time_ms: u64,
     },
-    /// A device is logged out for good. Its tokens, its position as a writer and its kept outcomes are removed.
+    /// A device is logged out for good. Its position as a writer and its kept outcomes are removed. So are its tokens,
+    /// unless the logout [is deliberate](Revocation::is_deliberate): then they identify the client that must be told.
     DeviceRevoked {
         /// Id of the device.
         id: u64,

@@ -164,8 +164,9 @@ fn a_copied_token_and_its_open_connection_end_with_a_password_change() {
     let read = thief.ask(v2::Request::Account(request::Nothing {}), |reply| Ok(matches!(reply, Reply::Profile(_))));
     assert!(!read.unwrap_or(false), "the thief's connection still reads");
     for token in [copied, newest] {
-        assert_eq!(resume(there, device, token).err(), Some(v2::Code::BadToken));
+        assert_eq!(resume(there, device, token).err(), Some(v2::Code::Revoked));
     }
+    assert_eq!(resume(there, device, v2::item::Token([7; 24])).err(), Some(v2::Code::BadToken));
     cluster.stop();
 }
 

@@ -160,6 +160,26 @@ pub enum Revocation {
     BotTokenChanged,
 }
 
+impl Revocation {
+    /// Whether a person has withdrawn the device's access, so that it should erase its copy of the history.
+    ///
+    /// The other reasons also arise by accident, and the device may hold the only copy: after a restore, a valid token
+    /// looks reused.
+    #[must_use]
+    pub fn is_deliberate(self) -> bool {
+        match self {
+            Self::Asked
+            | Self::PasswordChanged
+            | Self::AccountDeleted
+            | Self::Operator
+            | Self::Suspended
+            | Self::PasswordReset
+            | Self::BotTokenChanged => true,
+            Self::Evicted | Self::TokenReused | Self::Unused => false,
+        }
+    }
+}
+
 /// Role of a device's token. The documentation of [`crate::features::devices`] explains the roles.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum TokenRole {

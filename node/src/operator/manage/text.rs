@@ -107,7 +107,8 @@ pub(super) fn deleted(Account { account, .. }: &Account, with_messages: bool) ->
 
 pub(super) fn logout_warning(devices: u64) -> String {
     format!(
-        "This logs out all {devices} devices of all accounts. Everybody must enter their password again, and every \
+        "This logs out all {devices} devices of all accounts. They erase their drafts and cached messages, including \
+         any that the servers have lost in a restore. Everybody must enter their password again, and every \
          microcontroller needs a new key. No message is deleted."
     )
 }

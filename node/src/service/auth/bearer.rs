@@ -124,6 +124,8 @@ pub(in crate::service) enum TokenStatus {
     },
     /// The token is not valid and never will be again.
     Void,
+    /// The token belongs to a device that somebody has logged out deliberately.
+    Revoked,
     /// The token belongs to the device but is not valid. Two programs hold tokens of this device, so one of them is a
     /// copy. Without a majority that proves nothing, because the token may be a successor that is missing here.
     Replaced,
@@ -145,7 +147,9 @@ impl TokenStatus {
             role => role,
         };
         Ok(match (role, reader.device(device)?) {
-            (_, Some(known)) if known.revoked => TokenStatus::Void,
+            // A token that is known only by its family may be newer than a restored state, and so may the device's messages.
+            (None | Some(TokenRole::Family), Some(known)) if known.revoked => TokenStatus::Void,
+            (Some(_), Some(known)) if known.revoked => TokenStatus::Revoked,
             (Some(TokenRole::Retired | TokenRole::Family), Some(_)) => TokenStatus::Replaced,
             (Some(TokenRole::Current | TokenRole::Pending), Some(known)) => TokenStatus::Valid {
                 who: Identity { user: known.user, device, read_only: false },
@@ -235,7 +239,7 @@ pub(crate) async fn verify<C: Cluster>(
             revoke_on_token_reuse(backend, bearer).await;
             Err(AuthError::UsedToken(REPLACED))
         }
-        TokenStatus::Void => Err(AuthError::BadToken(UNKNOWN)),
+        TokenStatus::Void | TokenStatus::Revoked => Err(AuthError::BadToken(UNKNOWN)),
         TokenStatus::Unknown => Err(AuthError::NotNow(UNCONFIRMED.into())),
     }
 }

@@ -249,6 +249,10 @@ async fn resume<C: Cluster>(
     let Read { value: status, stale } = backend.token_status(device, old).await?;
     match status {
         TokenStatus::Void => return Err(Rejection::from(&Refusal::TokenUnknown)),
+        TokenStatus::Revoked => {
+            let why = "this device was logged out from another one, by a new password or by an administrator: log in again";
+            return Err(Rejection::new(Code::Revoked, why));
+        }
         // Without a majority the client keeps its token, because no successor can be stored.
         TokenStatus::Valid { who, .. } if stale => {
             return Ok(Authenticated { user: who.user, device, token: None, stale });
@@ -263,8 +267,8 @@ async fn resume<C: Cluster>(
     let incarnation = (incarnation != 0).then(|| incarnation_hash(device, incarnation));
     match backend.write(Auth::Anonymous, &resume_op(device, &old, token_hash(&token), incarnation)).await? {
         Outcome::Resumed { user } => Ok(Authenticated { user, device, token: Some(token), stale: false }),
-        // The answer is the same as for a wrong token, so it does not reveal that the device existed.
-        Outcome::Refused(Refusal::DeviceGone) => Err(Rejection::from(&Refusal::TokenUnknown)),
+        // It was logged out since the check above, which finds the reason at the next attempt.
+        Outcome::Refused(Refusal::DeviceGone) => Err(Rejection::unconfirmed("this token is valid")),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
         _ => Err(Rejection::from(&Refusal::TokenUnknown)),
     }

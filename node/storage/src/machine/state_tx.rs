@@ -624,13 +624,16 @@ impl Rows for Tx<'_> {
                 )?;
                 self.cache.devices.get_mut().remove(&id);
             }
-            Change::DeviceRevoked { id, time_ms, .. } => {
+            Change::DeviceRevoked { id, time_ms, why, .. } => {
                 db.write("UPDATE devices SET revoked_ms = ?2 WHERE id = ?1", params![sql(id), sql(time_ms)])?;
-                db.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
+                if !why.is_deliberate() {
+                    db.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
+                }
                 self.cache.writers.drop(db, id)?;
                 self.cache.devices.get_mut().remove(&id);
             }
             Change::DeviceForgotten { id, .. } => {
+                db.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
                 db.write("DELETE FROM devices WHERE id = ?1", [sql(id)])?;
                 self.cache.devices.get_mut().remove(&id);
             }

@@ -98,7 +98,7 @@ CREATE INDEX devices_revoked_by_user ON devices (user, revoked_ms, id) WHERE rev
 -- For device expiry.
 CREATE INDEX devices_by_use ON devices (seen_ms) WHERE revoked_ms IS NULL;
 
--- SHA-256 of the tokens of devices that are logged in.
+-- SHA-256 of the tokens of devices that are logged in, or were logged out deliberately.
 CREATE TABLE device_tokens (
     hash    BLOB    PRIMARY KEY,
     device  INTEGER NOT NULL REFERENCES devices (id),

@@ -370,7 +370,7 @@ fn devices_are_logged_out_by_their_owner_and_by_a_new_password() {
     assert_eq!(m.apply(set(ALICE, "new")), Outcome::Done);
     assert_eq!(reader.account("alice").unwrap().unwrap().password_hash, "new");
     assert!(live(&reader).is_empty());
-    assert_eq!(reader.token_role(PHONE, &hash(0)).unwrap(), None);
+    assert!(reader.valid_token_hashes(PHONE).unwrap().is_empty());
     assert_eq!(by(&mut m, 11, 1, &to_bob("x")), refused(Refusal::DeviceGone));
     m.apply(as_operator(BOB, ops::delete_account()));
     assert!(reader.devices(BOB).unwrap().is_empty());
