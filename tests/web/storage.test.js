@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import {
-  WEB_FILES, composer, conversations, message, openConversation, send, signUp, startBrowser, startCluster,
+  WEB_FILES, composer, conversations, logIn, message, openConversation, send, signUp, startBrowser, startCluster,
   temporaryDirectory, waitFor,
 } from "./harness.js";
 import { inWorker, installed, startDevice, type } from "./support/device.js";
@@ -81,6 +81,33 @@ test("storage", async (t) => {
     await page.reload();
     await page.getByLabel("Username", { exact: true }).waitFor();
     await waitFor("the logout", async () => (await countDevices()) === 1);
+    assert.ok(await page.getByLabel("This is a shared computer").isChecked());
+    await logIn(page, "dan");
+    assert.deepEqual(await withRows(page, (rows) => rows.getAllKeys()), ["epoch", "format"]);
+  });
+
+  await t.test("a revoked browser erases its history, and sends only what its owner confirms", async (t) => {
+    const { browser, page } = await startDevice(t, cluster, "rita", bob, { proxy: true });
+    browser.proxy.drop();
+    const other = await cluster.device("rita");
+    await other.ask("revoke", { device: (await other.ask("devices")).devices.find(({ own }) => !own).device });
+    await page.getByText("No connection since").waitFor();
+    await send(page, "by a stranger");
+    await send(page, "by the owner");
+    browser.proxy.restore();
+    for (const isReloaded of [false, true]) {
+      if (isReloaded) await page.reload();
+      await page.getByLabel("Password", { exact: true }).waitFor();
+      assert.doesNotMatch(await page.content(), /hello|by the owner|Read offline/);
+      assert.doesNotMatch(String(await withRows(page, (rows) => rows.getAll())), /hello/);
+    }
+
+    await logIn(page, "rita");
+    await page.getByText("2 messages could not be sent").waitFor();
+    await page.getByRole("button", { name: "Review" }).click();
+    await message(page, "by the owner").click({ button: "right" });
+    await page.getByRole("menuitem", { name: "Try again" }).click();
+    assert.deepEqual(await bob.waitForText("rita", "by the owner"), ["hello", "by the owner"]);
   });
 
   await t.test("a build leaves the rows of a newer one alone", async (t) => {

@@ -156,7 +156,12 @@ impl Store {
         }
         let transaction = self.connection.transaction()?;
         rows::write(&transaction, &touched, model)?;
-        Ok(transaction.commit()?)
+        transaction.commit()?;
+        if touched.wipe {
+            // Until a checkpoint, both the database and its write-ahead log still hold the deleted text.
+            self.connection.pragma_update_and_check(None, "wal_checkpoint", "truncate", |_| Ok(()))?;
+        }
+        Ok(())
     }
 
     /// Reads up to `limit` messages of a conversation below the number `before`, newest first. 0 reads from the newest
@@ -198,6 +203,9 @@ impl Storage for Store {
     type Error = StoreError;
 
     async fn persist(&mut self, batch: Batch<'_>) -> Result<(), StoreError> {
+        // A revoked device keeps its token until the history is erased, so that it is told again after a crash.
+        let (early, late) = if batch.model.is_revoked() { (batch.deltas, &[][..]) } else { (&[][..], batch.deltas) };
+        self.commit(early, batch.model)?;
         // In a transaction of its own, so that a new token is kept even if the rest does not fit on the disk.
         if let Some(identity) = batch.identity {
             self.set_identity(identity.clone())?;
@@ -205,7 +213,7 @@ impl Storage for Store {
         if let Some(addresses) = batch.addresses {
             self.set_addresses(addresses.iter().map(String::as_str))?;
         }
-        self.commit(batch.deltas, batch.model)
+        self.commit(late, batch.model)
     }
 
     async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, StoreError> {

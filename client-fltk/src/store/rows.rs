@@ -40,9 +40,14 @@ pub(super) fn write(to: &Transaction<'_>, touched: &Touched, model: &Model) -> r
         orphan_history(to, touched, model)?;
     }
     if touched.account {
-        let Account { user, username, nickname, view_limit, admin } = model.account.clone().unwrap_or_default();
-        let row = params![integer(user), username, nickname, integer(view_limit), admin];
-        execute(to, "UPDATE identity SET user = ?1, username = ?2, nickname = ?3, view_limit = ?4, admin = ?5", row)?;
+        let Account { user, username, nickname, view_limit, admin, revoked } =
+            model.account.clone().unwrap_or_default();
+        let row = params![integer(user), username, nickname, integer(view_limit), admin, revoked];
+        execute(
+            to,
+            "UPDATE identity SET user = ?1, username = ?2, nickname = ?3, view_limit = ?4, admin = ?5, revoked = ?6",
+            row,
+        )?;
     }
     if touched.cursor {
         let row = params![integer(model.cursor), model.rooms_skipped];
@@ -291,11 +296,17 @@ pub(super) fn parsed<T: FromStr>(from: &Connection, sql: &str) -> rusqlite::Resu
 
 pub(super) fn model(from: &Connection) -> Result<Model, StoreError> {
     let mut model = Model::default();
-    let sql = "SELECT user, username, nickname, view_limit, cursor, rooms_skipped, admin FROM identity";
+    let sql = "SELECT user, username, nickname, view_limit, cursor, rooms_skipped, admin, revoked FROM identity";
     from.query_row(sql, [], |row| {
         let (user, view_limit, admin) = (number(row, 0)?, number(row, 3)?, row.get(6)?);
-        model.account =
-            (user != 0).then_some(Account { user, username: row.get(1)?, nickname: row.get(2)?, view_limit, admin });
+        model.account = (user != 0).then_some(Account {
+            user,
+            username: row.get(1)?,
+            nickname: row.get(2)?,
+            view_limit,
+            admin,
+            revoked: row.get(7)?,
+        });
         model.cursor = number(row, 4)?;
         model.rooms_skipped = row.get(5)?;
         Ok(())

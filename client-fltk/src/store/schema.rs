@@ -17,6 +17,7 @@ const MIGRATIONS: &[Migration] = &[
     |to| Ok(to.execute_batch(ROOMS)?),
     |to| Ok(to.execute_batch(ADMINISTRATION)?),
     |to| Ok(to.execute_batch(REVISIONS)?),
+    |to| Ok(to.execute_batch("ALTER TABLE identity ADD COLUMN revoked INTEGER NOT NULL DEFAULT 0")?),
 ];
 
 /// Schema version 1.

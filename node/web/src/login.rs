@@ -4,7 +4,7 @@ use client_core::app::{Cmd, LoginField, Msg};
 use leptos::prelude::*;
 use leptos::{ev, html};
 
-use crate::browser::asset_url;
+use crate::browser::{asset_url, preferences};
 use crate::session::Session;
 use crate::strings;
 use crate::ui::Ui;
@@ -81,10 +81,20 @@ fn fields(ui: Ui) -> AnyView {
 /// Checkbox that keeps the login in memory. It is not offered while this browser stores an account.
 fn shared_computer(ui: Ui, session: Session) -> AnyView {
     let is_offered = ui.memo(|app| app.model.account.is_none());
-    let checkbox = html::input()
-        .attr("type", "checkbox")
-        .prop("checked", move || session.is_shared.get())
-        .on(ev::change, move |event| session.set_shared(event_target_checked(&event)));
+    // Not at the start of the page: the login of a stored account must reach the engine that has its messages.
+    widgets::effect(move || {
+        if is_offered.get() && preferences::get(preferences::SHARED_COMPUTER).is_some() {
+            session.set_shared(preferences::is_on(preferences::SHARED_COMPUTER));
+        }
+    });
+    let checkbox = html::input().attr("type", "checkbox").prop("checked", move || session.is_shared.get()).on(
+        ev::change,
+        move |event| {
+            let is_shared = event_target_checked(&event);
+            preferences::set_on(preferences::SHARED_COMPUTER, is_shared);
+            session.set_shared(is_shared);
+        },
+    );
     let label =
         block("lines", vec![text("", strings::SHARED_COMPUTER), text("detail", strings::SHARED_COMPUTER_ABOUT)]);
     html::label().class("check").attr("hidden", move || !is_offered.get()).child(checkbox).child(label).into_any()
@@ -101,10 +111,10 @@ fn alternatives(ui: Ui) -> AnyView {
         let link = |label, msg: fn() -> Msg| button(Style::Link, label, move || ui.post(msg()));
         let links = match is_held {
             false => vec![text("", question), link(switch, || Msg::SwitchLoginForm)],
-            true if may_delete => {
-                vec![link(leave, || Msg::ReadOffline), link(strings::DELETE_DATA_ITEM, || Msg::LogOut)]
+            true => {
+                let delete = may_delete.then(|| link(strings::DELETE_DATA_ITEM, || Msg::LogOut));
+                leave.map(|label| link(label, || Msg::ReadOffline)).into_iter().chain(delete).collect()
             }
-            true => vec![link(leave, || Msg::ReadOffline)],
         };
         block("alternatives", links)
     })

@@ -487,15 +487,43 @@ fn send_waits_for_a_locked_profile() {
     assert!(sender.wait().unwrap().success());
 }
 
-/// The messages on a device stay readable, even after the servers have logged the device out.
+#[test]
+fn device_revoked_while_offline_erases_its_history_and_sends_only_what_its_owner_confirms() {
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
+    ann.chat(&["send", "ann", "private"]).done();
+    let elsewhere = ann.with_profile("elsewhere");
+    elsewhere.chat(&["login", "ann"]).done();
+    elsewhere.log_out_others();
+    cluster.nodes[0].stop();
+    for text in ["by a stranger", "by the owner"] {
+        ann.chat(&["send", "--queue", "ann", text]).done();
+    }
+    cluster.nodes[0].start(None);
+    for words in ["status", "history ann", "conversations", "outbox", "send --queue ann late", "send ann late"] {
+        ann.chat(&Vec::from_iter(words.split(' '))).failed(NOT_LOGGED_IN, "");
+    }
+    let stored = fs::read(ann.profile.join("profile.db")).unwrap();
+    assert!(!String::from_utf8_lossy(&stored).contains("private"));
+
+    assert!(ann.chat(&["login", "ann"]).err.contains("2 messages could not be sent"));
+    let listed = ann.chat(&["outbox"]).done();
+    let own = listed.lines().find(|line| line.contains("by the owner")).unwrap();
+    ann.chat(&["outbox", "send", own.split(' ').next().unwrap()]).done();
+    assert_eq!(ann.texts("ann"), ["private", "by the owner"]);
+}
+
+/// The messages on a device stay readable if its token looks reused, as it does after a restore.
 #[test]
 fn history_is_readable_when_nobody_is_logged_in() {
     let (cluster, [ann]) = signed_up(1, ["ann"]);
     ann.chat(&["send", "ann", "a note to keep"]).done();
     ann.chat(&["history", "ann"]).done();
-    let elsewhere = ann.with_profile("elsewhere");
-    elsewhere.chat(&["login", "ann"]).done();
-    elsewhere.log_out_others();
+    let copy = ann.with_profile("copy");
+    copy.chat(&["login", "ann"]).done();
+    fs::copy(ann.profile.join("profile.db"), copy.profile.join("profile.db")).unwrap();
+    for _ in 0..2 {
+        copy.chat(&["status"]).done();
+    }
     ann.chat(&["status"]).failed(NOT_LOGGED_IN, "");
     for stop in [false, true] {
         if stop {

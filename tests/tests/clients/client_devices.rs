@@ -352,6 +352,9 @@ fn old_message_is_not_matched_to_a_new_device_with_the_same_seq() {
     assert_eq!(other.ask(Command::Revoke { device: first }), Ok(Answer::Done));
     device.wait("to be logged out", |model| matches!(model.link.state, LinkState::LogInNeeded { .. }));
     device.log_in("ann");
+    device.wait_synced();
+    // The revocation has erased it.
+    device.ask(Command::History { conversation, before: 0, limit: 9 }).unwrap();
 
     // The server does not respond any more, and the messages on disk are read meanwhile.
     server.freeze();

@@ -66,11 +66,8 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
     press("bob, @bob");
     press("Suspend…");
     confirm(&ann, "Suspend", "People");
-    hear("bob, not logged in");
-    // `Link::is_suspended` depends on this wording of the node.
-    hear("This account is suspended: ");
-    press("Log in");
-    hear("Samira. ");
+    hear("Samira. This account is suspended: ");
+    assert!(held(bob.profile()).is_empty() && !reader.press("Read offline"));
     bob.focus();
     say(&bob, "remembered");
     hear("This account is suspended. Contact an administrator.");

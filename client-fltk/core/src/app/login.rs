@@ -67,8 +67,8 @@ pub struct LoginView {
     pub can_submit: bool,
     /// Question before the link to the other form, and the label of that link.
     pub switch: (&'static str, &'static str),
-    /// Label of the link that returns to the messages on this device.
-    pub leave: &'static str,
+    /// Label of the link that returns to the messages on this device; `None` if they were erased.
+    pub leave: Option<&'static str>,
 }
 
 impl LoginForm {
@@ -252,7 +252,11 @@ impl App {
                 () if form.is_signup => (strings::HAVE_AN_ACCOUNT, strings::LOG_IN),
                 () => (strings::NO_ACCOUNT_YET, strings::SIGN_UP),
             },
-            leave: if is_reset { strings::CANCEL } else { strings::READ_OFFLINE },
+            leave: if is_reset {
+                Some(strings::CANCEL)
+            } else {
+                (!self.model.is_revoked()).then_some(strings::READ_OFFLINE)
+            },
         }
     }
 

@@ -260,6 +260,20 @@ pub enum Top {
     Chat,
 }
 
+/// For each message that needs the user's confirmation, the input that opens its conversation.
+fn unconfirmed(model: &Model) -> impl Iterator<Item = Msg> {
+    use crate::model::{Target, Write};
+    model.outbox.values().filter(|outgoing| outgoing.needs_confirmation()).filter_map(|outgoing| {
+        match &outgoing.write {
+            Write::Send { to: Target::Conversation(id), .. } => model.conversations.get(id).map(|_| Msg::Open(*id)),
+            Write::Send { to: Target::Username(username) | Target::Account { username, .. }, .. } => {
+                Some(Msg::OpenPerson(username.clone()))
+            }
+            Write::Request { .. } => None,
+        }
+    })
+}
+
 impl App {
     /// Part on top of everything else; `None` if there is only the list.
     pub fn on_top(&self) -> Option<Top> {
@@ -300,11 +314,10 @@ impl App {
         match () {
             () if self.is_logged_out() => Some((strings::LOG_IN, Msg::LogIn)),
             () if self.model.link.outage.is_some() => Some((strings::RETRY, Msg::Reconnect)),
+            () if strings::connection_warning(&self.model.link, self.now_ms).is_some() => None,
             // The banner needs no action, so the button only hides it.
-            () if strings::connection_warning(&self.model.link, self.now_ms).is_none() => {
-                Some((strings::DISMISS, Msg::FailedLoginsSeen))
-            }
-            () => None,
+            () if self.model.failed_logins > 0 => Some((strings::DISMISS, Msg::FailedLoginsSeen)),
+            () => unconfirmed(&self.model).next().map(|open| (strings::REVIEW_UNSENT, open)),
         }
     }
 
@@ -329,7 +342,7 @@ impl App {
         }
         match self.model.account {
             None => Page::Login,
-            Some(_) if self.login.reset_of().is_some() => Page::Login,
+            Some(_) if self.model.is_revoked() || self.login.reset_of().is_some() => Page::Login,
             Some(_) if self.is_logged_out() && self.wants_login => Page::Login,
             Some(_) => Page::Main,
         }

@@ -69,12 +69,9 @@ pub fn why_disabled(app: &App, conversation: u64) -> Option<&'static str> {
     app.peer(conversation).filter(|person| person.gone).map(|_| strings::PLACEHOLDER_GONE)
 }
 
-/// Why the user cannot post in the open room, to a blocked person, or at all. It is shown in place of the composer.
+/// Why the user cannot post in the open room, or to a blocked person. It is shown in place of the composer.
 pub fn why_read_only(app: &App) -> Option<&'static str> {
     let id = app.chat.as_ref()?.id;
-    if app.model.link.is_suspended() {
-        return Some(strings::READ_ONLY_SUSPENDED);
-    }
     if app.model.may_post(id) != Err(ReadOnly::Blocked) {
         app.model.room(id)?;
     }
@@ -95,9 +92,6 @@ pub fn read_only_action(app: &App) -> Option<(&'static str, Msg)> {
     // The composer is hidden, and the text in it must not be lost.
     let draft = app.drafts.of(id);
     let copy = (!draft.is_empty()).then(|| (strings::COPY_DRAFT, Msg::Copy(draft.to_owned())));
-    if app.model.link.is_suspended() {
-        return copy;
-    }
     if app.model.may_post(id) == Err(ReadOnly::Blocked) {
         return blocks::toggle(&app.model, app.peer(id)?.user);
     }

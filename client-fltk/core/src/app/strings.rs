@@ -115,7 +115,10 @@ pub fn banner(model: &Model, now_ms: u64) -> Option<String> {
     let failed = failed.map(|failed| {
         format!("{failed} since your last visit. If that was not you, change your password in Settings.")
     });
-    connection_warning(&model.link, now_ms).or(failed)
+    connection_warning(&model.link, now_ms).or(failed).or_else(|| {
+        let waiting = super::unconfirmed(model).count() as u64;
+        (waiting > 0).then(|| unconfirmed_messages(&count(waiting, MESSAGE_NOUN)))
+    })
 }
 
 /// Connection warning, once the problem has lasted long enough to matter.
@@ -125,9 +128,6 @@ pub fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
             Some("Most servers are unreachable. You can read; new messages are queued and sent later.".to_owned())
         }
         LinkState::Stopped { why } => Some(format!("Not connected: {why}")),
-        LinkState::LogInNeeded { why } if link.is_suspended() => {
-            Some(format!("{} You can still read the messages on this device.", sentence(why)))
-        }
         LinkState::LogInNeeded { why } => {
             Some(format!("{} You can read and write; messages are queued until you log in.", sentence(why)))
         }

@@ -29,6 +29,8 @@ pub(super) struct Login {
     wanted: Option<LoginRequest>,
     /// User name and password for the next login, kept in memory where the nodes give out no token.
     kept_password: Option<(String, Password)>,
+    /// The node's reason for a logout, while a `resume` finds out whether that was a revocation.
+    pub(super) logout_reason: Option<String>,
     /// No majority answered at login, so the session cannot write.
     pub(super) read_only: bool,
     /// End of the `retry_ms` that each node has asked for, by address. Other nodes may be tried immediately.
@@ -46,6 +48,8 @@ struct LoginRequest {
     kind: LoginKind,
     /// True for a reset, also after `kind` became a plain login.
     is_reset: bool,
+    /// True if it follows a password change on this device.
+    is_renewal: bool,
     /// Refusal of a repeated sign-up or reset, after which `kind` became a plain login.
     refusal: Option<Refusal>,
     attempt: Attempt,
@@ -109,8 +113,29 @@ impl Login {
     /// Records a login that the user asks for.
     pub(super) fn want(&mut self, ticket: Ticket, username: String, password: Password, kind: LoginKind) {
         let (attempt, refusal, is_reset) = (Attempt::None, None, matches!(kind, LoginKind::Reset(_)));
-        self.wanted =
-            Some(LoginRequest { ticket, username, password, kind, is_reset, refusal, attempt, unconfirmed_at: None });
+        self.wanted = Some(LoginRequest {
+            ticket,
+            username,
+            password,
+            kind,
+            is_reset,
+            is_renewal: false,
+            refusal,
+            attempt,
+            unconfirmed_at: None,
+        });
+    }
+
+    /// Records the login that follows a password change on this device.
+    pub(super) fn renew(&mut self, ticket: Ticket, username: String, password: Password) {
+        self.forget_password();
+        self.want(ticket, username, password, LoginKind::Plain);
+        self.wanted.iter_mut().for_each(|wanted| wanted.is_renewal = true);
+    }
+
+    /// Whether the pending login comes from [`Login::renew`].
+    pub(super) fn is_renewal(&self) -> bool {
+        self.wanted.as_ref().is_some_and(|wanted| wanted.is_renewal)
     }
 
     /// Returns the credentials for a login that is sent now. `own` is the account whose messages are held here.
@@ -152,6 +177,7 @@ impl Login {
     /// Handles a successful login. Returns the ticket of the command that asked for it.
     pub(super) fn logged_in(&mut self, session: &Session<'_>) -> Option<Ticket> {
         self.read_only = session.stale;
+        self.logout_reason = None;
         // The `resume` that was in flight when the user asked has not changed the password.
         let is_open =
             |wanted: &LoginRequest| wanted.attempt == Attempt::None && matches!(wanted.kind, LoginKind::Reset(_));
@@ -267,7 +293,7 @@ pub(super) fn logged_out(code: Code, text: &str) -> &str {
         Code::Revoked => "this device was logged out from elsewhere: log in again",
         // The node gives no reason for an invalid token, because its sender is not authenticated.
         Code::BadToken => {
-            "this device was logged out, for example by a password change, a suspension or a restore of the servers: log in again"
+            "this device was logged out, for example because it was not used for a long time, or the servers were restored: log in again"
         }
         Code::BadCredentials => "the user name or password is no longer valid: log in again",
         _ => "log in again",
@@ -302,11 +328,6 @@ mod tests {
         assert!(matches!(login.credentials(&Identity::default(), None), Some(Request::Login(_))));
         login.forget_password();
         assert!(login.credentials(&Identity::default(), None).is_none());
-    }
-
-    #[test]
-    fn invalid_token_error_mentions_a_password_change() {
-        assert!(logged_out(Code::BadToken, "").contains("password change"));
     }
 
     #[test]

@@ -610,6 +610,10 @@ impl Engine {
         }
         // Whoever has just used the reset link needs no warning, and a `resume` would repeat it at every start.
         let reset_ms = self.login.is_plain().then_some(session.reset_ms);
+        // Whoever was at this device after its logout may have written what is waiting.
+        if before.device != 0 && !same_device && !self.login.is_renewal() {
+            self.outbox.hold(&mut self.local);
+        }
         let ticket = self.login.logged_in(session);
         if is_another {
             self.local.change(Delta::Wipe);
@@ -637,6 +641,9 @@ impl Engine {
 
     /// Handles the refusal of a `hello` or a login.
     fn login_refused(&mut self, error: &Error<'_>) {
+        if error.code == Code::Revoked {
+            self.erase();
+        }
         let address = self.addresses.candidates.current().unwrap_or_default();
         if error.code.remedy() == Remedy::Retry {
             self.login.back_off(address, error.retry_ms, self.local.now());
@@ -682,16 +689,40 @@ impl Engine {
             return;
         }
         self.login.forget_password();
+        let why = self.login.logout_reason.take().unwrap_or_else(|| login::logged_out(code, text).to_owned());
+        if code == Code::Revoked && self.local.identity().token.is_some() {
+            // A session also ends with this code after eviction or token reuse. Only `resume` tells a revocation.
+            self.reconnect(&why);
+            self.login.logout_reason = Some(why);
+            return;
+        }
+        if code == Code::Revoked && !self.local.model.is_revoked() {
+            // Without a token there is no way to ask. Replies that are still under way must not fill the cache again.
+            self.wire.hang_up(&why);
+            self.erase();
+        }
         self.local.set_identity(Identity { token: None, ..self.local.identity().clone() });
-        self.need_login(login::logged_out(code, text));
+        self.need_login(&why);
+    }
+
+    /// Handles the revocation of this device. Deletes everything but the account's name and the unsent messages.
+    fn erase(&mut self) {
+        self.local.set_identity(Identity { token: None, ..self.local.identity().clone() });
+        let Some(account) = self.local.model.account.clone() else { return };
+        self.outbox.hold(&mut self.local);
+        self.outbox.forget(&mut self.local);
+        let outbox = self.local.model.outbox.values();
+        let unsent = outbox.filter(|outgoing| matches!(outgoing.state, model::WriteState::Refused(_)));
+        let mut deltas = vec![Delta::Wipe, Delta::Account(Account { revoked: true, ..account })];
+        deltas.extend(unsent.cloned().map(Delta::Queued));
+        self.local.change_all(deltas);
     }
 
     /// Reconnects and logs in with the new password, because the change has logged out this device too. That login
     /// answers `ticket`.
     fn log_in_after_password_change(&mut self, ticket: Ticket, password: Password) {
         let username = self.local.model.account.as_ref().map(|account| account.username.clone()).unwrap_or_default();
-        self.login.forget_password();
-        self.login.want(ticket, username, password, LoginKind::Plain);
+        self.login.renew(ticket, username, password);
         self.reconnect("the password was changed");
     }
 

@@ -115,6 +115,14 @@ impl Outbox {
         }
     }
 
+    /// Refuses all pending writes, because their device was logged out. The user may send the messages among them again.
+    pub(super) fn hold(&mut self, local: &mut Local) {
+        self.give_up_unanswered(local);
+        self.disk_full = None;
+        let queued = self.queued.iter().map(|&key| (key, 0)).collect();
+        self.refuse_all(local, queued, Code::Revoked, "this device was logged out. Send it again only if you wrote it");
+    }
+
     /// Drops all writes after a logout, or when another account has logged in.
     pub(super) fn forget(&mut self, local: &mut Local) {
         for (_, ticket) in self.tickets.drain() {
@@ -213,7 +221,7 @@ impl Outbox {
     fn check(&self, local: &Local, write: &Write) -> Result<(), Failure> {
         let not_now = |text: &str| Err(Failure::NotNow(text.to_owned()));
         // Without a majority a login gives no device yet. What is written until then waits for the account.
-        if local.model.account.is_none() {
+        if local.model.account.is_none() || local.model.is_revoked() {
             return Err(Failure::LogInNeeded(login_prompt(&local.model)));
         }
         if self.queued.len() >= OUTBOX_MAX {

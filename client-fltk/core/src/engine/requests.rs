@@ -59,6 +59,8 @@ impl Engine {
                     self.local.change(Delta::ReadHere { conversation, upto });
                 }
             }
+            // It was under way when the others were erased.
+            Command::Draft { .. } if self.local.model.is_revoked() => {}
             Command::Draft { conversation, text } => self.local.change(Delta::Draft { conversation, text }),
             Command::Typing { conversation, on } => {
                 // Typing notifications are ephemeral, so they are dropped while disconnected.

@@ -69,6 +69,9 @@ pub struct Account {
     pub view_limit: u64,
     /// True for an administrator.
     pub admin: bool,
+    /// True from the revocation of this device until the next login; see [`Model::is_revoked`](super::Model::is_revoked).
+    #[serde(default)]
+    pub revoked: bool,
 }
 
 impl From<&reply::Account<'_>> for Account {
@@ -79,6 +82,7 @@ impl From<&reply::Account<'_>> for Account {
             nickname: nickname(account.nickname, account.username),
             view_limit: account.view_limit,
             admin: account.admin,
+            revoked: false,
         }
     }
 }
@@ -91,6 +95,7 @@ impl From<&reply::Session<'_>> for Account {
             nickname: nickname(session.nickname, session.username),
             view_limit: session.view_limit,
             admin: session.admin,
+            revoked: false,
         }
     }
 }

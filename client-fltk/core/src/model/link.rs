@@ -80,13 +80,6 @@ impl Link {
         self.state == LinkState::Online && !self.stale
     }
 
-    /// Whether a node has said that the account is suspended. Its `bye` has the same code as any other logout, so only
-    /// the reason tells.
-    #[must_use]
-    pub fn is_suspended(&self) -> bool {
-        matches!(&self.state, LinkState::LogInNeeded { why } if why.starts_with("this account is suspended"))
-    }
-
     /// Why no node answers, human-readable. `None`: a node does answer, or no attempt has ended yet.
     #[must_use]
     pub fn why(&self) -> Option<&str> {

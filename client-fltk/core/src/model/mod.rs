@@ -109,6 +109,13 @@ impl Model {
         self.account.as_ref().map_or(0, |account| account.user)
     }
 
+    /// Whether this device was logged out from elsewhere, so that a stranger may be using it. Only the account's name and
+    /// the unsent messages are left, and programs must not show those messages.
+    #[must_use]
+    pub fn is_revoked(&self) -> bool {
+        self.account.as_ref().is_some_and(|account| account.revoked)
+    }
+
     /// Number of unread messages in a conversation; 0 if there is none of that id.
     #[must_use]
     pub fn unread(&self, conversation: u64) -> u64 {

@@ -273,6 +273,14 @@ pub struct Outgoing {
     pub state: WriteState,
 }
 
+impl Outgoing {
+    /// Whether the write was waiting when the device was logged out, so that the user decides whether it is sent.
+    #[must_use]
+    pub fn needs_confirmation(&self) -> bool {
+        matches!(self.state, WriteState::Refused(Refusal { code: Code::Revoked | Code::Undecided, .. }))
+    }
+}
+
 impl Model {
     /// Delivery status of a pending message.
     #[must_use]

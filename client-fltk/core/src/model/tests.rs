@@ -16,7 +16,8 @@ pub(crate) const CHAT: u64 = 7;
 
 pub(crate) fn model() -> Model {
     let mut model = Model::default();
-    let account = Account { user: ME, username: "al".into(), nickname: "al".into(), view_limit: 6, admin: false };
+    let account =
+        Account { user: ME, username: "al".into(), nickname: "al".into(), view_limit: 6, ..Account::default() };
     model.apply(&Delta::Account(account));
     model
 }

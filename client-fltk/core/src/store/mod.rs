@@ -64,7 +64,7 @@ pub trait Storage {
     /// Why the storage has failed. The engine must not be used after an error.
     type Error;
 
-    /// Writes a batch durably. The deltas are written atomically, and not before the identity and the addresses.
+    /// Writes a batch durably. The deltas are written atomically, and not before a new token or device id.
     ///
     /// # Errors
     /// If any part may not be durable.

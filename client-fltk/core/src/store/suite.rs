@@ -95,7 +95,14 @@ impl<S: Subject> Db<S> {
 }
 
 fn account() -> Delta {
-    Delta::Account(Account { user: ME, username: "al".into(), nickname: "Al".into(), view_limit: 6, admin: true })
+    Delta::Account(Account {
+        user: ME,
+        username: "al".into(),
+        nickname: "Al".into(),
+        view_limit: 6,
+        admin: true,
+        revoked: true,
+    })
 }
 
 fn message(conversation: u64, number: u64, sender: u64, seq: u64) -> Delta {

@@ -179,7 +179,9 @@ impl Client {
         self.timeout = timeout;
         match connected {
             Ok(()) => Ok(None),
-            Err(CliError::Unreachable(why) | CliError::NotLoggedIn(why)) if is_enough => Ok(Some(why)),
+            Err(CliError::Unreachable(why) | CliError::NotLoggedIn(why)) if is_enough && !self.model.is_revoked() => {
+                Ok(Some(why))
+            }
             Err(stop) => Err(stop),
         }
     }

@@ -77,7 +77,10 @@ pub(crate) fn run(
         ChatCommand::Logout { discard } => {
             let mut client = exclusive()?;
             // A logout works without a server too. Then the device stays in the account's list.
-            let reached = client.connect_unless(client.model.account.is_some())?.is_none();
+            let reached = match client.connect_unless(client.model.account.is_some()) {
+                Err(_) if client.model.is_revoked() => false,
+                why_not => why_not?.is_none(),
+            };
             if !discard {
                 if reached {
                     // The connection sends the messages that waited for it.
@@ -92,8 +95,9 @@ pub(crate) fn run(
                     return Err(CliError::Refused(format!("{count} {KEPT}")));
                 }
             }
+            let is_revoked = client.model.is_revoked();
             client.ask(Command::LogOut)?;
-            if !reached {
+            if !reached && !is_revoked {
                 warn("no server was reached: log this device out from another one with `chat devices revoke`");
             }
             out.done("logged out; local data deleted");
@@ -192,7 +196,23 @@ pub(crate) fn run(
             client.connect()?;
             delete_account(client, secrets, yes, out)?;
         }
-        ChatCommand::Outbox { command: None } => outbox(&open()?, out),
+        ChatCommand::Outbox { command: None } => outbox(open()?, out)?,
+        ChatCommand::Outbox { command: Some(OutboxCommand::Send { number }) } => {
+            let mut client = connected()?;
+            let refused = client.model.outbox.get(&number).filter(|it| matches!(it.state, WriteState::Refused(_)));
+            let missing = || CliError::Refused("there is no such refused message: `chat outbox` lists them".to_owned());
+            let write = refused.ok_or_else(missing)?.write.clone();
+            let ticket = client.send(Command::Resend { key: number, write })?;
+            // It is not cancelled after a timeout, because the outbox has the only copy.
+            if !files::wait_for_upload(&mut client, ticket, |client| Ok(client.has_answer(ticket)))? {
+                return Err(CliError::OutcomeUnknown(format!(
+                    "{}. It stays in the outbox",
+                    client.unreachable().text()
+                )));
+            }
+            client.answer(ticket)?;
+            out.done("sent");
+        }
         ChatCommand::Outbox { command: Some(OutboxCommand::Discard { number }) } => {
             open()?.ask(Command::Discard { key: number })?;
             out.done("discarded");
@@ -204,6 +224,10 @@ pub(crate) fn run(
 
 const NO_RESET_LINK: &str =
     "this needs a reset link: ask an administrator for one, and paste it at the prompt or set SAMIRA_CONNECT";
+
+/// Warning at a login, after the number of messages.
+const UNCONFIRMED: &str = "could not be sent because this device was logged out: `chat outbox` lists them, `chat outbox \
+                           send NUMBER` sends one";
 
 /// Reason not to log out, after the number of messages.
 const UNSENT: &str =
@@ -220,7 +244,11 @@ fn unsent(model: &Model) -> usize {
 }
 
 /// Lists the messages that wait or were refused. The outbox is on this device, so no server has to answer.
-fn outbox(client: &Client, out: &mut Output) {
+fn outbox(mut client: Client, out: &mut Output) -> Result<(), CliError> {
+    if client.model.is_revoked() {
+        // This fails, and the error has the reason.
+        client.connect()?;
+    }
     let model = &client.model;
     for outgoing in model.outbox.values() {
         let Write::Send { to, text, references } = &outgoing.write else { continue };
@@ -243,6 +271,7 @@ fn outbox(client: &Client, out: &mut Output) {
         let why = if why.is_empty() { String::new() } else { format!(": {}", for_line(why)) };
         out.line(&format!("{:<4} to {}  {}  ({state}{why})", outgoing.key, for_line(&to), beginning(text)));
     }
+    Ok(())
 }
 
 /// Beginning of a text, short enough for one line of a list.
@@ -268,6 +297,10 @@ fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliEr
         warn(reset_warning(&show::date_and_time(client.model.reset_ms)));
     }
     client.connect()?;
+    let waiting = client.model.outbox.values().filter(|outgoing| outgoing.needs_confirmation()).count();
+    if waiting > 0 {
+        warn(format_args!("{} {UNCONFIRMED}", show::count(waiting as u64, "message")));
+    }
     if out.json {
         out.object(&json::status(&client.model));
         return Ok(());
@@ -341,7 +374,7 @@ fn send(
     }
     let answered = files::wait_for_upload(&mut client, ticket, |client| match &client.model.link.state {
         LinkState::LogInNeeded { why } if !client.has_answer(ticket) => {
-            Err(CliError::NotLoggedIn(format!("{why}; the message waits in the outbox (`chat login NAME` sends it)")))
+            Err(CliError::NotLoggedIn(format!("{why}; the message waits in the outbox until `chat login NAME`")))
         }
         _ => Ok(client.has_answer(ticket)),
     })?;
@@ -365,6 +398,9 @@ fn send(
             // The caller learns of the refusal here, so the message stays in the outbox only if it will be retried.
             if let Some(key) = client.key(ticket).filter(|_| !is_retried) {
                 let _ = client.ask(Command::Discard { key });
+            }
+            if client.model.is_revoked() {
+                client.connect()?;
             }
             Err(match (stop, &to) {
                 (CliError::Refused(text), Target::Username(name)) => refused(&client.model, name, text),

@@ -234,7 +234,7 @@ enum ChatCommand {
         #[command(subcommand)]
         command: AccountCommand,
     },
-    /// List pending and refused messages, or discard one
+    /// List pending and refused messages, or send or discard one
     Outbox {
         #[command(subcommand)]
         command: Option<OutboxCommand>,
@@ -251,6 +251,11 @@ enum ChatCommand {
 
 #[derive(Debug, Subcommand)]
 enum OutboxCommand {
+    /// Send a message that was refused, or was waiting when this device was logged out
+    Send {
+        /// Its number in the outbox list
+        number: u64,
+    },
     /// Discard an unsent message
     Discard {
         /// Its number in the outbox list

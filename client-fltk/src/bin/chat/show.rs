@@ -318,7 +318,8 @@ mod tests {
         let person =
             |user, name: &str| Person { user, username: name.into(), nickname: name.into(), gone: false, bot: false };
         let mut model = Model::default();
-        let account = Account { user: 1, username: "al".into(), nickname: "al".into(), view_limit: 6, admin: false };
+        let account =
+            Account { user: 1, username: "al".into(), nickname: "al".into(), view_limit: 6, ..Account::default() };
         let members =
             vec![(person(1, "al"), Receipts::default()), (person(2, "bo"), Receipts { delivered: 2, read: 1 })];
         model.apply(&Delta::Account(account));

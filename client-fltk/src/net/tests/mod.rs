@@ -295,12 +295,13 @@ fn revoked_device_requires_login() {
     node.say_bye(Code::Stopping);
     al.until("disconnected", |al| !matches!(al.model.link.state, LinkState::Online));
     al.until("back", Program::is_online);
+    node.forget_tokens();
     node.say_bye(Code::Revoked);
     al.until(
         "the login prompt",
         |al| matches!(&al.model.link.state, LinkState::LogInNeeded { why } if why.contains("elsewhere")),
     );
-    assert_eq!(node.state().logins, ["signup", "resume"]);
+    assert_eq!(node.state().logins, ["signup", "resume", "resume"]);
 }
 
 #[test]

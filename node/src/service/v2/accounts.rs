@@ -250,7 +250,8 @@ async fn resume<C: Cluster>(
     match status {
         TokenStatus::Void => return Err(Rejection::from(&Refusal::TokenUnknown)),
         TokenStatus::Revoked => {
-            let why = "this device was logged out from another one, by a new password or by an administrator: log in again";
+            let why =
+                "this device was logged out from another one, by a new password or by an administrator: log in again";
             return Err(Rejection::new(Code::Revoked, why));
         }
         // Without a majority the client keeps its token, because no successor can be stored.

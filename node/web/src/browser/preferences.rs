@@ -6,6 +6,7 @@ use leptos::prelude::window;
 pub(crate) const THEME: &str = "theme";
 pub(crate) const NOTIFICATIONS: &str = "notifications";
 pub(crate) const NOTIFICATION_STYLE: &str = "notification-style";
+pub(crate) const SHARED_COMPUTER: &str = "shared-computer";
 pub(crate) const CERTIFICATE_NOTICE: &str = "certificate-notice";
 
 /// Value of a preference that is turned off.

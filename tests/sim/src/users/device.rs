@@ -276,6 +276,7 @@ impl Device {
                 check_room_delta(person.shown.me(), delta)?
             }
             Delta::OrphanHistory if has_counted("fault Rollback") => count("histories orphaned", 1),
+            Delta::Wipe if has_counted("logout-all") => {}
             Delta::Wipe | Delta::OrphanHistory => ensure!(was_empty, "a client keeps what it has shown: {delta:?}"),
             Delta::Message { conversation, message, .. } if message.deleted => {
                 messages().missed((*conversation, message.number))?
@@ -401,7 +402,10 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
         WriteState::Refused(refusal) if refusal.text.contains("disk") && has_counted("fault FullDisk") => {
             WriteStatus::Refused
         }
-        WriteState::Refused(refusal) if refusal.code == Code::Undecided && has_counted("fault OldProfile") => {
+        // These log the device out, and the simulated user confirms nothing.
+        _ if outgoing.needs_confirmation()
+            && ["fault OldProfile", "fault Rollback", "logout-all"].into_iter().any(has_counted) =>
+        {
             WriteStatus::Unknown
         }
         // A restored profile may reuse the sequence number of a write that was applied, voided or refused.

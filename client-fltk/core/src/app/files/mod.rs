@@ -115,7 +115,7 @@ pub(super) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
 /// server page.
 pub(super) fn release_unused(app: &mut App) -> Vec<Cmd> {
     // The next driver deletes the bytes that belong to no message.
-    let is_session_over = app.model.account.is_none() || app.server.is_some();
+    let is_session_over = app.model.account.is_none() || app.model.is_revoked() || app.server.is_some();
     let viewed = cards::viewed_attachment(app).map(|attachment| id_of(&attachment.content));
     let mut cmds =
         downloads::cancel(app, |job| is_session_over || (job.purpose == Use::View && viewed != Some(job.id)));

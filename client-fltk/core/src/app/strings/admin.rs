@@ -288,7 +288,9 @@ pub fn suspend_title(name: &dyn Display) -> String {
 }
 
 pub fn suspend_question(user: &dyn Display) -> String {
-    format!("{user} is logged out everywhere, and cannot log in until you end the suspension. Nothing is deleted.")
+    format!(
+        "{user} is logged out everywhere, and cannot log in until you end the suspension. Their messages stay on the servers."
+    )
 }
 
 pub fn unsuspend_question(user: &dyn Display) -> String {

@@ -27,6 +27,11 @@ pub const REMEMBERED_IT: &str = "Remembered it?";
 pub const HAVE_AN_ACCOUNT: &str = "Have an account?";
 pub const NO_ACCOUNT_YET: &str = "No account yet?";
 pub const READ_OFFLINE: &str = "Read offline";
+pub const REVIEW_UNSENT: &str = "Review";
+
+pub fn unconfirmed_messages(messages: &dyn Display) -> String {
+    format!("{messages} could not be sent because this device was logged out.")
+}
 
 pub fn name_too_long(chars: &dyn Display, name_chars_max: &dyn Display) -> String {
     format!("{chars} characters; the maximum is {name_chars_max}.")

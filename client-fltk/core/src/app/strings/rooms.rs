@@ -9,7 +9,6 @@ pub const NOT_A_MEMBER: &str = "Not a member";
 pub const MEMBER: &str = "Member";
 pub const MODERATOR: &str = "Moderator";
 pub const OWNER: &str = "Owner";
-pub const READ_ONLY_SUSPENDED: &str = "You cannot write while your account is suspended.";
 pub const READ_ONLY_ORPHANED: &str = "This is a read-only copy on this device.";
 pub const READ_ONLY_DELETED: &str = "This room was deleted.";
 pub const READ_ONLY_NOT_MEMBER: &str = "You are no longer a member of this room.";

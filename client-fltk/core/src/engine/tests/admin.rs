@@ -177,11 +177,29 @@ fn only_a_password_login_warns_of_a_reset() {
 }
 
 #[test]
-fn suspension_is_the_reason_of_the_logout() {
-    let mut client = logged_in();
-    client.push(json!({"bye": {"code": Code::Revoked.number(), "text": "suspended"}}));
-    assert_eq!(client.model.link.state, LinkState::LogInNeeded { why: "suspended".into() });
-    assert_eq!(client.model.unread(DIRECT), 3, "local data stays");
+fn only_a_revocation_erases_but_every_logout_holds_what_was_waiting() {
+    for (code, is_erased) in [(Code::Revoked, true), (Code::BadToken, false), (Code::TokenReused, false)] {
+        let mut client = logged_in();
+        let token = Some(::wire::v2::item::Token([1; 24]));
+        client.engine.local.set_identity(Identity { token, ..client.engine.identity().clone() });
+        client.push(json!({"bye": {"code": Code::Revoked.number(), "text": "the reason"}}));
+        client.disconnect();
+        let send = || Command::Send { to: model::Target::Conversation(DIRECT), text: "by whom?".into() };
+        client.command(send());
+        client.command(Command::nickname("by whom?"));
+        client.greet_with(true, true);
+        client.answer("resume", "error", error(code));
+        assert_eq!(client.model.link.state, LinkState::LogInNeeded { why: "the reason".into() });
+        client.command(send());
+        client.command(Command::Draft { conversation: DIRECT, text: "late".into() });
+        let model = &client.model;
+        assert_eq!([model.is_revoked(), model.conversations.is_empty(), model.drafts.is_empty()], [is_erased; 3]);
+
+        client.command(Command::LogIn { username: "al".into(), password: Password::of("new") });
+        client.answer("login", "session", json!({"user": ME, "username": "al", "device": 99}));
+        let held = Vec::from_iter(client.model.outbox.values().map(model::Outgoing::needs_confirmation));
+        assert_eq!((held, client.model.is_revoked()), (vec![true; if is_erased { 1 } else { 2 }], false));
+    }
 }
 
 #[test]

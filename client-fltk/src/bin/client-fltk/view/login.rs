@@ -178,10 +178,10 @@ impl LoginPage {
         self.send.set_text(view.submit);
         self.send.enable(view.can_submit);
         self.switch.set_text(view.switch.1);
-        self.read.set_text(view.leave);
+        self.read.set_text(view.leave.unwrap_or_default());
         let is_held = is_held(&app);
         show(&mut *self.switch, !is_held);
-        show(&mut *self.read, is_held);
+        show(&mut *self.read, is_held && view.leave.is_some());
         show(&mut *self.forget, is_held && view.has_username);
         self.forget.set_text(if app.prompt.is_some() { "Delete now" } else { "Delete data…" });
         self.page.redraw();

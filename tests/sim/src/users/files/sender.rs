@@ -29,7 +29,8 @@ const PROFILE: &str = "/profile";
 const SIZES: [usize; 5] = [40, 4096, 32 << 10, 40_000, 100_000];
 
 /// Refusals that faults explain: full disks, older releases, and a logout by a wrong clock.
-const REFUSALS: [Code; 5] = [Code::FilesFull, Code::DiskFull, Code::NotYet, Code::Malformed, Code::Undecided];
+const REFUSALS: [Code; 6] =
+    [Code::FilesFull, Code::DiskFull, Code::NotYet, Code::Malformed, Code::Undecided, Code::Revoked];
 
 #[derive(Default)]
 struct Sender {

@@ -413,21 +413,6 @@ fn open_reports_are_polled_only_for_administrators() {
 }
 
 #[test]
-fn suspended_user_has_no_composer_and_can_copy_the_draft() {
-    let mut app = opened(1);
-    update(&mut app, Msg::Typed { conversation: CHAT, text: "half".into(), caret: 4 }, NOW);
-    for (why, may_write) in [("logged out elsewhere", true), ("this account is suspended: ask", false)] {
-        receive(
-            &mut app,
-            vec![Delta::Link(Link { state: LinkState::LogInNeeded { why: why.into() }, ..Link::default() })],
-        );
-        assert_eq!(rooms::why_read_only(&app).is_none(), may_write);
-        assert_eq!(rooms::read_only_action(&app).map(|(label, _)| label), (!may_write).then_some("Copy draft"));
-        assert_eq!(crate::app::strings::banner(&app.model, NOW).unwrap().contains("queued"), may_write);
-    }
-}
-
-#[test]
 fn nickname_in_a_room_comes_with_the_user_name() {
     let mut app = in_room(Role::Member);
     assert_eq!(app.model.sender_name(CHAT, BO), "U2");
