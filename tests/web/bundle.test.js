@@ -8,14 +8,14 @@ import { gunzipSync } from "node:zlib";
 
 import { WEB_FILES, builtFiles, downloadBytes } from "./support/files.js";
 
-const DOWNLOAD_BYTES_MAX = 800_000;
+const DOWNLOAD_BYTES_MAX = 1_200_000;
 
 /** What the suite of storage.test.js adds to the build that is tested. `cargo xtask bench web` measures one without it. */
 const STORE_SUITE_BYTES = 25_000;
 
 const read = (path) => readFileSync(join(WEB_FILES, path));
 
-test("the whole client is at most 800 KB with gzip", () => {
+test("the whole client is at most 1.2 MB with gzip", () => {
   const bytes = downloadBytes() - STORE_SUITE_BYTES;
   assert.ok(bytes <= DOWNLOAD_BYTES_MAX, `${bytes} bytes`);
 });

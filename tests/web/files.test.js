@@ -16,6 +16,7 @@ import {
   send,
   startBrowser,
   startCluster,
+  startFirefox,
   waitFor,
 } from "./harness.js";
 import { button } from "./support/tour.js";
@@ -179,7 +180,7 @@ test("files and pictures", async (t) => {
       await stored(`orientation ${orientation}`).getByRole("img").click();
       const [, bytes] = await save(page, viewer);
       await page.keyboard.press("Escape");
-      assert.ok(!bytes.includes("Exif") && !bytes.includes(LOCATION));
+      assert.ok(!bytes.includes(LOCATION));
       const expected = `${orientation <= 4 ? 800 : 400} ${corners[(orientation - 1) % 4]}`;
       assert.equal(await page.evaluate(describe, Array.from(bytes)), expected);
     }
@@ -229,4 +230,38 @@ test("files and pictures", async (t) => {
     assert.ok((await save(page, stored("kept")))[1].equals(bytes));
     await waitFor("each message once", async () => (await messages(page).count()) === 5);
   });
+});
+
+test("pictures are sent without re-encoding, also by a Firefox that resists fingerprinting", async (t) => {
+  const cluster = await startCluster(t);
+  const [ann, bob] = [await cluster.user("ann"), await cluster.user("bob")];
+  const conversation = await bob.createRoom("lab", [ann]);
+  const chromium = await (await startBrowser(t)).open(cluster.url);
+  const firefox = await (await startFirefox(t, { firefoxUserPrefs: { "privacy.resistFingerprinting": true } })).open(cluster.url);
+  const download = async ({ file }) => Buffer.from(await (await fetch(new URL((await bob.ask("fetch", { file })).url, cluster.url))).arrayBuffer());
+
+  for (const [browser, page] of Object.entries({ chromium, firefox })) {
+    await t.test(browser, async () => {
+      await logIn(page, "ann");
+      await openConversation(page, "lab");
+      const sent = async (name, bytes) => {
+        await offer(page, "drop", name, bytes);
+        await page.getByLabel("Send original files").waitFor();
+        await send(page, browser + name);
+        const { content, preview } = await waitFor(name, async () => {
+          const [{ text, files }] = (await bob.ask("history", { conversation, limit: 1 })).messages;
+          return text.endsWith(browser + name) && files[0];
+        });
+        await message(page, browser + name).getByRole("img", { name }).waitFor();
+        return Promise.all([content, preview].map(download));
+      };
+      const jpeg = await photo(chromium, 6);
+      const [content, preview] = await sent("a.jpg", jpeg);
+      assert.equal(await chromium.evaluate(describe, Array.from(content)), "400 top right");
+      assert.equal(await chromium.evaluate(describe, Array.from(preview)), "320 top right");
+      assert.equal(content.length, jpeg.length - LOCATION.length);
+      const webp = readFileSync(new URL("../fuzz/pictures/animated.webp", import.meta.url));
+      assert.deepEqual((await sent("a.webp", webp))[0], webp);
+    });
+  }
 });

@@ -1,12 +1,10 @@
-// The bytes of attachments, which stay in the browser's blobs and never enter WebAssembly memory as a whole.
+// The bytes of attachments, which stay in the browser's blobs. Only pictures enter WebAssembly memory as a whole.
 // `src/browser/files.rs` calls the functions for the page, and `worker/src/upload.rs` those for the worker.
-import { Sha256 } from "./web.js";
+import { Picture, Sha256 } from "./web.js";
 
 // As in `client_core::files` and `wire::limits`.
-const PICTURE_PIXELS_MAX = 51e6;
 const PICTURE_BYTES_MAX = 64 << 20;
 const PREVIEW_SIDE = 640;
-const PREVIEW_PIXELS_MAX = 1 << 20;
 const PREVIEW_BYTES_MAX = 128 << 10;
 
 const PREVIEWS_CACHED_MAX = 256;
@@ -89,6 +87,9 @@ export function upload(key, url, offset, report) {
 const sources = new Map();
 let page;
 
+/** Pictures are prepared one at a time, because a decoded photo takes 48 MB or more. */
+let lastPicture = Promise.resolve();
+
 /** A random number from 1 to 2^52, which is exact as a double. */
 const randomKey = () => Number(crypto.getRandomValues(new BigUint64Array(1))[0] >> 12n) + 1;
 
@@ -123,57 +124,60 @@ export function choose() {
   input.click();
 }
 
-/** The media type of a picture, if its header announces at most `pixelsMax`. Browsers would decode any size. */
-async function pictureType(blob, pixelsMax) {
-  const head = new DataView(await blob.slice(0, SLICE_BYTES).arrayBuffer());
-  const [big, little] = [(at) => head.getUint16(at), (at) => head.getUint16(at, true)];
-  const measure = () => {
-    const magic = head.getUint32(0);
-    if (magic === 0x89504e47) return ["png", head.getUint32(16), head.getUint32(20)];
-    if (magic === 0x47494638) return ["gif", little(6), little(8)];
-    if (magic === 0x52494646 && head.getUint32(8) === 0x57454250) {
-      const [form, bits] = [head.getUint8(15), (at, shift, mask) => (head.getUint32(at, true) >>> shift) & mask];
-      if (form === 0x58) return ["webp", bits(24, 0, 0xffffff) + 1, bits(26, 8, 0xffffff) + 1];
-      return ["webp", ...(form === 0x4c ? [bits(21, 0, 0x3fff) + 1, bits(21, 14, 0x3fff) + 1] : [bits(26, 0, 0x3fff), bits(26, 16, 0x3fff)])];
-    }
-    for (let at = 2; big(0) === 0xffd8 && head.getUint8(at) === 0xff; at += 2 + big(at + 2)) {
-      const marker = head.getUint8(at + 1);
-      if (marker >= 0xc0 && marker <= 0xc2) return ["jpeg", big(at + 7), big(at + 5)];
-      // Only tables and metadata are skipped. A marker without a length could hide the real size.
-      if (![0xc4, 0xdb, 0xdd, 0xfe].includes(marker) && marker >> 4 !== 0xe) return;
-    }
-  };
+/** Calls `use` with a `Picture`, unless the blob is none or exceeds the limits. Browsers would decode any size. */
+async function withPicture(blob, isPreview, use) {
+  // Only JPEG, PNG, GIF and WebP begin like this. WebAssembly memory never shrinks, so other files stay out of it.
+  const [first] = new Uint8Array(await blob.slice(0, 1).arrayBuffer());
+  if (blob.size > PICTURE_BYTES_MAX || ![0xff, 0x89, 0x47, 0x52].includes(first)) return;
+  const picture = Picture.parse(new Uint8Array(await blob.arrayBuffer()), isPreview);
   try {
-    const [type, width, height] = measure();
-    return width * height <= pixelsMax ? `image/${type}` : undefined;
-  } catch {
-    // The header is of no picture, or ends early.
+    return picture && (await use(picture));
+  } finally {
+    picture?.free();
   }
 }
 
-function encode(bitmap, type, quality, side = Infinity) {
-  const scale = Math.min(1, side / Math.max(bitmap.width, bitmap.height));
-  const [width, height] = [bitmap.width, bitmap.height].map((pixels) => Math.max(1, Math.round(pixels * scale)));
+const toBlob = (picture) => new Blob([picture.bytes()], { type: picture.mediaType() });
+
+function filledCanvas(width, height, fillStyle) {
   const canvas = Object.assign(document.createElement("canvas"), { width, height });
-  const context = Object.assign(canvas.getContext("2d"), { fillStyle: "#fff", imageSmoothingQuality: "high" });
-  if (type === "image/jpeg") context.fillRect(0, 0, width, height);
-  context.drawImage(bitmap, 0, 0, width, height);
-  return new Promise((resolve) => canvas.toBlob(resolve, type, quality));
+  const context = Object.assign(canvas.getContext("2d"), { fillStyle, imageSmoothingQuality: "high" });
+  context.fillRect(0, 0, width, height);
+  return context;
 }
 
-/** A picture as it is sent: upright, and without metadata such as a location. `undefined` if it is only a file. */
-async function asPicture(file) {
-  const original = file.size <= PICTURE_BYTES_MAX && (await pictureType(file, PICTURE_PIXELS_MAX));
-  if (!original) return;
-  const bitmap = await createImageBitmap(file);
-  const { width, height } = bitmap;
-  const type = original === "image/webp" ? "image/png" : original;
-  // A GIF may be animated, and cameras do not make it.
-  const content = type === "image/gif" ? file : await encode(bitmap, type, 0.9);
-  for (const quality of [0.8, 0.6, 0.35, 0.1]) {
-    const preview = await encode(bitmap, "image/jpeg", quality, PREVIEW_SIDE);
-    if (content && preview.size <= PREVIEW_BYTES_MAX) return { content, preview, type, width, height };
+/** Browsers that resist fingerprinting return noise or white for a canvas. Those that only change its low bits will do. */
+function isCanvasReadable() {
+  const colour = [40, 120, 200, 255];
+  const { data } = filledCanvas(4, 4, `rgb(${colour.slice(0, 3)})`).getImageData(0, 0, 4, 4);
+  return data.every((value, at) => Math.abs(value - colour[at % 4]) < 8);
+}
+
+/** The browser's codecs come first, because ours block the page while they run. */
+async function previewOf(picture, bitmap) {
+  if (!isCanvasReadable()) {
+    const bytes = picture.preview();
+    return bytes && new Blob([bytes]);
   }
+  const scale = Math.min(1, PREVIEW_SIDE / Math.max(bitmap.width, bitmap.height));
+  const [width, height] = [bitmap.width, bitmap.height].map((pixels) => Math.max(1, Math.round(pixels * scale)));
+  const context = filledCanvas(width, height, "#fff");
+  context.drawImage(bitmap, 0, 0, width, height);
+  for (const quality of [0.8, 0.6, 0.35, 0.1]) {
+    const preview = await new Promise((resolve) => context.canvas.toBlob(resolve, "image/jpeg", quality));
+    if (preview.size <= PREVIEW_BYTES_MAX) return preview;
+  }
+}
+
+/** A picture as it is sent, without metadata such as a location. `undefined` if it is only a file. */
+function asPicture(file) {
+  return withPicture(file, false, async (picture) => {
+    const content = toBlob(picture);
+    const bitmap = await createImageBitmap(content);
+    const { width, height } = bitmap;
+    const preview = await previewOf(picture, bitmap).finally(() => bitmap.close());
+    return preview && { content, preview, width, height };
+  });
 }
 
 async function store(blob, port) {
@@ -189,11 +193,11 @@ export async function prepare(source, name, port) {
   sources.delete(source);
   if (!file.size) throw new Error("it is empty");
   const forms = [{ name, media_type: "", content: await store(file, port), preview: null, width: 0, height: 0 }];
-  const picture = await asPicture(file).catch(() => {});
+  const picture = await (lastPicture = lastPicture.then(() => asPicture(file)).catch(() => {}));
   if (picture) {
-    const { type, width, height } = picture;
+    const { width, height } = picture;
     const [content, preview] = [await store(picture.content, port), await store(picture.preview, port)];
-    forms.push({ name: name.replace(/\.webp$/i, ".png"), media_type: type, content, preview, width, height });
+    forms.push({ name, media_type: picture.content.type, content, preview, width, height });
   }
   return forms.map((form) => JSON.stringify(form));
 }
@@ -257,9 +261,9 @@ export async function download(serial, id, isPreview, name, url, size, digest) {
     link.click();
     return void sleep(60_000).then(() => URL.revokeObjectURL(link.href));
   }
-  const type = blob && (await pictureType(blob, isPreview ? PREVIEW_PIXELS_MAX : PICTURE_PIXELS_MAX));
-  if (!type || (isPreview && type !== "image/jpeg")) throw new Error("this picture cannot be shown");
-  const shown = URL.createObjectURL(blob.slice(0, blob.size, type));
+  const checked = blob && (await withPicture(blob, isPreview, toBlob));
+  if (!checked) throw new Error("this picture cannot be shown");
+  const shown = URL.createObjectURL(checked);
   if (!isPreview) {
     URL.revokeObjectURL(viewed[1]);
     return void (viewed = [id, shown]);

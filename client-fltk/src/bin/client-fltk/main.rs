@@ -3,13 +3,12 @@
 //! [`client_core::app`] has the state and its logic, `look` the colours, shapes and text layout, and `view` the
 //! widgets. This file parses the command line and runs the event loop: driver events and user actions become messages,
 //! messages update the state and return commands, and then the views are synced. `frames` measures how
-//! long that takes. `transfers` and `pictures` do the slow work for attachments.
+//! long that takes. `transfers` does the slow work for attachments.
 #![forbid(unsafe_code)]
 
 mod frames;
 mod look;
 mod notify;
-mod pictures;
 mod transfers;
 mod view;
 

@@ -1,4 +1,6 @@
 //! Carries out the actions of [`client_core::app::files`] on threads of their own.
+//!
+//! FLTK's own decoders are written in C, and never see a file.
 
 use std::collections::HashMap;
 use std::ffi::OsStr;
@@ -14,8 +16,9 @@ use std::time::Duration;
 
 use client_core::app::files::{Action, Ended, Input, Job, Prepared, Use};
 use client_core::app::{Msg, strings};
-use client_core::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, PREVIEW_PIXELS_MAX};
+use client_core::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 use client_core::model::Attachment;
+use client_core::picture::Picture;
 use client_fltk::env::{Clock, random};
 use client_fltk::net::files::{self, Download, DownloadError, Outbox};
 use image::RgbImage;
@@ -23,7 +26,6 @@ use tempfile::NamedTempFile;
 
 use crate::look::images::Images;
 use crate::look::toolkit;
-use crate::pictures;
 
 /// Interval between two reports of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -81,7 +83,9 @@ impl Reporter {
             let mut clipboard = arboard::Clipboard::new().ok()?;
             let pasted = clipboard.get_text().is_err().then(|| clipboard.get_image().ok())??;
             let pixels = image::RgbaImage::from_raw(pasted.width as u32, pasted.height as u32, pasted.bytes.into())?;
-            reporter.send(Report::Offered("picture.png".into(), Source::Bytes(pictures::png(&pixels.into())?)));
+            let mut png = Vec::new();
+            pixels.write_with_encoder(image::codecs::png::PngEncoder::new(&mut png)).ok()?;
+            reporter.send(Report::Offered("picture.png".into(), Source::Bytes(png)));
             Some(())
         });
     }
@@ -142,6 +146,8 @@ pub(crate) struct Transfers {
     outbox: Option<Outbox>,
     sources: HashMap<u64, Source>,
     running: HashMap<u64, Running>,
+    /// Queue of the one thread that prepares files, because a decoded photo takes 36 MB or more.
+    preparations: Sender<Box<dyn FnOnce() + Send>>,
     pub(crate) reporter: Reporter,
     reports: Receiver<Report>,
 }
@@ -150,7 +156,16 @@ impl Transfers {
     /// `wake` makes the main thread call [`Transfers::poll`].
     pub(crate) fn new(profile: Option<&Path>, wake: fn()) -> Self {
         let ((sender, reports), outbox) = (channel(), profile.map(Outbox::of_profile));
-        Self { outbox, sources: HashMap::new(), running: HashMap::new(), reporter: Reporter(sender, wake), reports }
+        let (preparations, queue) = channel::<Box<dyn FnOnce() + Send>>();
+        thread::spawn(move || queue.into_iter().for_each(|prepare| prepare()));
+        Self {
+            outbox,
+            preparations,
+            sources: HashMap::new(),
+            running: HashMap::new(),
+            reporter: Reporter(sender, wake),
+            reports,
+        }
     }
 
     /// The next input for the view model. A decoded picture goes into `images` first.
@@ -183,11 +198,11 @@ impl Transfers {
             Action::Choose => toolkit::choose_files(strings::ATTACH).into_iter().for_each(|path| reporter.offer(path)),
             Action::Prepare(id, name) => {
                 let source = self.sources.remove(&id);
-                thread::spawn(move || {
+                let _ = self.preparations.send(Box::new(move || {
                     let prepared = outbox.zip(source).ok_or_else(|| io::Error::other("this profile is not on disk"));
                     let prepared = prepared.and_then(|(outbox, source)| prepare(&outbox, source, &name));
                     reporter.send(Report::Input(Input::Prepared(id, prepared.map_err(|error| error.to_string()))));
-                });
+                }));
             }
             Action::Release(key) => {
                 self.sources.remove(&key);
@@ -228,20 +243,14 @@ fn prepare(outbox: &Outbox, source: Source, name: &str) -> io::Result<Box<Prepar
     };
     let file = Attachment { name: name.into(), content, ..Attachment::default() };
     let original = (file.content.size <= PICTURE_BYTES_MAX).then(|| outbox.read(file.content.key)).transpose()?;
-    let encoded = original.and_then(|bytes| pictures::encode(&bytes));
-    let Some(pictures::Encoded { bytes, format, preview, size: (width, height) }) = encoded else {
+    let stripped = original.and_then(|bytes| Picture::parse(&bytes, PICTURE_PIXELS_MAX));
+    let Some(((preview, (width, height)), stripped)) = stripped.and_then(|it| Some((it.preview()?, it))) else {
         return Ok(Box::new(Prepared { file, picture: None }));
     };
-    let is_named_so = image::ImageFormat::from_path(name).is_ok_and(|named| named == format);
-    let renamed = Path::new(name).with_extension(format.extensions_str()[0]);
     let picture = Attachment {
-        name: if is_named_so {
-            name.into()
-        } else {
-            (*client_core::files::name_to_send(&renamed.to_string_lossy())).into()
-        },
-        media_type: format.to_mime_type().to_owned(),
-        content: outbox.add(&bytes[..], drop)?,
+        name: name.into(),
+        media_type: stripped.media_type().to_owned(),
+        content: outbox.add(stripped.bytes(), drop)?,
         preview: Some(outbox.add(&preview[..], drop)?),
         width: width.into(),
         height: height.into(),
@@ -303,18 +312,29 @@ fn finish(job: Job, received: Destination, scale: f32) -> Result<Report, Ended> 
             return Ok(Report::Input(Input::Ended(job.serial, Ended::Done(Some(path)))));
         }
     };
-    let (pixels_max, side) = match job.purpose {
-        Use::Preview => (PREVIEW_PIXELS_MAX, (THUMBNAIL_SIDE * scale) as u32),
-        Use::View | Use::Save => (PICTURE_PIXELS_MAX, VIEWED_SIDE),
+    let (picture, side) = match job.purpose {
+        Use::Preview => (Picture::parse_preview(&bytes), (THUMBNAIL_SIDE * scale) as u32),
+        Use::View | Use::Save => (Picture::parse(&bytes, PICTURE_PIXELS_MAX), VIEWED_SIDE),
     };
-    let picture = pictures::decode_received(&bytes, pixels_max)
-        .ok_or_else(|| Ended::Failed(strings::NOT_A_PICTURE.to_owned()))?;
-    Ok(Report::Decoded(job, pictures::on_white(pictures::fitted(picture, side, side))))
+    let pixels = picture.and_then(|picture| picture.render(side));
+    Ok(Report::Decoded(job, pixels.ok_or_else(|| Ended::Failed(strings::NOT_A_PICTURE.to_owned()))?))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn webp_is_sent_as_it_is_and_can_be_viewed() {
+        let (directory, source) =
+            (tempfile::tempdir().unwrap(), include_bytes!("../../../../tests/fuzz/pictures/alpha.webp"));
+        let outbox = Outbox::of_profile(directory.path());
+        let picture = prepare(&outbox, Source::Bytes(source.into()), "a.webp").unwrap().picture.unwrap();
+        let sent = outbox.read(picture.content.key).unwrap();
+        assert_eq!((&*picture.name, &sent[..]), ("a.webp", &source[..]));
+        let job = Job { serial: 1, id: 1, size: picture.content.size, purpose: Use::View, name: "a.webp".into() };
+        assert!(matches!(finish(job, Destination::Memory(sent), 1.0), Ok(Report::Decoded(..))));
+    }
 
     #[test]
     fn files_are_listed_as_paths_or_uris() {

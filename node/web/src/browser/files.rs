@@ -1,8 +1,9 @@
 //! Carries out the actions of [`client_core::app::files`] with `assets/files.js`. Ids and keys are exact as doubles.
 
 use client_core::app::files::{Action, Ended, Input, Job, Prepared, Use};
-use client_core::files::name_to_save;
-use js_sys::{Array, Error, Promise};
+use client_core::files::{PICTURE_PIXELS_MAX, name_to_save};
+use client_core::picture;
+use js_sys::{Array, Error, Promise, Uint8Array};
 use sha2::Digest as _;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
@@ -42,6 +43,34 @@ impl Sha256 {
     /// The digest in lowercase hexadecimal form.
     pub fn finish(self) -> String {
         data_encoding::HEXLOWER.encode(&self.0.finalize())
+    }
+}
+
+/// [`picture::Picture`] for `files.js`.
+#[wasm_bindgen]
+pub(crate) struct Picture(picture::Picture);
+
+#[wasm_bindgen]
+#[expect(unreachable_pub, reason = "only public methods are exported")]
+impl Picture {
+    pub fn parse(source: &[u8], is_preview: bool) -> Option<Picture> {
+        match is_preview {
+            true => picture::Picture::parse_preview(source).map(Self),
+            false => picture::Picture::parse(source, PICTURE_PIXELS_MAX).map(Self),
+        }
+    }
+
+    pub fn bytes(&self) -> Uint8Array {
+        self.0.bytes().into()
+    }
+
+    #[wasm_bindgen(js_name = mediaType)]
+    pub fn media_type(&self) -> String {
+        self.0.media_type().to_owned()
+    }
+
+    pub fn preview(&self) -> Option<Vec<u8>> {
+        self.0.preview().map(|(bytes, _)| bytes)
     }
 }
 

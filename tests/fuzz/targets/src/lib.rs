@@ -11,6 +11,7 @@
 //! * [`session`]: both sides of a v2 connection, with their codecs.
 //! * [`message`], [`name`]: what a client does with the texts of other people.
 //! * [`device`], [`serial`]: the firmware client, and the serial link under it.
+//! * [`picture`]: removal of metadata, and the decoding of received pictures and previews.
 //! * [`seeds`]: the seed corpus, from goldens and recordings.
 
 pub mod device;
@@ -18,6 +19,7 @@ pub mod json;
 pub mod json2;
 pub mod message;
 pub mod name;
+pub mod picture;
 pub mod replication;
 pub mod samira1;
 pub mod samira2;
@@ -58,6 +60,7 @@ pub const TARGETS: &[Target] = &[
     target("session", session::run, session::seeds, "both sides of a v2 connection, with any peer input"),
     target("message", message::run, message::seeds, "a client's parsing and layout of a message, at any width"),
     target("name", name::run, name::seeds, "names of people, rooms and files in a client"),
+    target("picture", picture::run, picture::seeds, "removal of metadata, and decoding within limits"),
     target("device", device::run, device::seeds, "the firmware client, with any input from a node"),
     target("serial", serial::run, serial::seeds, "both ends of a serial link, with an attacker between"),
 ];

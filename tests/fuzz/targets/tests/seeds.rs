@@ -55,7 +55,21 @@ macro_rules! seed_tests {
     };
 }
 
-seed_tests!(splitter, message, name, device, serial, json, samira1, json2, samira2, replication, sniffer, session);
+seed_tests!(
+    splitter,
+    message,
+    name,
+    picture,
+    device,
+    serial,
+    json,
+    samira1,
+    json2,
+    samira2,
+    replication,
+    sniffer,
+    session
+);
 
 proptest! {
     #[test]

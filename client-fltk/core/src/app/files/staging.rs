@@ -25,7 +25,7 @@ pub(super) struct Staged {
 pub struct Prepared {
     /// The file byte for byte.
     pub file: Attachment,
-    /// The same as a picture, upright and without metadata, if it can be decoded within the limits.
+    /// The same as a picture without metadata, if it can be decoded within the limits.
     pub picture: Option<Attachment>,
 }
 
