@@ -153,6 +153,27 @@ test("files and pictures", async (t) => {
     assert.equal(await stored("no pictures").locator(".thumbnail").count(), 0);
   });
 
+  await t.test("a shortened name shows its extension", async () => {
+    const names = ["Timetable for the spring term of all classes.pdf.exe", `a.pdf${"\u2003".repeat(60)}.exe`, `${"דוח ".repeat(20)}.pdf.דוח.exe`];
+    for (const name of names) {
+      await bob.sendFile("ann", { name }, Buffer.from("MZ"));
+      await openConversation(page, "bob");
+      const isShown = (label) => {
+        const texts = document.createTreeWalker(label, NodeFilter.SHOW_TEXT);
+        while (!texts.nextNode().data.endsWith(".exe"));
+        const range = new Range();
+        range.selectNodeContents(texts.currentNode);
+        range.setStart(texts.currentNode, range.endOffset - 4);
+        const [inner, outer] = [range, label].map((it) => it.getBoundingClientRect());
+        return inner.left >= outer.left && inner.right <= outer.right + 1;
+      };
+      assert.ok(await page.locator(".file-label", { hasText: name }).evaluate(isShown), name);
+    }
+    await page.locator(".preview", { hasText: "[EXE file: " }).waitFor();
+    await screenshot(page, "names");
+    await openConversation(page, "lab");
+  });
+
   await t.test("no script runs when an uploaded page is opened in a tab", async () => {
     const svg = `<svg xmlns="http://www.w3.org/2000/svg">${SCRIPT}</svg>`;
     for (const [name, type, text] of [["a.svg", "image/svg+xml", svg], ["a.png", "image/png", SCRIPT], ["a.html", "text/html", SCRIPT]]) {

@@ -16,7 +16,7 @@ import {
   waitFor,
 } from "./harness.js";
 import { installed, numbered } from "./support/device.js";
-import { button, panel } from "./support/tour.js";
+import { button, openTab, panel } from "./support/tour.js";
 
 test("everyday messaging in a room", async (t) => {
   const cluster = await startCluster(t);
@@ -123,4 +123,18 @@ test("everyday messaging in a room", async (t) => {
     await page.waitForFunction(() => shown.length === 0);
     await conversations(page).getByText("@1").waitFor({ state: "detached" });
   });
+});
+
+test("People shows who is online, also without a conversation", async (t) => {
+  const cluster = await startCluster(t);
+  const bob = await cluster.user("bob");
+  await bob.ask("sync");
+  await cluster.user("ann");
+  const page = await (await startBrowser(t)).open(cluster.url);
+  await logIn(page, "ann");
+  await openTab(page, "People");
+  const dot = page.getByRole("button", { name: "@bob" }).locator(".online");
+  await dot.waitFor();
+  bob.close();
+  await dot.waitFor({ state: "detached" });
 });

@@ -1,5 +1,6 @@
 //! What every client needs to transfer a file: where to, and under which name.
 
+use std::borrow::Cow;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -76,6 +77,32 @@ pub fn name_to_save(sent: &str, attempt: u32) -> String {
     with_suffix(if name.is_empty() { "file" } else { name }, &suffix)
 }
 
+/// Splits a name into its stem and its extension, which has the dot and may be empty.
+///
+/// Views shorten the two separately and put the extension on the right, so that neither padding nor right-to-left
+/// letters can disguise it. Dots and blanks at the end belong to the extension before them, because saving drops them.
+#[must_use]
+pub fn split_extension(name: &str) -> (&str, &str) {
+    // The Hangul fillers are letters, but invisible.
+    let is_padding = |c: char| !c.is_alphanumeric() || matches!(c, '\u{115f}' | '\u{1160}' | '\u{3164}' | '\u{ffa0}');
+    name.split_at(name.trim_end_matches(is_padding).rfind('.').unwrap_or(name.len()))
+}
+
+/// Prepares the text of a message for a line that may be cut anywhere. An attachment whose name is long or has several
+/// dots gets its extension in front: `[EXE file: plan.pdf.exe, 2.1 MB]`.
+#[must_use]
+pub fn with_extensions_first(text: &str) -> String {
+    const SHORT_STEM_BYTES: usize = 12;
+    let labelled = |line: &str| {
+        let (name, _size) = line.strip_prefix("[file: ")?.trim_end().strip_suffix("B]")?.rsplit_once(", ")?;
+        let (stem, extension) = split_extension(name);
+        let kind = extension.get(1..)?.split(|c: char| !c.is_ascii_alphanumeric()).next()?.to_ascii_uppercase();
+        let may_be_hidden = stem.len() > SHORT_STEM_BYTES || stem.contains('.');
+        (may_be_hidden && !kind.is_empty()).then(|| format!("[{kind} {}", &line[1..]))
+    };
+    text.split_inclusive('\n').map(|line| labelled(line).map_or(Cow::Borrowed(line), Cow::Owned)).collect()
+}
+
 /// Puts `suffix` before the extension, and shortens the rest so that the name fits a file system.
 fn with_suffix(name: &str, suffix: &str) -> String {
     let dot = name.rfind('.').filter(|&dot| dot > 0 && name.len() - dot <= 16);
@@ -97,6 +124,18 @@ mod tests {
             ["要求.txt", "a\"b;.txt", "../../.profile", "..", "-rf", ".bashrc"].map(|name| name_to_save(name, 1));
         assert_eq!(names, ["要求.txt", "a_b;.txt", "profile", "file", "rf", "bashrc"]);
         assert_eq!(name_to_save("plan.tar.gz", 2), "plan.tar (2).gz");
+    }
+
+    #[test]
+    fn padding_does_not_hide_the_extension() {
+        for name in ["a.pdf.exe", "a.pdf     .exe", "a.pdf.exe . .", "a.pdf.exe.\u{200b}\u{3164}", "דוח.pdf.דוח.exe"]
+        {
+            assert!(split_extension(name).1.starts_with(".exe"), "{name}");
+            let line = with_extensions_first(&format!("[file: {name}, 1 B]\nhi"));
+            assert_eq!(line, format!("[EXE file: {name}, 1 B]\nhi"));
+        }
+        assert_eq!(["README", "..."].map(split_extension), [("README", ""), ("...", "")]);
+        assert_eq!(with_extensions_first("[file: a.pdf, 1 B]"), "[file: a.pdf, 1 B]");
     }
 
     proptest! {

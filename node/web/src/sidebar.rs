@@ -162,12 +162,11 @@ fn people(ui: Ui) -> AnyView {
     let person = move |user| {
         let found = ui.memo(move |app| {
             let person = app.search.people.iter().find(|person| person.user == user)?;
-            Some((person.clone(), app.model.is_online(user)))
+            Some((person.clone(), Avatar::of_person(&app.model, person)))
         });
-        show_some(found, move |(person, is_online)| {
+        show_some(found, move |(person, picture)| {
             let (name, username) = (person.shown(), person.username.clone());
             let lines = vec![widgets::name(&name, person.bot), text("detail", format!("@{username}"))];
-            let picture = Avatar::Person { username, name, is_gone: person.gone, is_online, is_bot: person.bot };
             html::button()
                 .class("listed")
                 .on(ev::click, move |_| ui.post(Msg::OpenPerson(person.username.clone())))

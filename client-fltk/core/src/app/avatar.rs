@@ -69,6 +69,12 @@ impl Avatar {
         }
     }
 
+    /// Avatar of a person whom a search has found, and whom the model may not know.
+    pub fn of_person(model: &Model, person: &crate::model::Person) -> Self {
+        let (username, name, is_online) = (person.username.clone(), person.shown(), model.is_online(person.user));
+        Self::Person { username, name, is_gone: person.gone, is_online, is_bot: person.bot }
+    }
+
     /// Avatar of a room. `has_left`: the user was a member once.
     pub fn of_room(settings: &RoomSettings, has_left: bool) -> Self {
         let is_inactive = has_left || settings.archived;

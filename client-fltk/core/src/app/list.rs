@@ -104,6 +104,9 @@ impl Listed<'_> {
             Self::Heading(words) => words.to_owned(),
             Self::More(more) => strings::show_more(more),
             Self::Messages(text) => strings::search_messages_for(&text),
+            Self::Person(person) if app.model.is_online(person.user) => {
+                format!("{}, @{}, {}", person.shown(), person.username, strings::ONLINE_LOWER)
+            }
             Self::Person(person) => format!("{}, @{}", person.shown(), person.username),
             Self::Conversation(id) => {
                 let model = &app.model;

@@ -31,7 +31,9 @@ pub struct Quote {
 
 /// The beginning of a message on one line, without markup.
 pub fn excerpt(text: &str) -> String {
-    strings::one_line(&Formatted::parse(&text[..text.floor_char_boundary(EXCERPT_BYTES)]).text)
+    strings::one_line(
+        &Formatted::parse(&crate::files::with_extensions_first(&text[..text.floor_char_boundary(EXCERPT_BYTES)])).text,
+    )
 }
 
 pub(super) fn message(app: &App, number: u64) -> Option<&Message> {

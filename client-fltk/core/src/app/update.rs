@@ -26,7 +26,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     let (page, before) = (app.page(), app.chat.as_ref().map(|chat| chat.id));
     // No other input changes the people or the number of unread messages.
     let is_model_change = matches!(msg, Msg::Started(_) | Msg::Changed(_));
-    let is_listing = matches!(msg, Msg::Answered(Purpose::Listing { .. }, _));
+    let is_listing = matches!(msg, Msg::Answered(Purpose::Listing { .. } | Purpose::People { .. }, _));
     let is_page = matches!(msg, Msg::Answered(Purpose::History { .. } | Purpose::Quote { .. }, _));
     let unread = if is_model_change { notifications::unread_total(app) } else { 0 };
     let mut cmds = Vec::new();
@@ -592,8 +592,8 @@ fn typed(app: &mut App, conversation: u64, text: &str, caret: usize) -> Vec<Cmd>
     cmds
 }
 
-/// Sets the users whose presence is needed, which are those on the panel, and the members of the first conversations
-/// in the list.
+/// Sets the users whose presence is needed, which are those on the panel or under People, and the members of the first
+/// conversations in the list.
 fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
     if app.page() != Page::Main {
         return;
@@ -605,7 +605,9 @@ fn watch(app: &mut App, cmds: &mut Vec<Cmd>) {
     let mut seen = BTreeSet::new();
     let mut is_new = |user: &u64| *user != me && !is_orphaned(*user) && seen.insert(*user);
     let mut wanted: Vec<_> = members.copied().filter(&mut is_new).take(ITEMS_PER_REQUEST_MAX).collect();
-    wanted.extend(app.panel.members().filter(is_new).take(WATCHED_MAX - wanted.len()));
+    // The last page is the one that the user has just asked for.
+    let found = app.search.people.iter().rev().map(|person| person.user);
+    wanted.extend(app.panel.members().chain(found).filter(is_new).take(WATCHED_MAX - wanted.len()));
     wanted.sort_unstable();
     if wanted != app.watched {
         app.watched.clone_from(&wanted);

@@ -276,7 +276,13 @@ fn outbox(mut client: Client, out: &mut Output) -> Result<(), CliError> {
 
 /// Beginning of a text, short enough for one line of a list.
 fn beginning(text: &str) -> String {
-    for_terminal(text).lines().next().unwrap_or_default().chars().take(40).collect()
+    for_terminal(&client_core::files::with_extensions_first(text))
+        .lines()
+        .next()
+        .unwrap_or_default()
+        .chars()
+        .take(40)
+        .collect()
 }
 
 fn is_readable_by_others(link: &Link) -> bool {

@@ -28,7 +28,7 @@ pub(super) fn card(card: &Card, preview: Option<&String>) -> AnyView {
     };
     // An empty canvas has the size of its attributes, which no image has before it is loaded.
     let space = html::canvas().attr("width", width.to_string()).attr("height", height.to_string()).into_any();
-    let shown = preview.map_or_else(|| text("", &card.name), |url| picture(url, &card.name));
+    let shown = preview.map_or_else(|| file_name(&card.name), |url| picture(url, &card.name));
     let mut parts = vec![action(VIEW_PICTURE, "thumbnail", vec![space, shown])];
     parts.extend(card.has_status.then(|| block("bar", bar)));
     block("attachment picture", parts)
@@ -38,8 +38,13 @@ fn picture(url: &str, name: &str) -> AnyView {
     html::img().attr("src", url.to_owned()).attr("alt", name.to_owned()).into_any()
 }
 
+fn file_name(name: &str) -> AnyView {
+    let (stem, extension) = client_core::files::split_extension(name);
+    block("file-name", vec![text("", stem), text("extension", extension)])
+}
+
 fn label(name: &str, detail: &str) -> AnyView {
-    block("file-label", vec![text("bold", name), text("detail", detail)])
+    block("file-label", vec![file_name(name), text("detail", detail)])
 }
 
 /// The files that wait above the composer.

@@ -12,6 +12,9 @@ use crate::model::{Attachment, WriteState};
 const BOX_MAX: (u64, u64) = (320, 240);
 const BOX_MIN: (u64, u64) = (160, 64);
 
+/// Characters of the stem of a name in a menu, and of its extension.
+const MENU_NAME_CHARS_MAX: usize = 24;
+
 /// One attachment in the timeline or in the viewer.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Card {
@@ -45,6 +48,11 @@ impl Card {
     /// Input for its button.
     pub fn press(self) -> Msg {
         self.press.into()
+    }
+
+    /// Whether the detail ends with the name under which the file was saved.
+    pub fn is_saved(&self) -> bool {
+        matches!(self.press, Input::ShowFolder(_))
     }
 
     fn with_status(self, detail: String, button: &'static str, press: Input) -> Card {
@@ -131,16 +139,25 @@ pub fn viewed(app: &App) -> Option<Card> {
     })
 }
 
+/// A name for a menu, which would otherwise grow beyond the edge of the screen.
+fn short_name(name: &str) -> String {
+    let (stem, extension) = crate::files::split_extension(name);
+    let cut = |part: &str| match part.char_indices().nth(MENU_NAME_CHARS_MAX) {
+        Some((end, _)) => format!("{}…", part[..end].trim_end()),
+        None => part.to_owned(),
+    };
+    cut(stem) + &cut(extension)
+}
+
 /// Items for the menu of a row, so that the keyboard reaches every attachment.
 pub(in crate::app) fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
     let mut items = Vec::new();
     for (index, card) in cards(app, row_id).into_iter().enumerate() {
+        let name = short_name(&card.name);
         items.extend(
-            card.picture
-                .and(row_id.number())
-                .map(|_| (strings::view_file(&card.name), Input::View(row_id, index).into())),
+            card.picture.and(row_id.number()).map(|_| (strings::view_file(&name), Input::View(row_id, index).into())),
         );
-        items.extend(card.button.map(|verb| (format!("{verb} {}", card.name), card.press())));
+        items.extend(card.button.map(|verb| (format!("{verb} {name}"), card.press())));
     }
     items
 }

@@ -196,6 +196,14 @@ pub(crate) fn centered(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
     text(&shown, x, rect.y + face.baseline(rect.h), face, rgb);
 }
 
+/// Like [`line()`] for the name of a file, whose extension stays visible.
+pub(crate) fn file_name(name: &str, rect: Rect, face: Face, rgb: Rgb) {
+    let (stem, extension) = client_core::files::split_extension(name);
+    let reserved = (face.width(extension).ceil() as i32).min(rect.w * 2 / 3);
+    let used = line(stem, Rect { w: rect.w - reserved, ..rect }, face, rgb);
+    line(extension, Rect { x: rect.x + used, w: rect.w - used, ..rect }, face, rgb);
+}
+
 /// Height that [`lines`] needs for a text.
 pub(crate) fn height_of_lines(shown: &str, width: i32, face: Face) -> i32 {
     if shown.is_empty() {

@@ -84,7 +84,7 @@ fn draw_files(app: &App, rect: Rect, palette: &Palette) {
         paint::rounded(place, sizes::FIELD_RADIUS, palette.raised);
         paint::rounded_line(place, sizes::FIELD_RADIUS, 1, palette.line);
         let line = Rect::new(place.x + 10, place.y + 4, place.w - 10 - REMOVE, 17);
-        paint::line(&name, line, SMALL_BOLD, palette.text);
+        paint::file_name(&name, line, SMALL_BOLD, palette.text);
         paint::line(&detail, Rect { y: line.y + 17, ..line }, SMALL, palette.text_dim);
         paint::centered(
             "×",

@@ -297,7 +297,12 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
             Listed::Conversation(id) => conversation(&app, id, rect, palette),
             Listed::Person(person) => {
                 let at = (rect.x + sizes::PAD, rect.y + 11);
-                paint::avatar(&person.username, &person.nickname, person.gone, at, palette);
+                paint::picture(
+                    &client_core::app::Avatar::of_person(&app.model, person),
+                    at,
+                    Some(palette.panel),
+                    palette,
+                );
                 let text = Rect::new(rect.x + 64, rect.y + 9, rect.w - 64 - sizes::PAD, 20);
                 paint::name(&person.shown(), person.bot, text, BOLD, palette.text);
                 paint::line(&format!("@{}", person.username), Rect { y: text.y + 20, ..text }, SMALL, palette.text_dim);

@@ -63,7 +63,7 @@ fn draw(widget: &Widget, ui: &Ui) {
     paint::fill(rect, palette.surface);
     let Some((picture, card)) = files::viewed(&ui.app()).and_then(|card| Some((card.picture?, card))) else { return };
     let line = Rect::new(20, 10, rect.w - 2 * BUTTON - 60, 20);
-    paint::line(&card.name, line, BOLD, palette.text);
+    paint::file_name(&card.name, line, BOLD, palette.text);
     paint::line(&card.detail, Rect { y: 30, ..line }, SMALL, palette.text_dim);
     let (area, mut all) = (Rect { y: sizes::HEADER, h: rect.h - sizes::HEADER, ..rect }.inset(8), ui.images());
     // The preview stands in until the picture has arrived.

@@ -70,7 +70,7 @@ pub(super) fn draw(app: &App, row_id: RowId, text: Rect, window: Rect, palette: 
             }
             Some(None) => {
                 paint::fill(place, palette.surface);
-                paint::centered(
+                paint::file_name(
                     &card.name,
                     Rect { h: place.h - STATUS / 2, ..place }.inset(8),
                     SMALL,
@@ -86,9 +86,13 @@ pub(super) fn draw(app: &App, row_id: RowId, text: Rect, window: Rect, palette: 
         } else {
             paint::paperclip(Rect { w: 40, ..bar }, palette.text_dim);
             text = Rect::new(text.x + 32, bar.y + 26, text.w - 32, 18);
-            paint::line(&card.name, Rect { y: bar.y + 7, ..text }, BOLD, palette.text);
+            paint::file_name(&card.name, Rect { y: bar.y + 7, ..text }, BOLD, palette.text);
         }
-        paint::line(&card.detail, text, SMALL, palette.text_dim);
+        if card.is_saved() {
+            paint::file_name(&card.detail, text, SMALL, palette.text_dim);
+        } else {
+            paint::line(&card.detail, text, SMALL, palette.text_dim);
+        }
         let button = Rect { x: bar.x + bar.w - BUTTON, w: BUTTON, ..bar };
         card.button.inspect(|label| paint::centered(label, button, SMALL_BOLD, palette.accent));
         if let Some(percent) = card.percent {
