@@ -125,11 +125,11 @@ test("everyday messaging in a room", async (t) => {
   });
 });
 
-test("People shows who is online, also without a conversation", async (t) => {
+test("People shows who is online, also without a direct conversation", async (t) => {
   const cluster = await startCluster(t);
   const bob = await cluster.user("bob");
+  await bob.createRoom("lab", [await cluster.user("ann")]);
   await bob.ask("sync");
-  await cluster.user("ann");
   const page = await (await startBrowser(t)).open(cluster.url);
   await logIn(page, "ann");
   await openTab(page, "People");

@@ -12,4 +12,6 @@ translucent PNG64:deep.png
 draw -quality 70 lossy.webp
 translucent -quality 70 alpha.webp
 translucent gradient:green-white -quality 70 animated.webp
+# ImageMagick 6 appends the first frame as a file of its own.
+truncate -s $(($(od -An -j4 -N4 -tu4 animated.webp) + 8)) animated.webp
 draw gradient:green-white -loop 0 animated.gif

@@ -93,6 +93,11 @@ pub(super) fn snippet(query: &Query, source: &str) -> String {
     let mut pieces =
         (0..text.len()).step_by(2 * SNIPPET_BYTES).map(piece).filter(|(_, piece)| query.has_any_term(piece));
     let first = pieces.find_map(|(start, piece)| Some(start + query.hits(piece).first()?.start)).unwrap_or(0);
+    // An attachment is shown from the start of its line, where its extension cannot be cut off.
+    let line = &text[text[..first].rfind('\n').map_or(0, |end| end + 1)..];
+    if line.starts_with("[file: ") && line.lines().next().is_some_and(|line| line.ends_with("B]")) {
+        return strings::one_line(&crate::files::with_extensions_first(line));
+    }
     let lead = bound(first.saturating_sub(LEAD_BYTES));
     let start = if lead == 0 { 0 } else { text[lead..first].find(' ').map_or(lead, |space| lead + space + 1) };
     let end = bound(start + SNIPPET_BYTES);
