@@ -154,13 +154,6 @@ pub(super) fn put_back(app: &mut App, conversation: u64, text: &str, why: &str) 
     append_to_draft(app, conversation, text)
 }
 
-/// Cancels one file of a message in the outbox.
-pub(super) fn detach(app: &App, key: u64, content: u64) -> Option<Cmd> {
-    let Write::Send { text, .. } = &app.model.outbox.get(&key)?.write else { return None };
-    let purpose = Purpose::Detaching { conversation: app.chat.as_ref()?.id, caption: text.to_string() };
-    Some(Cmd::Ask(Command::Detach { key, content }, purpose))
-}
-
 pub(super) fn append_to_draft(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     let text = trimmed(&[app.drafts.of(conversation), text].map(str::trim_end).join("\n")).to_owned();
     app.drafts.write(conversation, &text, app.now_ms);

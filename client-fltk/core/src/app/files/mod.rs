@@ -20,9 +20,10 @@ pub(super) use staging::{in_composer_sources, put_back, staged_actions, take};
 use wire::limits::FILE_PREVIEW_BYTES_MAX;
 
 use super::chat::RowId;
-use super::{App, Cmd, Msg, messages, sending};
+use super::{App, Cmd, Msg, Purpose, messages};
+use crate::command::Command;
 use crate::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
-use crate::model::{Attachment, Blob};
+use crate::model::{Attachment, Blob, Write};
 
 /// State of attachments.
 #[derive(Debug, Default)]
@@ -44,7 +45,7 @@ pub enum Input {
     Prepared(u64, Result<Box<Prepared>, String>),
     /// The user removes this source from the composer.
     Remove(u64),
-    /// The user cancels a file in the outbox; see [`Command::Detach`](crate::command::Command::Detach).
+    /// The user cancels a file in the outbox; see [`Command::Detach`].
     Detach { key: u64, content: u64 },
     /// The user switches between sending pictures and sending their original files.
     ToggleAsFiles,
@@ -93,7 +94,7 @@ pub(super) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
         Input::Add { source, name, size } => return staging::add(app, source, &name, size),
         Input::Prepared(source, outcome) => return staging::prepared(app, source, outcome),
         Input::Remove(source) => return staging::remove(app, source, true),
-        Input::Detach { key, content } => return Vec::from_iter(sending::detach(app, key, content)),
+        Input::Detach { key, content } => return Vec::from_iter(detach(app, key, content)),
         Input::ToggleAsFiles => staging::toggle_as_files(app),
         Input::NeedPreview(blob) => return downloads::start(app, Use::Preview, &blob, ""),
         Input::View(row_id, index) => {
@@ -109,6 +110,13 @@ pub(super) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
         Input::Ended(serial, ended) => return downloads::ended(app, serial, ended),
     }
     Vec::new()
+}
+
+/// Cancels one file of a message in the outbox.
+fn detach(app: &App, key: u64, content: u64) -> Option<Cmd> {
+    let Write::Send { text, .. } = &app.model.outbox.get(&key)?.write else { return None };
+    let purpose = Purpose::Detaching { conversation: app.chat.as_ref()?.id, caption: text.to_string() };
+    Some(Cmd::Ask(Command::Detach { key, content }, purpose))
 }
 
 /// Stops what has lost its purpose: the download for a viewer that is closed, and everything after a logout or on the
