@@ -64,7 +64,6 @@ test("three blank machines become a cluster", async (t) => {
   const browser = await startBrowser(t, { roots: [root], args: [`--host-resolver-rules=MAP *.local ${first.address}`] });
   const page = await browser.open(link);
   await t.test("the link creates the administrator, who writes in a browser", async () => {
-    await page.getByRole("link", { name: "Open Samira" }).click();
     await signUp(page, "ann");
     await openConversation(page, "General");
     await send(page, "Hello, lab");

@@ -5,7 +5,8 @@
 //!
 //! `https://HOST:PORT/#PIN/CODE` is the same link for a browser, and every client accepts it. A browser sends no
 //! fragment to the server, so the code reaches no proxy's log. If the host is a shared name or a proxy, the query
-//! `?nodes=HOST:PORT,HOST:PORT` lists the addresses for the other clients.
+//! `?nodes=HOST:PORT,HOST:PORT` lists the addresses for the other clients. Where browsers need the cluster's root
+//! certificate, the link begins with `http://HOST:PORT/trust`, the page that installs it.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -22,6 +23,9 @@ use crate::secret::{Secret, SecretError};
 pub const PORT_DEFAULT: u16 = 5555;
 
 const SCHEME: &str = "samira";
+
+/// Path of the page from which a browser installs the cluster's root certificate.
+pub const TRUST_PATH: &str = "/trust";
 
 const NODES_QUERY: &str = "?nodes=";
 
@@ -246,6 +250,8 @@ impl FromStr for Origin {
 pub struct WebLink {
     /// Where the page is served; `None` if no node has answered yet.
     pub origin: Option<Origin>,
+    /// Whether a browser needs the cluster's root certificate for `origin`.
+    pub needs_root: bool,
     /// Addresses for the other clients, if that of `origin` is none of a node.
     pub nodes: Vec<Address>,
     /// Pin for the other clients. A browser ignores it.
@@ -255,20 +261,16 @@ pub struct WebLink {
 }
 
 impl WebLink {
-    /// Advice for whoever passes the link on, if browsers will warn about its certificate. No public CA vouches for a
-    /// name that ends in `.local`.
-    #[must_use]
-    pub fn certificate_advice(&self) -> Option<String> {
-        let Origin { address, .. } =
-            self.origin.as_ref().filter(|it| it.is_https && it.address.host.ends_with(".local"))?;
-        let server = self.nodes.first().unwrap_or(address);
-        let first = format!(
-            "On a new device, first open http://{server}/trust and follow its steps, or the browser will warn."
-        );
-        Some(match self.nodes.first() {
-            Some(node) => format!("{first} If it cannot find {}, put {} in its place.", address.host, node.host),
-            None => first,
-        })
+    /// URL of the first page. The trust page has to open on any device, so it uses neither TLS nor an mDNS name.
+    fn page(&self) -> String {
+        match &self.origin {
+            Some(Origin { address, .. }) if self.needs_root => {
+                let node = self.nodes.first().filter(|_| address.host.ends_with(".local"));
+                format!("http://{}{TRUST_PATH}", node.unwrap_or(address))
+            }
+            Some(origin) => format!("{origin}/"),
+            None => "/".to_owned(),
+        }
     }
 
     /// Warning for whoever passes the link on, if it has a loopback address.
@@ -283,10 +285,10 @@ impl WebLink {
 
 impl fmt::Display for WebLink {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let origin = self.origin.as_ref().map(Origin::to_string).unwrap_or_default();
+        let page = self.page();
         let pin = self.pin.map(|pin| pin.to_string()).unwrap_or_default();
         let query = if self.nodes.is_empty() { "" } else { NODES_QUERY };
-        write!(f, "{origin}/{query}{}#{pin}/{}", list(&self.nodes), self.code.as_str())
+        write!(f, "{page}{query}{}#{pin}/{}", list(&self.nodes), self.code.as_str())
     }
 }
 

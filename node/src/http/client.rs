@@ -64,6 +64,11 @@ impl Client {
         client.ok_or((StatusCode::BAD_REQUEST, "The proxy must set X-Forwarded-For and X-Forwarded-Proto."))
     }
 
+    /// Whether the client is behind a proxy.
+    pub(super) fn is_forwarded(self) -> bool {
+        self.address.port() == 0
+    }
+
     /// Whether the client is on this machine.
     pub(super) fn is_local(self) -> bool {
         self.secure == Security::Loopback || self.address.ip().is_loopback()

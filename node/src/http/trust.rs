@@ -3,34 +3,42 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::http::header::{CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
+use axum::{Extension, Router};
 use tokio::sync::watch;
 
+use super::client::Client;
+use crate::bridge::Security;
 use crate::trust::web_ca::sha256;
 use crate::web::Site;
 
 type Sites = watch::Receiver<Arc<Site>>;
 
-/// Routes for `/trust`, its two assets, and `/root.crt`.
+/// Routes for `/trust`, its two assets, its probe, and `/root.crt`.
 pub(super) fn routes(site: Sites) -> Router {
     let asset = |kind, content: &'static str| get(move || async move { uncached(kind, content) });
     Router::new()
         .route("/trust", get(page))
         .route("/trust/style.css", asset("text/css; charset=utf-8", include_str!("trust/style.css")))
         .route("/trust/link.js", asset("text/javascript; charset=utf-8", include_str!("trust/link.js")))
+        // The guard has rejected every origin that is not the cluster's own.
+        .route("/trust/probe", get(|| async { [(ACCESS_CONTROL_ALLOW_ORIGIN, "*")] }))
         .route("/root.crt", get(root))
         .with_state(site)
 }
 
 /// The page, or a redirect to the client if there is no root to install. Browsers keep the fragment on a redirect.
-async fn page(State(site): State<Sites>) -> Response {
+async fn page(State(site): State<Sites>, Extension(client): Extension<Client>) -> Response {
     let site = site.borrow().clone();
-    let Some(root) = &site.root else { return Redirect::temporary(&format!("{}/", site.url)).into_response() };
+    let Some(root) = site.root.as_ref().filter(|_| !(client.is_forwarded() && client.secure == Security::Tls)) else {
+        // A browser keeps its login per origin, so one that has come over HTTPS stays there.
+        let origin = if client.secure == Security::Tls { "" } else { &site.url };
+        return Redirect::temporary(&format!("{origin}/")).into_response();
+    };
     let url = site.url.replace('&', "&amp;").replace('"', "&quot;").replace('<', "&lt;");
     let fingerprint = sha256(root).replace(':', " ");
     let html = include_str!("trust/index.html").replace("{{fingerprint}}", &fingerprint).replace("{{url}}", &url);

@@ -245,16 +245,17 @@ impl RunningNode {
 
     fn operator(&self) -> Result<Operator<'_>, String> {
         let (own, members) = (self.consensus.address(), self.consensus.leadership.members());
-        let url = self.web.site().borrow().url.clone();
-        // Other clients may not resolve a `.local` name, and cannot use a proxy.
-        let query = if url.ends_with(&format!("//{own}")) {
+        let site = self.web.site().borrow().clone();
+        let page = site.trust_url.clone().unwrap_or_else(|| format!("{}/", site.url));
+        // Other clients may not resolve a shared name, and cannot use a proxy.
+        let query = if site.url.ends_with(&format!("//{own}")) {
             String::new()
         } else {
             let others = members.into_iter().filter(|(member, is_voter)| *is_voter && member.id != self.identity.node);
             let all = [own].into_iter().chain(others.map(|(member, _)| member.address));
             format!("?nodes={}", all.take(LINK_ADDRESSES_MAX).collect::<Vec<_>>().join(","))
         };
-        Ok(self.managed.operator(format!("{url}/{query}#{}", self.pin()?)))
+        Ok(self.managed.operator(format!("{page}{query}#{}", self.pin()?)))
     }
 
     async fn manage(&self, action: Action) -> Result<serde_json::Value, String> {

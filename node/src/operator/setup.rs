@@ -313,7 +313,7 @@ fn wait_for_vote() -> Result<Status, Failure> {
 
 /// Output of `node setup`.
 pub fn text(ready: &Ready) -> String {
-    let Ready { name, address, voters, next, web, .. } = ready;
+    let Ready { name, voters, next, web, .. } = ready;
     let redundancy = match voters {
         1 => "It is the only server so far. With three, chat goes on when one fails.".to_owned(),
         2 => "There are two servers, and chat stops if either fails. Add a third.".to_owned(),
@@ -324,17 +324,11 @@ pub fn text(ready: &Ready) -> String {
     let next = next.as_ref().map_or_else(|| finished.to_owned(), report::next_machine);
     let mut text = format!("\n{name} is ready. {redundancy}\n\n{next}\n\n");
     text += &match &ready.admin_link {
-        Some(link) => {
-            // The trust page explains the certificate, and passes the fragment on. It also helps a device that cannot
-            // resolve the cluster's name, so the link has the address.
-            let code = link.split_once('#').filter(|_| web.trust_url.is_some());
-            let first = code.map(|(_, code)| format!("http://{address}/trust#{code}"));
-            format!(
-                "Open this link in a browser to create the administrator. It works once, so keep it secret:\n{}\
-                 Or paste this one into the desktop client:\n  {link}\n",
-                qr::with_link(first.as_ref().unwrap_or(link))
-            )
-        }
+        Some(link) => format!(
+            "Open this link in a browser or the desktop client to create the administrator. It works once, so keep it \
+             secret:\n{}",
+            qr::with_link(link)
+        ),
         None if ready.needs_administrator => "Now open the link that the first server has printed, to create the \
             administrator. `sudo samira-node invite create --admin` replaces it.\n"
             .to_owned(),

@@ -62,7 +62,7 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Pin by which clients recognise the cluster; empty while the cluster has its first CA.
     fn pin(&self) -> watch::Receiver<String>;
 
-    /// Base URL of the browser client and the present pin, from which clients make links.
+    /// URL at which a new browser starts, and the present pin, from which clients make links.
     fn link_parts(&self) -> (String, String);
 
     /// Sends gossip to the other nodes. Delivery is best effort, and nothing is stored.

@@ -267,7 +267,9 @@ impl Cluster for RealCluster {
     }
 
     fn link_parts(&self) -> (String, String) {
-        (self.site.borrow().url.clone(), self.chains.pin().map(|pin| pin.to_string()).unwrap_or_default())
+        let site = self.site.borrow().clone();
+        let path = if site.trust_url.is_some() { "/trust" } else { "" };
+        (format!("{}{path}", site.url), self.chains.pin().map(|pin| pin.to_string()).unwrap_or_default())
     }
 
     fn send_gossip(&self, gossip: Vec<GossipEvent>) {

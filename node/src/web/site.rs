@@ -11,6 +11,8 @@ use rustls::sign::CertifiedKey;
 pub struct Site {
     /// Base URL to print and to put in links, without a trailing slash: `https://samira-1a2b.local:5555`.
     pub url: String,
+    /// Plain HTTP URL of the trust page, at which links start. `None` unless a browser needs the web root for `url`.
+    pub trust_url: Option<String>,
     /// Base URL of each member, in the same form: its `--web-url`, or else one made from its address.
     pub urls: Vec<String>,
     /// Every name and IP address that is the cluster's own, for the Host and Origin checks. They are in lower case,
@@ -26,9 +28,10 @@ pub struct Site {
 
 impl PartialEq for Site {
     fn eq(&self, other: &Site) -> bool {
-        let Site { url, urls, hosts, names, certificate, root } = self;
+        let Site { url, trust_url, urls, hosts, names, certificate, root } = self;
         let is_same_chain = certificate.as_ref().map(|it| &it.cert) == other.certificate.as_ref().map(|it| &it.cert);
         is_same_chain
+            && *trust_url == other.trust_url
             && (url, urls, hosts, names, root) == (&other.url, &other.urls, &other.hosts, &other.names, &other.root)
     }
 }

@@ -99,6 +99,7 @@ impl View {
         let issued = || self.ca()?.certified_key(self.keys.as_ref()?).map(Arc::new);
         Site {
             url: self.url(),
+            trust_url: self.needs_root().then(|| self.trust_url()),
             urls: self.addresses.keys().map(|&node| self.member_url(node)).collect(),
             hosts: self.member_hosts().union(&names).cloned().collect(),
             names: names.into_iter().collect(),
@@ -122,10 +123,17 @@ impl View {
         addresses.contains(&own).then(|| Announcement { name: self.local_name.clone(), addresses, own })
     }
 
-    /// Plain HTTP URL of the trust page. A `--web-url` may be that of a proxy, which serves only HTTPS.
+    /// Whether browsers get the web CA's certificate. A `--web-url` with another port is taken for that of a proxy.
+    fn needs_root(&self) -> bool {
+        let url = self.url();
+        self.ca().is_some() && url.starts_with("https:") && url.ends_with(&format!(":{}", self.port()))
+    }
+
+    /// Plain HTTP URL of the trust page. It avoids the mDNS name, which not every device resolves, and a proxy, which
+    /// serves only HTTPS.
     pub(super) fn trust_url(&self) -> String {
         let url = self.url();
-        let shared = url.split_once("://").filter(|_| self.config.url.is_none()).map(|(_, authority)| authority);
+        let shared = url.strip_prefix("https://").filter(|it| self.needs_root() && !host_of(it).ends_with(".local"));
         format!("http://{}/trust", shared.unwrap_or(self.address()))
     }
 
@@ -249,6 +257,21 @@ mod tests {
         assert_eq!((view.next_record().unwrap(), view.announced()), (None, Vec::new()));
         assert_eq!(view.site().url, "http://127.0.0.1:5555");
         assert_eq!(view.site().urls, ["http://127.0.0.1:5555", "http://127.0.0.1:5556"]);
+    }
+
+    #[test]
+    fn links_start_at_the_trust_page_only_if_browsers_get_the_web_ca() {
+        let mut view = view(&["10.0.0.1:5555"]);
+        commit(&mut view);
+        for (url, expected) in [
+            (None, Some("http://10.0.0.1:5555/trust")),
+            (Some("https://n1.example:5555"), Some("http://n1.example:5555/trust")),
+            (Some("https://proxy.example"), None),
+            (Some("http://10.0.0.1:5555"), None),
+        ] {
+            view.config.url = url.map(Into::into);
+            assert_eq!(view.site().trust_url.as_deref(), expected, "{url:?}");
+        }
     }
 
     #[test]

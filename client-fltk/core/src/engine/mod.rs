@@ -564,6 +564,7 @@ impl Engine {
             lacks_admin,
             lacks_revisions: !welcome.revisions,
             origin: welcome.url.parse().ok(),
+            needs_root: welcome.url.ends_with(crate::link::TRUST_PATH),
             ..self.local.model.link.clone()
         }));
         self.local.change(Delta::Nodes(welcome.nodes.iter().map(model::Node::from).collect()));

@@ -49,7 +49,10 @@ impl Model {
     /// Makes the link with which somebody else uses a code. It has no address until a node has answered.
     #[must_use]
     pub fn share_link(&self, code: &Secret) -> WebLink {
-        let mut nodes: Vec<Address> = self.nodes.iter().filter_map(|node| node.address.parse().ok()).collect();
+        // A browser may depend on the first address, so that is of a node that is known to run.
+        let (running, others): (Vec<_>, Vec<_>) = self.nodes.iter().partition(|node| node.name == self.link.node);
+        let mut nodes: Vec<Address> =
+            running.iter().chain(&others).filter_map(|node| node.address.parse().ok()).collect();
         let origin = self.link.origin.clone().or_else(|| {
             // An administrator who sits at a server may be connected to an address that means nothing elsewhere.
             let known = self.link.address.parse().into_iter().chain(nodes.iter().cloned());
@@ -57,7 +60,7 @@ impl Model {
         });
         let is_node = self.link.origin.as_ref().is_none_or(|origin| nodes.contains(&origin.address));
         nodes.truncate(if is_node { 0 } else { LINK_ADDRESSES_MAX });
-        WebLink { origin, nodes, pin: self.link.pin, code: code.clone() }
+        WebLink { origin, needs_root: self.link.needs_root, nodes, pin: self.link.pin, code: code.clone() }
     }
 
     /// The URL of the webhook with this code. Its path works on every node.
@@ -73,6 +76,20 @@ mod tests {
     use super::*;
     use crate::link::Pin;
     use crate::model::Node;
+
+    #[test]
+    fn link_starts_at_the_trust_page_of_a_running_node() {
+        for (origin, page) in [("https://lab.local:1", "http://b:1"), ("https://lab.example:1", "http://lab.example:1")]
+        {
+            let mut model = Model::default();
+            (model.link.origin, model.link.needs_root, model.link.node) = (origin.parse().ok(), true, "b".into());
+            model.nodes =
+                ["a", "b"].map(|name| Node { name: name.into(), address: format!("{name}:1"), leader: false }).into();
+            let (code, zeros) = (Secret::from_random([0; 16]), "a".repeat(26));
+            assert_eq!(model.share_link(&code).to_string(), format!("{page}/trust?nodes=b:1,a:1#/{zeros}"));
+            assert_eq!(model.webhook_url(&code), format!("{origin}/hooks/{zeros}"));
+        }
+    }
 
     #[test]
     fn shared_link_has_the_pin_and_an_address_that_others_can_reach() {

@@ -71,6 +71,8 @@ pub struct Link {
     pub pin: Option<Pin>,
     /// Where the cluster serves its page, for the same links. `None` for a node of an older release.
     pub origin: Option<Origin>,
+    /// True if a browser needs the cluster's root certificate for that page.
+    pub needs_root: bool,
 }
 
 impl Link {

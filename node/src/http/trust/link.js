@@ -1,10 +1,31 @@
-// An invitation is in the URL's fragment, which never reaches the server. So only a script can pass it on.
-const open = document.getElementById("open");
-open.hash = location.hash;
-
-const fallback = document.getElementById("fallback");
-fallback.querySelector("a").href = `https://${location.host}/${location.hash}`;
-fallback.hidden = open.host === location.host;
+const PROBE_MS = 3000;
 
 const isThisSystem = (system) => new RegExp(system.dataset.agent).test(navigator.userAgent);
 [...document.querySelectorAll("details")].find(isThisSystem)?.setAttribute("open", "");
+
+const answers = (origin) => fetch(`${origin}/trust/probe`, { signal: AbortSignal.timeout(PROBE_MS) }).then(({ ok }) => ok, () => false);
+
+/** The origin at which this device reaches the client, given the one that the server prefers. */
+async function findClient({ origin, host, hostname }) {
+  // The client itself links here, and its login belongs to this origin.
+  if (location.protocol === "https:") return location.origin;
+  const lacksMdns = hostname.endsWith(".local") && !(await answers(`http://${host}`));
+  return lacksMdns ? `https://${location.host}` : origin;
+}
+
+const links = document.querySelectorAll("a.open");
+const found = findClient(links[0]);
+// An invitation is in the URL's fragment, which never reaches the server. So only a script can pass it on.
+const destination = async () => `${await found}/${location.hash}`;
+
+for (const link of links) {
+  link.hash = location.hash;
+  link.onclick = async (event) => {
+    event.preventDefault();
+    location.assign(await destination());
+  };
+  destination().then((url) => (link.href = url));
+}
+
+// An invited device that accepts the certificate already has nothing to do here.
+if (location.hash && (await answers(await found))) location.replace(await destination());

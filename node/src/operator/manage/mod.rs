@@ -103,8 +103,7 @@ impl Manager {
             InviteCommand::Create { uses, valid, rooms, admin } => {
                 let valid_s = valid.as_secs();
                 let action = if admin { Action::SetUp { valid_s } } else { Action::Invite { uses, valid_s, rooms } };
-                let web = terminal::sanitize_fields(&admin::ask(&self.directory, &Request::Web)?);
-                self.run(action, |new| text::invited(new) + &text::mdns_fallback(&web))
+                self.run(action, text::invited)
             }
             InviteCommand::List => {
                 let mut all = Invitations { invitations: Vec::new(), more: true };

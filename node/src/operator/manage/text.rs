@@ -8,7 +8,6 @@ use crate::service::admin::protocol::{
     Account, Accounts, AuditLog, Credentials, Invitation, Invitations, NewInvitation, PolicyChange, PolicyValue,
     PolicyValues,
 };
-use crate::web::WebStatus;
 
 /// Aligns `rows` in columns.
 fn table<const N: usize>(rows: impl IntoIterator<Item = [String; N]>) -> String {
@@ -126,16 +125,6 @@ pub(super) fn invited(NewInvitation { link, invitation }: &NewInvitation) -> Str
         moment(*expires_ms),
         qr::with_link(&link.0)
     )
-}
-
-/// Advice for a link with the mDNS name, which does not cross routers. Empty for other links.
-pub(super) fn mdns_fallback(status: &WebStatus) -> String {
-    match status.urls.first() {
-        Some(address) if status.url.contains(".local:") => {
-            format!("\nIn a browser that does not find that name, use {address} in place of {}.", status.url)
-        }
-        _ => String::new(),
-    }
 }
 
 fn purpose(invitation: &Invitation) -> String {

@@ -203,8 +203,6 @@ pub struct SecretView {
     pub(super) qr: Option<QrCode>,
     /// Why the link does not work for others.
     pub(super) warning: Option<&'static str>,
-    /// What the recipient should do first.
-    pub(super) advice: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -71,10 +71,9 @@ fn short_id(digest: &str) -> String {
 fn print_link(client: &Client, code: &Secret, usage: &str, out: &mut Output) {
     let link = client.model.share_link(code);
     link.loopback_warning().into_iter().for_each(warn);
-    let (advice, link) = (link.certificate_advice(), link.to_string());
+    let link = link.to_string();
     if !out.json && io::stdout().is_terminal() {
         qr_lines(&link).iter().for_each(|line| out.line(line));
-        advice.iter().for_each(|advice| out.line(advice));
         out.line(&format!("{}\nIt is shown only now.\n", in_commands(usage)));
     }
     out.either(&json!({"type": "link", "link": link, "id": short_id(&code.digest())}), &link);

@@ -116,7 +116,6 @@ pub(super) fn secret_view(app: &App, view: &SecretView, is_copied: bool) -> Vec<
         Row::button(if is_copied { strings::COPIED } else { copy }, Input::Copy),
     ];
     rows.extend(view.warning.map(|warning| Row::new(RowKind::Warning, warning)));
-    rows.extend(view.advice.clone().map(Row::text));
     if let SecretKind::Invitation { .. } = view.kind
         && app.policy.as_ref().is_some_and(|policy| policy.invitation_warning().is_some())
     {

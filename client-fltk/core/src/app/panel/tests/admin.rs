@@ -121,20 +121,6 @@ fn invitation_is_validated_sent_once_and_shown_again_from_the_list() {
 }
 
 #[test]
-fn invitation_names_the_trust_page_only_for_the_built_in_certificate() {
-    for (origin, has_advice) in [("https://lab.local:5555", true), ("https://chat.example.org", false)] {
-        let (mut app, _) = at("Invite people");
-        app.model.link.origin = origin.parse().ok();
-        app.model.nodes = vec![crate::model::Node { name: "n1".into(), address: "10.0.0.1:5555".into(), leader: true }];
-        let submitted = input(&mut app, Input::Submit);
-        let cmds = generate(&mut app, &submitted);
-        answer(&mut app, &cmds, Ok(Answer::Done));
-        assert!(has(&app, "Copy link"));
-        assert_eq!(labels(&app).iter().any(|label| label.contains("http://10.0.0.1:5555/trust")), has_advice);
-    }
-}
-
-#[test]
 fn open_or_closed_signup_is_switched_to_invitations_without_leaving_the_form() {
     let (mut app, _) = at("Invite people");
     set_policy(&mut app, policy(SignupMode::Closed, 0));

@@ -322,14 +322,14 @@ fn bot_name(edits: &Edits) -> &str {
 }
 
 fn secret_view(model: &Model, kind: SecretKind, secret: &Secret) -> AdminScreen {
-    let plain = |kind, text: &str| SecretView { kind, text: text.into(), qr: None, warning: None, advice: None };
+    let plain = |kind, text: &str| SecretView { kind, text: text.into(), qr: None, warning: None };
     let view = match kind {
         SecretKind::Token { .. } => plain(kind, secret.as_str()),
         SecretKind::Webhook => plain(kind, &model.webhook_url(secret)),
         SecretKind::Invitation { .. } | SecretKind::Reset { .. } => {
             let link = model.share_link(secret);
-            let (text, warning, advice) = (link.to_string(), link.loopback_warning(), link.certificate_advice());
-            SecretView { kind, qr: qr::matrix(&text).map(QrCode), text: text.into(), warning, advice }
+            let (text, warning) = (link.to_string(), link.loopback_warning());
+            SecretView { kind, qr: qr::matrix(&text).map(QrCode), text: text.into(), warning }
         }
     };
     AdminScreen::Secret(Box::new(view))
