@@ -54,8 +54,21 @@ pub struct Put {
     pub key: u64,
     /// Position of the first byte to send.
     pub offset: u64,
+    /// Position after the last byte to send, at most the size of the file.
+    pub end: u64,
     /// Destination. The request goes to its URL with `&offset=` added.
     pub to: Location,
+}
+
+/// How a [`Put`] has ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum PutEnded {
+    /// The node, or a proxy, has answered with this HTTP status.
+    Status(u16),
+    /// There was no answer, or a browser has hidden it.
+    Interrupted,
+    /// The stored bytes cannot be read, for this reason.
+    Unreadable(String),
 }
 
 /// Makes a name that nodes accept from the name of a local file. A long one keeps its extension.

@@ -7,7 +7,7 @@ use std::io::{self, BufRead as _, BufReader, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs as _};
 use std::time::Duration;
 
-use client_core::files::Location;
+use client_core::files::{Location, Put};
 use rustls::StreamOwned;
 
 use super::tls;
@@ -31,9 +31,9 @@ pub(crate) struct Request {
 }
 
 impl Request {
-    /// Begins to upload the bytes from `offset` to the end.
-    pub(crate) fn put(to: &Location, offset: u64) -> io::Result<Request> {
-        Request::begin(to, &format!("PUT {}&offset={offset}", to.url), &format!("Content-Length: {}", to.size - offset))
+    /// Begins an upload.
+    pub(crate) fn put(Put { offset, end, to, .. }: &Put) -> io::Result<Request> {
+        Request::begin(to, &format!("PUT {}&offset={offset}", to.url), &format!("Content-Length: {}", end - offset))
     }
 
     /// Asks for the bytes from `offset` to the end.

@@ -11,7 +11,7 @@ use std::thread;
 use std::time::Duration;
 
 use client_core::engine::Engine;
-use client_core::files::Put;
+use client_core::files::{Put, PutEnded};
 use mio::Waker;
 
 use super::files::Outbox;
@@ -33,7 +33,7 @@ pub(super) struct Uploads {
 
 enum Report {
     Progress(u64),
-    Ended(Result<bool, String>),
+    Ended(PutEnded),
 }
 
 impl Uploads {
@@ -69,40 +69,38 @@ impl Uploads {
         let (reports, receiver) = sync_channel(1);
         let (path, waker, failed) = (self.outbox.path(put.key), self.waker.clone(), reports.clone());
         let run = move || {
-            let outcome = send(&put, &path, &reports, &waker);
+            let outcome = send(&put, &path, &reports, &waker).unwrap_or_else(|error| {
+                PutEnded::Unreadable(format!("the file cannot be read from the outbox: {error}"))
+            });
             let _ = reports.send(Report::Ended(outcome));
             let _ = waker.wake();
         };
         if thread::Builder::new().name("samira-upload".into()).spawn(run).is_err() {
-            let _ = failed.send(Report::Ended(Ok(false)));
+            let _ = failed.send(Report::Ended(PutEnded::Interrupted));
             let _ = self.waker.wake();
         }
         receiver
     }
 }
 
-/// Sends the file at `path`. The result is that for [`Engine::upload_ended`].
-fn send(put: &Put, path: &Path, reports: &SyncSender<Report>, waker: &Waker) -> Result<bool, String> {
-    let unreadable = |error: io::Error| format!("the file cannot be read from the outbox: {error}");
-    let (file, mut buffer) = (File::open(path).map_err(unreadable)?, vec![0; BUFFER_BYTES]);
-    let Ok(mut request) = Request::put(&put.to, put.offset) else { return Ok(false) };
+/// Sends the file at `path`. An error is one of reading it.
+fn send(put: &Put, path: &Path, reports: &SyncSender<Report>, waker: &Waker) -> io::Result<PutEnded> {
+    let (file, mut buffer) = (File::open(path)?, vec![0; BUFFER_BYTES]);
+    let Ok(mut request) = Request::put(put) else { return Ok(PutEnded::Interrupted) };
     let mut reported = Clock::start();
-    for position in (put.offset..put.to.size).step_by(BUFFER_BYTES) {
-        let bytes = &mut buffer[..(put.to.size - position).min(BUFFER_BYTES as u64) as usize];
-        file.read_exact_at(bytes, position).map_err(unreadable)?;
+    for position in (put.offset..put.end).step_by(BUFFER_BYTES) {
+        let bytes = &mut buffer[..(put.end - position).min(BUFFER_BYTES as u64) as usize];
+        file.read_exact_at(bytes, position)?;
         if request.stream.write_all(bytes).is_err() {
-            return Ok(false);
+            return Ok(PutEnded::Interrupted);
         }
         if reported.elapsed() >= PROGRESS_INTERVAL {
             reported = Clock::start();
             if let Err(TrySendError::Disconnected(_)) = reports.try_send(Report::Progress(position)) {
-                return Ok(false);
+                return Ok(PutEnded::Interrupted);
             }
             let _ = waker.wake();
         }
     }
-    match request.response() {
-        Ok((422, _)) => Err("the file was damaged in the outbox: attach it again".to_owned()),
-        response => Ok(matches!(response, Ok((204, _)))),
-    }
+    Ok(request.response().map_or(PutEnded::Interrupted, |(status, _)| PutEnded::Status(status)))
 }

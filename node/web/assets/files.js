@@ -57,28 +57,28 @@ export async function keepOnly(keys) {
   for (const key of stored) if (!keys.includes(key)) release(key);
 }
 
-/** Starts an upload, and returns what cancels it. `report` gets positions, and then a boolean or a final error. */
-export function upload(key, url, offset, report) {
+/** Starts an upload, and returns what cancels it. `ended` gets the HTTP status, 0 without one, or the text of a final error. */
+export function upload(key, url, offset, until, progressed, ended) {
   const request = new XMLHttpRequest();
   let isCancelled = false;
   let timer;
   const moved = (bytes) => {
     clearTimeout(timer);
     timer = setTimeout(() => request.abort(), STALL_MS);
-    if (!isCancelled) report(offset + bytes);
+    if (!isCancelled) progressed(offset + bytes);
   };
-  const end = (outcome) => (clearTimeout(timer), isCancelled || report(outcome));
+  const end = (outcome) => (clearTimeout(timer), isCancelled || ended(outcome));
   const send = (blob) => {
     if (!blob) return end("the file is no longer in this browser: attach it again");
     if (isCancelled) return;
     request.upload.onprogress = ({ loaded }) => moved(loaded);
-    request.onloadend = () => end(request.status === 422 ? "the file has changed: attach it again" : request.status === 204);
+    request.onloadend = () => end(request.status);
     request.open("PUT", `${url}&offset=${offset}`);
     // Without a type, so that the request needs no further permission from another node.
-    request.send(blob.slice(offset));
+    request.send(blob.slice(offset, until));
     moved(0);
   };
-  read(key).then(send, () => end(false));
+  read(key).then(send, () => end(0));
   return () => ((isCancelled = true), request.abort());
 }
 
@@ -225,7 +225,9 @@ async function receive(serial, url, size, digest) {
   try {
     const headers = state.bytes ? { range: `bytes=${state.bytes}-` } : {};
     const response = await fetch(url, { headers, signal: controller.signal });
-    if (!response.ok) return response.text();
+    // A node explains itself in a sentence, but a proxy sends a whole page.
+    const isExplained = response.headers.get("content-type")?.startsWith("text/plain");
+    if (!response.ok) return isExplained ? response.text() : `the download was refused (HTTP ${response.status})`;
     for (let reader = response.body.getReader(), reported = 0; state.bytes < size; ) {
       const { value } = await reader.read();
       clearTimeout(timer);

@@ -32,3 +32,16 @@ fn files_arrive_byte_for_byte_and_replace_nothing() {
     bob.chat(&["get", "ann", "2"]).failed(REFUSED, "has no files");
     cluster.finish();
 }
+
+#[test]
+fn file_that_no_node_can_store_is_refused() {
+    let (cluster, [ann, _bob]) = signed_up(1, ["ann", "bob"]);
+    let (store, path) = (cluster.nodes[0].dir.join("files"), cluster.profile("plan.txt"));
+    fs::write(&path, "the plan").unwrap();
+    let send = || ann.chat(&["--timeout", "60", "send", "bob", "--file", path.to_str().unwrap()]);
+    send().done();
+    fs::rename(&store, store.with_extension("gone")).unwrap();
+    fs::write(&store, "not a directory").unwrap();
+    send().failed(REFUSED, "could not be uploaded");
+    ann.chat(&["send", "bob", "text goes on"]).done();
+}

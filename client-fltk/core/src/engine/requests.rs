@@ -9,7 +9,7 @@ use super::pending::{self, Purpose};
 use super::uploader::Next;
 use super::{Engine, Now, fetch, sync};
 use crate::command::{Answer, Command, Ticket};
-use crate::files::Put;
+use crate::files::{Put, PutEnded};
 use crate::limits::FIELD_BYTES_MAX;
 use crate::model::delta::of_changes;
 use crate::model::{Delta, Link, Write, is_orphaned};
@@ -127,7 +127,7 @@ impl Engine {
                 }
             }
             (Purpose::Upload(Some(key)), reply) => {
-                let next = self.outbox.uploader.handle_reply(&mut self.local, key, reply);
+                let next = self.outbox.uploader.handle_reply(&mut self.local, key, reply, self.addresses.in_browser);
                 self.after_upload(next);
             }
             (Purpose::Echo { .. } | Purpose::Watch | Purpose::Typing | Purpose::Upload(None), _) => {}
@@ -184,10 +184,9 @@ impl Engine {
         self.outbox.uploader.handle_progress(&mut self.local, attempt, position);
     }
 
-    /// Handles the end of an upload: whether the node has taken all bytes, or else why it can never succeed. That is so
-    /// if the bytes cannot be read, or the node has answered with status 422.
-    pub fn upload_ended(&mut self, attempt: u64, outcome: Result<bool, String>) {
-        let next = self.outbox.uploader.handle_ended(&self.local, attempt, outcome);
+    /// Handles the end of an upload.
+    pub fn upload_ended(&mut self, attempt: u64, outcome: PutEnded) {
+        let next = self.outbox.uploader.handle_ended(&mut self.local, attempt, outcome);
         self.after_upload(next);
     }
 

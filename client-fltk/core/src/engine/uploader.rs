@@ -10,12 +10,23 @@ use wire::v2::code::Remedy;
 use wire::v2::{Code, Reply, Request, request};
 
 use super::local::Local;
-use crate::files::Put;
+use crate::files::{Put, PutEnded};
 use crate::model::{Blob, Delta, Model, Outgoing, Refusal, UploadProgress, Write, WriteState};
 
 /// Backoff after a failed request or transfer. It doubles up to [`BACKOFF_MS_MAX`] while the node gets no further.
 const BACKOFF_MS_MIN: u64 = 100;
 const BACKOFF_MS_MAX: u64 = 10_000;
+
+/// Bytes that a browser sends in one request: nginx's default limit. Other clients never pass a proxy.
+const PIECE_BYTES_MAX: u64 = 1 << 20;
+
+/// Transfers without progress on one connection, after which a message is refused. Not every refusal can be recognised:
+/// a proxy may just close the connection.
+const FAILURES_MAX: u32 = 8;
+
+const TOO_LARGE: &str = "the server's proxy refuses files of this size. Tell whoever runs the chat";
+const DAMAGED: &str = "the file has changed or was damaged. Attach it again";
+const NO_PROGRESS: &str = "the file could not be uploaded. Try again, or tell whoever runs the chat";
 
 /// Error if the node does not know the requests for files.
 pub(super) const NO_FILES: &str = "this server runs a release without files: ask its operator to upgrade it";
@@ -29,8 +40,18 @@ pub(super) struct Uploader {
     step: Step,
     attempts: u64,
     backoff_ms: u64,
-    /// Key and offset of the last transfer.
-    reached: (u64, u64),
+    current: Current,
+}
+
+/// The upload that a node was last asked about.
+#[derive(Debug, Default)]
+struct Current {
+    key: u64,
+    /// Highest offset that was reported on this connection, and the transfers that were started since.
+    reached: u64,
+    transfers: u32,
+    /// Nodes in a row that could not take it.
+    failovers: usize,
 }
 
 #[derive(Debug, Default)]
@@ -99,6 +120,7 @@ impl Uploader {
 
     /// Handles the end of the connection. A ticket is valid only on its own node, so the transfer ends too.
     pub(super) fn lost(&mut self) {
+        (self.current.reached, self.current.transfers) = (0, 0);
         self.step = Step::Idle;
     }
 
@@ -127,21 +149,36 @@ impl Uploader {
     }
 
     /// Handles the reply to `upload`.
-    pub(super) fn handle_reply(&mut self, local: &mut Local, key: u64, reply: Option<&Reply<'_>>) -> Next {
+    pub(super) fn handle_reply(
+        &mut self,
+        local: &mut Local,
+        key: u64,
+        reply: Option<&Reply<'_>>,
+        in_browser: bool,
+    ) -> Next {
         self.step = Step::Idle;
         let Some(message) = message_of(&local.model, key).map(|outgoing| outgoing.key) else { return Next::Nothing };
+        if self.current.key != key {
+            (self.current, self.backoff_ms) = (Current { key, ..Current::default() }, 0);
+        }
         match reply {
             Some(Reply::Transfer(transfer)) => {
-                if self.reached != (key, transfer.offset) {
-                    (self.reached, self.backoff_ms) = ((key, transfer.offset), 0);
+                if transfer.offset > self.current.reached {
+                    (self.current, self.backoff_ms) =
+                        (Current { key, reached: transfer.offset, ..Current::default() }, 0);
                 }
                 self.report(local, key, transfer.offset);
                 if transfer.stored {
                     self.stored.insert(key);
                 } else if transfer.offset < transfer.size {
+                    if self.current.transfers == FAILURES_MAX {
+                        return self.refuse(message, NO_PROGRESS.to_owned());
+                    }
+                    self.current.transfers += 1;
                     self.attempts += 1;
                     let (attempt, offset, to) = (self.attempts, transfer.offset, local.location(transfer));
-                    self.step = Step::Putting(Put { attempt, key, offset, to });
+                    let end = if in_browser { to.size.min(offset.saturating_add(PIECE_BYTES_MAX)) } else { to.size };
+                    self.step = Step::Putting(Put { attempt, key, offset, end, to });
                 } else {
                     self.back_off(local.now(), 0);
                 }
@@ -153,6 +190,10 @@ impl Uploader {
                 return Next::Refuse(message, error.into());
             }
             Some(Reply::Error(error)) if error.code == Code::FileUnavailable => {
+                self.current.failovers += 1;
+                if self.current.failovers >= local.model.nodes.len() {
+                    return self.refuse(message, NO_PROGRESS.to_owned());
+                }
                 return Next::FailOver(error.text.to_owned());
             }
             Some(Reply::Error(error)) => self.back_off(local.now(), error.retry_ms),
@@ -164,22 +205,37 @@ impl Uploader {
     /// Handles the progress of a transfer, which has sent the bytes below `position`.
     pub(super) fn handle_progress(&self, local: &mut Local, attempt: u64, position: u64) {
         if let Some(put) = self.put().filter(|put| put.attempt == attempt) {
-            self.report(local, put.key, position);
+            // The last byte counts only once it is accepted, because then the file is shown as being replicated.
+            self.report(local, put.key, position.min(put.end - 1));
         }
     }
 
     /// Handles the end of a transfer; see [`super::Engine::upload_ended`].
-    pub(super) fn handle_ended(&mut self, local: &Local, attempt: u64, outcome: Result<bool, String>) -> Next {
-        let Some(key) = self.put().filter(|put| put.attempt == attempt).map(|put| put.key) else {
-            return Next::Nothing;
-        };
+    pub(super) fn handle_ended(&mut self, local: &mut Local, attempt: u64, outcome: PutEnded) -> Next {
+        let Some(&Put { key, end, .. }) = self.put().filter(|put| put.attempt == attempt) else { return Next::Nothing };
         self.step = Step::Idle;
-        match (outcome, message_of(&local.model, key)) {
-            (Err(text), Some(message)) => return Next::Refuse(message.key, Refusal { code: Code::Malformed, text }),
-            (Ok(false), _) => self.back_off(local.now(), 0),
-            (Ok(true) | Err(_), _) => {}
+        let Some(message) = message_of(&local.model, key).map(|outgoing| outgoing.key) else { return Next::Nothing };
+        match outcome {
+            PutEnded::Status(204) => self.report(local, key, end),
+            // The next reply to `upload` has a new ticket and offset, or says what is wrong.
+            PutEnded::Status(400 | 401 | 404 | 408 | 409 | 429 | 500..) | PutEnded::Interrupted => {
+                self.back_off(local.now(), 0)
+            }
+            PutEnded::Status(413) => return self.refuse(message, TOO_LARGE.to_owned()),
+            PutEnded::Status(422) => return self.refuse(message, DAMAGED.to_owned()),
+            PutEnded::Status(status) => {
+                return self
+                    .refuse(message, format!("the file was refused (HTTP {status}). Tell whoever runs the chat"));
+            }
+            PutEnded::Unreadable(why) => return self.refuse(message, why),
         }
         Next::Nothing
+    }
+
+    /// Gives up on a message. If the user sends it again, its failures are counted anew.
+    fn refuse(&mut self, message: u64, text: String) -> Next {
+        self.current = Current::default();
+        Next::Refuse(message, Refusal { code: Code::Malformed, text })
     }
 
     fn back_off(&mut self, now: Millis, at_least_ms: u64) {

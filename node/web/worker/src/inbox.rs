@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
 use client_core::dial::Id;
+use client_core::files::PutEnded;
 use gloo_timers::callback::Timeout;
 use tokio::sync::Notify;
 use web_sys::MessagePort;
@@ -28,7 +29,7 @@ pub(crate) enum Input {
     /// The upload with this attempt has come to a position.
     Uploading(u64, u64),
     /// It has ended.
-    Uploaded(u64, Result<bool, String>),
+    Uploaded(u64, PutEnded),
 }
 
 #[derive(Default)]

@@ -4,7 +4,7 @@
 use std::rc::Rc;
 
 use client_core::engine::Engine;
-use client_core::files::Put;
+use client_core::files::{Put, PutEnded};
 use js_sys::{Array, Function};
 use wasm_bindgen::prelude::*;
 
@@ -12,7 +12,7 @@ use crate::inbox::{Inbox, Input};
 
 #[wasm_bindgen(raw_module = "./files.js")]
 extern "C" {
-    fn upload(key: f64, url: &str, offset: f64, report: &JsValue) -> Function;
+    fn upload(key: f64, url: &str, offset: f64, end: f64, progressed: &JsValue, ended: &JsValue) -> Function;
     fn release(key: f64);
     #[wasm_bindgen(js_name = keepOnly)]
     fn keep_only(keys: &Array);
@@ -28,7 +28,8 @@ pub(crate) struct Uploads {
 struct Running {
     attempt: u64,
     cancel: Function,
-    _report: Closure<dyn Fn(JsValue)>,
+    _progressed: Closure<dyn Fn(f64)>,
+    _ended: Closure<dyn Fn(JsValue)>,
 }
 
 impl Drop for Running {
@@ -57,14 +58,21 @@ impl Uploads {
     }
 }
 
-fn start(&Put { attempt, key, offset, ref to }: &Put, inbox: Rc<Inbox>) -> Running {
-    let report = Closure::<dyn Fn(JsValue)>::new(move |report: JsValue| {
-        inbox.push(match report.as_f64() {
-            Some(position) => Input::Uploading(attempt, position as u64),
-            None => Input::Uploaded(attempt, report.as_string().map_or_else(|| Ok(report.is_truthy()), Err)),
-        });
+fn start(&Put { attempt, key, offset, end, ref to }: &Put, inbox: Rc<Inbox>) -> Running {
+    let progressed = Closure::<dyn Fn(f64)>::new({
+        let inbox = Rc::clone(&inbox);
+        move |position: f64| inbox.push(Input::Uploading(attempt, position as u64))
+    });
+    let ended = Closure::<dyn Fn(JsValue)>::new(move |outcome: JsValue| {
+        let outcome = match outcome.as_f64().map(|status| status as u16) {
+            Some(0) => PutEnded::Interrupted,
+            Some(status) => PutEnded::Status(status),
+            None => PutEnded::Unreadable(outcome.as_string().unwrap_or_default()),
+        };
+        inbox.push(Input::Uploaded(attempt, outcome));
     });
     // A URL without a scheme takes that of the page.
-    let cancel = upload(key as f64, &format!("//{}{}", to.address, to.url), offset as f64, report.as_ref());
-    Running { attempt, cancel, _report: report }
+    let url = format!("//{}{}", to.address, to.url);
+    let cancel = upload(key as f64, &url, offset as f64, end as f64, progressed.as_ref(), ended.as_ref());
+    Running { attempt, cancel, _progressed: progressed, _ended: ended }
 }

@@ -4,14 +4,19 @@ use serde_json::json;
 
 use super::rooms::{Client, ROOM};
 use super::*;
-use crate::model::{Attachment, Blob, References, Target, Write};
+use crate::files::PutEnded;
+use crate::model::{Attachment, Blob, References, Target, Write, WriteState};
+
+fn send_file(client: &mut Client, key: u64) {
+    let files = vec![Attachment { content: Blob { key, size: 5, ..Blob::default() }, ..Attachment::default() }];
+    let references = References { files, ..References::default() };
+    client.command(Command::Write(Write::Send { to: Target::Conversation(ROOM), text: "look".into(), references }));
+}
 
 /// A client whose outbox has a refused message with a file, and the key of that message.
 fn with_refused_file() -> (Client, u64) {
     let mut client = Client::in_room(json!({}));
-    let files = vec![Attachment { content: Blob { key: 7, size: 5, ..Blob::default() }, ..Attachment::default() }];
-    let references = References { files, ..References::default() };
-    client.command(Command::Write(Write::Send { to: Target::Conversation(ROOM), text: "look".into(), references }));
+    send_file(&mut client, 7);
     client.answer("upload", "transfer", json!({"file": 9, "size": 5, "offset": 5, "stored": true}));
     client.answer("send", "error", json!({"code": Code::NoSuchConversation, "text": "it is gone"}));
     let key = *client.model.outbox.keys().next().unwrap();
@@ -34,4 +39,29 @@ fn discarding_a_refused_message_frees_the_quota_of_its_files() {
     let (mut client, key) = with_refused_file();
     client.command(Command::Discard { key });
     assert_eq!(client.take("discard").1, json!({"key": 7}));
+}
+
+#[test]
+fn upload_that_keeps_failing_is_refused_and_the_next_begins() {
+    let statuses = [(413, 1), (403, 1), (422, 1), (200, 1), (401, 8), (502, 8), (503, 8)];
+    let cases = statuses.map(|(status, transfers)| (PutEnded::Status(status), transfers));
+    for (outcome, expected) in cases.into_iter().chain([(PutEnded::Interrupted, 8)]) {
+        let mut client = Client::in_room(json!({}));
+        [7, 8].into_iter().for_each(|key| send_file(&mut client, key));
+        let mut transfers = 0;
+        while client.answer("upload", "transfer", json!({"file": 9, "size": 5}))["key"] == 7 {
+            let Some(attempt) = client.engine.upload().map(|put| put.attempt) else { continue };
+            transfers += 1;
+            assert!(transfers <= expected, "{outcome:?}");
+            client.engine.upload_progressed(attempt, 5);
+            client.engine.upload_ended(attempt, outcome.clone());
+            client.turn();
+            assert!(client.model.upload.is_none_or(|upload| upload.sent < upload.total), "it is not being replicated");
+            // Not a tick of the engine, which would find the node silent.
+            client.engine.outbox.uploader.handle_timeout(client.now.monotonic.after(60_000));
+            client.turn();
+        }
+        assert_eq!(transfers, expected, "{outcome:?}");
+        assert!(matches!(client.model.outbox.values().next().unwrap().state, WriteState::Refused(_)));
+    }
 }
