@@ -40,6 +40,11 @@ pub fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker>) {
         browser::files::attach(ui);
         browser::history::follow(ui);
         browser::history::restore_conversation(ui);
-        shell::view(ui, session, browser::install::register(ui), browser::alerts::Alerts::start(ui))
+        shell::view(
+            ui,
+            session,
+            browser::install::register(ui),
+            browser::alerts::Alerts::start(ui, session.connection()),
+        )
     });
 }

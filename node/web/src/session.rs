@@ -39,19 +39,27 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>) -> (Ui, Sess
         purposes: StoredValue::default(),
     };
     let mut app = App::default();
-    app.settings.theme = Theme::named(&preferences::get(preferences::THEME).unwrap_or_default());
-    app.settings.notifications =
-        Preferences::from_words(&preferences::get(preferences::NOTIFICATION_STYLE).unwrap_or_default());
+    (app.settings.theme, app.settings.notifications) = (saved_theme(), saved_notifications());
     app.wanted = window().location().host().unwrap_or_default();
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
     let connection = Connection::start(worker_url, worker, move |update| session.handle(ui, update));
     session.connection.set_value(Some(connection));
+    preferences::on_change(preferences::THEME, move || ui.post(Msg::Theme(saved_theme())));
+    preferences::on_change(preferences::NOTIFICATION_STYLE, move || ui.post(Msg::Notifications(saved_notifications())));
     open_links(ui);
     (ui, session)
 }
 
+fn saved_theme() -> Theme {
+    Theme::named(&preferences::get(preferences::THEME).unwrap_or_default())
+}
+
+fn saved_notifications() -> Preferences {
+    Preferences::from_words(&preferences::get(preferences::NOTIFICATION_STYLE).unwrap_or_default())
+}
+
 impl Session {
-    fn connection(self) -> Connection {
+    pub(crate) fn connection(self) -> Connection {
         self.connection.get_value().expect("`start` has set it")
     }
 

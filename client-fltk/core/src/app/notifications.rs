@@ -60,6 +60,10 @@ impl Preferences {
 pub struct Notification {
     /// Id of the conversation.
     pub conversation: u64,
+    /// Number of the message.
+    pub number: u64,
+    /// Whether it is about an edit of that message.
+    pub is_edit: bool,
     /// Name of the conversation.
     pub title: String,
     /// One line of plain text.
@@ -105,7 +109,8 @@ pub(super) struct Notifier {
 /// Mentions that are remembered, after which only the unread ones are.
 const MENTIONS_KEPT: usize = 4096;
 
-fn is_in_view(app: &App, conversation: u64) -> bool {
+/// Whether the user is looking at this conversation.
+pub fn is_in_view(app: &App, conversation: u64) -> bool {
     let is_covered = app.tab == Tab::Settings || app.panel.screen().is_some_and(|screen| !screen.is_of_chat());
     app.has_focus && !is_covered && app.chat.as_ref().is_some_and(|chat| chat.id == conversation)
 }
@@ -191,7 +196,8 @@ impl Notifier {
             self.shown.insert(conversation, (number, found.read(me)));
             let (title, has_sound) =
                 (model.title(conversation), !preferences.is_silent && !corrected.contains(&conversation));
-            cmds.push(Cmd::Notify(Notification { conversation, title, body: body.into(), has_sound }));
+            let is_edit = edited.is_some() || corrected.contains(&conversation);
+            cmds.push(Cmd::Notify(Notification { conversation, number, is_edit, title, body: body.into(), has_sound }));
         }
         cmds
     }

@@ -74,7 +74,7 @@ fn serve(requests: &Receiver<Request>, on_click: &OnClick) {
 }
 
 fn show(
-    Notification { conversation, title, body, has_sound }: &Notification,
+    Notification { conversation, title, body, has_sound, .. }: &Notification,
     on_click: OnClick,
 ) -> Option<Arc<NotificationHandle>> {
     // A server may read the body as markup, and would then load images.

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::HashMap;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
 use client_core::app::{Cmd, Msg, notifications};
@@ -12,13 +13,19 @@ use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{
     AudioContext, MessageEvent, Notification, NotificationOptions, NotificationPermission, ServiceWorkerRegistration,
 };
+use web_worker::Connection;
 
 use super::install::service_workers;
 use super::{asset_url, has, listen, preferences};
 use crate::ui::Ui;
+use crate::widgets;
 
 /// Time from a message to its alert. A burst gives one alert, and a message that another tab has just read gives none.
 const DELAY: Duration = Duration::from_millis(400);
+
+/// The same in a tab that the user has not touched. Browsers may mute it, so any other tab gets to raise the alert
+/// first, even one in the background, whose timers are up to a second late.
+const UNTOUCHED_DELAY: Duration = Duration::from_secs(2);
 
 /// Whether the browser lets this page show notifications.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,11 +57,14 @@ pub(crate) struct Alerts {
 
 impl Alerts {
     /// Starts watching for new messages, for the lifetime of the page.
-    pub(crate) fn start(ui: Ui) -> Self {
+    pub(crate) fn start(ui: Ui, connection: Connection) -> Self {
         let alerts = Self {
             permission: RwSignal::new(Permission::now()),
             notifies: RwSignal::new(preferences::is_on(preferences::NOTIFICATIONS)),
         };
+        preferences::on_change(preferences::NOTIFICATIONS, move || {
+            alerts.notifies.set(preferences::is_on(preferences::NOTIFICATIONS));
+        });
         // The user may have changed it in the browser's settings.
         listen(&window(), "focus", move |_| alerts.permission.set(Permission::now()));
         if let Some(workers) = service_workers() {
@@ -65,11 +75,15 @@ impl Alerts {
                 }
             });
         }
+        claim_in_view(ui, connection.clone());
         let pending = StoredValue::new(HashMap::new());
         ui.on_command(move |cmd| match cmd {
             Cmd::Notify(notification) => {
                 if pending.read_value().is_empty() {
-                    set_timeout(move || alerts.raise(ui, std::mem::take(&mut *pending.write_value())), DELAY);
+                    let connection = connection.clone();
+                    let raise =
+                        move || spawn_local(alerts.raise(ui, connection, std::mem::take(&mut *pending.write_value())));
+                    set_timeout(raise, if was_touched() { DELAY } else { UNTOUCHED_DELAY });
                 }
                 pending.write_value().insert(notification.conversation, notification.clone());
             }
@@ -110,14 +124,48 @@ impl Alerts {
         }
     }
 
-    fn raise(self, ui: Ui, pending: HashMap<u64, notifications::Notification>) {
-        if pending.values().any(|notification| notification.has_sound) {
+    /// Raises those of the alerts that no other tab has raised.
+    async fn raise(self, ui: Ui, connection: Connection, pending: HashMap<u64, notifications::Notification>) {
+        // Another tab may have asked for it.
+        self.permission.set(Permission::now());
+        let claim = |one: notifications::Notification| {
+            (connection.claim(key(one.conversation, one.number, one.is_edit.then_some(&*one.body))), one)
+        };
+        // All are claimed before any answer, so that one tab gets the whole burst.
+        let claims: Vec<_> = pending.into_values().map(claim).collect();
+        let mut has_sound = false;
+        for (is_first, one) in claims {
+            if is_first.await {
+                has_sound |= one.has_sound;
+                if self.notifies() {
+                    _ = notify(ui, one.conversation, &one.title, &one.body).await;
+                }
+            }
+        }
+        if has_sound {
             _ = chime();
         }
-        for (id, notification) in pending.into_iter().filter(|_| self.notifies()) {
-            spawn_local(async move { _ = notify(ui, id, &notification.title, &notification.body).await });
-        }
     }
+}
+
+/// Key of an alert, which is the same in all tabs. Each edit of a message has its own.
+fn key(conversation: u64, number: u64, edited: Option<&str>) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::new().hash_one((conversation, number, edited))
+}
+
+/// Keeps other tabs from announcing what the user sees in this one. They learn that it is read only after a commit.
+fn claim_in_view(ui: Ui, connection: Connection) {
+    let newest = ui.memo(|app| {
+        let id = app.chat.as_ref().map(|chat| chat.id).filter(|&id| notifications::is_in_view(app, id))?;
+        Some(key(id, app.model.conversations.get(&id)?.last_number, None))
+    });
+    widgets::effect(move || newest.get().into_iter().for_each(|key| drop(connection.claim(key))));
+}
+
+/// Whether the user has interacted with this tab, or the browser does not tell.
+fn was_touched() -> bool {
+    let activation = Reflect::get(&window().navigator(), &"userActivation".into());
+    !activation.and_then(|it| Reflect::get(&it, &"hasBeenActive".into())).is_ok_and(|was_active| was_active.is_falsy())
 }
 
 thread_local! {

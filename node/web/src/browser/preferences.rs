@@ -1,5 +1,6 @@
 //! Choices that belong to this browser and not to the account, in `localStorage`. Losing one is no reason for an error.
 
+use js_sys::Reflect;
 use leptos::prelude::window;
 
 /// Read by `main.js` too, before the WebAssembly module has loaded.
@@ -20,6 +21,15 @@ pub(crate) fn set(key: &str, value: &str) {
     if let Ok(Some(storage)) = window().local_storage() {
         _ = storage.set_item(key, value);
     }
+}
+
+/// Calls `changed` whenever another tab has changed this preference.
+pub(crate) fn on_change(key: &'static str, changed: impl Fn() + 'static) {
+    super::listen(&window(), "storage", move |event| {
+        if Reflect::get(&event, &"key".into()).is_ok_and(|changed_key| changed_key == key) {
+            changed();
+        }
+    });
 }
 
 /// Reads a switch, which is on by default.

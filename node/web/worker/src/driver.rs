@@ -169,6 +169,7 @@ impl<'a> Driver<'a> {
                 }
             }
             ToWorker::Ping { received_bytes } => self.tabs.acknowledge(tab, received_bytes),
+            ToWorker::Claim(key) => self.tabs.claim(tab, key),
             ToWorker::Wake => {
                 self.tabs.activate(tab);
                 self.merge_views();

@@ -1,7 +1,7 @@
 //! The tab's side of the connection to the worker.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::mem;
 use std::rc::{Rc, Weak};
 
@@ -10,6 +10,7 @@ use client_core::model::Delta;
 use gloo_events::EventListener;
 use gloo_timers::callback::Interval;
 use js_sys::{Array, Reflect};
+use tokio::sync::oneshot;
 use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{EventTarget, MessageChannel, MessagePort, SharedWorker, Window, Worker, WorkerOptions, WorkerType};
@@ -84,6 +85,8 @@ struct Channel {
     received_bytes: u64,
     has_answered: bool,
     pings_missed: u32,
+    /// Unanswered claims, the oldest first.
+    claims: VecDeque<oneshot::Sender<bool>>,
     _listeners: [EventListener; 2],
     _heartbeat: Interval,
 }
@@ -128,6 +131,16 @@ impl Connection {
             Some(_) | None => self.fail(ticket, state.stop),
         }
         ticket
+    }
+
+    /// Resolves to true in the first tab that names this key, for work that only one should do; to false without an engine.
+    pub fn claim(&self, key: u64) -> impl Future<Output = bool> + use<> {
+        let (claim, answer) = oneshot::channel();
+        if let Some(channel) = &mut self.0.state.borrow_mut().channel {
+            channel.claims.push_back(claim);
+            protocol::post(&channel.port, &ToWorker::Claim(key));
+        }
+        async { answer.await.unwrap_or(false) }
     }
 
     /// Chooses whether the next login or [`Connection::restart`] is for a shared computer. Such a login stores nothing,
@@ -182,6 +195,7 @@ impl Connection {
             received_bytes: 0,
             has_answered: false,
             pings_missed: 0,
+            claims: VecDeque::new(),
         };
         channel.port.start();
         self.0.state.borrow_mut().channel = Some(channel);
@@ -253,6 +267,10 @@ impl Connection {
         match message {
             ToPage::Event(event) => self.handle_event(event),
             ToPage::Pong => {}
+            ToPage::Claimed(is_first) => {
+                let claim = self.0.state.borrow_mut().channel.as_mut().and_then(|channel| channel.claims.pop_front());
+                claim.into_iter().for_each(|claim| _ = claim.send(is_first));
+            }
             ToPage::Stopped(stop) => self.stop(stop),
         }
     }

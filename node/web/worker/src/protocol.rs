@@ -53,6 +53,8 @@ pub(crate) enum ToWorker {
     },
     /// The user has returned to the tab, or the network is back.
     Wake,
+    /// Asks whether this tab is the first to name this key. Answered with [`ToPage::Claimed`].
+    Claim(u64),
     /// The tab is closing.
     Detach,
 }
@@ -62,6 +64,7 @@ pub(crate) enum ToWorker {
 pub(crate) enum ToPage {
     Event(Event),
     Pong,
+    Claimed(bool),
     /// The last message on this port.
     Stopped(Stop),
 }

@@ -3,7 +3,7 @@
 //! All of them get the changes of the model, and each gets the answers to its own commands. The engine has one
 //! conversation in view and one list of watched users, so the tabs' subscriptions are merged.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 
 use client_core::command::{Command, Event, Ticket};
@@ -20,11 +20,16 @@ const BACKLOG_BYTES_MAX: u64 = 4 << 20;
 /// The engine sees a ticket with the tab's number above this many bits.
 const TICKET_BITS: u32 = 40;
 
+/// Claims that are remembered. A tab that has slept through more may repeat an alert.
+const CLAIMS_KEPT: usize = 1024;
+
 /// Attached tabs, the one that the user turned to last first.
 #[derive(Default)]
 pub(crate) struct Tabs {
     tabs: Vec<Tab>,
     last_number: u32,
+    /// Keys that a tab has claimed, the newest first.
+    claimed: VecDeque<u64>,
 }
 
 struct Tab {
@@ -91,6 +96,17 @@ impl Tabs {
             Feed::Changes { bytes_max } => *bytes_max = (received_bytes + BACKLOG_BYTES_MAX).max(*bytes_max),
             Feed::Paused if received_bytes == tab.sent_bytes => tab.feed = Feed::Model,
             Feed::Paused | Feed::Model => {}
+        }
+    }
+
+    /// Tells a tab whether it is the first to claim this key.
+    pub(crate) fn claim(&mut self, number: u32, key: u64) {
+        let is_first = !self.claimed.contains(&key);
+        let Some(tab) = self.tab(number) else { return };
+        tab.post(&ToPage::Claimed(is_first));
+        if is_first {
+            self.claimed.push_front(key);
+            self.claimed.truncate(CLAIMS_KEPT);
         }
     }
 
