@@ -27,10 +27,11 @@
     return explain("unsupported");
   }
   if (window.trustedTypes) {
-    // Only our two workers can be started. There is no policy for HTML, so no string can become markup.
+    // Only our two workers and the certificate check can be started. There is no policy for HTML, so no
+    // string can become markup.
     trustedTypes.createPolicy("default", {
       createScriptURL: function (url) {
-        return url === WORKER || url === "/sw.js" ? url : null;
+        return url === WORKER || url === "/sw.js" || url === "/trust/link.js" ? url : null;
       },
     });
   }
@@ -38,10 +39,13 @@
   // The worker reads the profile while the page loads. If it fails, the module tries again, and has a fallback.
   var worker;
   try {
-    worker = new SharedWorker(WORKER, { type: "module" });
-    worker.onerror = function () {
-      worker = undefined;
-    };
+    // An accepted certificate warning does not cover a shared worker. On a first visit, the module checks for that.
+    if (location.protocol === "http:" || navigator.serviceWorker.controller) {
+      worker = new SharedWorker(WORKER, { type: "module" });
+      worker.onerror = function () {
+        worker = undefined;
+      };
+    }
   } catch (unavailable) {
     // As above.
   }
@@ -50,7 +54,7 @@
     .then(function (loaded) {
       return loaded[0].default({ module_or_path: loaded[1] }).then(function () {
         return new Promise(whenLoaded).then(function () {
-          loaded[0].start_page(WORKER, worker);
+          return loaded[0].start_page(WORKER, worker);
         });
       });
     })

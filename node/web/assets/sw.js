@@ -37,6 +37,14 @@ async function activate() {
   await self.clients.claim();
 }
 
+// Chromium withdraws an accepted certificate warning when it loads anything that was cached under a trusted certificate.
+async function uninstall() {
+  await self.registration.unregister();
+  // Even a request that fails removes its entry from the HTTP cache.
+  await Promise.allSettled(FILES.map((url) => fetch(url, { cache: "reload" })));
+  await Promise.all((await caches.keys()).map((name) => caches.delete(name)));
+}
+
 async function respond(request, path) {
   const cached = await caches.match(path, { ignoreVary: true, ...(path.startsWith("/v/") ? {} : { cacheName: CACHE }) });
   return cached ?? fetch(request);
@@ -52,6 +60,7 @@ async function open({ tag }) {
 
 self.addEventListener("install", (event) => event.waitUntil(install()));
 self.addEventListener("activate", (event) => event.waitUntil(activate()));
+self.addEventListener("message", (event) => event.data === "uninstall" && event.waitUntil(uninstall()));
 
 self.addEventListener("fetch", (event) => {
   const { origin, pathname } = new URL(event.request.url);

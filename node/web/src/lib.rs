@@ -30,12 +30,13 @@ use wasm_bindgen::prelude::*;
 /// Replaces the splash screen with the client. `worker_url` is the script of the engine's worker, and `worker` is
 /// that worker if it could be started early.
 #[wasm_bindgen]
-pub fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker>) {
+pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker>) {
     // Without this a panic is reported as "unreachable".
     std::panic::set_hook(Box::new(|panic| web_sys::console::error_1(&panic.to_string().into())));
+    let certificate = browser::certificate::at_start().await;
     document().get_element_by_id("splash").inspect(|splash| splash.remove());
     mount_to_body(move || {
-        let (ui, session) = session::start(&worker_url, worker);
+        let (ui, session) = session::start(&worker_url, worker, certificate);
         browser::window::attach(ui);
         browser::files::attach(ui);
         browser::history::follow(ui);

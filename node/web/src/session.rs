@@ -11,6 +11,7 @@ use leptos::prelude::*;
 use web_sys::SharedWorker;
 use web_worker::{Connection, Stop, Update};
 
+use crate::browser::certificate::Certificate;
 use crate::browser::{self, listen, preferences};
 use crate::strings;
 use crate::ui::Ui;
@@ -19,6 +20,7 @@ use crate::widgets;
 /// State of the engine that the view model does not have, because only a browser knows it.
 #[derive(Clone, Copy)]
 pub(crate) struct Session {
+    pub(crate) certificate: RwSignal<Certificate>,
     /// Why the engine has stopped, if it has.
     pub(crate) stop: RwSignal<Option<Stop>>,
     /// True if the browser has promised not to evict the profile.
@@ -30,8 +32,9 @@ pub(crate) struct Session {
 }
 
 /// Creates the view model, and connects to the worker.
-pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>) -> (Ui, Session) {
+pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate: Certificate) -> (Ui, Session) {
     let session = Session {
+        certificate: RwSignal::new(certificate),
         stop: RwSignal::new(None),
         is_persistent: RwSignal::new(false),
         is_shared: RwSignal::new(false),
@@ -42,7 +45,9 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>) -> (Ui, Sess
     (app.settings.theme, app.settings.notifications) = (saved_theme(), saved_notifications());
     app.wanted = window().location().host().unwrap_or_default();
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
-    let connection = Connection::start(worker_url, worker, move |update| session.handle(ui, update));
+    let may_share = certificate == Certificate::Unknown;
+    let connection = Connection::start(worker_url, worker, may_share, move |update| session.handle(ui, update));
+    browser::certificate::watch(ui, session.certificate);
     session.connection.set_value(Some(connection));
     preferences::on_change(preferences::THEME, move || ui.post(Msg::Theme(saved_theme())));
     preferences::on_change(preferences::NOTIFICATION_STYLE, move || ui.post(Msg::Notifications(saved_notifications())));

@@ -2,12 +2,14 @@
 
 use client_core::app::panel::Screen;
 use client_core::app::{App, Cmd, Confirmation, Msg, Page, Tab, conversations};
+use client_core::link::TRUST_PATH;
 use leptos::prelude::*;
 use leptos::{ev, html};
 use web_worker::Stop;
 
 use crate::browser::alerts::Alerts;
-use crate::browser::install::Installation;
+use crate::browser::certificate::{Certificate, is_https};
+use crate::browser::install::{self, Installation};
 use crate::browser::preferences;
 use crate::session::Session;
 use crate::ui::Ui;
@@ -24,7 +26,7 @@ pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts:
         when(move || shown.get() == Some(Page::Login), move || login::view(ui, session)),
         columns(ui, alerts, Memo::new(move |_| shown.get() != Some(Page::Main))),
     ];
-    let banners = vec![connection(ui), eviction(ui, session), update(installation), certificate(installation)];
+    let banners = vec![connection(ui), certificate(ui, session), eviction(ui, session), update(installation)];
     let banners = html::aside().attr("aria-label", strings::NOTICES).attr("aria-live", "polite").child(banners);
     block("app", vec![banners.into_any(), content.into_any(), log_out_prompt(ui)])
 }
@@ -168,20 +170,41 @@ fn update(Installation { has_update, .. }: Installation) -> AnyView {
     )
 }
 
-fn certificate(Installation { is_untrusted, .. }: Installation) -> AnyView {
+/// Explains a certificate that is not trusted. The cached page hides the browser's own warning, so during an outage this
+/// links to a page that is never cached.
+fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyView {
+    let is_cut_off = ui.memo(|app| {
+        let has_lasted = |since_ms| app.now_ms.saturating_sub(since_ms) >= strings::GRACE_MS;
+        let link = &app.model.link;
+        !link.busy
+            && link.outage.as_ref().is_some_and(|outage| has_lasted(outage.since_ms))
+            && is_https()
+            && window().navigator().on_line()
+    });
+    let is_wanted = RwSignal::new(preferences::is_on(preferences::CERTIFICATE_NOTICE));
     let dismiss = move |_| {
         preferences::set_on(preferences::CERTIFICATE_NOTICE, false);
-        is_untrusted.set(false);
+        is_wanted.set(false);
     };
-    when(
-        move || is_untrusted.get() && preferences::is_on(preferences::CERTIFICATE_NOTICE),
-        move || {
-            let help = html::a().class("button link").attr("href", "/trust").attr("target", "_blank");
-            let actions =
-                vec![help.child(strings::SET_UP).into_any(), icon_button(Icon::Close, strings::DISMISS, dismiss)];
+    let anchor = |label: &'static str| html::a().class("button link").attr("href", TRUST_PATH).child(label);
+    let link = move |label| anchor(label).attr("target", "_blank").into_any();
+    let state = Memo::new(move |_| (certificate.get(), is_cut_off.get(), is_wanted.get()));
+    show(move || match state.get() {
+        (Certificate::Refused, true, _) => {
+            // The warning can be accepted only once the cached page is gone. A login in memory would go with its tab.
+            let target = is_shared.get().then_some("_blank");
+            let check = anchor(strings::CHECK).attr("target", target).on(ev::click, |_| install::uninstall());
+            banner("banner info", strings::REFUSED_CERTIFICATE, vec![check.into_any()])
+        }
+        (Certificate::Unknown, true, _) => {
+            banner("banner info", strings::SUSPECT_CERTIFICATE, vec![link(strings::CHECK)])
+        }
+        (Certificate::Accepted, _, true) => {
+            let actions = vec![link(strings::SET_UP), icon_button(Icon::Close, strings::DISMISS, dismiss)];
             banner("banner info", strings::UNTRUSTED_CERTIFICATE, actions)
-        },
-    )
+        }
+        _ => ().into_any(),
+    })
 }
 
 /// Offers notifications below the list, once there is something to be notified of.

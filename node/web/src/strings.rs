@@ -18,6 +18,11 @@ pub(crate) const NEW_BUILD: &str = "A new version is ready.";
 pub(crate) const RELOAD: &str = "Reload";
 pub(crate) const UNTRUSTED_CERTIFICATE: &str = "This browser does not trust the servers' certificate. Samira cannot start \
     offline, may not reach every server, and cannot detect an impostor.";
+pub(crate) const REFUSED_CERTIFICATE: &str = "The server is running, but this browser refuses its certificate. It has \
+    probably expired or been replaced. Check this device's clock, then ask whoever runs the chat.";
+pub(crate) const SUSPECT_CERTIFICATE: &str =
+    "The servers may be out of reach, or their certificate may have expired or been replaced.";
+pub(crate) const CHECK: &str = "Check certificate";
 pub(crate) const SET_UP: &str = "Set up";
 pub(crate) const MAY_BE_EVICTED: &str = "This browser may delete queued messages if it runs out of space.";
 pub(crate) const QUEUED_IN_MEMORY: &str = "Keep this tab open. On a shared computer, queued messages are lost with it.";

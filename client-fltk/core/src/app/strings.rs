@@ -174,7 +174,7 @@ pub fn server(link: &Link, wanted: &str) -> String {
         LinkState::Idle | LinkState::Offline { .. } | LinkState::Stopped { .. } => address.to_owned(),
         // The protection is not known before there is a session.
         _ if link.address.is_empty() => address.to_owned(),
-        _ if link.encrypted => format!("{address} · verified"),
+        _ if link.encrypted => format!("{address} · encrypted"),
         _ => format!("{address} · not encrypted"),
     }
 }

@@ -638,7 +638,7 @@ fn encryption_status_is_hidden_until_known() {
     link.address = "10.0.0.6:5555".into();
     assert_eq!(strings::server(&link, "10.0.0.5:5555"), "10.0.0.6:5555 · not encrypted");
     link.encrypted = true;
-    assert_eq!(strings::server(&link, ""), "10.0.0.6:5555 · verified");
+    assert_eq!(strings::server(&link, ""), "10.0.0.6:5555 · encrypted");
 }
 
 #[test]

@@ -9,11 +9,11 @@ use super::{has, listen};
 use crate::ui::Ui;
 use crate::widgets;
 
+pub(super) const SCRIPT: &str = "/sw.js";
+
 /// What the registration has found out.
 #[derive(Clone, Copy)]
 pub(crate) struct Installation {
-    /// True if the browser does not trust the certificate, and the user has accepted its warning.
-    pub(crate) is_untrusted: RwSignal<bool>,
     /// True once a reload would start a newer build.
     pub(crate) has_update: RwSignal<bool>,
 }
@@ -24,23 +24,23 @@ pub(super) fn service_workers() -> Option<ServiceWorkerContainer> {
     has(&navigator, "serviceWorker").then(|| navigator.service_worker())
 }
 
+/// Removes the cached page until the next start under a trusted certificate. The profile stays.
+pub(crate) fn uninstall() {
+    if let Some(worker) = service_workers().and_then(|workers| workers.controller()) {
+        _ = worker.post_message(&"uninstall".into());
+    }
+}
+
 /// Starts the registration.
 pub(crate) fn register(ui: Ui) -> Installation {
-    let found = Installation { is_untrusted: RwSignal::new(false), has_update: RwSignal::new(false) };
+    let found = Installation { has_update: RwSignal::new(false) };
     let Some(workers) = service_workers() else { return found };
     // The first controller serves the build that is running already.
     let had_controller = std::cell::Cell::new(workers.controller().is_some());
     listen(&workers, "controllerchange", move |_| found.has_update.set(had_controller.replace(true)));
     let registration = StoredValue::new_local(None::<ServiceWorkerRegistration>);
     spawn_local(async move {
-        match JsFuture::from(workers.register("/sw.js")).await {
-            Ok(registered) => registration.set_value(Some(registered.into())),
-            Err(error) => {
-                // No API tells whether a certificate is trusted, but browsers refuse a service worker if it is not.
-                let is_https = window().location().protocol().is_ok_and(|protocol| protocol == "https:");
-                found.is_untrusted.set(is_https && js_sys::Error::from(error).name() == "SecurityError");
-            }
-        }
+        registration.set_value(JsFuture::from(workers.register(SCRIPT)).await.ok().map(Into::into));
     });
     // An upgrade restarts the nodes, so a new connection is the time to look for a new build.
     let is_online = ui.memo(|app| app.model.link.state == LinkState::Online);

@@ -1,6 +1,7 @@
 //! What the page needs from the browser around it. Nothing here draws.
 
 pub(crate) mod alerts;
+pub(crate) mod certificate;
 pub(crate) mod files;
 pub(crate) mod history;
 pub(crate) mod install;

@@ -94,10 +94,15 @@ struct Channel {
 impl Connection {
     /// Connects to the worker at `worker_url`, and starts it if necessary. `started` is that worker, if the page has
     /// created it already and has seen no error. `on_update` is never called from inside a method of the connection,
-    /// and may call any of them.
-    pub fn start(worker_url: &str, started: Option<SharedWorker>, on_update: impl Fn(Update) + 'static) -> Self {
+    /// and may call any of them. Without `may_share`, the tab gets a worker of its own.
+    pub fn start(
+        worker_url: &str,
+        started: Option<SharedWorker>,
+        may_share: bool,
+        on_update: impl Fn(Update) + 'static,
+    ) -> Self {
         let (worker_url, on_update) = (worker_url.to_owned(), Box::new(on_update));
-        let state = RefCell::new(State { started, ..State::default() });
+        let state = RefCell::new(State { started, lacks_shared_worker: !may_share, ..State::default() });
         let this = Self(Rc::new(Shared { worker_url, on_update, state }));
         let (window, document) = (window(), window().document().expect("a window has a document"));
         this.0.state.borrow_mut().listeners = vec![

@@ -1,0 +1,70 @@
+//! Finds out what the browser thinks of the server's certificate.
+//!
+//! No API tells. But Chromium refuses a service worker's script with a `SecurityError` unless it trusts the certificate,
+//! even after its warning was accepted. An ordinary request then tells whether it was.
+
+use std::time::Duration;
+
+use leptos::prelude::*;
+use wasm_bindgen_futures::{JsFuture, spawn_local};
+
+use super::install::{SCRIPT, service_workers};
+use crate::ui::Ui;
+
+/// Interval between checks while no server answers.
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
+
+/// A script that cannot run as a service worker, so nothing gets installed. Chromium reports the certificate only for a
+/// new registration, and only if the script exists.
+const PROBE_SCRIPT: &str = "/trust/link.js";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Certificate {
+    /// It is trusted, there is none, the server is down, or the browser does not tell.
+    Unknown,
+    /// It is not trusted, and the user has accepted the warning. That does not extend to a `SharedWorker`.
+    Accepted,
+    /// The server answers, but the browser refuses its certificate.
+    Refused,
+}
+
+pub(crate) fn is_https() -> bool {
+    window().location().protocol().is_ok_and(|protocol| protocol == "https:")
+}
+
+/// Checks before the engine starts. A page from the cache does not wait for the network.
+pub(crate) async fn at_start() -> Certificate {
+    let is_cached = service_workers().is_some_and(|workers| workers.controller().is_some());
+    if is_cached { Certificate::Unknown } else { check(SCRIPT).await }
+}
+
+/// Checks again during every outage, for the lifetime of the page.
+pub(crate) fn watch(ui: Ui, certificate: RwSignal<Certificate>) {
+    let (at_start, is_checking) = (certificate.get_untracked(), StoredValue::new(false));
+    let poll = move || {
+        let is_due =
+            ui.with(|app| app.model.link.outage.is_some()) || certificate.get_untracked() == Certificate::Refused;
+        if is_due && !is_checking.get_value() {
+            is_checking.set_value(true);
+            spawn_local(async move {
+                certificate.set(match check(PROBE_SCRIPT).await {
+                    Certificate::Unknown => at_start,
+                    // A warning that was accepted since does not help the shared worker.
+                    found if found != at_start => Certificate::Refused,
+                    found => found,
+                });
+                is_checking.set_value(false);
+            });
+        }
+    };
+    set_interval(poll, CHECK_INTERVAL);
+}
+
+async fn check(script: &str) -> Certificate {
+    let Some(workers) = service_workers().filter(|_| is_https()) else { return Certificate::Unknown };
+    let registered = JsFuture::from(workers.register(script)).await;
+    if !registered.is_err_and(|error| js_sys::Error::from(error).name() == "SecurityError") {
+        return Certificate::Unknown;
+    }
+    JsFuture::from(window().fetch_with_str("/node.json")).await.map_or(Certificate::Refused, |_| Certificate::Accepted)
+}
