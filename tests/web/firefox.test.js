@@ -1,4 +1,4 @@
-// A smoke test in Firefox. All other tests use Chromium.
+// A smoke test in Firefox. Most other tests use Chromium.
 
 import assert from "node:assert/strict";
 import test from "node:test";

@@ -77,7 +77,8 @@ pub(crate) const ACCESSIBILITY: Needs = Needs {
     ],
 };
 
-/// Two browsers, and Node.js, which drives them. The other tools install, read and forge certificates.
+/// Two browsers, and Node.js, which drives them. The other tools install, read and forge certificates, and
+/// build a network with a reverse proxy.
 pub(crate) const BROWSERS: Needs = Needs {
     who: "the browser tests need",
     parts: &[
@@ -86,6 +87,8 @@ pub(crate) const BROWSERS: Needs = Needs {
         (Probe::Program("certutil"), "libnss3-tools"),
         (Probe::Program("openssl"), "openssl"),
         (Probe::Program("sqlite3"), "sqlite3"),
+        (Probe::Program("ip"), "iproute2"),
+        (Probe::File("/usr/sbin/nginx"), "nginx"),
         (Probe::NodeJs, "nodejs"),
         (Probe::Program("npm"), "npm"),
     ],

@@ -28,7 +28,6 @@ const CHROMIUM_ARGS = ["--disable-gpu", "--disable-quic"];
  */
 export async function startBrowser(t, { roots = [], proxy = false, args = [], preferences, ...options } = {}) {
   const home = await temporaryDirectory(t);
-  if (roots.length > 0) await trust(home, roots);
   if (preferences) {
     await mkdir(join(home, "profile/Default"), { recursive: true });
     await writeFile(join(home, "profile/Default/Preferences"), JSON.stringify(preferences));
@@ -41,6 +40,7 @@ export async function startBrowser(t, { roots = [], proxy = false, args = [], pr
     ...options,
   });
   browser.proxy = socks;
+  for (const root of roots) await browser.trust(root);
   await browser.start();
   return browser;
 }
@@ -54,31 +54,31 @@ export async function startFirefox(t, options = {}) {
   return browser;
 }
 
-/** Adds CAs to the NSS database that Chromium reads on Linux. */
-async function trust(home, roots) {
-  const directory = join(home, ".pki/nssdb");
-  await mkdir(directory, { recursive: true });
-  const certutil = (...args) => run("certutil", ["-d", `sql:${directory}`, ...args]);
-  await certutil("-N", "--empty-password");
-  for (const root of roots) await certutil("-A", "-t", "C,,", "-n", root, "-i", root);
-}
-
 class Browser {
   /** Playwright's context of the running browser. */
   context;
   /** Uncaught errors and CSP violations of pages and shared workers. A test that expects some empties the list. */
   errors = [];
   #launch;
+  #certificates;
   #pid;
   #isFrozen = false;
 
   constructor(t, type, home, options) {
     const settings = { ...DESKTOP, env: environment({ HOME: home }), ...options };
+    this.#certificates = join(home, type === firefox ? "profile" : ".pki/nssdb");
     this.#launch = () => type.launchPersistentContext(join(home, "profile"), settings);
     defer(t, async () => {
       await this.close();
       if (this.errors.length > 0) throw new Error(`errors in the browser:\n${this.errors.join("\n")}`);
     });
+  }
+
+  /** Installs the CA in a PEM file in the browser's NSS database, as its settings would. The browser must not be running. */
+  async trust(root) {
+    const certutil = (...args) => run("certutil", ["-d", `sql:${this.#certificates}`, ...args]);
+    if (await mkdir(this.#certificates, { recursive: true })) await certutil("-N", "--empty-password");
+    await certutil("-A", "-t", "C,,", "-n", root, "-i", root);
   }
 
   /** Starts the browser on its profile, also after `close` or `kill`. */
@@ -121,7 +121,8 @@ class Browser {
 
   #report(error) {
     debug(error);
-    this.errors.push(error);
+    // Firefox reports a request to another origin that gets no answer, even if the page handles that.
+    if (!error.includes("CORS request did not succeed")) this.errors.push(error);
   }
 
   /** Opens a URL in a new tab, and returns Playwright's page. */

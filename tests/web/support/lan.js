@@ -1,0 +1,114 @@
+// A private network of Linux namespaces. Browsers and nodes treat loopback specially, so only this shows what people see.
+
+import { spawnSync } from "node:child_process";
+import { X509Certificate } from "node:crypto";
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+
+import { WEB_FILES } from "./files.js";
+import { isRunning, kill, program, run, start } from "./process.js";
+import { temporaryDirectory, waitFor } from "./scope.js";
+
+const NETWORK = "192.168.77";
+
+const shell = (script) => run("sh", ["-ec", script]);
+
+/**
+ * Runs this test file again, as root of a machine whose only network is the private one, and returns only there.
+ * If the system allows no namespaces, it returns the reason for skipping the tests.
+ */
+export async function enterLan() {
+  if (process.env.SAMIRA_TEST_IN_LAN) {
+    return void (await shell(`
+      mount -t tmpfs none /run; touch /run/hosts; mount --bind /run/hosts /etc/hosts
+      ip link set lo up; ip link add lan address 02:00:00:00:00:01 type bridge; ip link set lan addrgenmode none
+      ip address add ${NETWORK}.100/24 dev lan; ip link set lan up`));
+  }
+  const flags = [...(process.getuid() === 0 ? [] : ["--map-root-user"]), "--net", "--mount"];
+  const env = { ...process.env, SAMIRA_TEST_IN_LAN: "1", PATH: `${process.env.PATH}:/usr/sbin` };
+  if (spawnSync("unshare", [...flags, "ip", "link", "add", "type", "veth"], { env }).status !== 0) return "NOT RUN: no network namespaces";
+  const again = ["setpriv", "--pdeathsig=KILL", process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  process.exit(spawnSync("unshare", [...flags, ...again], { env, stdio: "inherit" }).status ?? 1);
+}
+
+/** Sets the names that browsers resolve, as pairs of a server and its name. */
+export const setNames = (pairs) => writeFile("/etc/hosts", ["127.0.0.1 localhost\n", ...pairs.map(([{ ip }, name]) => `${ip} ${name}\n`)].join(""));
+
+let machines = 0;
+
+/** Starts a cluster with one machine for each server. All settings are the defaults, except for the TOML from `settings(server)`. */
+export async function startServers(t, count, settings = () => "") {
+  const servers = [];
+  await setNames([]);
+  for (let number = 1; number <= count; number++) {
+    const [server, [first]] = [new Server(t, `n${number}`, await temporaryDirectory(t)), servers];
+    const joining = first ? ["--peers", `${first.ip}:5555`, "--join-code", (await first.command("join-code")).code] : [];
+    await server.boot(settings(server), joining);
+    servers.push(server);
+  }
+  await waitFor("all nodes to vote", async () => (await servers[0].command("status")).voters === count);
+  for (const server of servers) await waitFor("a certificate", async () => (await server.command("web", "show")).expires_ms);
+  return servers;
+}
+
+class Server {
+  #t;
+  #machine = `m${++machines}`;
+  #node;
+  ip = `${NETWORK}.${machines}`;
+
+  constructor(t, name, directory) {
+    this.#t = t;
+    Object.assign(this, { name, directory, dataDir: join(directory, "data") });
+  }
+
+  async boot(settings, args) {
+    const machine = this.#machine;
+    await shell(`
+      ip netns add ${machine}; ip link add ${machine} type veth peer name eth0 netns ${machine}
+      ip link set ${machine} addrgenmode none; ip link set ${machine} master lan up
+      ip -n ${machine} address add ${this.ip}/24 dev eth0; ip -n ${machine} link set eth0 up; ip -n ${machine} link set lo up
+      ip -n ${machine} route add default via ${NETWORK}.100`);
+    await writeFile(join(this.directory, "server.toml"), settings);
+    await this.start(args);
+  }
+
+  /** Starts the node, also after `kill`. */
+  async start(args = []) {
+    const own = ["--name", this.name, "--data-dir", this.dataDir, "--config", join(this.directory, "server.toml"), "--web-files", WEB_FILES];
+    this.#node = await this.#launch(program("node"), [...own, ...args], ({ stdoutText }) => /^ready /m.test(stdoutText));
+  }
+
+  kill() {
+    return kill(this.#node);
+  }
+
+  /** Starts nginx with this `server` block, and otherwise with its default limits. */
+  async startNginx(block) {
+    const [file, pid] = ["nginx.conf", "nginx.pid"].map((name) => join(this.directory, name));
+    const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${join(this.directory, kind)};`);
+    await writeFile(file, `daemon off; master_process off; user root; pid ${pid}; events {} http { access_log off; ${paths.join(" ")} ${block} }`);
+    await this.#launch("nginx", ["-e", "stderr", "-c", file], () => readFile(pid).catch(() => false));
+  }
+
+  async #launch(path, args, isReady) {
+    const child = start(this.#t, "nsenter", [`--net=/run/netns/${this.#machine}`, path, ...args]);
+    await waitFor(`${path} to be ready`, () => {
+      if (!isRunning(child)) throw new Error(`${path} has ended:\n${child.stderrText}`);
+      return isReady(child);
+    });
+    return child;
+  }
+
+  /** Runs an operator's command, and returns its JSON answer. */
+  async command(...words) {
+    return JSON.parse(await run(program("node"), [...words, "--data-dir", this.dataDir, "--json"]));
+  }
+
+  /** Downloads the web root, and returns the path of its PEM file. */
+  async root() {
+    const [file, response] = [join(this.directory, "root.pem"), await fetch(`http://${this.ip}:5555/root.crt`)];
+    await writeFile(file, new X509Certificate(Buffer.from(await response.arrayBuffer())).toString());
+    return file;
+  }
+}
