@@ -1,4 +1,4 @@
-//! The open conversation: header, messages and composer. Its styles are in `conversation.css`.
+//! The open conversation: header, messages and composer. Its styles are in `conversation.css` and `messages.css`.
 //!
 //! [`header`], [`footer`] and the viewer in [`files`] are ordinary reactive views. The messages are not, because the scroll position has to be
 //! measured right before the DOM changes and restored right after: [`row`] describes and builds one row, [`list`] keeps
