@@ -142,7 +142,7 @@ pub enum Command {
     /// [`wire::limits::WATCHED_MAX`] are ignored. Answered with [`Answer::Done`] immediately.
     Watch(Vec<u64>),
     /// Sets the conversation in view, on this connection and later ones. If it is a room, the node reports who types in
-    /// it, [`Command::Watch`] may name its members, and its cut texts are fetched. A change also sends the read receipts
+    /// it, and its cut texts are fetched. A change also sends the read receipts
     /// of rooms without delay. Answered with [`Answer::Done`] immediately.
     View(Option<u64>),
     /// Saves a draft; an empty text deletes it. Answered with [`Answer::Done`] once it is on disk.

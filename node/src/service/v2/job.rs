@@ -81,7 +81,6 @@ pub(super) enum V2Job {
     /// Finds out which of these users share a direct conversation or `room` with the user.
     Watch {
         users: Box<[u64]>,
-        room: u64,
     },
     /// Checks whether a message would create a conversation while that is rate limited. Administrators are exempt.
     MayOpen(Box<Opening>),
@@ -159,7 +158,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
         V2Job::History(history) => self::history(&backend, requester, history).await,
         V2Job::Users { pattern, skip, limit } => users(&backend, requester, pattern, (skip, limit)).await,
         V2Job::Typing { conversation, on } => typing(&backend, requester, conversation, on).await,
-        V2Job::Watch { users, room } => watch(&backend, requester, users, room).await,
+        V2Job::Watch { users } => watch(&backend, requester, users).await,
         V2Job::MayOpen(opening) => may_open(&backend, requester, opening).await,
         V2Job::Recheck => {
             let update = recheck(&backend, requester.who).await;
@@ -411,19 +410,14 @@ async fn typing<C: Cluster>(
 
 /// Finds the users whose presence the user may see. This node's state is recent enough, because the session repeats the
 /// search when a conversation or a block appears.
-async fn watch<C: Cluster>(
-    backend: &Backend<C>,
-    requester: Requester,
-    users: Box<[u64]>,
-    room: u64,
-) -> Result<Done, Rejection> {
+async fn watch<C: Cluster>(backend: &Backend<C>, requester: Requester, users: Box<[u64]>) -> Result<Done, Rejection> {
     let found = backend.queries.run(move |reader| {
         let user = requester.who.user;
-        let (contacts, members) = (reader.contacts(user)?, reader.fellow_members(user, room, &users)?);
-        let is_known = |other: &u64| contacts.binary_search(other).is_ok() || members.binary_search(other).is_ok();
+        let contacts = reader.contacts(user)?;
         let mut known = Vec::new();
-        for other in users.iter().copied().filter(is_known) {
-            if !reader.is_blocked(user, other)? {
+        for &other in &users {
+            let is_known = contacts.binary_search(&other).is_ok() || reader.shares_room(user, other)?;
+            if is_known && !reader.is_blocked(user, other)? {
                 known.push(other);
             }
         }

@@ -75,6 +75,8 @@ impl<C: Cluster> V2<C> {
         };
         // Sharing costs more than it saves for the sender and the recipient of a direct message.
         let mut frames = (conns.len() > 2).then(Frames::default);
+        // Before the push, after which no session follows a deleted room.
+        self.recheck_presence(sessions, &effect);
         for conn in conns {
             let Some(session) = sessions.v2(conn) else { continue };
             match effect.kind {
@@ -93,25 +95,26 @@ impl<C: Cluster> V2<C> {
             }
             self.push(session, &effect, frames.as_mut());
         }
-        self.recheck_presence(sessions, &effect);
         self.recent.push(effect);
     }
 
-    /// Makes sessions find out again whom they may watch, if an effect changes who shares their room in view.
+    /// Makes sessions find out again whom they may watch, if an effect changes who shares a room with them.
     fn recheck_presence(&mut self, sessions: &mut Sessions, effect: &Effect) {
-        let (room, conns): (_, Vec<ConnId>) = match effect.kind {
-            EffectKind::Membership { conversation, user, is_member } => {
+        let (deleted, conns): (_, Vec<ConnId>) = match effect.kind {
+            EffectKind::Membership { user, is_member, .. } => {
                 let own = self.by_user.get(&user).into_iter().flatten().copied();
                 let others = if is_member { Vec::new() } else { self.presence.watchers(user) };
-                (conversation, own.chain(others).collect())
+                (None, own.chain(others).collect())
             }
             EffectKind::Room { conversation, ref room } if room.state == RoomState::Gone => {
-                (conversation, self.by_user.values().flatten().copied().collect())
+                (Some(conversation), self.by_user.values().flatten().copied().collect())
             }
             _ => return,
         };
         for conn in conns {
-            if let Some(session) = sessions.v2(conn).filter(|one| one.room_in_view == room && !one.wanted.is_empty()) {
+            if let Some(session) = sessions.v2(conn).filter(|one| !one.wanted.is_empty())
+                && deleted.is_none_or(|room| session.room_in_view == room || session.feed.follows(room))
+            {
                 self.find_watched(session, None);
             }
         }

@@ -358,7 +358,7 @@ impl<C: Cluster> V2<C> {
 
     /// Begins the search for the wanted users whose presence the session may see.
     pub(super) fn find_watched(&mut self, session: &mut V2Session, id: Option<u64>) {
-        let job = V2Job::Watch { users: session.wanted.clone(), room: session.room_in_view };
+        let job = V2Job::Watch { users: session.wanted.clone() };
         self.spawn(session, id, job);
     }
 

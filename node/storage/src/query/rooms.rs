@@ -218,16 +218,16 @@ impl StateReader {
         Ok(Ok(page))
     }
 
-    /// Those of `users` who share the room with this id with `user`.
-    pub fn fellow_members(&self, user: u64, id: u64, users: &[u64]) -> Result<Vec<u64>, QueryError> {
-        let mut members = Vec::new();
-        if self.is_in_room(user, id)? {
-            for &other in users {
-                if rooms::membership(&self.connection, id, other)?.is_some_and(|theirs| theirs.role.is_member()) {
-                    members.push(other);
-                }
-            }
-        }
-        Ok(members)
+    /// Whether two users are members of the same room. It takes one lookup for each room of `other`.
+    pub fn shares_room(&self, user: u64, other: u64) -> Result<bool, QueryError> {
+        let shared = self.find_one(
+            "SELECT 1 FROM room_members AS theirs
+             CROSS JOIN room_members AS own ON own.user = ?1 AND own.room = theirs.room
+             CROSS JOIN rooms ON id = own.room
+             WHERE theirs.user = ?2 AND theirs.role >= 3 AND own.role >= 3 AND state <> 2 LIMIT 1",
+            [sql(user), sql(other)],
+            |_| Ok(()),
+        )?;
+        Ok(shared.is_some())
     }
 }

@@ -23,10 +23,10 @@ async fn typing_goes_only_to_members_who_watch_the_room() {
 }
 
 #[tokio::test]
-async fn presence_is_visible_to_members_of_the_watched_room() {
+async fn presence_is_visible_to_members_of_a_shared_room() {
     let (mut node, [ann, bob, cai, eve]) = Node::with_users(["ann", "bob", "cai", "eve"]).await;
     let room = node.create(ann, json!({"name": "town", "public": true}), &[bob, cai]).await;
-    for (watcher, conversation, expected) in [(bob, 0, vec![]), (bob, room, vec![ann.id]), (eve, room, vec![])] {
+    for (watcher, conversation, expected) in [(bob, 0, vec![ann.id]), (cai, room, vec![ann.id]), (eve, room, vec![])] {
         let others = if watcher.id == eve.id { [ann, bob] } else { [ann, eve] };
         node.ask(watcher, "watch", json!({"users": ids(&others), "conversation": conversation})).await;
         let events = node.pushed(watcher);
@@ -39,7 +39,7 @@ async fn presence_is_visible_to_members_of_the_watched_room() {
 async fn user_who_is_no_longer_watched_goes_offline() {
     let (mut node, [ann, bob]) = Node::with_users(["ann", "bob"]).await;
     let room = node.create(ann, json!({"name": "town"}), &[bob]).await;
-    for narrower in [json!({"conversation": room}), json!({"users": [ann.id]})] {
+    for narrower in [json!({"conversation": room}), json!({})] {
         node.get(bob, "watch", json!({"users": [ann.id], "conversation": room})).await;
         node.forget_events();
         node.get(bob, "watch", narrower).await;
