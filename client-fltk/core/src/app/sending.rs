@@ -103,7 +103,11 @@ pub(super) fn drop_file(app: &mut App, source: u64, is_cancelling: bool) -> Vec<
     if is_cancelling && !sources.is_empty() {
         return send_ready(app, conversation);
     }
-    let text = app.submitted.remove(at).text;
+    let Submitted { text, reply_to, .. } = app.submitted.remove(at);
+    if let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation && !chat.is_editing() && reply_to != 0)
+    {
+        chat.composing = Composing::Reply(reply_to);
+    }
     keep_captions(app, conversation);
     append_to_draft(app, conversation, &text)
 }

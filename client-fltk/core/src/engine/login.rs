@@ -31,6 +31,8 @@ pub(super) struct Login {
     kept_password: Option<(String, Password)>,
     /// The node's reason for a logout, while a `resume` finds out whether that was a revocation.
     pub(super) logout_reason: Option<String>,
+    /// The reply to a password change was lost, so a revocation may be this device's own doing.
+    pub(super) may_have_changed_password: bool,
     /// No majority answered at login, so the session cannot write.
     pub(super) read_only: bool,
     /// End of the `retry_ms` that each node has asked for, by address. Other nodes may be tried immediately.
@@ -178,6 +180,7 @@ impl Login {
     pub(super) fn logged_in(&mut self, session: &Session<'_>) -> Option<Ticket> {
         self.read_only = session.stale;
         self.logout_reason = None;
+        self.may_have_changed_password &= session.stale;
         // The `resume` that was in flight when the user asked has not changed the password.
         let is_open =
             |wanted: &LoginRequest| wanted.attempt == Attempt::None && matches!(wanted.kind, LoginKind::Reset(_));

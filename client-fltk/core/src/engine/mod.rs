@@ -399,6 +399,7 @@ impl Engine {
             match command {
                 // Not idempotent: a retry could fail, or have another effect, although the first attempt succeeded.
                 Command::ChangePassword { .. } | Command::DeleteAccount { confirm: true, .. } => {
+                    self.login.may_have_changed_password |= matches!(command, Command::ChangePassword { .. });
                     self.local.answer(ticket, Err(Failure::Unknown));
                 }
                 Command::LogOut => self.log_out(ticket),
@@ -643,6 +644,9 @@ impl Engine {
     /// Handles the refusal of a `hello` or a login.
     fn login_refused(&mut self, error: &Error<'_>) {
         if error.code == Code::Revoked {
+            if self.login.may_have_changed_password {
+                return self.logged_out(Code::BadCredentials, error.text);
+            }
             self.erase();
         }
         let address = self.addresses.candidates.current().unwrap_or_default();
@@ -723,6 +727,8 @@ impl Engine {
     /// answers `ticket`.
     fn log_in_after_password_change(&mut self, ticket: Ticket, password: Password) {
         let username = self.local.model.account.as_ref().map(|account| account.username.clone()).unwrap_or_default();
+        // A `resume` would report a revocation, should this login fail.
+        self.local.set_identity(Identity { token: None, ..self.local.identity().clone() });
         self.login.renew(ticket, username, password);
         self.reconnect("the password was changed");
     }

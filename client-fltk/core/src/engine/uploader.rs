@@ -218,7 +218,12 @@ impl Uploader {
         match outcome {
             PutEnded::Status(204) => self.report(local, key, end),
             // The next reply to `upload` has a new ticket and offset, or says what is wrong.
-            PutEnded::Status(400 | 401 | 404 | 408 | 409 | 429 | 500..) | PutEnded::Interrupted => {
+            PutEnded::Status(400 | 401 | 404 | 408 | 409 | 500..) | PutEnded::Interrupted => {
+                self.back_off(local.now(), 0)
+            }
+            // A rate limit is no failure.
+            PutEnded::Status(429) => {
+                self.current.transfers = 0;
                 self.back_off(local.now(), 0)
             }
             PutEnded::Status(413) => return self.refuse(message, TOO_LARGE.to_owned()),

@@ -109,7 +109,7 @@ impl Picture {
     }
 }
 
-/// Treats a bug in a library like a damaged file.
+/// Treats a bug in a library like a damaged file. WebAssembly cannot unwind, but there only the user's own files are decoded.
 fn without_panic<T>(decode: impl FnOnce() -> Option<T> + std::panic::UnwindSafe) -> Option<T> {
     std::panic::catch_unwind(decode).ok()?
 }

@@ -47,6 +47,13 @@ impl Prepared {
     }
 }
 
+impl Staged {
+    /// Whether it may be a photo, and its metadata cannot be removed.
+    fn keeps_location(&self) -> bool {
+        self.prepared.as_ref().is_some_and(|prepared| prepared.picture.is_none()) && is_photo(&self.name)
+    }
+}
+
 impl super::Files {
     /// Whether none of these sources is still being read.
     pub(in crate::app) fn are_read(&self, sources: &[u64]) -> bool {
@@ -100,7 +107,7 @@ pub fn staged(app: &App) -> Vec<(u64, String, String)> {
             return strings::dotted([strings::SENDING_FILE, &strings::one_line(caption)]);
         }
         let Some(prepared) = &staged.prepared else { return strings::READING_FILE.to_owned() };
-        let warning = if prepared.picture.is_none() && is_photo(&staged.name) { strings::KEEPS_LOCATION } else { "" };
+        let warning = if staged.keeps_location() { strings::KEEPS_LOCATION } else { "" };
         strings::dotted([warning, &Size(prepared.choose(staged.as_file).0.content.size).to_string()])
     };
     shown(app).map(|staged| (staged.source, staged.name.to_string(), detail(staged))).collect()
@@ -171,6 +178,10 @@ pub(super) fn prepared(app: &mut App, source: u64, outcome: Result<Box<Prepared>
         (Some(staged), Ok(prepared)) => {
             staged.prepared = Some(*prepared);
             let conversation = staged.conversation;
+            if staged.keeps_location() && app.submitted.iter().any(|one| one.sources.contains(&source)) {
+                app.notice = Some(strings::LOCATION_NOT_REMOVED.to_owned());
+                return sending::drop_file(app, source, false);
+            }
             if app.submitted.is_empty() { Vec::new() } else { sending::send_ready(app, conversation) }
         }
         (Some(staged), Err(why)) => {

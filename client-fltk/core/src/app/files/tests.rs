@@ -83,6 +83,17 @@ fn waiting_message_goes_without_a_cancelled_file_but_not_without_an_unreadable_o
 }
 
 #[test]
+fn photo_that_keeps_its_location_is_not_sent_before_the_warning() {
+    let mut app = opened(1);
+    add(&mut app);
+    update(&mut app, Msg::Reply(1), NOW);
+    update(&mut app, Msg::Send { conversation: CHAT, text: "look".into() }, NOW);
+    let cmds = input(&mut app, Input::Prepared(9, Ok(Box::new(Prepared { picture: None, ..*photo() }))));
+    assert_eq!((sent(&cmds).0, app.drafts.of(CHAT), app.is_composing()), (vec![], "look", true));
+    assert!(staged(&app)[0].2.contains("Keeps location"));
+}
+
+#[test]
 fn original_is_sent_on_request_and_returns_if_the_queue_is_full() {
     let mut app = opened(1);
     add(&mut app);

@@ -12,6 +12,8 @@ pub const SEND_AS_PICTURES: &str = "Send as pictures";
 pub const REMOVE_LAST_FILE: &str = "Remove last file";
 pub const AS_PICTURES_ABOUT: &str = "Pictures are sent without their location.";
 pub const AS_FILES_ABOUT: &str = "Originals may show where a photo was taken.";
+pub const LOCATION_NOT_REMOVED: &str =
+    "Not sent yet: this photo may show where it was taken. Send it anyway, or remove it.";
 pub const KEEPS_LOCATION: &str = "Keeps location";
 pub const FILES_OFF: &str = "Files are turned off on this cluster.";
 pub const FILE_WAITING: &str = "Waiting…";

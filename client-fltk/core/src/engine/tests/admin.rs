@@ -256,3 +256,16 @@ fn expiry_drops_unread_messages() {
     let found = &client.model.conversations[&DIRECT];
     assert_eq!((found.newest(), found.unread(ME), found.has_backlog()), (None, 0, false));
 }
+
+#[test]
+fn own_password_change_whose_reply_is_lost_erases_nothing() {
+    let mut client = logged_in();
+    let token = Some(::wire::v2::item::Token([1; 24]));
+    client.engine.local.set_identity(Identity { token, ..client.engine.identity().clone() });
+    client.command(Command::ChangePassword { old: Password::of("old"), new: Password::of("new") });
+    client.disconnect();
+    client.greet_with(true, true);
+    client.answer("resume", "error", error(Code::Revoked));
+    assert!(matches!(client.model.link.state, LinkState::LogInNeeded { .. }));
+    assert!(!client.model.conversations.is_empty() && client.engine.identity().token.is_none());
+}

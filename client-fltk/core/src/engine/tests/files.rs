@@ -65,3 +65,16 @@ fn upload_that_keeps_failing_is_refused_and_the_next_begins() {
         assert!(matches!(client.model.outbox.values().next().unwrap().state, WriteState::Refused(_)));
     }
 }
+
+#[test]
+fn rate_limited_upload_is_not_given_up() {
+    let mut client = Client::in_room(json!({}));
+    send_file(&mut client, 7);
+    for _ in 0..20 {
+        client.answer("upload", "transfer", json!({"file": 9, "size": 5}));
+        let attempt = client.engine.upload().unwrap().attempt;
+        client.engine.upload_ended(attempt, PutEnded::Status(429));
+        client.engine.outbox.uploader.handle_timeout(client.now.monotonic.after(60_000));
+        client.turn();
+    }
+}

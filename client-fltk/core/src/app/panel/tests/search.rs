@@ -29,7 +29,7 @@ fn sender_whom_the_device_does_not_know_is_looked_up() {
 
 #[test]
 fn filters_are_understood_as_a_phone_types_them() {
-    assert_eq!(asked(&search("From: me in:“Lab” “a from:b”").1), Some(("“a from:b”", ME, CHAT)));
+    assert_eq!(asked(&search("From:me in:“Lab” “a from:b” on: db1").1), Some(("“a from:b” db1", ME, CHAT)));
 }
 
 #[test]

@@ -29,19 +29,15 @@ fn parse(model: &Model, page: &Page) -> Result<MessageSearch, Invalid> {
         is_quoted ^= QUOTES.contains(&c);
         c.is_whitespace() && !is_quoted
     });
-    let mut parts = parts.filter(|part| !part.is_empty());
-    while let Some(part) = parts.next() {
-        // Phones begin with a capital, and put a space after a colon.
+    for part in parts.filter(|part| !part.is_empty()) {
         let (filter, value) = part.split_once(':').unwrap_or_default();
-        let filter = filter.to_ascii_lowercase();
-        let is_filter = matches!(&*filter, "from" | "in" | "before" | "after" | "on");
-        let value = if is_filter && value.is_empty() { parts.next().unwrap_or_default() } else { value };
         let value = value.trim_matches(QUOTES).trim_matches(['@', '#']);
         let day = |later_days| {
             strings::parse_day(value, later_days).ok_or_else(|| Invalid::Filter(strings::DATE_FORMAT.into()))
         };
-        match &*filter {
-            _ if is_filter && value.is_empty() => {}
+        // Phones begin with a capital.
+        match &*filter.to_ascii_lowercase() {
+            "from" | "in" | "before" | "after" | "on" if value.is_empty() => {}
             "from" => {
                 search.sender =
                     sender(model, &page.listing.people, value).ok_or_else(|| Invalid::Sender(value.into()))?
