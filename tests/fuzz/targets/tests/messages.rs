@@ -79,7 +79,7 @@ fn parsing_is_linear() {
 /// Checks each line and each paragraph of the text files below a directory. Returns their number.
 fn check_files(directory: &Path) -> usize {
     let mut count = 0;
-    for path in fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()) {
+    for path in fs::read_dir(directory).expect("the folder is readable").flatten().map(|entry| entry.path()) {
         if path.is_dir() && !["target", "node_modules", "corpus", ".git"].iter().any(|name| path.ends_with(name)) {
             count += check_files(&path);
         }
