@@ -120,7 +120,7 @@ fn file_is_announced_and_saved_with_the_keyboard() {
     let (mut bob, upload) =
         (Client::logged_in(node.address(), Codec::Samira2, "bob").unwrap(), Upload::random(1, 70_000));
     upload.send(&mut bob, node.address(), "ann", "..profile", "").unwrap();
-    hear("[file: ..profile, 70.0 kB]");
+    hear("[PROFILE file: ..profile, 70.0 kB]");
     ann.press("alt+Down");
     hear("File ..profile, 70.0 kB");
     ann.press("shift+Tab");

@@ -362,7 +362,7 @@ mod tests {
         let notice = Some(Notice { act: Act::SetTopic.number(), by: 2, user: 0, count: 0 });
         let message = Message { number: 2, notice, text: "x\u{202e}\ny".into(), ..Message::default() };
         let line = message_text(&model, 7, &message, false, None);
-        assert!(line.contains("#2 * user 2") && line.contains("x\u{fffd}\u{fffd}y"), "{line}");
+        assert!(line.contains("#2 * user 2") && line.contains("x\u{fffd}y"), "{line}");
     }
 
     #[test]
