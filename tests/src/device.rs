@@ -9,7 +9,7 @@ use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
 use client_core::limits::TAIL_MESSAGES;
 use client_core::link::Link;
 use client_core::model::{Conversation, Delta, LinkState, Model, Outgoing, WriteState};
-use client_fltk::net::driver::{Driver, SendError, Settings};
+use client_native::net::driver::{Driver, SendError, Settings};
 
 use crate::cluster::Node;
 use crate::{WAIT_TIMEOUT, now, wait_for};

@@ -8,7 +8,6 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context, Result, ensure};
 
 use crate::steps::run;
-use crate::system::DESKTOP;
 
 /// Root directory of the workspace.
 pub(crate) fn root() -> &'static Path {
@@ -58,9 +57,6 @@ impl Drop for Background {
     }
 }
 
-/// Name of the desktop client's package, and of its program.
-const DESKTOP_CLIENT: &str = "client-fltk";
-
 /// Prefixes of the variables that cargo sets for the package it runs.
 const OF_A_PACKAGE: [&str; 3] = ["CARGO_PKG_", "CARGO_MANIFEST_", "CARGO_BIN_"];
 
@@ -88,10 +84,6 @@ pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
     let mut command = cargo();
     // `--workspace` gives the dependencies the same features as in the tests. Otherwise many would be built again.
     command.args(["build", "--workspace", "--bin", binary]);
-    if binary != DESKTOP_CLIENT && !DESKTOP.is_installed() {
-        // Only the client's library is then built, which needs no graphics.
-        command.args(["--exclude", DESKTOP_CLIENT]);
-    }
     if release {
         command.arg("--release");
     }

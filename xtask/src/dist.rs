@@ -132,7 +132,7 @@ fn check_chat(stage: &Path, processor: Processor) -> Result<()> {
 fn build_desktop() -> Result<PathBuf> {
     DESKTOP.require()?;
     let mut command = cargo();
-    command.args(["build", "--release", "--locked", "--package", "client-fltk", "--bin", "client-fltk"]);
+    command.args(["build", "--release", "--locked", "--package", "client-fltk"]);
     step("desktop client", &mut command)?;
     Ok(root().join("target/release"))
 }

@@ -81,8 +81,7 @@ impl Processor {
         web::build(&[])?;
         let mut command = cargo();
         command.env("SAMIRA_WEB_FILES", web::files());
-        command.args(["build", "--release", "--locked", "--package", "node", "--package", "client-fltk"]);
-        command.args(["--no-default-features", "--bin", "node", "--bin", "chat"]);
+        command.args(["build", "--release", "--locked", "--package", "node", "--package", "chat"]);
         let target = match self.provide_tools() {
             Ok(target) => target,
             Err(missing) if self.is_host() => {

@@ -21,7 +21,7 @@ struct Owned {
 }
 
 const OWNED: &[Owned] = &[
-    Owned { name: "mio", owners: &["node/src/transport", "node/src/bridge.rs", "client-fltk/src/net"] },
+    Owned { name: "mio", owners: &["node/src/transport", "node/src/bridge.rs", "client-fltk/native/src/net"] },
     Owned {
         name: "tonic",
         owners: &[
@@ -70,7 +70,7 @@ const OWNED: &[Owned] = &[
             "node/src/web",
             "node/src/config/web.rs",
             "node/src/backup",
-            "client-fltk/src/net",
+            "client-fltk/native/src/net",
             "tests/src/http.rs",
             "tests/src/impostor.rs",
             "tests/src/dos/attacks/handshakes.rs",
@@ -85,24 +85,17 @@ const OWNED: &[Owned] = &[
     Owned { name: "axum", owners: &["node/src/http"] },
     Owned { name: "tokio_tungstenite", owners: &["node/src/http/websocket.rs"] },
     Owned { name: "openraft", owners: &["node/src/raft"] },
-    Owned {
-        name: "fltk",
-        owners: &[
-            "client-fltk/src/bin/client-fltk/view",
-            "client-fltk/src/bin/client-fltk/look",
-            "client-fltk/src/bin/client-fltk/main.rs",
-        ],
-    },
-    Owned { name: "accesskit", owners: &["client-fltk/src/bin/client-fltk/view"] },
-    Owned { name: "accesskit_unix", owners: &["client-fltk/src/bin/client-fltk/view/accessibility.rs"] },
+    Owned { name: "fltk", owners: &["client-fltk/src/view", "client-fltk/src/look", "client-fltk/src/main.rs"] },
+    Owned { name: "accesskit", owners: &["client-fltk/src/view"] },
+    Owned { name: "accesskit_unix", owners: &["client-fltk/src/view/accessibility.rs"] },
     Owned { name: "zbus", owners: &["tests/src/gui"] },
-    Owned { name: "notify_rust", owners: &["client-fltk/src/bin/client-fltk/notify.rs"] },
+    Owned { name: "notify_rust", owners: &["client-fltk/src/notify.rs"] },
     Owned { name: "linkify", owners: &["client-fltk/core/src/format"] },
     Owned {
         name: "rusqlite",
         owners: &[
             "node/storage",
-            "client-fltk/src/store",
+            "client-fltk/native/src/store",
             "tests/src/oracle.rs",
             "tests/src/people.rs",
             "tests/src/bench/search.rs",
@@ -304,7 +297,7 @@ mod tests {
         check("wire/tests/x.rs", "use std::vec::Vec;", 0);
         check("client-fltk/core/src/app/x.rs", "use std::thread;", 1);
         check("client-fltk/core/src/app/x.rs", "use fltk::app;", 1);
-        check("client-fltk/src/bin/client-fltk/view/x.rs", "use fltk::app;", 0);
+        check("client-fltk/src/view/x.rs", "use fltk::app;", 0);
     }
 
     #[test]

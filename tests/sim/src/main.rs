@@ -115,7 +115,7 @@ fn command(args: &Args) -> Result<bool> {
         .map(|file| read_plan(file).with_context(|| format!("no plan in {}", file.display())))
         .transpose()?;
     let chosen = args.seed.or(kept.as_ref().map(|plan| plan.seed));
-    let first = chosen.unwrap_or_else(|| client_fltk::env::random() >> 24);
+    let first = chosen.unwrap_or_else(|| client_native::env::random() >> 24);
     let plan =
         |seed| kept.clone().map_or_else(|| Plan::draw(seed, args.nodes.map(usize::from)), |kept| Plan { seed, ..kept });
     if let Some(filter) = &args.trace {

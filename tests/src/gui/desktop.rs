@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 
 use client_core::model::Model;
-use client_fltk::store::Store;
+use client_native::store::Store;
 use rig::child::{die_with_parent, spawn};
 use rustix::process::Signal;
 use tempfile::TempDir;

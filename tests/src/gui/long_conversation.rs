@@ -9,8 +9,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use client_core::command::{Answer, Command};
 use client_core::model::{Delta, Details, Message, MessageSource, Reaction, Receipts, References, Text};
-use client_fltk::env::Clock;
-use client_fltk::store::Store;
+use client_native::env::Clock;
+use client_native::store::Store;
 
 use crate::cluster::Cluster;
 use crate::device::Device;

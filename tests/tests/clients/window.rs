@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use client_core::command::Command;
 use client_core::model::{Delta, Message, MessageSource, Target};
-use client_fltk::store::Store;
+use client_native::store::Store;
 use tests::cluster::Cluster;
 use tests::device::{Device, link};
 use tests::gui::desktop::{Screen, Window, draft, held};

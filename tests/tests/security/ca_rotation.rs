@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use client_core::command::Command;
 use client_core::model::Target;
-use client_fltk::net::tls;
+use client_native::net::tls;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use serde_json::{Value, json};
@@ -156,7 +156,7 @@ fn ca_rotation_under_load_keeps_clients_and_nodes_connected() {
         assert_eq!(thief.ask(cluster.nodes[0].address(), claimed), [""; 0], "{claimed:016x} was answered");
     }
     let stored = |place: &str| {
-        let (store, _) = client_fltk::store::Store::open(&cluster.profile(place).join("profile.db")).unwrap();
+        let (store, _) = client_native::store::Store::open(&cluster.profile(place).join("profile.db")).unwrap();
         store.identity().pin.unwrap().to_string()
     };
     for (name, mut device) in devices {

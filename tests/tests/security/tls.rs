@@ -145,7 +145,7 @@ fn keys_are_p256_and_our_client_gets_x25519() {
     const P256_KEY_BYTES: usize = 89;
     let mut cluster = Cluster::empty();
     let node = cluster.add_node();
-    let (mut client, _) = client_fltk::net::tls::connect(pin(node).parse().unwrap(), None).unwrap();
+    let (mut client, _) = client_native::net::tls::connect(pin(node).parse().unwrap(), None).unwrap();
     client.complete_io(&mut TcpStream::connect(node.address()).unwrap()).unwrap();
     for certificate in client.peer_certificates().unwrap() {
         assert_eq!(anchor_from_trusted_cert(certificate).unwrap().subject_public_key_info.len(), P256_KEY_BYTES);

@@ -10,7 +10,7 @@ use client_core::app::conversations::pin;
 use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
 use client_core::link::Link;
 use client_core::model::{Delta, LinkState, MessageSource, Model, Target, Write, WriteState, is_orphaned};
-use client_fltk::net::driver::{Driver, Settings};
+use client_native::net::driver::{Driver, Settings};
 use fastrand::Rng;
 use sim_os::{Machine, Process};
 use wire::codec::Codec;

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use client_core::link::Pin;
-use client_fltk::net::tls;
+use client_native::net::tls;
 
 use super::{Attack, AttackFn};
 use crate::device::link;

@@ -8,9 +8,9 @@ use client_core::app::files::Action;
 use client_core::app::{App, Cmd, Msg, Purpose, update};
 use client_core::command::{Event, Ticket};
 use client_core::link::Link;
-use client_fltk::env::Clock;
-use client_fltk::net::driver::{Driver, Settings};
-use client_fltk::net::files::Outbox;
+use client_native::env::Clock;
+use client_native::net::driver::{Driver, Settings};
+use client_native::net::files::Outbox;
 use tests::wait_until;
 
 /// Rows that fit into the window.

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use anyhow::{Context, Result, anyhow, bail};
 use client_core::files::Location;
-use client_fltk::net::files::Download;
+use client_native::net::files::Download;
 use contract::client::Client;
 use data_encoding::HEXLOWER;
 use fastrand::Rng;

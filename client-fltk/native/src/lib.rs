@@ -30,7 +30,7 @@
 //!
 //! use client_core::command::{Command, Event, Password};
 //! use client_core::model::{Model, Target};
-//! use client_fltk::net::driver::{Driver, Settings};
+//! use client_native::net::driver::{Driver, Settings};
 //!
 //! let link = Some("127.0.0.1:5555".parse()?);
 //! let driver = Driver::start(Settings { link, ..Settings::default() }, || ())?;

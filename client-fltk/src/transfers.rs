@@ -19,8 +19,8 @@ use client_core::app::{Msg, strings};
 use client_core::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 use client_core::model::Attachment;
 use client_core::picture::Picture;
-use client_fltk::env::{Clock, random};
-use client_fltk::net::files::{self, Download, DownloadError, Outbox};
+use client_native::env::{Clock, random};
+use client_native::net::files::{self, Download, DownloadError, Outbox};
 use image::RgbImage;
 use tempfile::NamedTempFile;
 
@@ -327,7 +327,7 @@ mod tests {
     #[test]
     fn webp_is_sent_as_it_is_and_can_be_viewed() {
         let (directory, source) =
-            (tempfile::tempdir().unwrap(), include_bytes!("../../../../tests/fuzz/pictures/alpha.webp"));
+            (tempfile::tempdir().unwrap(), include_bytes!("../../tests/fuzz/pictures/alpha.webp"));
         let outbox = Outbox::of_profile(directory.path());
         let picture = prepare(&outbox, Source::Bytes(source.into()), "a.webp").unwrap().picture.unwrap();
         let sent = outbox.read(picture.content.key).unwrap();

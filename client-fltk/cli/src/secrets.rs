@@ -26,5 +26,5 @@ pub(crate) fn write_and_print(
 }
 
 pub(crate) fn new_secret() -> Result<Secret, CliError> {
-    client_fltk::env::secret().map_err(|error| CliError::Refused(error.to_string()))
+    client_native::env::secret().map_err(|error| CliError::Refused(error.to_string()))
 }

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use client_core::command::Command;
-use client_fltk::net::driver::Settings;
-use client_fltk::profile::DATABASE;
-use client_fltk::store::Store;
+use client_native::net::driver::Settings;
+use client_native::profile::DATABASE;
+use client_native::store::Store;
 use sha2::{Digest, Sha256};
 use wire::device::Key;
 use wire::serial::LinkKey;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::time::Duration;
 
-use client_fltk::env::Clock;
+use client_native::env::Clock;
 
 /// Measured durations, by kind; empty if nothing is measured.
 #[derive(Debug, Clone, Default)]

@@ -1,4 +1,4 @@
-//! The panel for rooms and administration. It draws whatever [`form`] describes: a header, a few fields, a status, and [`rows`].
+//! The panel for rooms and administration. It draws whatever [`form()`] describes: a header, a few fields, a status, and [`rows`].
 
 mod paint;
 mod rows;

@@ -25,9 +25,9 @@ use client_core::app::notifications::Preferences;
 use client_core::app::{App, Cmd, Msg, Purpose, Theme, update};
 use client_core::command::{Event, Failure, Ticket};
 use client_core::link::Link;
-use client_fltk::env::Clock;
-use client_fltk::net::driver::{Driver, SendError, Settings, StartError};
-use client_fltk::options::Options;
+use client_native::env::Clock;
+use client_native::net::driver::{Driver, SendError, Settings, StartError};
+use client_native::options::Options;
 use fltk::prelude::*;
 
 use frames::Frames;
@@ -59,7 +59,7 @@ fn scale(text: &str) -> Result<f32, String> {
 }
 
 fn main() -> ExitCode {
-    client_fltk::env::disable_core_dumps();
+    client_native::env::disable_core_dumps();
     // The default hook prints the panic's message, which can quote the text of a chat message.
     std::panic::set_hook(Box::new(|panic| panic.location().iter().for_each(|at| eprintln!("error: panicked at {at}"))));
     let cli = Cli::parse();
@@ -316,7 +316,10 @@ impl Program {
                     Err(error) => self.posted.borrow_mut().push_back(Msg::LinkRefused(error.to_string())),
                 },
                 Cmd::NewSecret(action) => {
-                    self.handle(Msg::Generated(action, client_fltk::env::secret().map_err(|error| error.to_string())));
+                    self.handle(Msg::Generated(
+                        action,
+                        client_native::env::secret().map_err(|error| error.to_string()),
+                    ));
                 }
                 Cmd::Copy(text) => look::toolkit::copy(&text),
                 Cmd::OpenUrl(address) => open_url(address.as_ref()),

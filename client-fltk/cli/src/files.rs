@@ -10,8 +10,8 @@ use client_core::command::{Answer, Command, Ticket};
 use client_core::files::name_to_send;
 use client_core::model::Attachment;
 use client_core::sanitize::for_line;
-use client_fltk::env::Clock;
-use client_fltk::net::files::{self, Download, DownloadError, Outbox};
+use client_native::env::Clock;
+use client_native::net::files::{self, Download, DownloadError, Outbox};
 use serde_json::json;
 use wire::v2::file::Size;
 

@@ -34,8 +34,8 @@ use std::time::Duration;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Parser, Subcommand, ValueEnum};
 use client_core::limits::DAY_MS;
-use client_fltk::net::driver::Settings;
-use client_fltk::options::Options;
+use client_native::net::driver::Settings;
+use client_native::options::Options;
 use wire::codec::Codec;
 
 /// Command-line client for a Samira cluster
@@ -341,7 +341,7 @@ impl CliError {
 }
 
 fn main() -> ExitCode {
-    client_fltk::env::disable_core_dumps();
+    client_native::env::disable_core_dumps();
     let mut out = output::Output::default();
     let outcome = match Cli::try_parse() {
         Ok(cli) => {

@@ -7,10 +7,10 @@ use std::time::Duration;
 use client_core::command::{Answer, Command, Event, Failure, Ticket};
 use client_core::model::{Conversation, Delta, LinkState, Message, Model, Person, Target};
 use client_core::sanitize::for_line;
-use client_fltk::env::Clock;
-use client_fltk::net::driver::{Driver, Settings, StartError};
-use client_fltk::net::sharing::Attached;
-use client_fltk::profile::ProfileError;
+use client_native::env::Clock;
+use client_native::net::driver::{Driver, Settings, StartError};
+use client_native::net::sharing::Attached;
+use client_native::profile::ProfileError;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::v2::Code;
 

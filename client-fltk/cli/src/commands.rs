@@ -12,8 +12,8 @@ use client_core::model::{
     reset_warning,
 };
 use client_core::sanitize::{for_line, for_terminal};
-use client_fltk::net::driver::Settings;
-use client_fltk::net::files::Outbox;
+use client_native::net::driver::Settings;
+use client_native::net::files::Outbox;
 use wire::limits::{MESSAGES_PER_REPLY_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;
 

@@ -65,7 +65,7 @@ pub(crate) fn draw(text: &str, is_rtl: bool, x: i32, baseline: i32) {
     draw::draw_text_n(&(String::from_iter(mark) + &drawn(text)), x, baseline);
 }
 
-/// Width in pixels that [`draw`] needs for a text, in the present font.
+/// Width in pixels that [`draw()`] needs for a text, in the present font.
 pub(crate) fn width(text: &str) -> f64 {
     // Pango shapes a text again for each call, which took half of every frame.
     thread_local!(static WIDTHS: RefCell<HashMap<u64, f64>> = RefCell::default());
