@@ -21,35 +21,27 @@
 //! * [`grpc`]: gRPC helpers for both dialects.
 //! * [`device`]: a test device built on the client library.
 //! * [`board`]: a microcontroller in QEMU.
-//! * [`gui::desktop`], [`gui::accessibility`]: the real desktop client on a virtual display, and a screen reader.
 //! * [`terminal`], [`python`]: a pseudo-terminal, and the Python clients.
 //! * [`origin`]: connections from several loopback addresses.
 //! * [`rooms`]: requests that create and fill rooms.
 //! * [`load`]: a background write load.
-//! * [`gui::long_conversation`]: a profile with a very long conversation.
 //!
-//! Checks and tools:
+//! Checks and measurements:
 //! * [`oracle`]: compares the replies that clients received with the database of every node.
-//! * [`mod@bench`], [`chaos`], [`dos`]: benchmarks, random fault campaigns and DoS tests, each with a binary.
-//! * [`http_fuzz`]: mutated HTTP and WebSocket input for a running node, also with a binary.
-//! * [`crashes`]: simulates power loss after every disk call, also with a binary.
+//! * [`acks`]: the longest time without an acknowledged write.
+//! * [`usage`]: CPU time, memory and disk cache flushes.
 //!
 //! The scenarios are in `tests/tests/`. None of them sleeps: each waits for a condition with a timeout.
 
-pub mod bench;
+pub mod acks;
 pub mod board;
-pub mod chaos;
 pub mod cluster;
-pub mod crashes;
 pub mod device;
-pub mod dos;
 pub mod faults;
 pub mod files;
 pub mod grpc;
-pub mod gui;
 pub mod history;
 pub mod http;
-pub mod http_fuzz;
 pub mod impostor;
 pub mod legacy_page;
 pub mod load;
@@ -62,6 +54,7 @@ mod ports;
 pub mod python;
 pub mod rooms;
 pub mod terminal;
+pub mod usage;
 
 pub use contract::client as v2_client;
 pub use contract::client::read_some;

@@ -9,6 +9,12 @@ use wire::codec::Codec;
 
 use crate::v2_client::Client;
 
+/// Address of attackers.
+pub const ATTACKER: Ipv4Addr = Ipv4Addr::LOCALHOST;
+
+/// Address of other users.
+pub const NEIGHBOUR: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
+
 /// Connects from one address to another.
 ///
 /// # Errors

@@ -2,7 +2,6 @@
 
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
-mod accessibility;
 mod chat_admin;
 mod chat_binary;
 mod chat_files;
@@ -10,10 +9,6 @@ mod chat_messaging;
 mod chat_rooms;
 mod client_devices;
 mod contract;
-mod desktop;
-mod desktop_admin;
-mod desktop_messaging;
-mod desktop_rooms;
 mod firmware;
 mod grpc;
 mod grpc_admin;
@@ -32,4 +27,3 @@ mod texts;
 mod v2;
 mod view_model;
 mod webhooks;
-mod window;

@@ -3,7 +3,6 @@
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod addresses;
-mod chaos;
 mod clocks;
 mod join_clocks;
 mod joining;

@@ -1,8 +1,8 @@
 //! Smoke tests of a single node: startup, both codecs, idling and shutdown.
 
-use tests::bench::usage::process_ticks;
 use tests::cluster::Cluster;
 use tests::legacy_client::{CallError, Client};
+use tests::usage::process_ticks;
 use tests::{now, wait_until};
 use wire::codec::Codec;
 use wire::legacy::Request;

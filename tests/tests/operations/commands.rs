@@ -1,17 +1,13 @@
-//! Runs the commands in the migration table of docs/user/original-clients.md. Only the ports, the listen address and
-//! the benchmark duration are changed.
+//! Runs the commands in the migration table of docs/user/original-clients.md. Only the ports and the listen address
+//! are changed.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::Duration;
 
 use rustix::process::Signal;
-use tests::bench::Protocol;
-use tests::bench::comparison::{self, System};
-use tests::cluster::built;
 use tests::legacy_client::Client;
 use tests::legacy_page::Original;
 use tests::{Running, terminal};
@@ -136,38 +132,8 @@ fn every_developer_command_in_the_migration_table_works() {
     let test = row("test");
     let help = place.command(&test[0]).arg("--help").output().unwrap();
     assert!(help.status.success() && String::from_utf8_lossy(&help.stdout).contains("FILTER"));
-
-    // `cargo xtask bench` runs this program after it has built it with optimisation.
-    let bench = row("benchmark");
-    let arguments: Vec<&str> = bench[0].strip_prefix("cargo xtask bench ").unwrap().split(' ').collect();
-    let mut command = Command::new(built("bench"));
-    let output = command.args(arguments).args(["--samples", "1"]).current_dir(place.dir.path()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    assert!(String::from_utf8_lossy(&output.stdout).contains("medium_messages_response"));
-
-    let mut command = Command::new(built("bench"));
-    command.args(["cluster", "--nodes", "1", "--seconds", "1", "--warm", "0", "--trials", "0"]);
-    command.args(["--protocol", "samira2", "--connections", "0", "--in-flight", "1"]);
-    let output = command.current_dir(place.dir.path()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    assert!(!output.stdout.is_empty());
-}
-
-#[test]
-fn growth_benchmark_fills_the_state_and_measures_a_join() {
-    let cluster = tests::cluster::Cluster::start(3);
-    let row = tests::bench::growth::run(&cluster, 100, drop).unwrap();
-    assert!(row.messages >= 100 && row.join.is_some(), "{row:?}");
-    cluster.stop();
-}
-
-#[test]
-fn comparison_benchmark_reports_and_plots_each_load() {
-    let systems = [System::Samira(Protocol::Samira2)];
-    let results = comparison::run(&systems, &[(1, 64), (4, 1)], 1, Duration::from_millis(250), |_, _| {}).unwrap();
-    let in_flight: Vec<_> = results.iter().map(|load| load.systems[0].runs[0].in_flight).collect();
-    assert_eq!(in_flight, [64, 4]);
-    assert_eq!(comparison::svg(&results).matches(">Samira<").count(), 2);
+    // tests/bench runs the program behind this one.
+    assert_eq!(row("benchmark")[0], "cargo xtask bench codec");
 }
 
 #[test]

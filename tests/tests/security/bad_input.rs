@@ -7,9 +7,9 @@ use std::os::unix::net::UnixStream;
 
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
-use tests::bench::usage::resident_bytes;
 use tests::cluster::{Cluster, Node};
 use tests::legacy_client::{Client, password};
+use tests::usage::resident_bytes;
 use tests::{WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 use wire::frame::Splitter;

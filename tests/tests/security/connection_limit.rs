@@ -4,8 +4,8 @@ use std::io::Write;
 use std::net::{Ipv4Addr, TcpStream};
 
 use tests::cluster::Cluster;
-use tests::dos::clients::{NEIGHBOUR, dial};
 use tests::legacy_client::Client;
+use tests::origin::{NEIGHBOUR, dial};
 use tests::{WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::Hello;

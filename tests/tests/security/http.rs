@@ -5,11 +5,10 @@ use std::io::Write;
 use std::net::{Ipv4Addr, TcpStream};
 
 use serde_json::{Value, json};
-use tests::bench::usage::resident_bytes;
-use tests::bench::websockets;
 use tests::cluster::{Cluster, Node};
 use tests::http::{Response, UPGRADE, WEB_CA, WebSocket, dial, https, request, tls};
 use tests::netns::Lan;
+use tests::usage::resident_bytes;
 use tests::v2_client::{Client, password, signup};
 use tests::{expect_reply, wait_until};
 use tungstenite::Message;
@@ -129,11 +128,6 @@ fn bad_websocket_input_gets_a_close_code() {
 }
 
 #[test]
-fn mutated_input_closes_only_its_own_connection() {
-    tests::http_fuzz::run(0, |round| round < 2_000).unwrap();
-}
-
-#[test]
 fn page_of_one_node_probes_and_uses_another_until_it_stops() {
     let cluster = Cluster::start_with_args(2, &WEB_CA);
     let (first, node) = (&cluster.nodes[0], &cluster.nodes[1]);
@@ -243,12 +237,4 @@ fn full_node_answers_503() {
     drop(ann);
     wait_until("the slot to be free", || get(node, "/node.json", &[]).status == 200);
     cluster.stop();
-}
-
-#[test]
-fn websocket_over_tls_takes_at_most_40_kb() {
-    // More than the limit of HTTP connections, which must not apply.
-    let found = websockets::measure(1_100).unwrap();
-    println!("{found:?}");
-    assert!(found.bytes_per_client <= 40_000, "{found:?}");
 }

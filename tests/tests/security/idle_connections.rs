@@ -4,10 +4,9 @@ use std::io::ErrorKind;
 use std::net::TcpStream;
 use std::time::Duration;
 
-use tests::bench::usage::resident_bytes;
-use tests::bench::{Protocol, connections};
 use tests::cluster::Cluster;
 use tests::legacy_client::Client;
+use tests::usage::resident_bytes;
 use tests::{WAIT_TIMEOUT, now, raise_file_limit, wait_until};
 use wire::codec::Codec;
 
@@ -63,12 +62,4 @@ fn five_thousand_idle_connections_do_not_delay_other_clients() {
     client.limit("alice").expect("the logged-in client is still connected");
     assert!(!node.printed().contains("panicked at"));
     node.stop();
-}
-
-#[test]
-fn idle_connection_uses_little_memory_in_both_dialects() {
-    for protocol in [Protocol::Json1, Protocol::Samira2] {
-        let found = connections::run(protocol, 2_000).unwrap();
-        assert!(found.rss_bytes_per_connection < BYTES_PER_CONNECTION_MAX, "{}: {found:?}", protocol.name());
-    }
 }

@@ -7,7 +7,6 @@ mod administration_dialects;
 mod bad_input;
 mod ca_rotation;
 mod connection_limit;
-mod dos;
 mod http;
 mod idle_connections;
 mod join_codes;

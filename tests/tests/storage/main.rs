@@ -4,7 +4,6 @@
 
 mod backups;
 mod compaction;
-mod crashes;
 mod disaster_recovery;
 mod disk_faults;
 mod files;

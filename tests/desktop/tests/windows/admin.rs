@@ -1,0 +1,88 @@
+//! Administration in the real desktop client, as a teacher uses it with the keyboard and a screen reader.
+
+use desktop::accessibility::Reader;
+use desktop::screen::{Screen, Starting, Window, command, held};
+use tests::cluster::{Cluster, json_answer};
+use tests::{wait_for, wait_until};
+
+use crate::conversations::say;
+
+#[test]
+fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_the_audit_log() {
+    let Some(reader) = Reader::for_test() else { return };
+    let Some(screen) = &Screen::for_test((2240, 800)) else { return };
+    let cluster = Cluster::start(1);
+    let open = |profile: &str, args: &[&str], x| {
+        let profile = cluster.profile(profile);
+        let mut client = command(screen, &profile, args);
+        let window = Starting::new(screen, &profile, client.env("DBUS_SESSION_BUS_ADDRESS", &reader.address)).window();
+        window.place(x, 0);
+        window.focus();
+        window
+    };
+    // Waits for an element whose name has this beginning, and returns the rest of its name.
+    let hear = |start: &str| {
+        wait_for(start, || reader.elements().iter().find_map(|one| Some(one.name.strip_prefix(start)?.to_owned())))
+    };
+    let press = |name: &str| wait_until(name, || reader.press(name));
+    // A confirmation is ignored until it can have been read.
+    let confirm = |window: &Window<'_>, button: &str, next: &str| {
+        wait_until(next, || !reader.press(button) && window.title() == format!("{next} – Samira"));
+    };
+
+    let first = json_answer(&cluster.nodes[0].cli(&["invite", "create", "--admin", "--json"])).unwrap();
+    let ann = open("ann", &[first["link"].as_str().unwrap()], 0);
+    hear("Samira. Create the administrator account");
+    say(&ann, "ann\tchalk");
+    ann.wait_title("Administration – Samira");
+    press("Invite people");
+    press("Require an invitation");
+    hear("Sign-up needs an invitation now.");
+    press("Create link");
+    let invitation = hear("Link: ");
+
+    // Bob pastes the link into the first page.
+    let bob = open("bob", &[], 1120);
+    hear("Paste your invitation");
+    say(&bob, &invitation);
+    hear("Samira. You are invited by ann");
+    say(&bob, "bob\tforgotten");
+    wait_until("Bob to be in the default room", || held(bob.profile()).rooms().count() == 1);
+    bob.quit();
+
+    ann.focus();
+    ann.press("ctrl+4");
+    press("People");
+    press("bob, @bob");
+    press("Reset password…");
+    confirm(&ann, "Create reset link", "Password reset link");
+    let reset = hear("Link: ");
+    let bob = open("bob-at-home", &[&reset], 1120);
+    hear("Samira. Choose a new password for bob");
+    say(&bob, "remembered");
+    hear("bob, connected to");
+
+    press("Done");
+    press("bob, @bob");
+    press("Suspend…");
+    confirm(&ann, "Suspend", "People");
+    hear("Samira. This account is suspended: ");
+    assert!(held(bob.profile()).is_empty() && !reader.press("Read offline"));
+    bob.focus();
+    say(&bob, "remembered");
+    hear("This account is suspended. Contact an administrator.");
+
+    ann.focus();
+    ann.press("ctrl+4");
+    press("Audit log");
+    for entry in [
+        "ann suspended bob",
+        "The password of bob was reset with a link from ann",
+        "ann created an invitation with 40 uses",
+        "ann limited sign-up to invitations",
+    ] {
+        hear(entry);
+    }
+    [ann, bob].into_iter().for_each(Window::quit);
+    cluster.finish();
+}

@@ -1,0 +1,161 @@
+//! Notifications on a real session bus, and replies, edits, reactions, mentions and search in the desktop client.
+
+use std::fs;
+
+use client_core::model::Message;
+use data_encoding::HEXLOWER;
+use desktop::accessibility::Reader;
+use desktop::notifications::Notifications;
+use desktop::screen::{Screen, Starting, command, held};
+use sha2::{Digest, Sha256};
+use tests::cluster::Cluster;
+use tests::device::link;
+use tests::files::Upload;
+use tests::v2_client::{Client, login};
+use tests::{expect_reply, wait_until};
+use wire::codec::Codec;
+use wire::v2::Request;
+use wire::v2::item::Mark;
+use wire::v2::request::Receipts;
+
+use crate::conversations::{open_login_page, say, sign_up};
+use crate::rooms::{screenshot, wait_shown};
+
+#[test]
+fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_searches() {
+    let Some(reader) = Reader::for_test() else { return };
+    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let (notifications, cluster) = (Notifications::serve(&reader.address), Cluster::start(1));
+    let (profile, node) = (cluster.profile("ann"), &cluster.nodes[0]);
+    let mut client = command(screen, &profile, &["--connect", &link(node).to_string()]);
+    let ann = Starting::new(screen, &profile, client.env("DBUS_SESSION_BUS_ADDRESS", &reader.address)).window();
+    ann.focus();
+    wait_until("the login page", || ann.picture().colours() > 16);
+    sign_up(&ann, "ann", "Ann");
+    let hear = |name: &str| wait_until(name, || reader.elements().iter().any(|element| element.name.contains(name)));
+    let [mut bob, mut anns_phone] = [(); 2].map(|()| Client::connect(node.address(), Codec::Samira2).unwrap());
+    bob.sign_up("bob").unwrap();
+    anns_phone.authenticate(login("ann", &HEXLOWER.encode(&Sha256::digest("ann")))).unwrap().unwrap();
+    let conversation = bob.open("ann").unwrap();
+    let message =
+        |number| held(&profile).conversations[&conversation].messages.get(&number).cloned().unwrap_or_default();
+    let wait_message = |number, has: &dyn Fn(Message) -> bool| wait_until("the message", || has(message(number)));
+
+    let read = bob.send_text(conversation, "Is the **freezer** <b>open</b>?").unwrap();
+    wait_until("a notification", || notifications.open() == ["bob: Is the freezer &lt;b&gt;open&lt;/b&gt;?"]);
+    let marks = vec![Mark { conversation, read, ..Mark::default() }];
+    anns_phone.ask(Request::Mark(Receipts { marks }), expect_reply!(Done(_) => ())).unwrap();
+    wait_until("it to be withdrawn", || notifications.open().is_empty());
+    bob.send_text(conversation, "Run this:\n```\nfreezer --status\n```\n> see [the manual](https://example.org)")
+        .unwrap();
+    wait_until("a click to open the conversation", || {
+        notifications.click();
+        ann.title().ends_with("bob – Samira")
+    });
+    wait_until("it to be withdrawn", || notifications.open().is_empty());
+
+    // Shift+Tab selects the newest message.
+    ann.focus();
+    ann.press("shift+Tab");
+    ann.press("r");
+    hear("Replying to bob");
+    ann.write("It is colsed, @b");
+    hear("@bob");
+    screenshot(&ann, "reply");
+    ann.press("Tab");
+    ann.press("Return");
+    wait_message(3, &|it| it.details().references.reply_to == 2 && it.details().references.mentions.len() == 1);
+    bob.send_text(conversation, "Thank you").unwrap();
+    hear("Thank you");
+    ann.press("Up");
+    hear("Editing your message");
+    ann.press("ctrl+a");
+    say(&ann, "It is *closed*");
+    wait_message(3, &|it| &*it.text == "It is *closed*");
+
+    ann.press("shift+Tab");
+    ann.press("a");
+    wait_shown(&ann, "Add a reaction – bob");
+    screenshot(&ann, "emoji");
+    say(&ann, "rocket");
+    let has_rocket = |it: Message| it.details().reactions.iter().any(|one| one.emoji == "🚀");
+    wait_message(4, &has_rocket);
+    // The menu of another message begins with Reply and the emoji just used.
+    wait_shown(&ann, "bob");
+    ann.press("shift+Tab");
+    ann.press("Up");
+    ann.press("Menu");
+    ann.press_often("Down", 2);
+    ann.press("Return");
+    wait_message(3, &has_rocket);
+    ann.press("ctrl+f");
+    ann.write("freez");
+    hear("Is the");
+    screenshot(&ann, "search");
+    assert!(notifications.open().is_empty());
+
+    let is_quiet = || fs::read_to_string(profile.join("notifications")).is_ok_and(|words| words == "do-not-disturb");
+    ann.press("ctrl+shift+d");
+    wait_until("do not disturb", is_quiet);
+    wait_until("the bell", || reader.press("Do not disturb"));
+    wait_until("its end", || !is_quiet());
+    ann.quit();
+    cluster.finish();
+}
+
+#[test]
+fn file_is_announced_and_saved_with_the_keyboard() {
+    let Some(reader) = Reader::for_test() else { return };
+    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let cluster = Cluster::start(1);
+    let (profile, home, node) = (cluster.profile("ann"), cluster.profile("home"), &cluster.nodes[0]);
+    fs::create_dir_all(&home).unwrap();
+    let mut client = command(screen, &profile, &["--connect", &link(node).to_string()]);
+    client.env("DBUS_SESSION_BUS_ADDRESS", &reader.address).env("HOME", &home).env_remove("XDG_CONFIG_HOME");
+    let ann = Starting::new(screen, &profile, &mut client).window();
+    ann.focus();
+    wait_until("the login page", || ann.picture().colours() > 16);
+    sign_up(&ann, "ann", "Ann");
+    let hear = |name: &str| wait_until(name, || reader.elements().iter().any(|element| element.name.contains(name)));
+    let (mut bob, upload) =
+        (Client::logged_in(node.address(), Codec::Samira2, "bob").unwrap(), Upload::random(1, 70_000));
+    upload.send(&mut bob, node.address(), "ann", "..profile", "").unwrap();
+    hear("[PROFILE file: ..profile, 70.0 kB]");
+    ann.press("alt+Down");
+    hear("File ..profile, 70.0 kB");
+    ann.press("shift+Tab");
+    ann.press("Return");
+    hear("Saved as profile");
+    assert!(fs::read(home.join("profile")).unwrap() == upload.bytes);
+}
+
+#[test]
+fn no_message_ends_the_client() {
+    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let cluster = Cluster::start(1);
+    let (profile, node) = (cluster.profile("ann"), &cluster.nodes[0]);
+    let ann = open_login_page(screen, &profile, &cluster);
+    sign_up(&ann, "ann", "Ann");
+    let mut bob = Client::connect(node.address(), Codec::Samira2).unwrap();
+    bob.sign_up("bob").unwrap();
+    let conversation = bob.open("ann").unwrap();
+    bob.send_text(conversation, "hello").unwrap();
+    ann.wait_title("(1) Samira");
+    ann.press("alt+Down");
+    ann.wait_title("bob – Samira");
+    for text in [
+        format!("     .{}", "W".repeat(70)),
+        format!("```\n        /{}\n```", "a_long_folder_name".repeat(9)),
+        "- ".repeat(16_000) + &"a\n".repeat(16_000),
+        format!("e{}", "\u{301}\u{316}".repeat(16_000)),
+        "aש".repeat(20_000),
+    ] {
+        let number = bob.send_text(conversation, &text).unwrap();
+        wait_until("the message to be read", || {
+            ann.assert_runs();
+            let model = held(&profile);
+            model.conversations[&conversation].members[&model.me()].read == number
+        });
+    }
+    ann.quit();
+}

@@ -1,0 +1,269 @@
+//! Texts in the window of the real desktop client: viewing, selecting, copying and pasting.
+
+use std::path::PathBuf;
+
+use client_core::command::Command;
+use client_core::model::{Delta, Message, MessageSource, Target};
+use client_native::store::Store;
+use desktop::screen::{Screen, Window, draft, held};
+use tests::cluster::Cluster;
+use tests::device::{Device, link};
+use tests::wait_until;
+
+use crate::conversations::say;
+use crate::rooms::screenshot;
+
+/// Screen size that fits one window.
+const ONE: (u32, u32) = (1280, 800);
+
+/// Position of a pixel on the lower edge of the text field. A confirmation dialog covers it.
+const FIELD: (usize, usize) = (600, 706);
+
+/// Ann's profile with a conversation, and the device of Bob, the other member.
+struct Two {
+    profile: PathBuf,
+    bob: Device,
+    conversation: u64,
+    cluster: Cluster,
+}
+
+impl Two {
+    /// Makes both accounts, and lets Bob send these texts to Ann.
+    fn with(texts: &[&str]) -> Self {
+        let cluster = Cluster::start(1);
+        let profile = cluster.profile("ann");
+        let mut ann = Device::signed_up(&profile, &cluster.nodes[0], "ann");
+        let mut bob = Device::new_user(&cluster.nodes[0], "bob");
+        for text in texts {
+            bob.ask(Command::Send { to: Target::Username("ann".into()), text: (*text).into() }).unwrap();
+        }
+        let last = texts.len() as u64;
+        for device in [&mut ann, &mut bob] {
+            device.wait("all messages", |model| model.conversations.values().any(|one| one.last_number == last));
+        }
+        let conversation = *ann.model.conversations.keys().next().unwrap();
+        drop(ann);
+        Self { profile, bob, conversation, cluster }
+    }
+
+    /// Opens Ann's window with the conversation.
+    fn open<'s>(&self, screen: &'s Screen, args: &[&str]) -> Window<'s> {
+        let window = Window::open(screen, &self.profile, args);
+        window.focus();
+        window.press("alt+Down");
+        wait_until("the conversation", || window.title().ends_with("bob – Samira"));
+        window
+    }
+
+    /// Waits until Bob has the message with this number, and returns its text.
+    fn received(&mut self, number: u64) -> String {
+        let id = self.conversation;
+        self.bob.wait("a message", |model| model.conversations[&id].messages.contains_key(&number));
+        self.bob.model.conversations[&id].messages[&number].text.to_string()
+    }
+}
+
+/// Waits until a condition holds for the draft in a profile's only conversation.
+fn wait_draft(window: &Window<'_>, what: &str, holds: impl Fn(&str) -> bool) {
+    wait_until(what, || holds(&draft(window.profile())));
+}
+
+/// Servers refuse control characters now, but a profile may hold older messages with them. Such a message is shown and
+/// copied without them. Before that, the clipboard got the bytes up to the NUL, followed by other memory of the client.
+#[test]
+fn an_old_message_with_a_nul_is_copied_as_it_is_shown() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let two = Two::with(&["hello"]);
+    let (mut store, mut model) = Store::open(&two.profile.join("profile.db")).unwrap();
+    let sender = two.bob.model.me();
+    let text = format!("before\0{}", "behind \u{1b}[31m\u{9b}".repeat(50));
+    let message = Message { number: 1, sender, text: text.as_str().into(), time_ms: 1, ..Message::default() };
+    let delta = Delta::Message { conversation: two.conversation, message, source: MessageSource::History };
+    model.apply(&delta);
+    store.commit(&[delta], &model).unwrap();
+    drop(store);
+
+    let window = two.open(screen, &[]);
+    // These keys move to the newest message.
+    window.press_often("Up", 2);
+    window.press("ctrl+c");
+    window.assert_on_clipboard(&text.replace(['\0', '\u{1b}', '\u{9b}'], "\u{fffd}"));
+    window.quit();
+    two.cluster.stop();
+}
+
+/// Left edge and middle of the first line of a conversation's only message. The message is one line high and lies at
+/// the bottom of the window.
+fn only_message(window: &Window<'_>) -> (i32, i32) {
+    let (.., height) = window.geometry();
+    // The left edge is after the sidebar, the margin and the edge of the bubble. Below the middle are half a bubble,
+    // the line above the field, and the bar with the field.
+    (301 + 20 + 12, height as i32 - 72 - 24 - 8 - 18)
+}
+
+#[test]
+fn part_of_a_message_can_be_selected_and_copied() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let two = Two::with(&["marvellous weather at the harbour"]);
+    let window = two.open(screen, &[]);
+    let (x, y) = only_message(&window);
+    // The mouse moves from the first letter far beyond the last one, and then back beyond the first.
+    window.drag([(x, y), (x + 40, y), (x + 500, y)]);
+    window.press("ctrl+c");
+    window.assert_on_clipboard("marvellous weather at the harbour");
+    window.drag([(x + 500, y), (x + 100, y), (x - 50, y)]);
+    window.press("ctrl+c");
+    window.assert_on_clipboard("marvellous weather at the harbour");
+    // A double click selects one word.
+    window.double_click(x + 20, y);
+    window.press("ctrl+c");
+    window.assert_on_clipboard("marvellous");
+    // This selects a part that begins within the first word and ends before the last one.
+    window.drag([(x + 30, y), (x + 60, y), (x + 140, y)]);
+    window.press("ctrl+c");
+    window.press("Escape");
+    window.press("ctrl+v");
+    wait_draft(&window, "a part of the message", |draft| {
+        "marvellous weather at the harbour".contains(draft) && (5..30).contains(&draft.len())
+    });
+    window.quit();
+    two.cluster.stop();
+}
+
+/// The clipboard may hold more than fits into a message. Nothing of it is lost, and it can be sent in parts.
+#[test]
+fn oversized_text_is_kept_and_sent_in_parts() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let line = format!("{}\n", "a long line of a log ".repeat(20).trim_end());
+    // The clipboard gets an old long message. Pasted twice, it is longer than a message may be.
+    let text = line.repeat(100);
+    let text = text.trim_end();
+    let mut two = Two::with(&["hello", text]);
+    let window = two.open(screen, &[]);
+    window.press_often("Up", 2);
+    window.press("ctrl+c");
+    window.press("Escape");
+    window.press("ctrl+v");
+    wait_draft(&window, "one of them", |draft| draft == text);
+    window.press("ctrl+v");
+    wait_draft(&window, "two of them", |draft| draft.len() == 2 * text.len());
+    let twice = draft(&two.profile);
+    assert!(twice.len() > wire::limits::MESSAGE_TEXT_BYTES_MAX);
+    let field = window.picture().at(FIELD.0, FIELD.1);
+    let asked = || wait_until("the question", || window.picture().at(FIELD.0, FIELD.1) != field);
+    // Enter opens the dialog, and Escape keeps the text. The keys typed next are not lost, even if the window lags.
+    for is_seen in [true, false] {
+        if is_seen {
+            window.press("Return");
+            asked();
+            window.freeze();
+        } else {
+            window.freeze();
+            window.press("Return");
+        }
+        window.press("Escape");
+        window.write("x");
+        window.thaw();
+        wait_draft(&window, "all of it and a letter", |draft| draft == format!("{twice}x"));
+        window.press("BackSpace");
+        wait_draft(&window, "all of it", |draft| draft == twice);
+    }
+    window.press("Return");
+    asked();
+    window.press("Return");
+    let conversation = two.conversation;
+    two.bob.wait("both parts", |model| model.conversations[&conversation].last_number >= 4);
+    two.bob.wait_synced();
+    two.bob.catch_up();
+    let found = &two.bob.model.conversations[&conversation].messages;
+    let parts = [&*found[&3].text, &*found[&4].text];
+    assert_eq!(parts.concat().replace(char::is_whitespace, ""), twice.replace(char::is_whitespace, ""));
+    wait_draft(&window, "an empty field", str::is_empty);
+    window.quit();
+    two.cluster.stop();
+}
+
+/// Some machines are sold with a screen of 800x480 pixels.
+#[test]
+fn window_fits_a_small_screen() {
+    let Some(screen) = &Screen::for_test((800, 480)) else { return };
+    let two = Two::with(&["hello"]);
+    let window = two.open(screen, &[]);
+    let (.., width, height) = window.geometry();
+    assert!(width <= 800 && height <= 440, "{width}x{height}");
+    window.resize(360, 400);
+    let (.., width, height) = window.geometry();
+    assert_eq!((width, height), (360, 400));
+    window.write("there is room to write");
+    window.press("Return");
+    wait_until("it to be stored", || held(&two.profile).conversations.values().any(|one| one.last_number == 2));
+    window.quit();
+    two.cluster.stop();
+}
+
+#[test]
+fn typing_after_a_click_in_the_messages_goes_to_the_composer() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let mut two = Two::with(&["hello"]);
+    let window = two.open(screen, &[]);
+    say(&window, "Meeting at 10");
+    assert_eq!(two.received(2), "Meeting at 10");
+    let (x, y) = only_message(&window);
+    for (number, text) in [(3, "hello team"), (4, "everybody")] {
+        // The click also ends a selection that was made with the keyboard.
+        window.press("shift+Tab");
+        window.click(x, y);
+        say(&window, text);
+        assert_eq!(two.received(number), text);
+    }
+}
+
+/// The window is frozen, so that it gets all keys at once, as on a slow machine.
+#[test]
+fn keys_after_a_shortcut_go_where_it_leads() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let mut two = Two::with(&["hello"]);
+    let _matt = Device::new_user(&two.cluster.nodes[0], "matt");
+    let window = two.open(screen, &[]);
+    window.freeze();
+    window.press("ctrl+2");
+    say(&window, "matt");
+    window.thaw();
+    window.wait_title("matt – Samira");
+    window.freeze();
+    window.write("@matt");
+    window.press("Tab");
+    window.write("later");
+    window.press("ctrl+1");
+    say(&window, "bob");
+    say(&window, "for bob");
+    window.thaw();
+    assert_eq!(two.received(2), "for bob");
+    wait_draft(&window, "the mention", |draft| draft == "@matt later");
+}
+
+#[test]
+fn backlog_loads_while_scrolling_and_stays_live() {
+    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let mut two = Two::with(&["hello"]);
+    let (id, profile) = (two.conversation, two.profile.clone());
+    let send =
+        |two: &mut Two, text: String| two.bob.ask(Command::Send { to: Target::Conversation(id), text: text.into() });
+    (2..=150).for_each(|number| _ = send(&mut two, format!("message {number}")).unwrap());
+    // A conversation that is open already would follow the new messages.
+    Device::start(&profile, link(&two.cluster.nodes[0])).wait_synced();
+    let window = two.open(screen, &[]);
+    let found = || held(&profile).conversations[&id].clone();
+    wait_until("the preview and a screenful", || found().spans.covers(150, 150) && found().read_here > 7);
+    screenshot(&window, "backlog");
+    wait_until("further steps", || {
+        window.press("Next");
+        found().spans.covers(1, 50)
+    });
+    assert!(found().read_here < 150, "only what was shown is read");
+    window.press("shift+Tab");
+    window.press("End");
+    window.wait_title("bob – Samira");
+    send(&mut two, "live".into()).unwrap();
+    wait_until("the live message to be seen", || found().read_here == 151);
+}
