@@ -273,8 +273,8 @@ fn write(
         part.file.sync_all()
     };
     finish().map_err(BackupError::write(directory))?;
-    // The check should read the medium, and not the page cache. This is only advice to the kernel.
-    let _ = rustix::fs::fadvise(&part.file, 0, None, rustix::fs::Advice::DontNeed);
+    // The check should read the medium, and not the page cache.
+    crate::storage::uncache(&part.file);
     verify(&part.path).map_err(BackupError::write(directory))?;
     Ok((part, manifest, lock))
 }

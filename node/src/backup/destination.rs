@@ -56,8 +56,7 @@ pub(super) fn check(directory: &Path, data: &Path) -> Result<(), BackupError> {
 pub(super) fn remember_mount(directory: &Path, data: &Path) -> io::Result<()> {
     let Some(point) = mount_point(&directory.canonicalize()?) else { return Ok(()) };
     // Under systemd the directory itself is a bind mount, which a command in a shell does not see.
-    let device = |path: &Path| fs::metadata(path).ok().map(|metadata| metadata.dev());
-    let point = point.ancestors().take_while(|above| device(above) == device(&point)).last().unwrap_or(&point);
+    let point = top_of_device(&point);
     let list = data.join(MOUNTS);
     let is_known = fs::read_to_string(&list).is_ok_and(|text| text.lines().any(|line| Path::new(line) == point));
     if is_known || point.parent().is_none() || is_on_data_disk(directory, data) {
@@ -79,7 +78,17 @@ pub fn is_on_data_disk(path: &Path, data: &Path) -> bool {
 
 /// Mount point of the file system that holds a canonical path; `None` if the system does not tell.
 fn mount_point(path: &Path) -> Option<PathBuf> {
-    deepest(mount_points(&String::from_utf8_lossy(&fs::read("/proc/self/mounts").ok()?)), path)
+    match fs::read("/proc/self/mounts") {
+        Ok(table) => deepest(mount_points(&String::from_utf8_lossy(&table)), path),
+        // macOS has no such table, and no bind mounts either.
+        Err(_) => Some(top_of_device(path).to_owned()),
+    }
+}
+
+/// The highest ancestor of a canonical path that is on the same device.
+fn top_of_device(path: &Path) -> &Path {
+    let device = |path: &Path| fs::metadata(path).ok().map(|metadata| metadata.dev());
+    path.ancestors().take_while(|above| device(above) == device(path)).last().unwrap_or(path)
 }
 
 /// Mount points of a table in the format of `fstab(5)`.

@@ -70,8 +70,8 @@ const CA_KEYS: [&str; 3] = ["ca.key", "next-ca.key", "offered-ca.key"];
 /// Bytes of the smallest SQLite database, which is one page.
 const DATABASE_BYTES_MIN: u64 = 512;
 
-/// Longest path of a Unix socket in bytes: `sun_path` holds 108, including the terminating zero.
-const SOCKET_PATH_BYTES_MAX: usize = 107;
+/// Longest path of a Unix socket in bytes: `sun_path` holds 108, on macOS 104, including the terminating zero.
+const SOCKET_PATH_BYTES_MAX: usize = if cfg!(target_os = "linux") { 107 } else { 103 };
 
 /// Reasons why a data directory cannot be used.
 #[derive(Debug, thiserror::Error)]

@@ -381,8 +381,8 @@ fn is_link_local_address(address: &str) -> bool {
 
 /// Name of a server whose operator has chosen none: that of its host, with the port unless it is the usual one.
 pub fn default_name(port: u16) -> String {
-    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let host = host.trim().split('.').next().filter(|host| valid_name(host)).unwrap_or("node");
+    let host = rustix::system::uname().nodename().to_string_lossy().into_owned();
+    let host = host.split('.').next().filter(|host| valid_name(host)).unwrap_or("node");
     match port {
         PORT_DEFAULT | 0 => host.to_owned(),
         port => format!("{host}-{port}"),

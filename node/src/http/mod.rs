@@ -127,7 +127,10 @@ pub async fn serve(parts: Parts) {
         let Ok(permit) = permits.clone().acquire_owned().await else { break };
         let Ok(socket) = TcpStream::from_std(socket) else { continue };
         // Without this the kernel would queue a whole file for a client that does not read.
-        let _ = SockRef::from(&socket).set_tcp_notsent_lowat(SEND_BYTES_MAX as u32);
+        let _ = cfg_select! {
+            target_os = "linux" => SockRef::from(&socket).set_tcp_notsent_lowat(SEND_BYTES_MAX as u32),
+            _ => SockRef::from(&socket).set_send_buffer_size(SEND_BYTES_MAX),
+        };
         let connection = Connection { peer, secure, refused: refused.is_some(), slots: Arc::new(slots) };
         let (server, mut stopped) = (server.clone(), stop.subscribe());
         task::spawn(async move {

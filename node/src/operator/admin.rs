@@ -581,7 +581,7 @@ pub fn ask<T: for<'a> Deserialize<'a>>(directory: &Path, request: &Request) -> R
 }
 
 /// Process that has locked a data directory, from the system's list of locks. To try the lock could keep a
-/// node from starting.
+/// node from starting. Only Linux has that list.
 fn holder(directory: &Path) -> Option<u32> {
     let lock = format!(":{}", std::fs::metadata(directory.join(LOCK)).ok()?.ino());
     let locks = std::fs::read_to_string("/proc/locks").ok()?;
@@ -605,7 +605,10 @@ fn ask_within<T: for<'a> Deserialize<'a>>(
         None => AskError::NotRunning { directory: directory.to_owned(), source },
     };
     let mut stream = BlockingStream::connect(directory.join(ADMIN_SOCKET)).map_err(not_running)?;
-    let pid = rustix::net::sockopt::socket_peercred(&stream).ok().map(|peer| peer.pid.as_raw_nonzero().get());
+    let pid = cfg_select! {
+        target_os = "linux" => rustix::net::sockopt::socket_peercred(&stream).ok().map(|peer| peer.pid.as_raw_pid()),
+        _ => None,
+    };
     let no_answer = |source: io::Error| match source.kind() {
         io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => {
             AskError::Silent { directory: directory.to_owned(), pid, timeout }

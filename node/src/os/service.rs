@@ -5,9 +5,6 @@ use std::io;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use rustix::process::{Gid, Uid, geteuid};
-use rustix::thread::{set_thread_gid, set_thread_groups, set_thread_uid};
-
 /// The service's configuration file.
 pub const CONFIG: &str = "/etc/samira/server.toml";
 
@@ -44,7 +41,11 @@ pub fn is_hidden(path: &Path) -> bool {
 ///
 /// # Errors
 /// The system refuses the change.
+#[cfg(target_os = "linux")]
 pub fn become_its_user() -> io::Result<()> {
+    use rustix::process::{Gid, Uid, geteuid};
+    use rustix::thread::{set_thread_gid, set_thread_groups, set_thread_uid};
+
     let id = |flag| run("id", &[flag, NAME]).ok()?.trim().parse().ok();
     if geteuid().is_root()
         && let Some((user, group)) = id("-u").zip(id("-g"))
@@ -53,6 +54,12 @@ pub fn become_its_user() -> io::Result<()> {
         set_thread_gid(Gid::from_raw(group))?;
         set_thread_uid(Uid::from_raw(user))?;
     }
+    Ok(())
+}
+
+/// Does nothing: the service and its user exist only on Linux.
+#[cfg(not(target_os = "linux"))]
+pub fn become_its_user() -> io::Result<()> {
     Ok(())
 }
 

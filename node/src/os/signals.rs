@@ -9,7 +9,7 @@
 //!   allowed ([`crate::os::arguments::without_core_dumps`]).
 //! * The signals in [`ignored_signals`] are logged and change nothing.
 
-use std::io;
+use std::io::{self, IsTerminal};
 
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
@@ -38,9 +38,12 @@ impl Signals {
             });
         }
         let hangup = SignalKind::hangup();
-        // Without a readable status, SIGHUP counts as not ignored.
-        let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-        let hangup = (!is_ignored(&status, hangup.as_raw_value())).then_some((hangup, "SIGHUP"));
+        let is_detached = match std::fs::read_to_string("/proc/self/status") {
+            Ok(status) => is_ignored(&status, hangup.as_raw_value()),
+            // macOS has no /proc, but `nohup` also redirects the output.
+            Err(_) => !io::stdout().is_terminal(),
+        };
+        let hangup = (!is_detached).then_some((hangup, "SIGHUP"));
         let (stop, signals) = Signals::manual();
         for (kind, name) in
             [(SignalKind::terminate(), "SIGTERM"), (SignalKind::interrupt(), "SIGINT")].into_iter().chain(hangup)

@@ -3,6 +3,7 @@
 //! The protocol is in `sd_notify(3)`: one datagram of `KEY=VALUE` lines to the socket in `NOTIFY_SOCKET`.
 
 use std::io;
+#[cfg(target_os = "linux")]
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
@@ -15,8 +16,9 @@ const WATCHDOG: &str = "WATCHDOG_USEC";
 pub fn notify(state: &str) {
     let Some(path) = std::env::var_os("NOTIFY_SOCKET") else { return };
     let address = match path.as_bytes().strip_prefix(b"@") {
+        #[cfg(target_os = "linux")]
         Some(name) => SocketAddr::from_abstract_name(name),
-        None => SocketAddr::from_pathname(&path),
+        _ => SocketAddr::from_pathname(&path),
     };
     let send = |address: SocketAddr| -> io::Result<usize> {
         let socket = UnixDatagram::unbound()?;

@@ -18,8 +18,8 @@ use crate::config::args::Plaintext;
 use crate::fairness::connection_slots::{Bounds, Full, SlotId};
 use crate::fairness::network::Network;
 use crate::limits::{
-    ACCEPT_QUEUE, CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES,
-    GRPC_CONNECTIONS_MAX, HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX,
+    ACCEPT_QUEUE, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES, GRPC_CONNECTIONS_MAX,
+    HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX,
 };
 use crate::slot_pool::{HeldSlots, Holder, SlotPool};
 
@@ -288,11 +288,12 @@ pub(super) fn after_accept_error(error: &io::Error) -> AfterError {
                 | Errno::NETDOWN
                 | Errno::NOPROTOOPT
                 | Errno::HOSTDOWN
-                | Errno::NONET
                 | Errno::HOSTUNREACH
                 | Errno::OPNOTSUPP
                 | Errno::NETUNREACH,
             ) => AfterError::Next,
+            #[cfg(target_os = "linux")]
+            Some(Errno::NONET) => AfterError::Next,
             _ => AfterError::Backoff,
         },
     }
@@ -314,7 +315,7 @@ pub(super) fn set_options(listener: &TcpListener) -> io::Result<()> {
     sockopt::set_tcp_keepidle(listener, CLIENT_KEEP_ALIVE)?;
     sockopt::set_tcp_keepintvl(listener, CLIENT_KEEP_ALIVE_INTERVAL)?;
     #[cfg(target_os = "linux")]
-    sockopt::set_tcp_user_timeout(listener, CLIENT_DEAD_AFTER.as_millis() as u32)?;
+    sockopt::set_tcp_user_timeout(listener, crate::limits::CLIENT_DEAD_AFTER.as_millis() as u32)?;
     Ok(())
 }
 
@@ -324,10 +325,12 @@ pub(super) fn set_options(listener: &TcpListener) -> io::Result<()> {
 /// Returns the limit that applies now, or `None` for no limit.
 pub(super) fn raise_file_limit() -> Option<u64> {
     let limit = getrlimit(Resource::Nofile);
-    if limit.current != limit.maximum {
-        let raised = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum });
+    // macOS reports no hard limit, and may refuse a soft one above `OPEN_MAX` (`setrlimit(2)`).
+    let wanted = limit.maximum.unwrap_or(10_240);
+    if limit.current.is_some_and(|current| current < wanted) {
+        let raised = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), ..limit });
         if let Err(error) = raised {
-            tracing::warn!(%error, "the limit of open files stays as it is");
+            tracing::warn!(%error, "cannot raise the open-file limit");
         }
     }
     getrlimit(Resource::Nofile).current

@@ -130,6 +130,8 @@ fn join(own: IpAddr) -> io::Result<(UdpSocket, SocketAddr)> {
     socket.set_nonblocking(true)?;
     let group = match own {
         IpAddr::V4(own) => {
+            // Only Linux also delivers the groups that other sockets have joined.
+            #[cfg(target_os = "linux")]
             socket.set_multicast_all_v4(false)?;
             socket.join_multicast_v4(&GROUP_V4, &own)?;
             socket.set_multicast_if_v4(&own)?;

@@ -65,6 +65,14 @@ pub fn lower_thread_priority(nice: i32) {
     }
 }
 
+/// Advises the kernel to drop a file from the page cache, so that the next read tests the disk. macOS takes no such advice.
+pub fn uncache(file: &std::fs::File) {
+    let _ = cfg_select! {
+        target_os = "linux" => rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed),
+        _ => file,
+    };
+}
+
 /// Checks that neither database is missing, before either is opened.
 ///
 /// # Errors

@@ -72,6 +72,8 @@ impl Store {
         // A database in memory keeps the journal mode `memory`, which is as good.
         connection.pragma_update_and_check(None, "journal_mode", "wal", |_| Ok(()))?;
         connection.pragma_update(None, "synchronous", "full")?;
+        // On macOS a plain fsync leaves data in the drive's cache.
+        connection.pragma_update(None, "fullfsync", 1)?;
         connection.pragma_update(None, "foreign_keys", true)?;
         connection.pragma_update(None, "secure_delete", true)?;
         // In KiB. History is read once into the model, so the default of 2 MB would only hold it twice.

@@ -145,7 +145,7 @@ impl Directory {
     /// Asks the kernel to drop a copy from the page cache, so that the next read tests the disk.
     pub fn uncache(&self, id: u64) {
         if let Ok(copy) = fs::File::open(self.path_of(id)) {
-            let _ = rustix::fs::fadvise(&copy, 0, None, rustix::fs::Advice::DontNeed);
+            crate::uncache(&copy);
         }
     }
 
