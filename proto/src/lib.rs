@@ -1,8 +1,8 @@
 //! The gRPC schemas of Samira, and the code that is generated from them. `chat.proto` and `replication.proto` serve
 //! legacy clients, and `samira.proto` serves new ones. The comments in each schema describe its calls.
 //!
-//! The code is generated when the crate is built. Messages have no debug form, because it would show passwords and what
-//! people write.
+//! After a change to a schema, run `cargo run -p proto-generate`. Messages have no debug form, because it would show
+//! passwords and what people write.
 
 #![forbid(unsafe_code)]
 
@@ -12,7 +12,7 @@ macro_rules! generated {
         $(#[$doc])*
         #[allow(missing_docs, unreachable_pub, clippy::all, clippy::disallowed_methods, rustdoc::all)]
         pub mod $name {
-            tonic::include_proto!($package);
+            include!(concat!("generated/", $package, ".rs"));
         }
     };
 }
@@ -33,4 +33,4 @@ generated! {
 }
 
 /// Schemas as a `google.protobuf.FileDescriptorSet`, for server reflection.
-pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/descriptors.bin"));
+pub const DESCRIPTORS: &[u8] = include!("generated/descriptors.rs");

@@ -81,7 +81,7 @@ const OWNED: &[Owned] = &[
             "tests/tests/security/web_certificates.rs",
         ],
     },
-    Owned { name: "leptos", owners: &["node/web/src"] },
+    Owned { name: "tachys", owners: &["node/web/src"] },
     Owned { name: "axum", owners: &["node/src/http"] },
     Owned { name: "tokio_tungstenite", owners: &["node/src/http/websocket.rs"] },
     Owned { name: "openraft", owners: &["node/src/raft"] },
@@ -138,6 +138,9 @@ const FORBIDDEN: &[Forbidden] = &[
 const MANIFESTS: [&str; 4] =
     ["Cargo.toml", "node/web/Cargo.toml", "node/web/worker/Cargo.toml", "node/web/bundle/Cargo.toml"];
 
+/// Folders with code that nobody here has written.
+const NOT_OURS: [&str; 3] = ["generated", "node_modules", "target"];
+
 /// Most lines that a source file may have.
 const FILE_LINES_MAX: usize = 800;
 
@@ -174,7 +177,7 @@ pub(crate) fn run() -> Result<()> {
 fn source_files(folder: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
     for entry in fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))? {
         let path = entry?.path();
-        if path.is_dir() && path.file_name().is_some_and(|name| name != "target" && name != "node_modules") {
+        if path.is_dir() && path.file_name().is_some_and(|name| NOT_OURS.iter().all(|other| name != *other)) {
             source_files(&path, found)?;
         } else if path.extension().is_some_and(|extension| ["rs", "js", "css"].iter().any(|it| extension == *it)) {
             found.push(path);
