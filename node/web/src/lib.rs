@@ -9,11 +9,12 @@
 //! * [`ui`]: the handle through which views read the view model and post inputs.
 //! * [`session`]: connects that to the worker.
 //! * [`shell`]: the frame, with [`login`], [`sidebar`], [`conversation`], [`panel`] and [`settings`] inside.
-//! * [`widgets`], [`strings`]: what the views are made of.
+//! * [`widgets`], [`strings`], [`leptos`]: what the views are made of.
 //! * [`browser`]: history, notifications, files, the service worker and the window.
 
 mod browser;
 mod conversation;
+mod leptos;
 mod login;
 mod panel;
 mod session;
@@ -24,8 +25,9 @@ mod strings;
 mod ui;
 mod widgets;
 
-use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
+
+use crate::leptos::prelude::*;
 
 /// Replaces the splash screen with the client. `worker_url` is the script of the engine's worker, and `worker` is
 /// that worker if it could be started early.
@@ -35,7 +37,7 @@ pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker
     std::panic::set_hook(Box::new(|panic| web_sys::console::error_1(&panic.to_string().into())));
     let certificate = browser::certificate::at_start().await;
     document().get_element_by_id("splash").inspect(|splash| splash.remove());
-    mount_to_body(move || {
+    let page = leptos::mount(move || {
         let (ui, session) = session::start(&worker_url, worker, certificate);
         browser::window::attach(ui);
         browser::files::attach(ui);
@@ -48,4 +50,5 @@ pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker
             browser::alerts::Alerts::start(ui, session.connection()),
         )
     });
+    std::mem::forget(page);
 }

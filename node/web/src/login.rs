@@ -1,10 +1,10 @@
 //! Page for logging in and signing up, also with an invitation or a password reset link.
 
 use client_core::app::{Cmd, LoginField, Msg};
-use leptos::prelude::*;
-use leptos::{ev, html};
 
 use crate::browser::{asset_url, preferences};
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::session::Session;
 use crate::strings;
 use crate::ui::Ui;

@@ -7,10 +7,10 @@ use client_core::app::panel::form::FormField;
 use client_core::app::panel::state::Status;
 use client_core::app::panel::{self, Input, RowKind, form};
 use client_core::app::{App, Cmd, Msg};
-use leptos::prelude::*;
-use leptos::{ev, html, svg};
 use wasm_bindgen::JsCast;
 
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html, svg};
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Field, Kind};

@@ -7,12 +7,12 @@ use client_core::app::{App, Cmd, Msg, Page, Purpose, Theme};
 use client_core::command::{Event, Ticket};
 use client_core::link::Link;
 use client_core::secret::Secret;
-use leptos::prelude::*;
 use web_sys::SharedWorker;
 use web_worker::{Connection, Stop, Update};
 
 use crate::browser::certificate::Certificate;
 use crate::browser::{self, listen, preferences};
+use crate::leptos::prelude::*;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets;

@@ -2,10 +2,10 @@
 
 use client_core::app::panel::{AdminScreen, Input};
 use client_core::app::{App, Cmd, Msg, Setting, Theme};
-use leptos::prelude::*;
-use leptos::{ev, html};
 
 use crate::browser::alerts::{Alerts, Permission};
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Feedback, Field, Kind};

@@ -3,14 +3,14 @@
 use client_core::app::panel::Screen;
 use client_core::app::{App, Cmd, Confirmation, Msg, Page, Tab, conversations};
 use client_core::link::TRUST_PATH;
-use leptos::prelude::*;
-use leptos::{ev, html};
 use web_worker::Stop;
 
 use crate::browser::alerts::Alerts;
 use crate::browser::certificate::{Certificate, is_https};
 use crate::browser::install::{self, Installation};
 use crate::browser::preferences;
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::session::Session;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragraph, show, show_some};

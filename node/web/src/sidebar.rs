@@ -3,9 +3,9 @@
 use client_core::app::panel::{AdminScreen, Input, Screen};
 use client_core::app::{App, Avatar, Cmd, ListEntry, Listed, Msg, Tab, rooms};
 use client_core::model::{Delivery, LinkState};
-use leptos::prelude::*;
-use leptos::{ev, html};
 
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Field, Kind};

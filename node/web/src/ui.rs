@@ -8,8 +8,9 @@ use std::collections::VecDeque;
 use std::rc::{Rc, Weak};
 
 use client_core::app::{App, Cmd, Msg, update};
-use leptos::prelude::*;
 use wasm_bindgen_futures::spawn_local;
+
+use crate::leptos::prelude::*;
 
 /// Carries out a command that needs no view, and returns any other.
 type Perform = Box<dyn Fn(Ui, Cmd) -> Option<Cmd>>;

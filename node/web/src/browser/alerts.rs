@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use client_core::app::{Cmd, Msg, notifications};
 use js_sys::{Array, Reflect};
-use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{
@@ -17,6 +16,7 @@ use web_worker::Connection;
 
 use super::install::service_workers;
 use super::{asset_url, has, listen, preferences};
+use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets;
 

@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use leptos::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 
 use super::install::{SCRIPT, service_workers};
+use crate::leptos::prelude::*;
 use crate::ui::Ui;
 
 /// Interval between checks while no server answers.

@@ -5,10 +5,10 @@
 //! that were added without a user's gesture.
 
 use client_core::app::{Msg, Page};
-use leptos::prelude::*;
 use wasm_bindgen::JsValue;
 
 use super::listen;
+use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets::{self, menu};
 

@@ -1,11 +1,11 @@
 //! Registers the service worker, which keeps the page available while no node answers.
 
 use client_core::model::LinkState;
-use leptos::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{ServiceWorkerContainer, ServiceWorkerRegistration};
 
 use super::{has, listen};
+use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets;
 

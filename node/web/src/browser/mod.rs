@@ -20,7 +20,7 @@ pub(crate) fn listen(target: &EventTarget, event: &str, listener: impl Fn(Event)
 
 /// URL of the `link` element with this `rel`. Only `index.html` knows the directory of the build.
 pub(crate) fn asset_url(rel: &str) -> Option<String> {
-    leptos::prelude::document().query_selector(&format!("link[rel={rel}]")).ok()??.get_attribute("href")
+    crate::leptos::prelude::document().query_selector(&format!("link[rel={rel}]")).ok()??.get_attribute("href")
 }
 
 /// Whether an object has a property. Browsers leave out several APIs where the connection is not secure.

@@ -1,7 +1,8 @@
 //! Choices that belong to this browser and not to the account, in `localStorage`. Losing one is no reason for an error.
 
 use js_sys::Reflect;
-use leptos::prelude::window;
+
+use crate::leptos::prelude::window;
 
 /// Read by `main.js` too, before the WebAssembly module has loaded.
 pub(crate) const THEME: &str = "theme";

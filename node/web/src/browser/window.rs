@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use client_core::app::{App, Msg, Page, Theme, conversations};
 use js_sys::{Function, Reflect};
-use leptos::prelude::*;
 use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{HtmlElement, HtmlTextAreaElement, KeyboardEvent};
 
 use super::{has, listen};
+use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets;
 

@@ -2,14 +2,14 @@
 
 use client_core::app::sending::{self, FIELD_BYTES_MAX};
 use client_core::app::{Cmd, Msg, Tab, completion, composer, files, rooms};
-use leptos::prelude::*;
-use leptos::{ev, html};
 use wasm_bindgen::JsCast;
 use web_sys::KeyboardEvent;
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 use super::log::Log;
 use crate::browser::listen;
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, icon, is_touch};

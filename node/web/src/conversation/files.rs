@@ -2,10 +2,10 @@
 
 use client_core::app::Msg;
 use client_core::app::files::{self, Card, Input};
-use leptos::prelude::*;
-use leptos::{ev, html};
 
 use crate::browser::files::picture_url;
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, action, block, button, icon, icon_button, text};

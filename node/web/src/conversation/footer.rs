@@ -3,10 +3,10 @@
 
 use client_core::app::chat::Candidate;
 use client_core::app::{Confirmation, Msg, completion, composer, rooms, sending};
-use leptos::prelude::*;
-use leptos::{ev, html};
 
 use super::composer::Composer;
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, Style, block, button, icon_button, show_some, text};

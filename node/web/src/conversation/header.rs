@@ -2,9 +2,9 @@
 
 use client_core::app::panel::{Input, Screen};
 use client_core::app::{App, Avatar, Msg, conversations, rooms, timeline};
-use leptos::html;
-use leptos::prelude::*;
 
+use crate::leptos::html;
+use crate::leptos::prelude::*;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, icon_button, menu};

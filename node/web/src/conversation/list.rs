@@ -6,11 +6,11 @@ use std::ops::Range;
 
 use client_core::app::App;
 use client_core::app::chat::RowId;
-use leptos::prelude::*;
 use wasm_bindgen::JsCast;
 use web_sys::{DomRect, Element, FocusOptions, HtmlElement, Node};
 
 use super::row::{Row, describe};
+use crate::leptos::prelude::*;
 
 /// Row with its element.
 pub(super) struct Entry {

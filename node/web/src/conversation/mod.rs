@@ -13,9 +13,8 @@ mod log;
 mod row;
 mod scroller;
 
-use leptos::html;
-use leptos::prelude::*;
-
+use crate::leptos::html;
+use crate::leptos::prelude::*;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets;

@@ -11,11 +11,11 @@ use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style, link_tar
 use client_core::mentions;
 use client_core::model::{Delivery, Reaction};
 use client_core::sanitize;
-use leptos::html;
-use leptos::prelude::*;
 use wire::v2::item::is_mentioned;
 
 use crate::browser::files::picture_url;
+use crate::leptos::html;
+use crate::leptos::prelude::*;
 use crate::strings;
 use crate::widgets::{self, Icon, action, icon, text};
 

@@ -1,11 +1,11 @@
 //! Single-line text field with its label and the result of its last submission.
 
-use leptos::prelude::*;
-use leptos::{ev, html};
 use wasm_bindgen::JsCast;
 use web_sys::HtmlInputElement;
 
 use super::{Icon, icon, icon_button, show};
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::strings;
 
 /// What a field holds, which decides the on-screen keyboard and what the browser fills in.

@@ -1,8 +1,9 @@
 //! Line icons on a grid of 24 by 24. They take the colour of the text around them.
 
 use client_core::model::Delivery;
-use leptos::prelude::*;
-use leptos::svg;
+
+use crate::leptos::prelude::*;
+use crate::leptos::svg;
 
 /// Symbol that [`icon`] draws.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,12 +5,12 @@ use std::any::Any;
 use std::cell::{Cell, RefCell};
 
 use client_core::app::Msg;
-use leptos::prelude::*;
-use leptos::{ev, html};
 use wasm_bindgen::JsCast;
 use web_sys::{Element, HtmlDialogElement, HtmlElement, KeyboardEvent, MouseEvent};
 
 use super::block;
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
 
@@ -41,8 +41,7 @@ pub(crate) fn open_with_emoji(
     items: Vec<(String, Msg)>,
 ) {
     let Some(body) = document().body().filter(|_| !items.is_empty()) else { return };
-    let mounted = leptos::mount::mount_to(body.clone(), move || view(ui, emoji, items));
-    MOUNTED.set(Some(Box::new(mounted)));
+    MOUNTED.set(Some(crate::leptos::mount(move || view(ui, emoji, items))));
     let Some(dialog) = body.last_element_child().and_then(|last| last.dyn_into::<HtmlDialogElement>().ok()) else {
         return;
     };

@@ -7,10 +7,12 @@ pub(crate) mod menu;
 use std::sync::Arc;
 
 use client_core::app::{Avatar, strings as shared};
-use leptos::prelude::*;
-use leptos::{ev, html};
+use tachys::reactive_graph::OwnedView;
 use wasm_bindgen::JsCast;
 use web_sys::{HtmlElement, MouseEvent};
+
+use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 
 pub(crate) use icon::{Icon, icon};
 
@@ -124,8 +126,13 @@ where
 /// One view for each key. A view keeps its elements, and so its focus and scroll position, while its key is listed.
 pub(crate) fn keyed(keys: Memo<Vec<u64>>, view: impl Fn(u64) -> AnyView + Send + Sync + 'static) -> AnyView {
     fn erased(keys: Memo<Vec<u64>>, view: Arc<dyn Fn(u64) -> AnyView + Send + Sync>) -> AnyView {
-        let children = move |key: u64| untrack(|| view(key));
-        For(ForProps::builder().each(move || keys.get()).key(|key: &u64| *key).children(children).build()).into_any()
+        // The rows belong to the list. The effect that renders it would dispose of them each time it runs.
+        let list = Owner::new();
+        let row = move |_, key: u64| {
+            let owner = list.child();
+            (drop, OwnedView::new_with_owner(owner.with(|| untrack(|| view(key))), owner))
+        };
+        (move || tachys::view::keyed::keyed(keys.get(), |key| *key, row.clone())).into_any()
     }
     erased(keys, Arc::new(view))
 }
