@@ -264,12 +264,12 @@ pub(crate) fn index(key: &str) -> Option<u8> {
 /// If the table lacks the name, which in a constant fails the compilation.
 #[must_use]
 pub const fn of(name: &str) -> u8 {
-    let mut index = 0;
+    // A linear search would take the compiler seconds for all fields.
+    let sample = sample(name.as_bytes()).expect("a key has a name");
+    let index = TABLE.indices[slot(sample, TABLE.factors[bucket(sample)])];
     // All names are in lower case, and constants have no other comparison of texts.
-    while !KEYS[index].eq_ignore_ascii_case(name) {
-        index += 1;
-    }
-    index as u8
+    assert!(index != FREE && KEYS[index as usize].eq_ignore_ascii_case(name), "the name is not in KEYS");
+    index
 }
 
 /// Table of a perfect hash. Keys fall into buckets, and the factor of a bucket sends each of its keys to a slot of its
@@ -318,11 +318,12 @@ const fn slot(sample: u32, factor: u32) -> usize {
 /// Builds the table from a factor for each bucket. Two names with the same [`sample`] fail the compilation.
 const fn build() -> Table {
     let mut table = Table { factors: [0; BUCKETS], indices: [FREE; SLOTS] };
-    let mut sizes = [0; BUCKETS];
+    let (mut sizes, mut samples, mut buckets) = ([0; BUCKETS], [0; KEYS.len()], [0; KEYS.len()]);
     let mut index = 0;
     while index < KEYS.len() {
         let Some(sample) = sample(KEYS[index].as_bytes()) else { panic!("an empty name has no index") };
-        sizes[bucket(sample)] += 1;
+        (samples[index], buckets[index]) = (sample, bucket(sample));
+        sizes[buckets[index]] += 1;
         index += 1;
     }
     // Full buckets come first, while most slots are free.
@@ -331,7 +332,7 @@ const fn build() -> Table {
         let mut number = 0;
         while number < BUCKETS {
             if sizes[number] == size {
-                table = place(table, number);
+                table = place(table, number, &samples, &buckets);
             }
             number += 1;
         }
@@ -340,18 +341,17 @@ const fn build() -> Table {
     table
 }
 
-/// Finds a factor for bucket `number` that gives each of its keys a free slot.
-const fn place(table: Table, number: usize) -> Table {
+/// Finds a factor for bucket `number` that gives each of its keys a free slot. The slices have an item for each key.
+const fn place(table: Table, number: usize, samples: &[u32], buckets: &[usize]) -> Table {
     let mut attempt: u32 = 0;
     'attempts: while attempt < 4096 {
         attempt += 1;
         let factor = SPREAD.wrapping_mul(2 * attempt + 1);
         let mut indices = table.indices;
         let mut index = 0;
-        while index < KEYS.len() {
-            let Some(sample) = sample(KEYS[index].as_bytes()) else { panic!("an empty name has no index") };
-            if bucket(sample) == number {
-                let slot = slot(sample, factor);
+        while index < const { KEYS.len() } {
+            if buckets[index] == number {
+                let slot = slot(samples[index], factor);
                 if indices[slot] != FREE {
                     continue 'attempts;
                 }
