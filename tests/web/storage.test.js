@@ -92,7 +92,7 @@ test("storage", async (t) => {
     const other = await cluster.device("rita");
     await other.ask("revoke", { device: (await other.ask("devices")).devices.find(({ own }) => !own).device });
     await page.getByText("No connection since").waitFor();
-    await send(page, "by a stranger");
+    await send(page, "by somebody else");
     await send(page, "by the owner");
     browser.proxy.restore();
     for (const isReloaded of [false, true]) {

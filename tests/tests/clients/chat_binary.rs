@@ -495,7 +495,7 @@ fn device_revoked_while_offline_erases_its_history_and_sends_only_what_its_owner
     elsewhere.chat(&["login", "ann"]).done();
     elsewhere.log_out_others();
     cluster.nodes[0].stop();
-    for text in ["by a stranger", "by the owner"] {
+    for text in ["by somebody else", "by the owner"] {
         ann.chat(&["send", "--queue", "ann", text]).done();
     }
     cluster.nodes[0].start(None);

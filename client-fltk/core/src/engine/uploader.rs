@@ -237,7 +237,7 @@ impl Uploader {
         Next::Nothing
     }
 
-    /// Gives up on a message. If the user sends it again, its failures are counted anew.
+    /// Gives up on a message. If the user sends it again, its failures are counted from zero.
     fn refuse(&mut self, message: u64, text: String) -> Next {
         self.current = Current::default();
         Next::Refuse(message, Refusal { code: Code::Malformed, text })

@@ -124,4 +124,6 @@ fn may_close(mark: Mark, styled: &str, after: &str) -> bool {
             // `**/build/**` is a glob.
             _ => !(after.starts_with(continues_word) || styled.starts_with('/') && styled.ends_with('/')),
         }
+        // Marks around nothing but other marks would vanish without a trace.
+        && styled.contains(|c| !matches!(c, '*' | '~'))
 }

@@ -109,7 +109,7 @@ impl Model {
         self.account.as_ref().map_or(0, |account| account.user)
     }
 
-    /// Whether this device was logged out from elsewhere, so that a stranger may be using it. Only the account's name and
+    /// Whether this device was logged out from elsewhere, so that somebody else may be using it. Only the account's name and
     /// the unsent messages are left, and programs must not show those messages.
     #[must_use]
     pub fn is_revoked(&self) -> bool {
