@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { deflateSync, gzipSync } from "node:zlib";
 
@@ -19,6 +20,7 @@ import {
   startFirefox,
   waitFor,
 } from "./harness.js";
+import { temporaryDirectory } from "./support/scope.js";
 import { button } from "./support/tour.js";
 
 const LOCATION = "52 31 N 13 24 E";
@@ -71,9 +73,9 @@ function offer(page, how, name, bytes) {
   return composer(page).evaluate(dispatch, [how, name, Array.from(bytes)]);
 }
 
-async function attach(page, name, buffer, mimeType = "application/octet-stream") {
+async function attach(page, name, content, mimeType = "application/octet-stream") {
   const [chooser] = await Promise.all([page.waitForEvent("filechooser"), button(page, "Attach files").click()]);
-  await chooser.setFiles({ name, mimeType, buffer });
+  await chooser.setFiles(Buffer.isBuffer(content) ? { name, mimeType, buffer: content } : content);
   await page.locator(".staged-file").getByText(name).waitFor();
 }
 
@@ -221,7 +223,10 @@ test("files and pictures", async (t) => {
   });
 
   await t.test("a click on Cancel may take longer than a step of the progress bar", async () => {
-    await attach(page, "long.bin", Buffer.alloc(48 << 20));
+    // Playwright would pass a buffer to the page as text, which takes very long at this size.
+    const path = join(await temporaryDirectory(t), "long.bin");
+    writeFileSync(path, Buffer.alloc(48 << 20));
+    await attach(page, "long.bin", path);
     await send(page, "long");
     const progress = () => message(page, "long.bin").locator("progress").getAttribute("value");
     const before = await progress();
