@@ -61,7 +61,7 @@ pub use contract::client::read_some;
 pub use contract::{expect_reply, legacy_client};
 pub use rig::wait::now;
 
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, ExitStatus};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, channel};
@@ -132,33 +132,21 @@ fn test_name() -> String {
     thread::current().name().filter(|name| *name != "main").expect("this is the thread of a test").to_owned()
 }
 
-/// Reports that the running test is skipped, and why. Bypasses the test runner's capture, which hides the output of
-/// passing tests.
-pub fn not_run(why: &str) {
-    // Standard error may be closed; the test passes regardless.
-    let _ = writeln!(std::io::stderr(), "\n{}: NOT RUN, because {why}\n", test_name());
-}
-
 /// Runs the current test again under `unshare` with these flags and with the variable `marker` set.
 fn rerun_unshared(flags: &[&str], marker: &str) {
     let mut again = Command::new("unshare");
     again.args(flags).arg("--").arg(std::env::current_exe().expect("a program has a path"));
-    let status = again.args([&test_name(), "--exact", "--nocapture"]).env(marker, "1").status().expect("unshare runs");
+    let status = again
+        .args([&test_name(), "--exact", "--include-ignored", "--nocapture"])
+        .env(marker, "1")
+        .status()
+        .expect("unshare runs");
     assert!(status.success(), "the test failed under `unshare {flags:?}`: {status}");
 }
 
 /// Whether a command can be run and exits with success.
 pub fn succeeds(command: &mut Command) -> bool {
     command.output().is_ok_and(|output| output.status.success())
-}
-
-/// Whether a program of the system is installed. If not, reports that the current test is skipped.
-pub fn is_installed(program: &str) -> bool {
-    let is_there = succeeds(Command::new(program).arg("--version"));
-    if !is_there {
-        not_run(&format!("the program `{program}` is missing"));
-    }
-    is_there
 }
 
 /// The first fenced block in this `language` of a page in `docs`.

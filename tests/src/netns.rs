@@ -15,7 +15,7 @@ use std::thread;
 use rig::child::enter_namespace;
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
-use crate::{Running, not_run, rerun_unshared, succeeds};
+use crate::{Running, rerun_unshared, succeeds};
 
 /// Environment variable that marks the run of a test inside a user namespace.
 const INSIDE: &str = "SAMIRA_TEST_INSIDE";
@@ -218,22 +218,17 @@ pub struct Lan {
 }
 
 impl Lan {
-    /// Makes a LAN for the current test, which must return at once on `None`. The test has then either passed inside a
-    /// user namespace, or is reported as skipped because namespaces are not permitted.
+    /// Makes a LAN for the current test, which must return at once on `None`. The test has then passed inside a user
+    /// namespace.
     ///
     /// # Panics
-    /// When the inner run of the test fails.
+    /// When namespaces are not permitted, or the inner run of the test fails.
     pub fn for_test(machines: u8) -> Option<Self> {
-        const AS_ROOT: [&str; 2] = ["--map-root-user", "--net"];
-        if !succeeds(Command::new("ip").arg("-V")) {
-            not_run("the program `ip` is missing (Debian: apt-get install iproute2)");
-        } else if can_make_machines() {
+        if can_make_machines() {
             return Some(Self::new(machines));
-        } else if std::env::var_os(INSIDE).is_none() && succeeds(Command::new("unshare").args(AS_ROOT).arg("true")) {
-            rerun_unshared(&AS_ROOT, INSIDE);
-        } else {
-            not_run("network namespaces can be made neither as this user nor in a user namespace");
         }
+        assert!(std::env::var_os(INSIDE).is_none(), "cannot make network namespaces with `unshare` and `ip`");
+        rerun_unshared(&["--map-root-user", "--net"], INSIDE);
         None
     }
 

@@ -22,7 +22,7 @@ import {
 } from "./harness.js";
 import { enterLan, setNames, startServers } from "./support/lan.js";
 
-const skip = await enterLan();
+await enterLan();
 
 const MANUAL = await readFile(new URL("../../docs/operations/web.md", import.meta.url), "utf8");
 const BROWSERS = { Chromium: startBrowser, Firefox: startFirefox };
@@ -118,7 +118,7 @@ async function converse(page, bob, topic) {
 }
 
 for (const [name, launch] of Object.entries(BROWSERS)) {
-  test(`${name}: a guest without multicast DNS accepts the warning of a default server`, { skip }, async (t) => {
+  test(`${name}: a guest without multicast DNS accepts the warning of a default server`, async (t) => {
     const { invitation, bob } = await invite(t, await startServers(t, 1));
     const page = await (await launch(t)).open(invitation);
     await screenshot(page, `${name}-trust`);
@@ -130,7 +130,7 @@ for (const [name, launch] of Object.entries(BROWSERS)) {
     await screenshot(page, `${name}-guest`);
   });
 
-  test(`${name}: a new user installs the root of a default server, which is later replaced`, { skip }, async (t) => {
+  test(`${name}: a new user installs the root of a default server, which is later replaced`, async (t) => {
     const servers = await startServers(t, 1);
     const [[server], { invitation, bob }, hostname] = [servers, await invite(t, servers), await resolveSharedName(servers)];
     const browser = await launch(t);
@@ -180,7 +180,7 @@ const MODES = {
 for (const row of MANUAL.match(/^\| .*/gm).slice(1)) {
   const [, title, , startsOffline] = row.split("|").map((cell) => cell.trim());
   const mode = Object.keys(MODES).find((mode) => title.includes(mode));
-  test(`mode: ${mode ?? title}`, { skip }, async (t) => {
+  test(`mode: ${mode ?? title}`, async (t) => {
     const { servers, ca, isGuest } = await MODES[mode](t);
     const { invitation, bob } = await invite(t, servers);
     const browser = await startBrowser(t, { roots: ca ? [ca.root] : [] });
@@ -204,7 +204,7 @@ for (const row of MANUAL.match(/^\| .*/gm).slice(1)) {
   });
 }
 
-test("an expired certificate is named, and works again when it is renewed or its warning accepted", { skip }, async (t) => {
+test("an expired certificate is named, and works again when it is renewed or its warning accepted", async (t) => {
   const { servers, ca } = await followManual(t, "Use your own certificate", 1);
   const [[server], { invitation, bob }] = [servers, await invite(t, servers)];
   const browser = await startBrowser(t, { roots: [ca.root] });
@@ -233,7 +233,7 @@ test("an expired certificate is named, and works again when it is renewed or its
   await bob.receive("despite the warning");
 });
 
-test("a file that a proxy refuses says so, and holds up no other", { skip }, async (t) => {
+test("a file that a proxy refuses says so, and holds up no other", async (t) => {
   const { servers, ca } = await followManual(t, "Reverse proxy", 3, (block) => `client_max_body_size 200k; ${block}`);
   const { invitation, bob } = await invite(t, servers);
   const page = await (await startBrowser(t, { roots: [ca.root] })).open(invitation);

@@ -1,4 +1,4 @@
-// The output of `cargo xtask web`.
+// The output of `cargo xtask web --release`.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

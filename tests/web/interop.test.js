@@ -7,12 +7,10 @@ import test from "node:test";
 
 import { message, openConversation, send, signUp, startBrowser, startCluster } from "./harness.js";
 import { PASSWORD, passwordHash } from "./support/client.js";
-import { isInstalled, program, run, start } from "./support/process.js";
+import { program, run, start } from "./support/process.js";
 import { defer, temporaryDirectory, waitFor } from "./support/scope.js";
 
-const skip = !(isInstalled("Xvfb") && isInstalled("xdotool")) && "the desktop client needs Xvfb and xdotool";
-
-test("a browser user, a desktop user and a legacy client exchange messages", { skip }, async (t) => {
+test("a browser user, a desktop user and a legacy client exchange messages", async (t) => {
   const { nodes } = await startCluster(t, { nodes: 3 });
   const ann = await (await startBrowser(t)).open(nodes[0].url);
   await signUp(ann, "ann");

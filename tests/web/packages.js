@@ -1,5 +1,5 @@
 // `node packages.js PACKAGE SYSTEM`: follows docs/operations/install.md on three blank machines. `cargo xtask dist --test`
-// runs it. It is too slow for `cargo xtask test`, because it needs the release build.
+// runs it. It is too slow for CI, because it needs the release build.
 
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";

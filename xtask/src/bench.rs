@@ -4,7 +4,7 @@ use anyhow::Result;
 
 use crate::cargo::{ForwardedArgs, build_binary, run_tool};
 use crate::system::{BROWSERS, DESKTOP, SCREEN};
-use crate::web;
+use crate::web::{self, Profile};
 
 pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     let includes = |name: &str| args.args.first().is_some_and(|what| what == name || what == "all");
@@ -15,7 +15,7 @@ pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
     }
     if includes("web") {
         BROWSERS.require()?;
-        web::build(&[])?;
+        web::build(Profile::Release, &[])?;
         web::install_packages()?;
     }
     run_tool("bench", true, &args.args)

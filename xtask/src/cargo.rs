@@ -6,13 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+pub(crate) use rig::paths::{root, target_dir};
+use serde::Deserialize;
 
 use crate::steps::run;
-
-/// Root directory of the workspace.
-pub(crate) fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("xtask lies in the workspace")
-}
 
 /// A command for the cargo that runs xtask, in the root of the workspace.
 pub(crate) fn cargo() -> Command {
@@ -92,10 +89,30 @@ pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
 
 /// Runs a `cargo build`, and returns the path of this program.
 pub(crate) fn built(command: &mut Command, binary: &str) -> Result<PathBuf> {
+    let mut programs = artifacts(command)?.into_iter().filter_map(|artifact| artifact.executable);
+    programs.find(|path| path.ends_with(binary)).with_context(|| format!("cargo built no {binary}"))
+}
+
+/// A `compiler-artifact` message of cargo.
+#[derive(Deserialize)]
+pub(crate) struct Artifact {
+    pub(crate) package_id: String,
+    pub(crate) manifest_path: PathBuf,
+    pub(crate) profile: ArtifactProfile,
+    pub(crate) executable: Option<PathBuf>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct ArtifactProfile {
+    pub(crate) test: bool,
+}
+
+/// Runs a `cargo build`, and returns what it has built or found up to date.
+pub(crate) fn artifacts(command: &mut Command) -> Result<Vec<Artifact>> {
     command.arg("--message-format=json-render-diagnostics");
     let output = command.stderr(Stdio::inherit()).output().context("cannot run cargo")?;
-    ensure!(output.status.success(), "{binary} does not build");
-    executable(&String::from_utf8_lossy(&output.stdout), binary).with_context(|| format!("cargo built no {binary}"))
+    ensure!(output.status.success(), "the build failed");
+    Ok(str::from_utf8(&output.stdout)?.lines().filter_map(|line| serde_json::from_str(line).ok()).collect())
 }
 
 // Arguments for a program that answers `--help` by itself.
@@ -106,7 +123,7 @@ pub(crate) struct ForwardedArgs {
     pub(crate) args: Vec<OsString>,
 }
 
-/// Builds the server, the fault libraries and a tool of the crate `tests`, and runs the tool with these arguments.
+/// Builds the server, the fault libraries and a tool from `tests/`, and runs the tool with these arguments.
 ///
 /// # Errors
 /// When a build fails, or the program ends with an error.
@@ -116,25 +133,4 @@ pub(crate) fn run_tool<A: AsRef<OsStr>>(program: &str, release: bool, args: impl
     run("cargo build", &mut needed)?;
     build_binary("node", release)?;
     run(program, Command::new(build_binary(program, release)?).args(args))
-}
-
-/// Path of a program in cargo's messages, which are one JSON object per line.
-fn executable(messages: &str, binary: &str) -> Option<PathBuf> {
-    let messages = messages.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
-    messages.filter_map(|message| message["executable"].as_str().map(PathBuf::from)).find(|path| path.ends_with(binary))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_executable_is_found_among_cargos_messages() {
-        let messages = r#"{"reason":"compiler-artifact","target":{"name":"node"},"executable":null}
-{"reason":"compiler-artifact","target":{"name":"other"},"executable":"/x/other"}
-not json
-{"reason":"compiler-artifact","target":{"name":"node"},"executable":"/x/node"}"#;
-        assert_eq!(executable(messages, "node"), Some("/x/node".into()));
-        assert_eq!(executable(messages, "missing"), None);
-    }
 }

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 
 use crate::cargo::build_binary;
 use crate::system::DESKTOP;
@@ -29,6 +29,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
+    ensure!(cfg!(target_os = "linux"), "the desktop client needs Linux; open the cluster's link in a browser instead");
     let given = match &args.connect {
         Some(link) => ["--connect", link, "--profile", &args.profile].map(Into::into),
         None => local(&args.cluster, &args.profile)?,

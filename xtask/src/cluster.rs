@@ -1,11 +1,9 @@
 //! `cargo xtask cluster`: a cluster of real nodes on loopback, shown in a live table.
 //!
 //! The first node bootstraps the cluster. Each further node joins with a code from the first. Nodes that already have
-//! data are just started. The browser client is built afterwards, so that nobody waits for it who does not need it.
-//! All nodes are child processes, which end with this process even when it is killed.
+//! data are just started. All nodes are child processes. On Linux they end with this process even when it is killed.
 
 mod node;
-mod page;
 mod table;
 
 use std::collections::VecDeque;
@@ -24,8 +22,9 @@ use rig::wait::now;
 use rustix::process::Signal;
 
 use self::node::Node;
-use self::page::PageBuild;
 use crate::cargo;
+use crate::steps::{heading, timed};
+use crate::web::{self, Profile};
 
 /// Interval between status requests.
 const REFRESH: Duration = Duration::from_secs(1);
@@ -74,11 +73,6 @@ enum Input {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    let (input_tx, input) = mpsc::channel();
-    let signals = input_tx.clone();
-    // An error means that the program is ending already.
-    ctrlc::set_handler(move || drop(signals.send(Input::Stop))).context("cannot catch Ctrl-C")?;
-
     let data_dir = std::path::absolute(&args.data_dir)?;
     if args.fresh {
         remove_former(&data_dir)?;
@@ -94,8 +88,12 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 
     let binary = match &args.program {
         Some(program) => std::path::absolute(program)?,
-        None => cargo::build_binary("node", args.release)?,
+        None => build(args.release)?,
     };
+    let (input_tx, input) = mpsc::channel();
+    let signals = input_tx.clone();
+    // An error means that the program is ending already.
+    ctrlc::set_handler(move || drop(signals.send(Input::Stop))).context("cannot catch Ctrl-C")?;
     let mut cluster = Cluster {
         nodes: (1..=count).map(|i| Node::new(&binary, &data_dir, i, args.base_port + i - 1)).collect(),
         input,
@@ -104,14 +102,23 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     };
     let result = cluster.start().and_then(|()| {
         thread::spawn(move || read_lines(&input_tx));
-        cluster.print_usage();
-        cluster.print_welcome();
-        let page = args.program.is_none().then(|| PageBuild::start(&data_dir)).transpose()?;
-        cluster.watch(page)
+        cluster.print_welcome()?;
+        cluster.watch()
     });
     let interrupted = cluster.stopping;
     cluster.stop();
     if interrupted { Ok(()) } else { result }
+}
+
+/// Builds the server and the browser client, and returns the path of the server.
+fn build(release: bool) -> Result<PathBuf> {
+    println!("Building the server, then the browser client. The first time, this takes about 5 minutes on two cores.");
+    let server = timed("server", || cargo::build_binary("node", release))?;
+    if let Err(error) = web::build(if release { Profile::Release } else { Profile::Quick }, &[]) {
+        println!("The browser client could not be built, but the other clients work: {error:#}");
+    }
+    heading("cluster");
+    Ok(server)
 }
 
 /// Numbers of the nodes that have a directory.
@@ -242,54 +249,24 @@ impl Cluster {
         Ok(())
     }
 
-    fn print_usage(&self) {
-        let first = &self.nodes[0].address;
-        let second = &self.nodes[self.nodes.len().min(2) - 1].address;
-        let spaced = |address: &str| address.replace(':', " ");
-        println!();
-        println!("Every node serves every client. In a browser: {}", self.nodes[0].url());
-        println!("In JSON:");
-        println!(
-            "  printf '{{\"client_id\": \"me\", \"message\": \"connection_request\"}}' | nc -q1 {}",
-            spaced(first)
-        );
-        println!("The same in SAMIRA/1, told apart by the first byte:");
-        println!(
-            "  printf '\\007\\0\\0\\0\\001\\0\\011client_id\\001\\0\\0\\0\\002me' | nc -q1 {} | od -c",
-            spaced(second)
-        );
-        if let Ok(status) = admin::status(&self.nodes[0].data_dir, JOIN_CODE_TIMEOUT) {
-            println!("Client link: {}", status.client_link);
-        }
-        println!("Legacy clients: host and port of any node, protocol \"json\" or \"custom\".");
-        println!("Logs: {}", log_path(&self.nodes[0].data_dir.with_file_name("node*")).display());
-        println!("Type `kill 2`, `restart 2` or `stop 2` and Enter; Ctrl-C stops the cluster.");
-        println!();
-    }
-
-    /// Prints a link that creates the first administrator, if there is none. A node prints none itself, because its
-    /// output goes to a log.
-    fn print_welcome(&self) {
+    /// Prints the link to open. It creates the first administrator, if there is none.
+    fn print_welcome(&self) -> Result<()> {
         let first = &self.nodes[0];
-        if admin::status(&first.data_dir, JOIN_CODE_TIMEOUT).is_ok_and(|status| status.needs_administrator) {
-            println!("Welcome to Samira.");
-            first.run(&["invite", "create", "--admin"]);
-            println!();
+        if admin::status(&first.data_dir, JOIN_CODE_TIMEOUT)?.needs_administrator {
+            println!("\nSamira is running. Open this link to create the administrator's account:\n");
+            println!("    {}\n", first.invite_administrator()?);
+        } else {
+            println!("\nSamira is running:\n\n    {}\n", first.url());
         }
+        println!("Type `kill 1` or `restart 1` and press Enter to watch a failover. Ctrl-C stops the cluster.");
+        println!("`cargo xtask client` starts the desktop client. Other clients can connect to any address below.");
+        println!("Logs: {}\n", log_path(&first.data_dir.with_file_name("node*")).display());
+        Ok(())
     }
 
-    fn watch(&mut self, mut page: Option<PageBuild>) -> Result<()> {
+    fn watch(&mut self) -> Result<()> {
         let mut screen = Screen::default();
-        if page.is_some() {
-            screen.print("Building the browser client. The first time, that takes a few minutes.");
-        }
         loop {
-            if let Some(build) = &mut page
-                && let Some(outcome) = build.outcome(&self.nodes[0].url())?
-            {
-                screen.print(&outcome);
-                page = None;
-            }
             let died: Vec<_> = (0..self.nodes.len()).filter(|&i| self.nodes[i].reap()).collect();
             for node in &mut self.nodes {
                 node.refresh(STATUS_TIMEOUT);
@@ -304,7 +281,7 @@ impl Cluster {
                     node.command_line()
                 ));
             }
-            screen.show(&self.nodes, page.as_ref())?;
+            screen.show(&self.nodes)?;
             let line = match self.pending.pop_front() {
                 Some(line) => line,
                 None => match self.input.recv_timeout(REFRESH) {
@@ -383,12 +360,11 @@ impl Screen {
         }
     }
 
-    /// Shows the table, and on a terminal the progress of the page below it.
-    fn show(&mut self, nodes: &[Node], page: Option<&PageBuild>) -> Result<()> {
+    fn show(&mut self, nodes: &[Node]) -> Result<()> {
         let mut out = io::stdout().lock();
         if out.is_terminal() {
             let width = rustix::termios::tcgetwinsize(&out).map_or(80, |size| usize::from(size.ws_col).max(20));
-            let rows = table::rows(nodes, page.map(PageBuild::progress), width);
+            let rows = table::rows(nodes, width);
             if self.drawn == rows.len() {
                 // The cursor is saved and restored, so that a half-typed line survives.
                 write!(out, "\x1b7\x1b[{}A", rows.len())?;

@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use crate::cargo::in_workspace;
-use crate::set_up::{set_up, tool};
+use crate::set_up::{rustup_add, tool};
 use crate::steps::step;
 use crate::test;
 
@@ -18,7 +18,7 @@ const PERCENT_MIN: &str = "80";
 const IGNORED: &str = "(^|/)(tests|xtask|snapshots)/|/tests.rs$";
 
 pub(crate) fn run(args: &test::Args) -> Result<()> {
-    set_up()?;
+    rustup_add("component", "llvm-tools", |installed| installed.starts_with("llvm-tools"))?;
     let program = tool("cargo-llvm-cov", CARGO_LLVM_COV, &["llvm-cov", "--version"])?;
     let llvm_cov = |args: &[&str]| {
         let mut command = in_workspace(Command::new(&program));
@@ -32,10 +32,10 @@ pub(crate) fn run(args: &test::Args) -> Result<()> {
     let env: Vec<_> = lines.map(|(name, value)| (name, value.trim_matches('\''))).collect();
 
     step("remove old results", llvm_cov(&["clean", "--workspace"]).envs(env.iter().copied()))?;
-    test::nextest(args, &env)?;
+    test::run(args, &env)?;
     // A process that a test kills while it writes its profile damages that file.
     let report = ["report", "--failure-mode", "all", "--ignore-filename-regex", IGNORED];
     step("coverage by line", llvm_cov(&report).arg("--html").envs(env.iter().copied()))?;
-    let floor = if args.filter.is_empty() { PERCENT_MIN } else { "0" };
+    let floor = if args.all && args.filter.is_empty() { PERCENT_MIN } else { "0" };
     step("coverage", llvm_cov(&report).args(["--fail-under-lines", floor]).envs(env.iter().copied()))
 }

@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::cargo::{cargo, empty_directory, files_in, in_workspace, root};
+use crate::cargo::{cargo, empty_directory, files_in, in_workspace, root, target_dir};
 use crate::processor::Processor;
 use crate::set_up::tool;
 use crate::steps::{heading, output, run, step};
@@ -134,7 +134,7 @@ fn build_desktop() -> Result<PathBuf> {
     let mut command = cargo();
     command.args(["build", "--release", "--locked", "--package", "client-fltk"]);
     step("desktop client", &mut command)?;
-    Ok(root().join("target/release"))
+    Ok(target_dir().join("release"))
 }
 
 /// Makes the Debian package of a crate in the directory `out`, and returns its path.

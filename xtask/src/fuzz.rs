@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::cargo::{cargo, empty_directory, root, run_tool};
+use crate::cargo::{cargo, empty_directory, root, run_tool, target_dir};
 use crate::set_up::tool;
 use crate::steps::{output, step};
 
@@ -35,7 +35,7 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    let seeds = root().join("target/fuzz-seeds");
+    let seeds = target_dir().join("fuzz-seeds");
     empty_directory(&seeds)?;
     let list = output(cargo().args(["run", "--package", "fuzz-targets", "--example", "write_seeds"]).arg(&seeds))?;
     println!("{list}{HTTP:<12} mutated HTTP requests and WebSocket frames, against a running node");

@@ -5,13 +5,15 @@ use std::process::Command;
 use anyhow::Result;
 
 use crate::cargo::{cargo, in_workspace};
-use crate::set_up::{BARE_METAL, boards, rustup_add, tool};
-use crate::steps::{heading, step};
+use crate::set_up::{BARE_METAL, boards, python, rustup_add, tool};
+use crate::steps::{heading, step, timed};
 use crate::system::DESKTOP;
 use crate::{firmware, size, tidy, web};
 
-const CARGO_DENY: &str = "0.22.2";
-const CARGO_INSTA: &str = "1.49.0";
+const CARGO_DENY: &str = "0.19.0";
+
+/// Its C compiler comes with the headers of macOS.
+const ZIG: &str = "ziglang==0.17.1";
 
 pub(crate) fn run() -> Result<()> {
     heading("set-up");
@@ -19,18 +21,19 @@ pub(crate) fn run() -> Result<()> {
     for component in ["rustfmt", "clippy"] {
         rustup_add("component", component, |installed| installed.starts_with(component))?;
     }
-    let _early_check = web::lint_early()?;
     DESKTOP.require()?;
 
     step("format", cargo().args(["fmt", "--all", "--check"]))?;
+    if Command::new("actionlint").arg("--version").output().is_ok() {
+        step("workflow", in_workspace(Command::new("actionlint")).arg(".github/workflows/ci.yml"))?;
+    }
     heading("tidy");
     tidy::run()?;
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;
     let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
     step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
     microcontrollers()?;
-    let mut insta = in_workspace(Command::new(tool("cargo-insta", CARGO_INSTA, &["--version"])?));
-    step("unreferenced goldens", insta.args(["test", "--package", "snapshots", "--check"]))?;
+    macos()?;
     web::lint()?;
     dependencies()
 }
@@ -39,9 +42,20 @@ fn microcontrollers() -> Result<()> {
     let bare = ["build", "--package", "wire", "--no-default-features", "--locked", "--target", BARE_METAL];
     step("wire without std or an allocator", cargo().args(bare))?;
     step("wire without std", cargo().args(bare).args(["--features", "alloc"]))?;
-    heading("size on microcontrollers");
-    size::run(&size::Args::default())?;
+    timed("size on microcontrollers", || size::run(&size::Args::default()))?;
     firmware::lint()
+}
+
+/// Checks that what `cargo xtask cluster` builds, and `chat`, compile for macOS.
+fn macos() -> Result<()> {
+    const TARGET: &str = "aarch64-apple-darwin";
+    rustup_add("target", TARGET, |installed| installed == TARGET)?;
+    let zig = format!("{} -m ziglang", python(&[ZIG])?.display());
+    let mut check = cargo();
+    check.args(["check", "--locked", "--workspace", "--bin=node", "--bin=chat", "--bin=xtask", "--target", TARGET]);
+    // The last target on the command line counts, and zig does not know the spelling of the `cc` crate.
+    check.env(format!("CC_{TARGET}"), format!("{zig} cc")).env(format!("AR_{TARGET}"), format!("{zig} ar"));
+    step("macOS", check.env(format!("CFLAGS_{TARGET}"), "--target=aarch64-macos -O0 -g0 -fno-sanitize=undefined"))
 }
 
 /// Checks the dependencies of both workspaces against `deny.toml`.

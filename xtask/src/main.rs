@@ -67,9 +67,9 @@ enum Task {
     Miri,
     /// Make packages with static programs, a systemd unit, man pages and completions
     Dist(dist::Args),
-    /// Set up what a fresh machine needs, then run the tests, the browser tests and the simulator
+    /// Run the tests that need only Rust and a C compiler, or with --all every test
     Test(test::Args),
-    /// Run rustfmt, tidy, clippy, rustdoc, cargo-deny and the checks for microcontrollers
+    /// Run rustfmt, tidy, clippy, rustdoc, cargo-deny and the checks for microcontrollers and macOS
     Lint,
     /// Run the tests and report which lines they reach
     Coverage(test::Args),
@@ -107,7 +107,7 @@ fn command() -> Result<()> {
         Some(Task::Size(args)) => size::run(&args),
         Some(Task::Miri) => firmware::miri(),
         Some(Task::Dist(args)) => dist::run_dist(&args),
-        Some(Task::Test(args)) => test::run(&args),
+        Some(Task::Test(args)) => test::run(&args, &[]),
         Some(Task::Lint) => lint::run(),
         Some(Task::Coverage(args)) => coverage::run(&args),
         Some(Task::Tidy) => tidy::run(),

@@ -11,7 +11,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::cargo::{cargo, files_in, root};
+use crate::cargo::{cargo, files_in, root, target_dir};
 use crate::{sim, steps};
 
 /// Seeds after which a kept plan counts as useless. The weakest one shows its bug under one seed of 200.
@@ -54,14 +54,11 @@ fn apply(patch: &Path) -> Command {
 
 /// Builds the simulator with all patches, and returns its path.
 fn build() -> Result<PathBuf> {
-    let (patched, copy) = (root().join("target/mutants-patched"), root().join("target/mutants"));
+    let (patched, copy) = (target_dir().join("mutants-patched"), target_dir().join("mutants"));
     copy_sources(root(), &patched)?;
     for patch in patches()? {
         // Inside a repository, git would take the paths of a patch from its root.
-        steps::run(
-            "git apply",
-            apply(&patch).current_dir(&patched).env("GIT_CEILING_DIRECTORIES", root().join("target")),
-        )?;
+        steps::run("git apply", apply(&patch).current_dir(&patched).env("GIT_CEILING_DIRECTORIES", target_dir()))?;
     }
     copy_sources(&patched, &copy)?;
     let mut cargo = cargo();
@@ -132,6 +129,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "simulator"]
     fn every_mutant_patch_applies() {
         for patch in patches().unwrap() {
             assert!(apply(&patch).arg("--check").status().unwrap().success(), "{}", patch.display());

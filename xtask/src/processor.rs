@@ -5,11 +5,11 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
-use crate::cargo::{cargo, root};
+use crate::cargo::{cargo, target_dir};
 use crate::set_up::rustup_add;
 use crate::steps::{run, step};
 use crate::system::{EMULATORS, FOR_AARCH64, FOR_X86_64};
-use crate::web;
+use crate::web::{self, Profile};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Processor {
@@ -78,7 +78,7 @@ impl Processor {
     /// # Errors
     /// When a tool is missing, or the build fails.
     pub(crate) fn build_server(self) -> Result<PathBuf> {
-        web::build(&[])?;
+        web::build(Profile::Release, &[])?;
         let mut command = cargo();
         command.env("SAMIRA_WEB_FILES", web::files());
         command.args(["build", "--release", "--locked", "--package", "node", "--package", "chat"]);
@@ -87,7 +87,7 @@ impl Processor {
             Err(missing) if self.is_host() => {
                 println!("   the programs will need the C library of this machine: {missing:#}");
                 step("programs", &mut command)?;
-                return Ok(root().join("target/release"));
+                return Ok(target_dir().join("release"));
             }
             Err(missing) => return Err(missing),
         };
@@ -96,7 +96,7 @@ impl Processor {
         command.env(format!("AR_{name}"), format!("{tools}-gnu-ar"));
         command.env(format!("CARGO_TARGET_{}_LINKER", name.to_uppercase()), format!("{tools}-gnu-gcc"));
         step("static programs", command.args(["--target", &target]))?;
-        Ok(root().join("target").join(target).join("release"))
+        Ok(target_dir().join(target).join("release"))
     }
 
     /// A command that runs a program for this processor here.

@@ -5,37 +5,16 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::cargo::{cargo, root};
-use crate::steps::{heading, step};
-use crate::system::{ACCESSIBILITY, BOARDS, DESKTOP, MACHINES, MONITORING, PYTHON, SCREEN, UNICODE};
+use crate::cargo::{cargo, root, target_dir};
+use crate::steps::step;
+use crate::system::{BOARDS, PYTHON};
 
 /// The microcontroller that `wire` is built for: a Cortex-M4F, without an operating system.
 pub(crate) const BARE_METAL: &str = "thumbv7em-none-eabihf";
 
 /// Packages that the tests with clients in Python import.
-const PYTHON_PACKAGES: [&str; 4] =
+pub(crate) const GRPC_PACKAGES: [&str; 4] =
     ["grpcio==1.85.3", "grpcio-tools==1.85.1", "grpcio-health-checking==1.85.1", "grpcio-reflection==1.85.1"];
-
-/// Python program that prints which of the given packages are installed, in the same form.
-const PYTHON_VERSIONS: &str = "import sys, importlib.metadata as there\n\
-    print(*(f'{name}=={there.version(name)}' for name in (want.split('==')[0] for want in sys.argv[1:])))";
-
-/// Installs the system packages and Rust targets that the tests need.
-pub(crate) fn set_up() -> Result<()> {
-    heading("set-up");
-    boards()?;
-    DESKTOP.require()?;
-    // If one of these is missing, the tests that need it are left out and print that.
-    for needs in [&SCREEN, &ACCESSIBILITY, &MACHINES, &UNICODE, &MONITORING] {
-        if let Some(missing) = needs.provide()? {
-            println!("   {missing}");
-        }
-    }
-    if let Err(missing) = python() {
-        println!("   the tests with clients in Python are left out: {missing:#}");
-    }
-    Ok(())
-}
 
 /// Installs the targets, tools and emulator for microcontrollers.
 pub(crate) fn boards() -> Result<()> {
@@ -56,7 +35,7 @@ pub(crate) fn tool(name: &str, version: &str, ask: &[&str]) -> Result<PathBuf> {
     if is_usable(Path::new(name)) {
         return Ok(name.into());
     }
-    let tools = root().join("target").join("tools");
+    let tools = target_dir().join("tools");
     let program = tools.join("bin").join(name);
     if !is_usable(&program) {
         let mut install = cargo();
@@ -73,30 +52,22 @@ fn version_in(text: &str) -> Option<Vec<u32>> {
     text.split_whitespace().find_map(|word| word.split('.').map(|part| part.parse().ok()).collect())
 }
 
-/// Makes the Python environment in the directory where the tests look for it, unless it exists already.
+/// Installs packages in the Python environment `target/python`, unless they are there, and returns its interpreter.
 ///
 /// # Errors
 /// When Python is missing, or a package cannot be installed.
-fn python() -> Result<()> {
-    let target = std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into());
-    let home = root().join(target).join("python");
-    let interpreter = home.join("bin").join("python");
-    let versions = Command::new(&interpreter).args(["-c", PYTHON_VERSIONS]).args(PYTHON_PACKAGES).output();
-    if versions.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).trim() == PYTHON_PACKAGES.join(" ")) {
-        return Ok(());
+pub(crate) fn python(packages: &[&str]) -> Result<PathBuf> {
+    let home = target_dir().join("python");
+    let interpreter = home.join("bin/python");
+    if !(interpreter.exists() && home.join("bin/pip").exists()) {
+        PYTHON.require()?;
+        step("Python", Command::new("python3").args(["-m", "venv", "--clear"]).arg(&home))?;
     }
-    PYTHON.require()?;
-    let made = step("Python", Command::new("python3").args(["-m", "venv", "--clear"]).arg(&home)).and_then(|()| {
-        // Compiling a package would take longer than the tests are worth.
-        let mut install = Command::new(&interpreter);
-        install.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:"]);
-        step("gRPC for Python", install.args(PYTHON_PACKAGES))
-    });
-    if made.is_err() {
-        // The tests would take half an environment for a whole one. An error means that the directory was never made.
-        let _ = std::fs::remove_dir_all(&home);
-    }
-    made
+    // Compiling a package would take longer than the tests are worth.
+    let mut install = Command::new(&interpreter);
+    install.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:"]);
+    step("Python packages", install.args(packages))?;
+    Ok(interpreter)
 }
 
 /// Installs a target or component with rustup, unless it is installed already.

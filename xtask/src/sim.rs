@@ -7,9 +7,9 @@ use std::thread;
 use anyhow::Result;
 
 use crate::cargo::{Background, ForwardedArgs, built, cargo, files_in, root};
-use crate::steps::{self, heading};
+use crate::steps;
 
-/// Seeds that `cargo xtask test` tries for the first time on each commit.
+/// Seeds that `cargo xtask test --all` tries for the first time on each commit.
 const FRESH_SEEDS: &str = "100";
 
 /// Seeds that run twice there, and must give the same trace.
@@ -37,7 +37,6 @@ pub(crate) fn build_early() -> Background {
 
 /// Runs the regression plans, checks that the simulator is deterministic, and tries new seeds.
 pub(crate) fn test() -> Result<()> {
-    heading("simulator");
     let sim = build(cargo())?;
     let run = |name: &str, args: &[&str]| {
         let report = steps::output(Command::new(&sim).args(args))?;

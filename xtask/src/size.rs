@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use rig::firmware::{self, TARGETS};
 use rig::wait::{now, wait_for};
 
-use crate::cargo::{cargo, root};
+use crate::cargo::{built, cargo, root};
 use crate::set_up::{BARE_METAL, boards};
 use crate::steps::output;
 
@@ -73,8 +73,9 @@ impl Memory {
 pub(crate) fn run(args: &Args) -> Result<()> {
     boards()?;
     fs::create_dir_all(firmware::output())?;
-    let script = ["run", "--package", "wire", "--example", "probe_script", "--features", "std", "--locked"];
-    output(cargo().args(script).arg(firmware::output().join("script.bin")))?;
+    let script =
+        built(cargo().args(["build", "--workspace", "--example", "probe_script", "--locked"]), "probe_script")?;
+    output(Command::new(script).arg(firmware::output().join("script.bin")))?;
     let path = root().join("docs/embedded.md");
     let page = fs::read_to_string(&path).context("cannot read docs/embedded.md")?;
     let (before, rest) = page.split_once(HEAD).context("docs/embedded.md has no table of sizes")?;

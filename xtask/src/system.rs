@@ -94,12 +94,6 @@ pub(crate) const BROWSERS: Needs = Needs {
     ],
 };
 
-/// Unicode's list of emoji.
-pub(crate) const UNICODE: Needs = Needs {
-    who: "the test of all emoji needs",
-    parts: &[(Probe::File("/usr/share/unicode/emoji/emoji-test.txt"), "unicode-data")],
-};
-
 /// The program `ip`, which connects network namespaces.
 pub(crate) const MACHINES: Needs =
     Needs { who: "the tests of separate machines need", parts: &[(Probe::Program("ip"), "iproute2")] };
@@ -115,7 +109,7 @@ pub(crate) const BOARDS: Needs = Needs {
 
 /// Python with virtual environments. The packages inside the environment are installed separately.
 pub(crate) const PYTHON: Needs = Needs {
-    who: "the tests with clients in Python need",
+    who: "the tools from PyPI need",
     parts: &[(Probe::Program("python3"), "python3"), (Probe::Module("ensurepip"), "python3-venv")],
 };
 
@@ -135,13 +129,14 @@ pub(crate) const CONTAINERS: Needs = Needs {
     ],
 };
 
-/// The programs that the documentation of monitoring and webhooks uses.
-pub(crate) const MONITORING: Needs = Needs {
-    who: "the tests of monitoring and webhooks need",
+/// The programs that the documentation of monitoring and webhooks uses, and Unicode's list of emoji.
+pub(crate) const THIRD_PARTY: Needs = Needs {
+    who: "the tests with third-party programs need",
     parts: &[
         (Probe::Program("prometheus"), "prometheus"),
         (Probe::Program("prometheus-alertmanager"), "prometheus-alertmanager"),
         (Probe::Program("curl"), "curl"),
+        (Probe::File("/usr/share/unicode/emoji/emoji-test.txt"), "unicode-data"),
     ],
 };
 
@@ -171,6 +166,15 @@ pub(crate) const EMULATORS: Needs = Needs {
         (Probe::Program("qemu-x86_64-static"), "qemu-user-static"),
     ],
 };
+
+/// Keeps dpkg from unpacking the units and init scripts of the servers above. Debian would enable and start them, and the
+/// tests run their own. `apt-get purge` and a new installation bring them back.
+const WITHOUT_SERVICES: [&str; 4] = [
+    "-oDPkg::Options::=--path-exclude=*/systemd/system/nginx*",
+    "-oDPkg::Options::=--path-exclude=*/systemd/system/prometheus*",
+    "-oDPkg::Options::=--path-exclude=/etc/init.d/nginx",
+    "-oDPkg::Options::=--path-exclude=/etc/init.d/prometheus*",
+];
 
 impl Probe {
     fn succeeds(self) -> bool {
@@ -220,34 +224,28 @@ impl Needs {
     /// Installs the missing parts.
     ///
     /// # Errors
-    /// When the user may not do that, or the installation fails.
+    /// When the installation fails, or the user may not install packages. The error then has the command that does.
     pub(crate) fn require(&self) -> Result<()> {
-        self.provide()?.map_or(Ok(()), |missing| bail!(missing))
-    }
-
-    /// Installs the missing parts, if the user may do that. Otherwise returns a message that names them and the command
-    /// that installs them.
-    ///
-    /// # Errors
-    /// When the installation fails.
-    pub(crate) fn provide(&self) -> Result<Option<String>> {
-        let Some((names, packages)) = self.missing() else { return Ok(None) };
-        let may_install = rustix::process::geteuid().is_root() && Probe::Program("apt-get").succeeds();
-        if !may_install {
-            return Ok(Some(format!(
-                "{} what is missing here: {}. Debian and Ubuntu: apt-get install {}",
-                self.who,
-                names.join(", "),
-                packages.join(" ")
-            )));
-        }
+        let Some((names, packages)) = self.missing() else { return Ok(()) };
+        ensure!(
+            rustix::process::geteuid().is_root() && Probe::Program("apt-get").succeeds(),
+            "{} what is missing here: {}. Debian and Ubuntu: apt-get install {}",
+            self.who,
+            names.join(", "),
+            packages.join(" ")
+        );
         println!("   {} {}", self.who, packages.join(" "));
-        let install = || apt_get(&[&["install", "--yes", "--no-install-recommends"], &packages[..]].concat());
+        let install = || {
+            apt_get(
+                &[&["install", "--yes", "--quiet=2", "--no-install-recommends"], &WITHOUT_SERVICES[..], &packages]
+                    .concat(),
+            )
+        };
         // A fresh machine has no package lists, or old ones, so they are updated after a failure.
         let is_installed = install()? || apt_get(&["update"])? && install()?;
         ensure!(is_installed, "apt-get install {} failed", packages.join(" "));
         match self.missing() {
-            None => Ok(None),
+            None => Ok(()),
             Some((names, _)) => bail!("{} are installed, and {} still missing", packages.join(" "), names.join(", ")),
         }
     }
@@ -275,7 +273,7 @@ mod tests {
         let needs = Needs {
             who: "the test needs",
             parts: &[
-                (Probe::Program("sh"), "dash"),
+                (Probe::File("/bin/sh"), "dash"),
                 (Probe::Program("no-such-program"), "one"),
                 (Probe::Library("no-such-library"), "two"),
                 (Probe::Library("no-such-library-either"), "two"),
@@ -284,6 +282,6 @@ mod tests {
         let names = vec!["no-such-library", "no-such-library-either", "no-such-program"];
         assert_eq!(needs.missing(), Some((names, vec!["one", "two"])));
         assert!(!needs.is_installed());
-        assert!(Needs { who: "the test needs", parts: &[(Probe::Program("sh"), "dash")] }.is_installed());
+        assert!(Needs { who: "the test needs", parts: &[(Probe::File("/bin/sh"), "dash")] }.is_installed());
     }
 }

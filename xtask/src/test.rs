@@ -1,48 +1,133 @@
-//! `cargo xtask test`: every test, on a machine that has only Rust and a C compiler.
+//! `cargo xtask test`: runs the chosen [`Suite`]s, and ends with a summary. A failure in one does not stop the others.
 
+mod runner;
+mod suite;
+
+use std::collections::BTreeMap;
+use std::fs;
 use std::process::Command;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
+use clap::ValueEnum;
 
-use crate::cargo::{cargo, in_workspace};
-use crate::set_up::{set_up, tool};
-use crate::steps::step;
-use crate::system::BROWSERS;
+use self::runner::{Env, Test};
+use self::suite::Suite;
+use crate::cargo::{cargo, empty_directory, files_in, root};
+use crate::steps::{Stopwatch, heading, output, timed};
 use crate::{sim, web};
-
-const CARGO_NEXTEST: &str = "0.9.143";
-
-/// Selects the same targets for building and for running, so that both get the same features and nothing is built twice.
-const TARGETS: [&str; 5] = ["--workspace", "--lib", "--bins", "--tests", "--locked"];
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// Run only the tests whose names contain one of these texts, and no doctests, browser tests or simulator
+    /// Run only the Rust tests whose names contain one of these texts
     pub(crate) filter: Vec<String>,
+    /// Run every suite, and install what they need
+    #[arg(long)]
+    pub(crate) all: bool,
+    /// Run these suites
+    #[arg(long, value_delimiter = ',', default_value = "core", conflicts_with = "all")]
+    suite: Vec<Suite>,
+    /// Leave these suites out
+    #[arg(long, value_name = "SUITE", value_delimiter = ',', requires = "all", hide_possible_values = true)]
+    skip: Vec<Suite>,
 }
 
-pub(crate) fn run(args: &Args) -> Result<()> {
-    if !args.filter.is_empty() {
-        set_up()?;
-        return nextest(args, &[]);
-    }
-    let _early_builds = (sim::build_early(), web::build_early()?);
-    set_up()?;
-    let missing_for_browsers = BROWSERS.provide()?;
-    nextest(args, &[])?;
-    step("doctests", cargo().args(["test", "--workspace", "--doc", "--locked"]))?;
-    match missing_for_browsers {
-        None => web::test(&[])?,
-        Some(missing) => println!("\nNOT RUN: {missing}"),
-    }
-    sim::test()
+/// Result of one suite. A step that another program counts, such as the doctests, is one test here.
+#[derive(Default)]
+struct Tally {
+    passed: usize,
+    failures: Vec<String>,
 }
 
-/// Builds the tests and the programs that they start, then runs the tests. `env` is added to the environment of both steps.
-pub(crate) fn nextest(args: &Args, env: &[(&str, &str)]) -> Result<()> {
-    let mut nextest = in_workspace(Command::new(tool("cargo-nextest", CARGO_NEXTEST, &["nextest", "--version"])?));
-    step("build", cargo().arg("build").args(TARGETS).envs(env.iter().copied()))?;
-    rig::firmware::build_examples()?;
-    nextest.args(["nextest", "run"]).args(TARGETS).args(&args.filter);
-    step("tests", nextest.envs(env.iter().copied()).env("INSTA_UPDATE", "no"))
+impl Tally {
+    fn add(&mut self, result: Result<()>) {
+        match result {
+            Ok(()) => self.passed += 1,
+            Err(error) => self.failures.push(format!("{error:#}")),
+        }
+    }
+}
+
+/// Builds and runs the tests. `env` is added to the environment of the compiler and of the Rust tests.
+///
+/// # Errors
+/// When the build or a test fails, a suite cannot run, or no test matches the filter.
+pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
+    ensure!(cfg!(target_os = "linux"), "the tests need Linux");
+    let stopwatch = Stopwatch::start();
+    let chosen = if args.all { Suite::value_variants() } else { &args.suite };
+    let (mut ready, mut tallies) = (Vec::new(), BTreeMap::<Suite, Tally>::new());
+    for &suite in chosen.iter().filter(|suite| !args.skip.contains(suite)) {
+        match suite.prepare() {
+            Ok(()) => ready.push(suite),
+            failure => tallies.entry(suite).or_default().add(failure),
+        }
+    }
+    let runs_whole = |suite| args.filter.is_empty() && ready.contains(&suite);
+    let mut tests = timed("build", || runner::build(cargo_for("build", &ready, env)))?;
+    tests.retain(|test| args.filter.is_empty() || args.filter.iter().any(|text| test.name.contains(text)));
+    let _early_builds =
+        (runs_whole(Suite::Simulator).then(sim::build_early), runs_whole(Suite::Browser).then(web::build_early));
+
+    empty_directory(&runner::scratch_dir())?;
+    for &suite in &ready {
+        let tally = tallies.entry(suite).or_default();
+        let own: Vec<&Test> = tests.iter().filter(|test| test.suite == suite).collect();
+        if !own.is_empty() {
+            let results = timed(&format!("{suite}: {} tests", own.len()), || runner::run(&own, suite.jobs(), env));
+            results.into_iter().for_each(|result| tally.add(result));
+        }
+        match suite {
+            _ if !runs_whole(suite) => {}
+            Suite::Core => {
+                if tally.failures.is_empty() {
+                    tally.add(check_goldens_are_used());
+                }
+                tally.add(timed("doctests", || output(cargo_for("test", &[suite], env).arg("--doc")).map(drop)));
+            }
+            Suite::Browser => tally.add(web::test(web::Profile::Release, &[])),
+            Suite::Simulator => tally.add(timed("simulator", sim::test)),
+            Suite::Exhaustive
+            | Suite::Desktop
+            | Suite::Firmware
+            | Suite::Namespaces
+            | Suite::ThirdParty
+            | Suite::Load => {}
+        }
+    }
+    summarize(&tallies, &stopwatch)
+}
+
+/// A cargo command for the workspace, without the crates that only other suites need.
+fn cargo_for(subcommand: &str, suites: &[Suite], env: Env<'_>) -> Command {
+    let mut command = cargo();
+    command.args([subcommand, "--workspace", "--locked"]).envs(env.iter().copied());
+    let others = Suite::value_variants().iter().filter(|suite| !suites.contains(suite));
+    command.args(others.flat_map(|suite| suite.crates()).map(|name| format!("--exclude={name}")));
+    command
+}
+
+/// Fails if no test has compared some golden, as `cargo insta test` does.
+fn check_goldens_are_used() -> Result<()> {
+    let compared = fs::read_to_string(runner::compared_goldens())?;
+    let mut unused = files_in(&root().join("snapshots/wire"))?;
+    unused.retain(|file| !compared.contains(&format!("/{}", file.file_name().unwrap_or_default().display())));
+    ensure!(unused.is_empty(), "no test compares these goldens: {unused:?}");
+    Ok(())
+}
+
+fn summarize(tallies: &BTreeMap<Suite, Tally>, stopwatch: &Stopwatch) -> Result<()> {
+    heading("summary");
+    for (suite, Tally { passed, failures }) in tallies {
+        println!("   {suite:<12} {passed:>4} passed, {} failed", failures.len());
+        failures.iter().for_each(|failure| println!("      FAILED {failure}"));
+    }
+    println!("   {stopwatch}");
+    let left_out: Vec<_> = Suite::value_variants().iter().filter(|suite| !tallies.contains_key(suite)).collect();
+    if !left_out.is_empty() {
+        println!("\nThese suites were not run. Add --all, or --suite NAME:");
+        left_out.iter().for_each(|suite| println!("   {suite:<12} {}", suite.description()));
+    }
+    ensure!(tallies.values().all(|tally| tally.failures.is_empty()), "some tests failed");
+    ensure!(tallies.values().any(|tally| tally.passed > 0), "the chosen suites have no test of that name");
+    Ok(())
 }

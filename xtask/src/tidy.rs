@@ -203,8 +203,8 @@ fn check(path: &str, text: &str, findings: &mut Vec<String>) {
                 report(line, format!("{under} must not use {name}"));
             }
         }
-        if code.trim_start().starts_with("#[ignore") {
-            report(line, "an ignored test tests nothing; assert today's behaviour with a note".into());
+        if code.trim_start().starts_with("#[ignore]") {
+            report(line, "name the suite that runs this test, as in #[ignore = \"namespaces\"]".into());
         }
         if searches_for_bare_number(code) {
             report(line, "a timestamp, port or id can contain this number; search for the words around it too".into());
@@ -312,8 +312,8 @@ mod tests {
     }
 
     #[test]
-    fn rejects_ignored_tests() {
-        assert_eq!(found("tests/tests/x.rs", "    #[ignore = \"slow\"]").len(), 1);
+    fn rejects_ignored_tests_without_a_suite() {
+        assert_eq!(found("tests/tests/x.rs", "    #[ignore]").len(), 1);
     }
 
     #[test]

@@ -7,10 +7,10 @@ use std::process::Command;
 use anyhow::{Result, ensure};
 use rig::child::die_with_parent;
 
-use crate::cargo::{Background, build_binary, cargo, files_in, root};
+use crate::cargo::{Background, build_binary, cargo, files_in, root, target_dir};
 use crate::set_up::rustup_add;
 use crate::steps::step;
-use crate::system::{BROWSERS, DESKTOP};
+use crate::system::{BROWSERS, DESKTOP, SCREEN};
 
 /// The target of the browser client.
 pub(crate) const WASM: &str = "wasm32-unknown-unknown";
@@ -18,11 +18,8 @@ pub(crate) const WASM: &str = "wasm32-unknown-unknown";
 /// Manifest of its workspace, relative to the root.
 pub(crate) const MANIFEST: &str = "node/web/Cargo.toml";
 
-/// Cargo's output directory for that workspace, relative to the root.
-const BUILD_DIR: &str = "target/web-build";
-
-/// Selects the crates that run in the browser. Lints use `--release` too, so that Leptos's macros are compiled only once.
-const MODULE: [&str; 7] = ["--package", "web", "--package", "web-worker", "--release", "--target", WASM];
+/// Selects the crates that run in the browser.
+const MODULE: [&str; 6] = ["--package", "web", "--package", "web-worker", "--target", WASM];
 
 /// Adds the test suite of the stores to the module, so that a browser test can run it on IndexedDB.
 const TEST_FEATURES: [&str; 1] = ["--features=web-worker/store-suite"];
@@ -34,32 +31,44 @@ const DENY_WARNINGS: [&str; 3] = ["--", "--deny", "warnings"];
 /// Test files that run at once. They often wait for timeouts, but each has a browser and up to three nodes.
 const TEST_CONCURRENCY: &str = "--test-concurrency=2";
 
+/// How the page is built.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Profile {
+    /// Without optimisation or compression, for loopback.
+    Quick,
+    /// As it is shipped.
+    Release,
+}
+
 #[derive(clap::Args)]
 pub(crate) struct Args {
+    /// Optimise and compress it, as for a package
+    #[arg(long)]
+    release: bool,
     /// Then run the browser tests: all of them, or the files in tests/web whose names contain one of these texts
     #[arg(long, value_name = "FILTER", num_args = 0..)]
     test: Option<Vec<String>>,
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
-    let Some(filters) = &args.test else { return build(&[]) };
-    BROWSERS.require()?;
-    DESKTOP.require()?;
-    for program in ["node", "chat", "client-fltk"] {
-        build_binary(program, false)?;
-    }
-    test(filters)
+    let profile = if args.release { Profile::Release } else { Profile::Quick };
+    let Some(filters) = &args.test else { return build(profile, &[]) };
+    prepare_tests()?;
+    test(profile, filters)
 }
 
 /// Directory of the built page, for `node --web-files`.
 pub(crate) fn files() -> PathBuf {
-    root().join("target/web")
+    target_dir().join("web")
 }
 
 /// A cargo command for the workspace of the browser client, which ends with this process.
 fn cargo_web(subcommand: &str, selection: &[&str]) -> Command {
     let mut command = cargo();
-    command.args([subcommand, "--locked", "--manifest-path", MANIFEST, "--target-dir", BUILD_DIR]).args(selection);
+    command
+        .args([subcommand, "--locked", "--manifest-path", MANIFEST, "--target-dir"])
+        .arg(target_dir())
+        .args(selection);
     die_with_parent(&mut command);
     command
 }
@@ -72,31 +81,28 @@ fn add_target() -> Result<()> {
 ///
 /// # Errors
 /// When Rust's target for WebAssembly cannot be installed, or the build fails.
-pub(crate) fn build(features: &[&str]) -> Result<()> {
+pub(crate) fn build(profile: Profile, features: &[&str]) -> Result<()> {
+    let (optimise, compress, directory) = match profile {
+        Profile::Quick => (None, None, "debug"),
+        Profile::Release => (Some("--release"), Some("--features=compress"), "release"),
+    };
     add_target()?;
-    let _early_build = Background::start(&cargo_web("build", &BUNDLER));
-    step("browser client", cargo_web("build", &MODULE).args(features))?;
-    let module = root().join(BUILD_DIR).join(WASM).join("release/web.wasm");
-    step("bundle", cargo_web("run", &BUNDLER).arg("--").arg(module).arg("node/web/assets").arg(files()))
+    step("browser client", cargo_web("build", &MODULE).args(optimise).args(features))?;
+    let module = target_dir().join(WASM).join(directory).join("web.wasm");
+    step("bundle", cargo_web("run", &BUNDLER).args(compress).arg("--").arg(module).arg("node/web/assets").arg(files()))
 }
 
 /// Starts the longest part of [`test()`] in the background.
-pub(crate) fn build_early() -> Result<Background> {
-    add_target()?;
-    Ok(Background::start(cargo_web("build", &MODULE).args(TEST_FEATURES)))
-}
-
-/// Starts the longest part of [`lint`] in the background.
-pub(crate) fn lint_early() -> Result<Background> {
-    add_target()?;
-    Ok(Background::start(cargo_web("clippy", &MODULE).args(TEST_FEATURES).args(DENY_WARNINGS)))
+pub(crate) fn build_early() -> Background {
+    Background::start(cargo_web("build", &MODULE).arg("--release").args(TEST_FEATURES))
 }
 
 /// Checks the code that the main workspace's checks do not see. That includes `client-core` as it is built for browsers.
 pub(crate) fn lint() -> Result<()> {
+    add_target()?;
     step("format of the browser client", cargo().args(["fmt", "--all", "--check", "--manifest-path", MANIFEST]))?;
     step("clippy on the browser client", cargo_web("clippy", &MODULE).args(TEST_FEATURES).args(DENY_WARNINGS))?;
-    step("clippy on its bundler", cargo_web("clippy", &BUNDLER).args(DENY_WARNINGS))?;
+    step("clippy on its bundler", cargo_web("clippy", &BUNDLER).arg("--all-features").args(DENY_WARNINGS))?;
     let mut doc = cargo_web("doc", &MODULE);
     doc.args(TEST_FEATURES).args(["--no-deps", "--document-private-items"]).env("RUSTDOCFLAGS", "--deny warnings");
     step("documentation of the browser client", &mut doc)
@@ -114,16 +120,26 @@ pub(crate) fn install_packages() -> Result<()> {
     )
 }
 
-/// Runs the test files whose names contain one of the `filters`, or all. The debug programs must be built already.
-pub(crate) fn test(filters: &[String]) -> Result<()> {
+/// Installs what the tests need. One of them chats with the desktop client.
+pub(crate) fn prepare_tests() -> Result<()> {
+    [BROWSERS, DESKTOP, SCREEN].iter().try_for_each(|needs| needs.require())?;
+    add_target()?;
+    install_packages()
+}
+
+/// Runs the test files whose names contain one of the `filters`, or all. Call [`prepare_tests`] first.
+pub(crate) fn test(profile: Profile, filters: &[String]) -> Result<()> {
     let mut tests = files_in(&tests_dir())?;
     tests.retain(|file| {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         name.ends_with(".test.js") && (filters.is_empty() || filters.iter().any(|filter| name.contains(filter)))
     });
+    tests.retain(|file| profile == Profile::Release || !file.ends_with("bundle.test.js"));
     ensure!(!tests.is_empty(), "no test file in tests/web has such a name");
-    build(&TEST_FEATURES)?;
-    install_packages()?;
+    for program in ["node", "chat", "client-fltk"] {
+        build_binary(program, false)?;
+    }
+    build(profile, &TEST_FEATURES)?;
     // This `node` is Node.js.
     step("browser tests", Command::new("node").args(["--test", "--test-reporter=spec", TEST_CONCURRENCY]).args(tests))
 }

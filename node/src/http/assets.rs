@@ -46,8 +46,8 @@ async fn answer(State(files): State<Arc<Files>>, uri: Uri, headers: HeaderMap) -
     let path = uri.path().strip_prefix('/').filter(|path| !path.is_empty()).unwrap_or(INDEX);
     files.respond(path, accepts_gzip(&headers)).unwrap_or_else(|| match (path, &*files) {
         (INDEX, Files::Embedded) => {
-            let text = "This server was built without the browser client: run `cargo xtask web`, and start it with \
-                        `--web-files target/web`.";
+            let text = "This server was built without the browser client: run `cargo xtask web --release`, and start \
+                        it with `--web-files target/web`.";
             (StatusCode::NOT_FOUND, text).into_response()
         }
         (INDEX, Files::Directory { .. }) => {

@@ -13,7 +13,7 @@ use zbus::blocking::{Connection, MessageIterator, Proxy};
 use zbus::proxy::CacheProperties;
 use zbus::zvariant::{OwnedObjectPath, OwnedValue};
 
-use tests::{Running, not_run};
+use tests::Running;
 
 /// Bit of AT-SPI's states that means keyboard focus.
 const FOCUSED: u32 = 12;
@@ -61,19 +61,11 @@ fn role_name(role: u32) -> &'static str {
 type Object = (String, OwnedObjectPath);
 
 impl Reader {
-    /// Starts a screen reader for the current test. Reports the test as skipped if the accessibility bus is missing.
-    pub fn for_test() -> Option<Self> {
-        if Command::new("dbus-daemon").arg("--version").output().is_err() {
-            not_run("the program `dbus-daemon` is missing (Debian: apt-get install dbus-daemon)");
-        } else if !std::path::Path::new("/usr/share/dbus-1/services/org.a11y.Bus.service").exists() {
-            not_run("the accessibility bus is missing (Debian: apt-get install at-spi2-core)");
-        } else {
-            return Some(Self::start());
-        }
-        None
-    }
-
-    fn start() -> Self {
+    /// Starts a screen reader, with buses of its own.
+    ///
+    /// # Panics
+    /// When D-Bus or AT-SPI is not installed.
+    pub fn start() -> Self {
         let mut command = Command::new("dbus-daemon");
         command.args(["--session", "--nofork", "--print-address"]);
         // The accessibility bus lives in this directory. If it were shared, two tests would use the same bus.

@@ -17,7 +17,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use tests::cluster::{program, run_to_end};
-use tests::{Running, not_run, wait_for, wait_until};
+use tests::{Running, wait_for, wait_until};
 
 /// Milliseconds between two typed keys. No key is waited for, and a client that loses keys at this speed is broken.
 const KEY_MS: &str = "2";
@@ -43,17 +43,6 @@ pub struct Picture {
 pub type Area = (usize, usize, usize, usize);
 
 impl Screen {
-    /// Starts a screen for the current test. Reports the test as skipped if a required program is missing.
-    pub fn for_test(size: (u32, u32)) -> Option<Self> {
-        for (program, argument, package) in [("Xvfb", "-help", "xvfb"), ("xdotool", "version", "xdotool")] {
-            if Command::new(program).arg(argument).output().is_err() {
-                not_run(&format!("the program `{program}` is missing (Debian: apt-get install {package})"));
-                return None;
-            }
-        }
-        Some(Self::start(size))
-    }
-
     /// Starts a screen, which ends with the test.
     ///
     /// # Panics

@@ -7,6 +7,8 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
+use crate::paths::{root, target_dir};
+
 /// Target of QEMU's lm3s6965evb, a Cortex-M3.
 pub const EMULATED: &str = "thumbv7m-none-eabi";
 
@@ -21,12 +23,6 @@ pub const TARGETS: [(&str, Option<&str>); 4] = [
 /// Arguments of cargo that build the sensor, the only example with rooms.
 pub const SENSOR: &[&str] = &["--locked", "--bin", "sensor", "--features", "rooms"];
 
-/// Root of the repository.
-#[must_use]
-pub fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this crate lies in tests/rig")
-}
-
 /// Directory of the firmware sources.
 #[must_use]
 pub fn sources() -> PathBuf {
@@ -36,7 +32,7 @@ pub fn sources() -> PathBuf {
 /// Output directory of firmware builds.
 #[must_use]
 pub fn output() -> PathBuf {
-    root().join("target/firmware")
+    target_dir().join("firmware")
 }
 
 /// Path of a program that [`build_examples`] has built for QEMU: `sensor`, `thermometer`, or `echo` in C.

@@ -10,7 +10,7 @@ use rustix::fs::FallocateFlags;
 use tempfile::{NamedTempFile, TempDir};
 
 use crate::cluster::{Cluster, Node, built_library};
-use crate::{not_run, rerun_unshared, succeeds};
+use crate::{rerun_unshared, succeeds};
 
 /// Rule that never fires, but makes the library track unsynced writes from the start. A later power loss needs them.
 const TRACK_UNSYNCED: &str = "* fsync 1000000000 cut-before";
@@ -85,11 +85,10 @@ impl BadDisk {
 /// Environment variable that marks the inner run of a test, which may mount file systems.
 const INSIDE: &str = "SAMIRA_TEST_MOUNTS";
 
-/// Runs `body` of the current test in its own mount namespace, where [`SmallDisk`]s can be created. Skips the test with
-/// a message if that is not permitted.
+/// Runs `body` of the current test in its own mount namespace, where [`SmallDisk`]s can be created.
 ///
 /// # Panics
-/// When the inner run of the test fails.
+/// When namespaces are not permitted, or the inner run of the test fails.
 pub fn on_small_disks(body: impl FnOnce()) {
     if std::env::var_os(INSIDE).is_some() {
         return body();
@@ -99,7 +98,7 @@ pub fn on_small_disks(body: impl FnOnce()) {
         |flags: &&[&str]| succeeds(Command::new("unshare").args(*flags).args(["mount", "-t", "tmpfs", "none", "/mnt"]));
     match ways.into_iter().find(mounts) {
         Some(flags) => rerun_unshared(flags, INSIDE),
-        None => not_run("small disks can be mounted neither as this user nor in a user namespace"),
+        None => panic!("small disks can be mounted neither as this user nor in a user namespace"),
     }
 }
 

@@ -11,6 +11,7 @@ use wire::codec::Codec;
 use wire::v2::{Request, request};
 
 #[test]
+#[ignore = "firmware"]
 fn sensor_readings_arrive_once_through_failover_resets_and_load() {
     tests::board::scenario::play();
 }
@@ -28,6 +29,7 @@ fn say(alice: &mut Device, text: &str) {
 }
 
 #[test]
+#[ignore = "firmware"]
 fn c_firmware_chats_across_a_reset() {
     let (program, cluster) = (firmware::example("echo"), emulated::cluster(1));
     let mut board = Board::provisioned(&cluster.nodes[0]);
@@ -43,6 +45,7 @@ fn c_firmware_chats_across_a_reset() {
 
 /// Runs the program that is built from the code blocks of docs/embedded.md. It lacks the feature `rooms`.
 #[test]
+#[ignore = "firmware"]
 fn embedded_guide_builds_a_working_sensor() {
     let (program, cluster) = (firmware::example("thermometer"), emulated::cluster(1));
     let mut board = Board::provisioned(&cluster.nodes[0]);

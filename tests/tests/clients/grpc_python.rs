@@ -1,7 +1,7 @@
 //! The legacy gRPC packages, with clients in Python like the original ones. The tests cover their answers, the loss of
 //! nodes, and the services that every gRPC client expects.
 //!
-//! The programs are tests/python/grpc_*.py. `cargo xtask test` installs gRPC for Python in a directory of its own. The
+//! The programs are tests/python/grpc_*.py. The suite `third-party` installs gRPC for Python in a directory of its own. The
 //! Python modules for the messages are generated from proto/ here.
 
 use std::io::{BufRead, BufReader, Write};
@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use tests::cluster::{Cluster, run_to_end};
 use tests::legacy_client::Client;
 use tests::python::{self, ROOT};
-use tests::{Running, WAIT_TIMEOUT, not_run, succeeds, wait_until};
+use tests::{Running, WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 
 /// Number of times that the leader is killed, unless `SAMIRA_KILLS` is set.
@@ -42,19 +42,12 @@ struct Python {
 }
 
 impl Python {
-    /// Finds the interpreter and generates the modules. Reports the current test as skipped if gRPC is missing.
-    fn for_test() -> Option<Self> {
-        // A test lies in <target>/<profile>/deps/.
-        let program = std::env::current_exe().expect("a running program has a path");
-        let target = program.ancestors().nth(3).expect("cargo puts tests into <target>/<profile>/deps");
-        let interpreter = target.join("python/bin/python");
-        if !succeeds(Command::new(&interpreter).args(["-c", "import grpc, grpc_tools, grpc_health, grpc_reflection"])) {
-            not_run(&format!("{} has no gRPC: `cargo xtask test` sets it up", interpreter.display()));
-            return None;
-        }
+    /// Finds the interpreter and generates the modules.
+    fn new() -> Self {
+        let interpreter = rig::paths::target_dir().join("python/bin/python");
         let python = Python { interpreter, modules: tempfile::tempdir().expect("a temporary directory") };
         python.generate();
-        Some(python)
+        python
     }
 
     fn generate(&self) {
@@ -168,8 +161,9 @@ fn leader_first(cluster: &Cluster) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn legacy_methods_match_the_original_on_leader_and_follower() {
-    let Some(python) = Python::for_test() else { return };
+    let python = Python::new();
     let cluster = trusting(3);
     // A login on a socket is valid only for that socket, so this user is unknown to gRPC.
     let _socket_client = Client::signed_up(cluster.nodes[0].address(), Codec::Json, "outsider").unwrap();
@@ -179,8 +173,9 @@ fn legacy_methods_match_the_original_on_leader_and_follower() {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn legacy_election_and_replication_calls_are_refused() {
-    let Some(python) = Python::for_test() else { return };
+    let python = Python::new();
     let cluster = Cluster::start(3);
     let mut setup = Client::connect(cluster.nodes[0].address(), Codec::Json).expect("a started cluster serves");
     setup.signup("ann").expect("a started cluster makes accounts");
@@ -198,7 +193,7 @@ fn legacy_election_and_replication_calls_are_refused() {
 
 /// Replays a recording with a cluster of `count` nodes.
 fn replay(transcript: &str, count: usize) {
-    let Some(python) = Python::for_test() else { return };
+    let python = Python::new();
     let cluster = trusting(count);
     let mut nodes: Vec<_> = cluster.nodes.iter().map(|node| format!("{}={}", node.name, node.address())).collect();
     nodes.swap(0, cluster.leader());
@@ -210,18 +205,21 @@ fn replay(transcript: &str, count: usize) {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn single_node_transcript_replays_with_documented_differences() {
     replay("grpc-single.jsonl", 1);
 }
 
 #[test]
+#[ignore = "third-party"]
 fn three_node_transcript_replays_with_documented_differences() {
     replay("grpc-three-nodes.jsonl", 3);
 }
 
 #[test]
+#[ignore = "third-party"]
 fn legacy_clients_lose_and_reorder_nothing_through_failovers() {
-    let Some(python) = Python::for_test() else { return };
+    let python = Python::new();
     let kills = std::env::var("SAMIRA_KILLS").ok().and_then(|kills| kills.parse().ok()).unwrap_or(KILLS);
     let cluster = trusting(3);
     let mut senders: Vec<_> = (0..SENDERS)
@@ -253,8 +251,9 @@ fn legacy_clients_lose_and_reorder_nothing_through_failovers() {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn calls_during_an_election_are_held_and_succeed() {
-    let Some(python) = Python::for_test() else { return };
+    let python = Python::new();
     let cluster = trusting(3);
     for round in 0..=LATE_MAX {
         let addresses = leader_first(&cluster);
@@ -279,16 +278,18 @@ fn calls_during_an_election_are_held_and_succeed() {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn longest_list_fits_the_client_message_limit() {
-    let Some(python) = Python::for_test() else { return };
+    let python = Python::new();
     let cluster = trusting(1);
     python.run("grpc_long_list.py", &[&cluster.nodes[0].address().to_string()]);
     cluster.stop();
 }
 
 #[test]
+#[ignore = "third-party"]
 fn two_hundred_connections_call_at_once() {
-    let Some(python) = Python::for_test() else { return };
+    let python = Python::new();
     let cluster = trusting(3);
     let node = &cluster.nodes[cluster.follower()];
     let clients = || node.status().map(|status| status.clients);
@@ -301,8 +302,9 @@ fn two_hundred_connections_call_at_once() {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn serves_grpc_health_and_reflection() {
-    let Some(python) = Python::for_test() else { return };
+    let python = Python::new();
     let cluster = Cluster::start(1);
     python.run("grpc_discovery.py", &[&cluster.nodes[0].address().to_string()]);
     cluster.stop();

@@ -2,33 +2,29 @@
 //! tested with the golden files and with a real cluster.
 
 use tests::cluster::Cluster;
-use tests::{is_installed, python};
+use tests::python;
 
-/// Runs a program in tests/python, which must succeed. If Python is missing, prints that the test is skipped, and
-/// returns `false`.
-fn run(program: &str, args: &[&str]) -> bool {
-    if !is_installed("python3") {
-        return false;
-    }
+/// Runs a program in tests/python, which must succeed.
+fn run(program: &str, args: &[&str]) {
     python::run(program, &mut python::program("python3", program, args));
-    true
 }
 
 #[test]
+#[ignore = "third-party"]
 fn codec_built_from_the_wire_spec_round_trips_every_golden() {
     run("goldens.py", &["docs/wire.md", "snapshots/wire"]);
 }
 
 #[test]
+#[ignore = "third-party"]
 fn client_built_from_the_wire_spec_chats_across_two_nodes() {
     let cluster = Cluster::start(3);
     let addresses: Vec<_> = cluster.nodes.iter().map(|node| node.address().to_string()).collect();
     let leader = cluster.leader();
     let other = (leader + 1) % addresses.len();
-    if run("check.py", &[&addresses[leader], &addresses[other], "docs/wire.md"]) {
-        // check.py has created this account.
-        assert!(cluster.nodes[leader].cli(&["account", "promote", "alice"]).status.success());
-        run("bot.py", &[&addresses[other], "docs/wire.md", "alice", "alice's password"]);
-    }
+    run("check.py", &[&addresses[leader], &addresses[other], "docs/wire.md"]);
+    // check.py has created this account.
+    assert!(cluster.nodes[leader].cli(&["account", "promote", "alice"]).status.success());
+    run("bot.py", &[&addresses[other], "docs/wire.md", "alice", "alice's password"]);
     cluster.finish();
 }

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use tests::cluster::{Cluster, Node, run_to_end};
 use tests::http::{Response, dial, request};
 use tests::python::ROOT;
-use tests::{Running, example, is_installed, wait_for, wait_until};
+use tests::{Running, example, wait_for, wait_until};
 
 use crate::chat_binary::{REFUSED, Terminal, signed_up};
 use crate::chat_rooms::column;
@@ -61,21 +61,18 @@ fn webhook_posts_once_on_every_node_until_it_is_revoked() {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn shell_example_of_the_guide_posts() {
-    if is_installed("curl") {
-        let (cluster, ann, url) = with_webhook(1);
-        let mut shell = Command::new("sh");
-        let output = run_to_end(shell.args(["-c", &example("user/webhooks.md", "sh")]).env("WEBHOOK_URL", url));
-        assert_eq!((&output.stdout[..], texts(&ann)), (&b"ok"[..], vec!["The backup has **finished**".to_owned()]));
-        cluster.finish();
-    }
+    let (cluster, ann, url) = with_webhook(1);
+    let mut shell = Command::new("sh");
+    let output = run_to_end(shell.args(["-c", &example("user/webhooks.md", "sh")]).env("WEBHOOK_URL", url));
+    assert_eq!((&output.stdout[..], texts(&ann)), (&b"ok"[..], vec!["The backup has **finished**".to_owned()]));
+    cluster.finish();
 }
 
 #[test]
+#[ignore = "third-party"]
 fn python_bot_of_the_guide_answers() {
-    if !is_installed("python3") {
-        return;
-    }
     let (cluster, [ann]) = signed_up(1, ["ann"]);
     cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
     let token = ann.chat(&["admin", "bot", "add", "bot"]).done();
@@ -95,10 +92,8 @@ fn python_bot_of_the_guide_answers() {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn alertmanager_posts_an_alert_once_through_its_slack_receiver() {
-    if !is_installed("prometheus-alertmanager") {
-        return;
-    }
     let (cluster, ann, url) = with_webhook(1);
     let directory = cluster.profile("alertmanager");
     fs::create_dir_all(&directory).unwrap();

@@ -56,6 +56,7 @@ fn connect_attempts() -> u64 {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn node_restarts_on_an_ephemeral_port_that_a_local_peer_has_dialled() {
     let Some(lan) = Lan::for_test(1) else { return };
     let machine = &lan.machines[0];
@@ -80,6 +81,7 @@ fn node_restarts_on_an_ephemeral_port_that_a_local_peer_has_dialled() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn follower_and_leader_restart_at_new_addresses() {
     let Some(lan) = Lan::for_test(3) else { return };
     let mut cluster = cluster_on(&lan, 3);
@@ -107,6 +109,7 @@ fn follower_and_leader_restart_at_new_addresses() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn renumbered_cluster_reconnects_from_one_peer_address() {
     let Some(lan) = Lan::for_test(3) else { return };
     let mut cluster = cluster_on(&lan, 3);
@@ -135,6 +138,7 @@ fn renumbered_cluster_reconnects_from_one_peer_address() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn address_change_at_runtime_is_detected_and_announced() {
     let Some(lan) = Lan::for_test(3) else { return };
     let cluster = cluster_on(&lan, 3);
@@ -159,6 +163,7 @@ fn address_change_at_runtime_is_detected_and_announced() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn all_addresses_of_a_name_are_tried() {
     let Some(mut lan) = Lan::for_test(2) else { return };
     for machine in &mut lan.machines {
@@ -187,6 +192,7 @@ fn all_addresses_of_a_name_are_tried() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn nodes_and_clients_use_the_last_working_addresses_while_dns_is_down() {
     let Some(mut lan) = Lan::for_test(4) else { return };
     let hosts = "10.77.0.1 n1.lan\n10.77.0.2 n2.lan\n10.77.0.3 n3.lan\n";
@@ -223,6 +229,7 @@ fn nodes_and_clients_use_the_last_working_addresses_while_dns_is_down() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn default_listener_is_dual_stack() {
     let Some(lan) = Lan::for_test(3) else { return };
     lan.machines.iter().for_each(|machine| machine.add_ipv6());
@@ -265,6 +272,7 @@ fn default_listener_is_dual_stack() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn link_local_address_can_be_dialed_but_not_advertised() {
     let Some(lan) = Lan::for_test(2) else { return };
     let mut cluster = Cluster::empty();

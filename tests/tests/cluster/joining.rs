@@ -359,6 +359,7 @@ fn status_and_members_show_the_quorum_and_warn_if_it_is_at_risk() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn nodes_sharing_a_hostname_are_distinguished_by_id() {
     let Some(lan) = Lan::for_test(4) else { return };
     let mut cluster = Cluster::empty();

@@ -8,6 +8,7 @@ use tests::wait_until;
 use wire::codec::Codec;
 
 #[test]
+#[ignore = "namespaces"]
 fn three_machines_join_with_the_printed_commands_and_serve_a_fourth() {
     let Some(lan) = Lan::for_test(4) else { return };
     // This address leads nowhere, and comes first in any order.
@@ -37,6 +38,7 @@ fn three_machines_join_with_the_printed_commands_and_serve_a_fourth() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn advertised_addresses_are_the_ones_others_use() {
     let Some(lan) = Lan::for_test(3) else { return };
     lan.machines[0].add_address("10.77.0.101/24", "eth0");

@@ -29,6 +29,7 @@ fn connect(from: &Machine, to: &Machine) -> Call<Client> {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn leader_that_caught_up_by_snapshot_accepts_writes_when_reelected() {
     let Some(lan) = Lan::for_test(4) else { return };
     let cluster = cluster_on(&lan);

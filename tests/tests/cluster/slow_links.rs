@@ -95,6 +95,7 @@ fn writes_and_elections_work_at_a_round_trip_of_a_second() {
 }
 
 #[test]
+#[ignore = "load"]
 fn long_messages_do_not_stop_replication_at_20_megabits() {
     let (cluster, network) = proxy::start(3);
     let (mut client, conversation) = at_the_leader(&cluster);
@@ -109,6 +110,7 @@ fn long_messages_do_not_stop_replication_at_20_megabits() {
 }
 
 #[test]
+#[ignore = "load"]
 fn follower_catches_up_4_mb_at_100_megabits_and_survives_leader_loss() {
     let (cluster, network) = proxy::start(3);
     let (mut client, conversation) = at_the_leader(&cluster);

@@ -14,6 +14,7 @@ const HISTORY: usize = 4_000;
 const RESIDENT_MAX: u64 = 96 << 20;
 
 #[test]
+#[ignore = "load"]
 fn empty_node_joins_by_snapshot_under_load() {
     let history = std::env::var("SAMIRA_HISTORY").ok().and_then(|count| count.parse().ok()).unwrap_or(HISTORY);
     let mut cluster = Cluster::start_prepared(3, |node| node.env.push(short_log("128,512")));

@@ -11,7 +11,7 @@ use serde_json::Value;
 use tests::cluster::{Cluster, Node, bare_command, run_to_end};
 use tests::faults::disk::cluster_on_bad_disks;
 use tests::legacy_client::Client;
-use tests::{Running, example, is_installed, wait_for, wait_until};
+use tests::{Running, example, wait_for, wait_until};
 use wire::codec::Codec;
 
 /// Runs a command about a node. Returns its exit code and its JSON answer.
@@ -98,10 +98,8 @@ fn docs_alerts_and_dashboard_match_the_exported_metrics() {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn prometheus_scrapes_with_the_token_and_accepts_the_alert_rules() {
-    if !is_installed("prometheus") {
-        return;
-    }
     let place = tempfile::tempdir().unwrap();
     let (token, rules) =
         (place.path().join("token"), Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/monitoring/alerts.yml"));

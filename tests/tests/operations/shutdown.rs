@@ -190,11 +190,12 @@ fn commands_tolerate_a_closed_pipe_but_fail_on_unwritable_output() {
     let cluster = Cluster::start(1);
     let dir = &cluster.nodes[0].dir;
     let line = format!("'{}' status --data-dir '{}'", built("node").display(), dir.display());
-    let piped = Command::new("sh").args(["-c", &format!("{line} | head -1")]).output().unwrap();
+    let piped =
+        Command::new("/bin/sh").args(["-c", &format!("{line} | (read -r first; echo $first)")]).output().unwrap();
     assert!(piped.status.success() && piped.stderr.is_empty(), "{}", String::from_utf8_lossy(&piped.stderr));
     assert_eq!(String::from_utf8_lossy(&piped.stdout).lines().count(), 1);
 
-    let lost = Command::new("sh").args(["-c", &line]).stdout(full()).stderr(Stdio::piped()).output().unwrap();
+    let lost = Command::new("/bin/sh").args(["-c", &line]).stdout(full()).stderr(Stdio::piped()).output().unwrap();
     assert_eq!(lost.status.code(), Some(1));
     assert!(String::from_utf8_lossy(&lost.stderr).contains("cannot be printed"));
     for option in ["--help", "--version"] {

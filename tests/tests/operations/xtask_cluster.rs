@@ -95,10 +95,7 @@ fn local_cluster_survives_a_node_kill_and_stops_all_nodes() {
         xtask.expect(&[node, "serves"]);
     }
     let first = format!("127.0.0.1:{}", xtask.base_port);
-    xtask.expect(&["In a browser", &format!("http://{first}")]);
-    xtask.expect(&["nc", &first.replace(':', " ")]);
-    xtask.expect(&["samira://", &first]);
-    xtask.expect(&["This link creates the first administrator"]);
+    xtask.expect(&["create the administrator's account"]);
     xtask.expect(&[&format!("http://{first}/#")]);
     xtask.expect(&["node1", &first, "leader", "term="]);
     xtask.say("kill 1");

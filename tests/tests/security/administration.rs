@@ -210,6 +210,7 @@ async fn check_table(cluster: &Cluster, site: Site) {
 }
 
 #[test]
+#[ignore = "exhaustive"]
 fn every_action_takes_effect_in_every_dialect_from_a_leader_a_follower_and_across_a_failover() {
     let cluster = start();
     for site in Site::ALL {
@@ -297,6 +298,7 @@ async fn check_moderation(cluster: &Cluster, site: Site) {
 }
 
 #[test]
+#[ignore = "exhaustive"]
 fn roles_reports_and_erasure_take_effect_in_every_dialect_from_a_leader_a_follower_and_across_a_failover() {
     let cluster = start();
     Site::ALL.into_iter().for_each(|site| tests::grpc::run(check_moderation(&cluster, site)));

@@ -185,6 +185,7 @@ fn only_browsers_get_the_web_certificate() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn plain_http_from_another_machine_gets_only_the_trust_page() {
     let Some(lan) = Lan::for_test(2) else { return };
     for (policy, expected) in [("loopback", [307, 200, 403, 403]), ("any", [404, 200, 200, 101])] {

@@ -155,6 +155,7 @@ fn keys_are_p256_and_our_client_gets_x25519() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn remote_tls_is_accepted_under_every_plaintext_policy() {
     let Some(lan) = Lan::for_test(2) else { return };
     let mut cluster = Cluster::empty();

@@ -158,6 +158,7 @@ fn resolve(name: &str, own: Ipv4Addr, candidates: &BTreeSet<Ipv4Addr>) -> BTreeS
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn mdns_name_lists_all_members_and_outlives_the_first() {
     let Some(lan) = Lan::for_test(4) else { return };
     let cluster = cluster_on(&lan, 3);

@@ -199,6 +199,7 @@ fn a_node_without_a_majority_makes_no_scheduled_backup() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn no_backup_is_written_if_the_backup_disk_is_unmounted() {
     on_small_disks(|| {
         let place = tempfile::tempdir().unwrap();

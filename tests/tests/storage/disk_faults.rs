@@ -63,6 +63,7 @@ fn node_stops_when_its_data_directory_is_moved() {
 }
 
 #[test]
+#[ignore = "exhaustive"]
 fn failed_fsync_is_never_retried() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 6);

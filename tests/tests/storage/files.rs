@@ -145,6 +145,7 @@ fn files_survive_the_replacement_of_every_node() {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn removal_is_refused_while_the_remaining_node_has_no_space_for_a_file() {
     on_small_disks(|| {
         let (disk, upload) = (SmallDisk::of_mib(256), Upload::random(1, 8 << 20));

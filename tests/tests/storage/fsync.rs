@@ -39,6 +39,7 @@ fn finish(cluster: &Cluster, load: Load) {
 }
 
 #[test]
+#[ignore = "exhaustive"]
 fn crash_at_any_fsync_keeps_acked_entries() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
@@ -55,6 +56,7 @@ fn crash_at_any_fsync_keeps_acked_entries() {
 }
 
 #[test]
+#[ignore = "exhaustive"]
 fn crash_at_any_startup_fsync_is_recoverable() {
     let (cluster, disks) = cluster_on_bad_disks(3);
     let load = Load::start(&cluster, 4);
@@ -110,7 +112,7 @@ fn fault_injector_loses_exactly_the_unsynced_writes() {
         fs::write(dir.join("data/file"), "old content").unwrap();
         fs::write(dir.join("rules"), rules).unwrap();
         // In a shell, `<>` opens a file for reading and writing, and each `printf` makes one write.
-        Command::new("sh")
+        Command::new("/bin/sh")
             .args(["-c", "exec 3<>data/file; printf new >&3; printf ' and longer than before' >&3; exit 0"])
             .current_dir(&dir)
             .env("LD_PRELOAD", built_library("diskfaults"))

@@ -43,6 +43,7 @@ fn flood(address: SocketAddr, stop: &AtomicBool) -> Call<u64> {
 }
 
 #[test]
+#[ignore = "namespaces"]
 fn client_filling_the_disks_stops_no_node_and_only_blocks_sends() {
     on_small_disks(|| {
         let disks: Vec<_> = (0..3).map(|_| SmallDisk::of_mib(DISK_MIB)).collect();

@@ -13,10 +13,7 @@ const NETWORK = "192.168.77";
 
 const shell = (script) => run("sh", ["-ec", script]);
 
-/**
- * Runs this test file again, as root of a machine whose only network is the private one, and returns only there.
- * If the system allows no namespaces, it returns the reason for skipping the tests.
- */
+/** Runs this test file again, as root of a machine whose only network is the private one, and returns only there. */
 export async function enterLan() {
   if (process.env.SAMIRA_TEST_IN_LAN) {
     return void (await shell(`
@@ -26,7 +23,6 @@ export async function enterLan() {
   }
   const flags = [...(process.getuid() === 0 ? [] : ["--map-root-user"]), "--net", "--mount"];
   const env = { ...process.env, SAMIRA_TEST_IN_LAN: "1", PATH: `${process.env.PATH}:/usr/sbin` };
-  if (spawnSync("unshare", [...flags, "ip", "link", "add", "type", "veth"], { env }).status !== 0) return "NOT RUN: no network namespaces";
   const again = ["setpriv", "--pdeathsig=KILL", process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   process.exit(spawnSync("unshare", [...flags, ...again], { env, stdio: "inherit" }).status ?? 1);
 }

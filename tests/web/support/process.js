@@ -3,19 +3,19 @@
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 import { defer } from "./scope.js";
 
 /** Cargo's output directory. */
-export const TARGET = fileURLToPath(new URL("../../../target", import.meta.url));
+export const TARGET = resolve(fileURLToPath(new URL("../../..", import.meta.url)), process.env.CARGO_TARGET_DIR ?? "target");
 
 /** Path of a program of this workspace: in the directory `SAMIRA_TEST_PROGRAMS` if it is there, else the debug build. */
 export function program(name) {
   const found = findIn([process.env.SAMIRA_TEST_PROGRAMS, join(TARGET, "debug")], name);
-  if (!found) throw new Error(`the program ${name} is not built: run the tests with \`cargo xtask test\``);
+  if (!found) throw new Error(`the program ${name} is not built: run the tests with \`cargo xtask web --test\``);
   return found;
 }
 
@@ -25,9 +25,6 @@ export function installed(name, variable) {
   if (!found) throw new Error(`${name} is missing: install it, or set ${variable} to its path`);
   return found;
 }
-
-/** Whether a program of the system is on the search path. */
-export const isInstalled = (name) => Boolean(findIn(process.env.PATH.split(delimiter), name));
 
 function findIn(directories, name) {
   return directories.filter(Boolean).map((directory) => join(directory, name)).find(existsSync);

@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 use std::time::Duration;
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use rig::admin::{self, Status};
 use rig::child::die_with_parent;
 use rig::node::{Join, Process, Ready, log_path};
 use rig::wait::now;
 use rustix::process::Signal;
 
-use crate::web;
+use crate::{steps, web};
 
 /// Time limit from a node's start until it serves clients. A node that joins has to fetch the whole state.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -141,12 +141,12 @@ impl Node {
         format!("{}\n  the whole log: {}", tail.join("\n"), path.display())
     }
 
-    /// Runs an operator's command on this node. The command prints its answer or its error itself.
-    pub(super) fn run(&self, words: &[&str]) {
-        let mut command = Command::new(&self.binary);
-        if let Err(error) = command.args(words).arg("--data-dir").arg(&self.data_dir).stdin(Stdio::null()).status() {
-            println!("cannot run {}: {error}", self.binary.display());
-        }
+    /// Returns a link that creates the first administrator.
+    pub(super) fn invite_administrator(&self) -> Result<String> {
+        let mut invite = Command::new(&self.binary);
+        invite.args(["invite", "create", "--admin", "--json", "--data-dir"]).arg(&self.data_dir);
+        let invitation: serde_json::Value = serde_json::from_str(&steps::output(&mut invite)?)?;
+        Ok(invitation["link"].as_str().context("the invitation has no link")?.to_owned())
     }
 
     /// Requests the status of the node.

@@ -2,14 +2,13 @@
 
 use super::node::Node;
 
-/// Rows of the table and its footer, cut to `width` columns. A row that wraps would mislead the cursor when the table is
-/// redrawn.
-pub(super) fn rows(nodes: &[Node], footer: Option<String>, width: usize) -> Vec<String> {
+/// Rows of the table, cut to `width` columns. A row that wraps would mislead the cursor when the table is redrawn.
+pub(super) fn rows(nodes: &[Node], width: usize) -> Vec<String> {
     let mut rows = vec![format!(
         "{:<8} {:<21} {:<10} {:>5} {:>9} {:>9} {:>9} {:>7} {:>8}",
         "NODE", "ADDRESS", "ROLE", "TERM", "LAST", "COMMITTED", "APPLIED", "CLIENTS", "PID"
     )];
-    rows.extend(nodes.iter().map(row).chain(footer));
+    rows.extend(nodes.iter().map(row));
     rows.iter_mut().for_each(|row| *row = row.chars().take(width).collect());
     rows
 }
@@ -67,7 +66,7 @@ mod tests {
     #[test]
     fn no_row_is_wider_than_the_terminal() {
         for width in [0, 1, 20, 200] {
-            assert!(rows(&[down()], Some("x".repeat(300)), width).iter().all(|row| row.chars().count() <= width));
+            assert!(rows(&[down()], width).iter().all(|row| row.chars().count() <= width));
         }
     }
 }

@@ -1,7 +1,8 @@
 //! `bundle WASM ASSETS OUT`: writes the files that a node serves, as a tree that mirrors their URLs.
 //!
 //! The files in [`ENTRY_POINTS`] have fixed URLs. All others go below `/v/HASH`, where the hash covers the whole build, so
-//! browsers may cache them for good. Text and WebAssembly get a `.gz` sibling. In text these placeholders are replaced:
+//! browsers may cache them for good. With the feature `compress`, text and WebAssembly get a `.gz` sibling. In text these
+//! placeholders are replaced:
 //!
 //! | placeholder | value |
 //! |---|---|
@@ -18,7 +19,6 @@ use std::process::Command;
 use std::{env, fs};
 
 use anyhow::{Context, Result, bail};
-use libdeflater::{CompressionLvl, Compressor};
 use wasm_bindgen_cli_support::Bindgen;
 
 /// Written last and in this order, because a node may be serving the directory, and they refer to the other files.
@@ -40,9 +40,9 @@ fn main() -> Result<()> {
     let mut hasher = DefaultHasher::new();
     (&files, built).hash(&mut hasher);
     let version = format!("v/{:016x}", hasher.finish());
-    let mut gzip_bytes = 0;
+    let mut download_bytes = 0;
     for (path, content) in lay_out(files, &version, built)? {
-        gzip_bytes += write_with_gzip(out, &path, &content).with_context(|| format!("cannot write {path}"))?;
+        download_bytes += write_with_gzip(out, &path, &content).with_context(|| format!("cannot write {path}"))?;
     }
     for entry in fs::read_dir(out.join("v"))? {
         let path = entry?.path();
@@ -50,7 +50,7 @@ fn main() -> Result<()> {
             fs::remove_dir_all(path)?;
         }
     }
-    println!("   {} KB with gzip in {}", gzip_bytes / 1000, out.display());
+    println!("   {} KB to download in {}", download_bytes / 1000, out.display());
     Ok(())
 }
 
@@ -66,8 +66,10 @@ fn generate_bindings(wasm: &Path) -> Result<PathBuf> {
         let mut bindgen = Bindgen::new();
         bindgen.input_path(wasm).web(true)?.typescript(false).omit_default_module_path(false);
         bindgen.generate(&out)?;
-        let module = out.join("web_bg.wasm");
-        fs::write(&module, reorder::sort_functions(&fs::read(&module)?)?)?;
+        if cfg!(feature = "compress") {
+            let module = out.join("web_bg.wasm");
+            fs::write(&module, reorder::sort_functions(&fs::read(&module)?)?)?;
+        }
         fs::write(stamp, "generated")?;
     }
     Ok(out)
@@ -122,15 +124,30 @@ fn is_text(path: &str) -> bool {
 
 /// Writes a file, and its `.gz` sibling if it is compressible. Returns the bytes that a browser downloads.
 fn write_with_gzip(out: &Path, path: &str, content: &[u8]) -> Result<usize> {
-    let mut bytes = content.len();
-    if is_text(path) || path.ends_with(".wasm") {
-        let mut compressor = Compressor::new(CompressionLvl::best());
-        let mut compressed = vec![0; compressor.gzip_compress_bound(content.len())];
-        bytes = compressor.gzip_compress(content, &mut compressed)?;
-        write_if_changed(&out.join(format!("{path}.gz")), &compressed[..bytes])?;
+    let sibling = out.join(format!("{path}.gz"));
+    let compressed = (is_text(path) || path.ends_with(".wasm")).then(|| gzip(content)).flatten();
+    match &compressed {
+        Some(compressed) => write_if_changed(&sibling, compressed)?,
+        // A node would serve that of an earlier build.
+        None if sibling.exists() => fs::remove_file(sibling)?,
+        None => {}
     }
     write_if_changed(&out.join(path), content)?;
-    Ok(bytes)
+    Ok(compressed.as_deref().unwrap_or(content).len())
+}
+
+#[cfg(feature = "compress")]
+fn gzip(content: &[u8]) -> Option<Vec<u8>> {
+    let mut compressor = libdeflater::Compressor::new(libdeflater::CompressionLvl::best());
+    let mut compressed = vec![0; compressor.gzip_compress_bound(content.len())];
+    let bytes = compressor.gzip_compress(content, &mut compressed).expect("the buffer has the size of the bound");
+    compressed.truncate(bytes);
+    Some(compressed)
+}
+
+#[cfg(not(feature = "compress"))]
+fn gzip(_: &[u8]) -> Option<Vec<u8>> {
+    None
 }
 
 /// Replaces a file atomically. An unchanged one is left alone, or a server that embeds it would be rebuilt.

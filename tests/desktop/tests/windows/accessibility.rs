@@ -11,8 +11,8 @@ use tests::wait_until;
 
 #[test]
 fn screen_reader_gets_names_focus_and_announcements() {
-    let Some(reader) = Reader::for_test() else { return };
-    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let reader = Reader::start();
+    let screen = &Screen::start((1280, 800));
     let cluster = Cluster::start(1);
     let profile = cluster.profile("ann");
     let mut bob = Device::new_user(&cluster.nodes[0], "bob");

@@ -9,8 +9,8 @@ use crate::conversations::say;
 
 #[test]
 fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_the_audit_log() {
-    let Some(reader) = Reader::for_test() else { return };
-    let Some(screen) = &Screen::for_test((2240, 800)) else { return };
+    let reader = Reader::start();
+    let screen = &Screen::start((2240, 800));
     let cluster = Cluster::start(1);
     let open = |profile: &str, args: &[&str], x| {
         let profile = cluster.profile(profile);

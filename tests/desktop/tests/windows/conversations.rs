@@ -105,7 +105,7 @@ fn queued(profile: &Path) -> usize {
 
 #[test]
 fn two_users_chat_through_a_leader_failover() {
-    let Some(screen) = &Screen::for_test(TWO) else { return };
+    let screen = &Screen::start(TWO);
     let cluster = Cluster::start(3);
     let first = cluster.leader();
 
@@ -162,7 +162,7 @@ fn two_users_chat_through_a_leader_failover() {
 
 #[test]
 fn queued_messages_survive_sigkill_and_are_sent_once() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let screen = &Screen::start(ONE);
     let cluster = Cluster::start(1);
     let mut bob = Device::new_user(&cluster.nodes[0], "bob");
     let profile = cluster.profile("ann");
@@ -206,7 +206,7 @@ fn queued_messages_survive_sigkill_and_are_sent_once() {
 
 #[test]
 fn keystrokes_during_a_client_stall_are_not_lost() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let screen = &Screen::start(ONE);
     let cluster = Cluster::start(1);
     let mut bob = Device::new_user(&cluster.nodes[0], "bob");
     let profile = cluster.profile("ann");
@@ -269,7 +269,7 @@ fn keystrokes_during_a_client_stall_are_not_lost() {
 fn scrolls_through_a_long_conversation() {
     // Far more than the client holds in memory. `cargo xtask bench client` scrolls through a million.
     const MESSAGES: u64 = 20_000;
-    let Some(screen) = &Screen::for_test(long_conversation::SCREEN) else { return };
+    let screen = &Screen::start(long_conversation::SCREEN);
     let cluster = Cluster::start(1);
     Device::start(&cluster.profile("bob"), link(&cluster.nodes[0])).sign_up("bob");
     let profile = cluster.profile("historian");
@@ -287,6 +287,12 @@ fn scrolls_through_a_long_conversation() {
     window.press_often("Up", 40);
     window.press("ctrl+c");
     window.assert_on_clipboard(&long_conversation::words(1));
+    // On a busy machine, keys arrive faster than messages load. They must not carry the view over the gap to the end.
+    window.press("shift+Tab");
+    window.freeze();
+    window.press_often("Page_Down", 150);
+    window.thaw();
+    long_conversation::scroll_with(&window, screen, "End").unwrap();
     window.quit();
 }
 
@@ -313,7 +319,7 @@ fn send_draft(window: &Window<'_>, title: &str) {
 
 #[test]
 fn complex_scripts_render_at_any_scale_and_window_width() {
-    let Some(screen) = &Screen::for_test(TWO) else { return };
+    let screen = &Screen::start(TWO);
     let cluster = Cluster::start(1);
     let mut bob = Device::new_user(&cluster.nodes[0], "bob");
     // The nickname has sixty-four letters, each twice as wide as a Latin one.
@@ -375,7 +381,7 @@ fn complex_scripts_render_at_any_scale_and_window_width() {
 
 #[test]
 fn shortcut_pins_and_unpins_on_all_devices() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let screen = &Screen::start(ONE);
     let cluster = Cluster::start(1);
     let mut other = Device::new_user(&cluster.nodes[0], "ann");
     let _bob = Device::new_user(&cluster.nodes[0], "bob");

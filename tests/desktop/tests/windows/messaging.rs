@@ -23,8 +23,8 @@ use crate::rooms::{screenshot, wait_shown};
 
 #[test]
 fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_searches() {
-    let Some(reader) = Reader::for_test() else { return };
-    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let reader = Reader::start();
+    let screen = &Screen::start((1280, 800));
     let (notifications, cluster) = (Notifications::serve(&reader.address), Cluster::start(1));
     let (profile, node) = (cluster.profile("ann"), &cluster.nodes[0]);
     let mut client = command(screen, &profile, &["--connect", &link(node).to_string()]);
@@ -105,8 +105,8 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
 
 #[test]
 fn file_is_announced_and_saved_with_the_keyboard() {
-    let Some(reader) = Reader::for_test() else { return };
-    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let reader = Reader::start();
+    let screen = &Screen::start((1280, 800));
     let cluster = Cluster::start(1);
     let (profile, home, node) = (cluster.profile("ann"), cluster.profile("home"), &cluster.nodes[0]);
     fs::create_dir_all(&home).unwrap();
@@ -131,7 +131,7 @@ fn file_is_announced_and_saved_with_the_keyboard() {
 
 #[test]
 fn no_message_ends_the_client() {
-    let Some(screen) = &Screen::for_test((1280, 800)) else { return };
+    let screen = &Screen::start((1280, 800));
     let cluster = Cluster::start(1);
     let (profile, node) = (cluster.profile("ann"), &cluster.nodes[0]);
     let ann = open_login_page(screen, &profile, &cluster);

@@ -47,8 +47,8 @@ pub(crate) fn screenshot(window: &Window<'_>, name: &str) {
 
 #[test]
 fn three_people_create_a_room_talk_through_a_failover_and_remove_one() {
-    let Some(reader) = Reader::for_test() else { return };
-    let Some(screen) = &Screen::for_test(FOUR) else { return };
+    let reader = Reader::start();
+    let screen = &Screen::start(FOUR);
     let cluster = Cluster::start(3);
     let leader = cluster.leader();
     let people = [("ann", "Ann", (0, 0)), ("bob", "Bob", (1120, 0)), ("cyd", "Cyd", (0, 740))];
@@ -140,8 +140,8 @@ fn three_people_create_a_room_talk_through_a_failover_and_remove_one() {
 
 #[test]
 fn message_queued_for_a_deleted_room_stays_readable_until_the_room_is_removed() {
-    let Some(reader) = Reader::for_test() else { return };
-    let Some(screen) = &Screen::for_test(FOUR) else { return };
+    let reader = Reader::start();
+    let screen = &Screen::start(FOUR);
     let cluster = Cluster::start(1);
     let open = |name: &str| {
         let profile = cluster.profile(name);

@@ -72,7 +72,7 @@ fn wait_draft(window: &Window<'_>, what: &str, holds: impl Fn(&str) -> bool) {
 /// copied without them. Before that, the clipboard got the bytes up to the NUL, followed by other memory of the client.
 #[test]
 fn an_old_message_with_a_nul_is_copied_as_it_is_shown() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let screen = &Screen::start(ONE);
     let two = Two::with(&["hello"]);
     let (mut store, mut model) = Store::open(&two.profile.join("profile.db")).unwrap();
     let sender = two.bob.model.me();
@@ -103,7 +103,7 @@ fn only_message(window: &Window<'_>) -> (i32, i32) {
 
 #[test]
 fn part_of_a_message_can_be_selected_and_copied() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let screen = &Screen::start(ONE);
     let two = Two::with(&["marvellous weather at the harbour"]);
     let window = two.open(screen, &[]);
     let (x, y) = only_message(&window);
@@ -133,7 +133,7 @@ fn part_of_a_message_can_be_selected_and_copied() {
 /// The clipboard may hold more than fits into a message. Nothing of it is lost, and it can be sent in parts.
 #[test]
 fn oversized_text_is_kept_and_sent_in_parts() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let screen = &Screen::start(ONE);
     let line = format!("{}\n", "a long line of a log ".repeat(20).trim_end());
     // The clipboard gets an old long message. Pasted twice, it is longer than a message may be.
     let text = line.repeat(100);
@@ -186,7 +186,7 @@ fn oversized_text_is_kept_and_sent_in_parts() {
 /// Some machines are sold with a screen of 800x480 pixels.
 #[test]
 fn window_fits_a_small_screen() {
-    let Some(screen) = &Screen::for_test((800, 480)) else { return };
+    let screen = &Screen::start((800, 480));
     let two = Two::with(&["hello"]);
     let window = two.open(screen, &[]);
     let (.., width, height) = window.geometry();
@@ -203,7 +203,7 @@ fn window_fits_a_small_screen() {
 
 #[test]
 fn typing_after_a_click_in_the_messages_goes_to_the_composer() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let screen = &Screen::start(ONE);
     let mut two = Two::with(&["hello"]);
     let window = two.open(screen, &[]);
     say(&window, "Meeting at 10");
@@ -221,7 +221,7 @@ fn typing_after_a_click_in_the_messages_goes_to_the_composer() {
 /// The window is frozen, so that it gets all keys at once, as on a slow machine.
 #[test]
 fn keys_after_a_shortcut_go_where_it_leads() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let screen = &Screen::start(ONE);
     let mut two = Two::with(&["hello"]);
     let _matt = Device::new_user(&two.cluster.nodes[0], "matt");
     let window = two.open(screen, &[]);
@@ -244,7 +244,7 @@ fn keys_after_a_shortcut_go_where_it_leads() {
 
 #[test]
 fn backlog_loads_while_scrolling_and_stays_live() {
-    let Some(screen) = &Screen::for_test(ONE) else { return };
+    let screen = &Screen::start(ONE);
     let mut two = Two::with(&["hello"]);
     let (id, profile) = (two.conversation, two.profile.clone());
     let send =

@@ -61,6 +61,11 @@ proptest! {
 }
 
 #[test]
+fn crossing_marks_around_no_text_are_shown() {
+    check("~~**~~)** ", 500.0);
+}
+
+#[test]
 fn longest_messages_are_shown_faithfully() {
     for piece in PIECES {
         check(&piece.repeat(MESSAGE_TEXT_BYTES_MAX / piece.len()), 500.0);
@@ -80,7 +85,11 @@ fn parsing_is_linear() {
 fn check_files(directory: &Path) -> usize {
     let mut count = 0;
     for path in fs::read_dir(directory).expect("the folder is readable").flatten().map(|entry| entry.path()) {
-        if path.is_dir() && !["target", "node_modules", "corpus", ".git"].iter().any(|name| path.ends_with(name)) {
+        if path.is_dir()
+            && !["target", "node_modules", "corpus", "generated", "samira-data", ".git"]
+                .iter()
+                .any(|name| path.ends_with(name))
+        {
             count += check_files(&path);
         }
         let text = fs::read_to_string(&path).unwrap_or_default();
@@ -95,6 +104,7 @@ fn check_files(directory: &Path) -> usize {
 }
 
 #[test]
+#[ignore = "exhaustive"]
 fn every_line_of_this_repository_is_shown_faithfully() {
     assert!(check_files(fuzz_targets::seeds::root()) > 100_000);
 }

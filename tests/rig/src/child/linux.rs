@@ -31,4 +31,3 @@ pub fn die_with_parent(command: &mut Command) {
 pub fn enter_namespace(command: &mut Command, namespace: OwnedFd, kind: LinkNameSpaceType) {
     before_exec(command, move || Ok(move_into_link_name_space(namespace.as_fd(), Some(kind))?));
 }
-

@@ -175,14 +175,13 @@ fn reactions_are_bounded_for_each_user_and_each_message() {
 }
 
 #[test]
+#[ignore = "third-party"]
 fn every_fully_qualified_emoji_is_accepted_and_nothing_else() {
     let prepare = |emoji| request::React { emoji, ..Default::default() }.prepare();
     for text in ["", "a", "👍👍", "👍 ", "\u{fe0f}", "\u{200d}"] {
         assert!(prepare(text).is_err(), "{text:?}");
     }
-    let Ok(list) = std::fs::read_to_string(EMOJI_TEST) else {
-        return eprintln!("NOT RUN, because {EMOJI_TEST} is missing (Debian: apt-get install unicode-data)");
-    };
+    let list = std::fs::read_to_string(EMOJI_TEST).expect(EMOJI_TEST);
     let mut talk = Talk::new(false, "hello");
     let all = list
         .lines()

@@ -1,0 +1,169 @@
+//! Runs each Rust test in a process of its own, with a timeout, from one queue for all crates.
+//!
+//! cargo-nextest does the same, but takes longer to compile than the tests take to run. With the threads of `cargo test`,
+//! the children of one test would briefly inherit the sockets and file locks of the others.
+
+use std::fs::{self, File};
+use std::io::{self, IsTerminal};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::mpsc;
+use std::thread;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, bail};
+use clap::ValueEnum;
+use rig::child::die_with_parent;
+use rig::wait::{now, wait_for};
+
+use super::suite::Suite;
+use crate::cargo::{artifacts, root, target_dir};
+use crate::steps::output;
+
+const TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Duration from which a test is listed although it has passed.
+const SLOW: Duration = Duration::from_secs(20);
+
+/// Further environment variables.
+pub(crate) type Env<'a> = &'a [(&'a str, &'a str)];
+
+pub(super) struct Test {
+    /// Path of the function in its program.
+    pub(super) name: String,
+    pub(super) suite: Suite,
+    package: String,
+    directory: PathBuf,
+    program: PathBuf,
+}
+
+/// Directory for the output of the tests of one run.
+pub(super) fn scratch_dir() -> PathBuf {
+    target_dir().join("test-output")
+}
+
+/// File in which insta lists the goldens that it has compared.
+pub(super) fn compared_goldens() -> PathBuf {
+    scratch_dir().join("goldens")
+}
+
+/// Builds the tests and the programs that they start with this `cargo build`, and lists the tests.
+pub(super) fn build(mut cargo: Command) -> Result<Vec<Test>> {
+    let mut tests = Vec::new();
+    for artifact in artifacts(cargo.args(["--lib", "--bins", "--tests"]))? {
+        let Some(program) = artifact.executable.filter(|_| artifact.profile.test) else { continue };
+        let (package, directory) = (package_name(&artifact.package_id), artifact.manifest_path.with_file_name(""));
+        for (name, suite) in list(&program)? {
+            let suite = suite.unwrap_or(Suite::of_crate(package));
+            tests.push(Test {
+                name,
+                suite,
+                package: package.into(),
+                directory: directory.clone(),
+                program: program.clone(),
+            });
+        }
+    }
+    // The end-to-end tests are the slow ones, and must not be left for the end.
+    tests.sort_by_key(|test| (test.package != "tests", test.program.clone()));
+    Ok(tests)
+}
+
+/// The name in a package id, which is `URL#NAME@VERSION`, or `URL/NAME#VERSION` (`cargo help pkgid`).
+fn package_name(id: &str) -> &str {
+    id.rsplit(['@', '#', '/']).nth(1).unwrap_or(id)
+}
+
+/// The tests of a program, each with the suite that it names.
+fn list(program: &Path) -> Result<Vec<(String, Option<Suite>)>> {
+    // With `--bench` the program runs no test. Unlike `--list`, it prints the reasons for `#[ignore]`.
+    parse_list(&output(Command::new(program).args(["--bench", "--format=pretty", "--color=never"]))?)
+}
+
+fn parse_list(printed: &str) -> Result<Vec<(String, Option<Suite>)>> {
+    let tests = printed.lines().filter_map(|line| line.strip_prefix("test ")?.split_once(' '));
+    let parse = |(name, rest): (&str, &str)| {
+        let suite = rest.split_once("ignored, ").map(|(_, reason)| Suite::from_str(reason, false)).transpose();
+        Ok((
+            name.to_owned(),
+            suite.map_err(|_| anyhow!("{name}: the reason for #[ignore] must be the name of a suite"))?,
+        ))
+    };
+    tests.filter(|(name, _)| *name != "result:").map(parse).collect()
+}
+
+/// Runs `jobs` tests at a time, and prints the output of those that fail.
+pub(super) fn run(tests: &[&Test], jobs: usize, env: Env<'_>) -> Vec<Result<()>> {
+    let (next, (sender, results)) = (&AtomicUsize::new(0), mpsc::channel());
+    thread::scope(|scope| {
+        for (job, sender) in vec![sender; jobs].into_iter().enumerate() {
+            scope.spawn(move || {
+                while let Some(test) = tests.get(next.fetch_add(1, Ordering::Relaxed)) {
+                    let result = test.run(&scratch_dir().join(job.to_string()), env);
+                    _ = sender.send(result.with_context(|| format!("{} {}", test.package, test.name)));
+                }
+            });
+        }
+        let count = |(done, result)| {
+            if io::stderr().is_terminal() {
+                eprint!("   {done} of {}\r", tests.len());
+            }
+            result
+        };
+        (1..).zip(results).map(count).collect()
+    })
+}
+
+impl Test {
+    /// Output goes to the file `log`, because a leaked child would keep a pipe open.
+    fn run(&self, log: &Path, env: Env<'_>) -> Result<()> {
+        let Self { package, name, .. } = self;
+        let (file, mut command) = (File::create(log)?, Command::new(&self.program));
+        command.args([name, "--exact", "--include-ignored", "--nocapture"]).current_dir(&self.directory);
+        command.envs(env.iter().copied()).env("INSTA_UPDATE", "no").env("INSTA_WORKSPACE_ROOT", root());
+        command.env("INSTA_SNAPSHOT_REFERENCES_FILE", compared_goldens());
+        die_with_parent(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file));
+        let (started, mut child) = (now(), command.spawn()?);
+        let problem = match wait_for(TIMEOUT, || child.try_wait().transpose()).transpose()? {
+            Some(status) if status.success() => {
+                if started.elapsed() >= SLOW {
+                    println!("   passed after {:.0?}: {package} {name}", started.elapsed());
+                }
+                return Ok(());
+            }
+            Some(status) => status.to_string(),
+            None => child.kill().and_then(|()| child.wait()).map(|_| format!("timed out after {TIMEOUT:?}"))?,
+        };
+        println!("   FAILED {package} {name}\n{}", String::from_utf8_lossy(&fs::read(log)?));
+        bail!(problem)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lists_every_test_of_a_real_program_with_its_suite() {
+        let program = std::env::current_exe().unwrap();
+        let listed = list(&program).unwrap();
+        assert_eq!(
+            listed.len(),
+            output(Command::new(program).args(["--list", "--format=terse"])).unwrap().lines().count()
+        );
+        assert!(listed.contains(&("mutants::tests::every_mutant_patch_applies".into(), Some(Suite::Simulator))));
+        assert!(listed.contains(&(thread::current().name().unwrap().into(), None)));
+    }
+
+    #[test]
+    fn ignored_test_outside_of_any_suite_is_an_error() {
+        assert!(parse_list("test a::b ... ignored, too slow").is_err());
+    }
+
+    #[test]
+    fn finds_the_name_in_both_forms_of_a_package_id() {
+        assert_eq!(package_name("path+file:///a@b/tests/dos#0.1.0"), "dos");
+        assert_eq!(package_name("path+file:///a@b/proto/generate#proto-generate@0.1.0"), "proto-generate");
+    }
+}

@@ -1,0 +1,87 @@
+//! The groups of tests, by what they need from the machine.
+
+use std::num::NonZero;
+use std::{fmt, thread};
+
+use anyhow::Result;
+use clap::ValueEnum;
+use clap::builder::PossibleValue;
+
+use crate::set_up::{GRPC_PACKAGES, boards, python};
+use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, SCREEN, THIRD_PARTY};
+use crate::web;
+
+/// A test is in the suite that it names with `#[ignore = "SUITE"]`, or else in that of its crate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+pub(super) enum Suite {
+    /// Unit tests, goldens, legacy transcripts, and real servers with `chat`
+    Core,
+    /// Slow tests that go through every fsync, every dialect or every line
+    Exhaustive,
+    /// The desktop client on a virtual display
+    Desktop,
+    /// Microcontrollers in QEMU
+    Firmware,
+    /// Servers on separate networks and on small disks
+    Namespaces,
+    /// Python clients, Prometheus and other programs
+    ThirdParty,
+    /// DoS attacks, chaos, power loss, full links and short benchmarks
+    Load,
+    /// The browser client in Chromium and Firefox
+    Browser,
+    /// Whole clusters in the deterministic simulator
+    Simulator,
+}
+
+impl Suite {
+    /// Crates that are built only for this suite. All others belong to [`Suite::Core`].
+    pub(super) fn crates(self) -> &'static [&'static str] {
+        match self {
+            Self::Desktop => &["client-fltk", "desktop"],
+            Self::ThirdParty => &["proto-generate"],
+            Self::Load => &["bench", "chaos", "dos"],
+            Self::Simulator => &["sim"],
+            Self::Core | Self::Exhaustive | Self::Firmware | Self::Namespaces | Self::Browser => &[],
+        }
+    }
+
+    pub(super) fn of_crate(name: &str) -> Self {
+        Self::value_variants().iter().copied().find(|suite| suite.crates().contains(&name)).unwrap_or(Self::Core)
+    }
+
+    /// Installs what the suite needs.
+    ///
+    /// # Errors
+    /// When something is missing and cannot be installed. The error says how to get it.
+    pub(super) fn prepare(self) -> Result<()> {
+        match self {
+            Self::Core | Self::Exhaustive | Self::Simulator => Ok(()),
+            Self::Desktop => [DESKTOP, SCREEN, ACCESSIBILITY].iter().try_for_each(|needs| needs.require()),
+            Self::Firmware => boards().and_then(|()| rig::firmware::build_examples()),
+            Self::Namespaces | Self::Load => MACHINES.require(),
+            Self::ThirdParty => THIRD_PARTY.require().and_then(|()| python(&GRPC_PACKAGES).map(drop)),
+            Self::Browser => web::prepare_tests(),
+        }
+    }
+
+    /// Number of tests that run at once.
+    pub(super) fn jobs(self) -> usize {
+        // Each load test saturates the machine. Most others wait for timeouts, so a small machine runs more than it has cores.
+        if self == Self::Load { 1 } else { thread::available_parallelism().map_or(1, NonZero::get).max(5) }
+    }
+
+    pub(super) fn description(self) -> String {
+        self.value().get_help().expect("every suite has a docstring").to_string()
+    }
+
+    fn value(self) -> PossibleValue {
+        self.to_possible_value().expect("no suite is hidden")
+    }
+}
+
+impl fmt::Display for Suite {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.value().get_name())
+    }
+}
