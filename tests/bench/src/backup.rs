@@ -8,13 +8,13 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use harness::cluster::{Cluster, program, run_within};
+use harness::now;
+use harness::usage::round;
 use serde::Serialize;
 
 use super::closed_loop::{self, LoadRow, Plan};
 use super::{Protocol, growth};
-use tests::cluster::{Cluster, program, run_within};
-use tests::now;
-use tests::usage::round;
 
 /// Messages in flight during the measurements, some 10 000 a second on two cores.
 const MEASURED: usize = 64;

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 use std::net::{SocketAddr, TcpStream};
 
 use anyhow::{Context, Result, anyhow, bail};
+use harness::legacy_client::{CallError, Client};
+use harness::v2_client;
 use wire::codec::Codec;
 use wire::frame::{self, Splitter};
 use wire::legacy::reply::Outcome;
@@ -12,8 +14,6 @@ use wire::v2::{Event, FromClient, FromNode, Reply};
 
 use super::producer::Producer;
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
-use tests::legacy_client::{CallError, Client};
-use tests::v2_client;
 
 /// Most conversations of all connections together.
 const CONVERSATIONS_TOTAL_MAX: usize = 1024;

@@ -12,15 +12,14 @@ use std::{fs, thread};
 use anyhow::{Context, Result, bail};
 use client_core::command::{Answer, Command};
 use client_core::model::{Target, Text};
-use serde::Serialize;
-use serde_json::Value;
-
 use desktop::long_conversation::{self, SCREEN, TIMELINE, open_first, shifted, wait_screen_idle, words};
 use desktop::screen::{Area, Picture, Screen, Starting, Window, command};
-use tests::cluster::{Cluster, built};
-use tests::device::{Device, link};
-use tests::usage::{milliseconds, process_ticks, resident_bytes, round, status_bytes};
-use tests::{WAIT_TIMEOUT, median, now, pass};
+use harness::cluster::{Cluster, built};
+use harness::device::{Device, link};
+use harness::usage::{milliseconds, process_ticks, resident_bytes, round, status_bytes};
+use harness::{WAIT_TIMEOUT, median, now, pass};
+use serde::Serialize;
+use serde_json::Value;
 
 /// Conversations in the profile of the measured starts, and messages in each.
 const CONVERSATIONS: usize = 10;

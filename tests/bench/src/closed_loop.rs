@@ -7,6 +7,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
+use harness::cluster::Node;
+use harness::now;
+use harness::usage::{Meter, Usage, round};
 use hdrhistogram::Histogram;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use serde::Serialize;
@@ -14,9 +17,6 @@ use serde::Serialize;
 use super::Protocol;
 use super::chat_producer::{self, ChatProducer};
 use super::producer::Producer;
-use tests::cluster::Node;
-use tests::now;
-use tests::usage::{Meter, Usage, round};
 
 /// Longest time without any reply before the measurement fails.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);

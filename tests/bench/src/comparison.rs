@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use harness::cluster::{Cluster, Node};
+use harness::raise_file_limit;
 use serde::Serialize;
 
 use super::baselines::{etcd, rabbitmq};
 use super::closed_loop::{self, LoadRow, Plan};
 use super::plot::{self, Bar, Panel};
 use super::{Protocol, TEXT_BYTES};
-use tests::cluster::{Cluster, Node};
-use tests::raise_file_limit;
 
 /// Connections, and messages in flight on each. The first load is closest to chat: 1,000 users in as many conversations.
 pub const LOADS: [(usize, usize); 5] = [(1000, 1), (64, 1), (1, 512), (1, 64), (1, 1)];
@@ -85,7 +85,7 @@ pub struct Runs {
 impl Runs {
     /// Median of a figure over the runs; of an even number, the higher one in the middle.
     pub fn median(&self, figure: impl Fn(&LoadRow) -> f64) -> f64 {
-        tests::median(self.runs.iter().map(figure))
+        harness::median(self.runs.iter().map(figure))
     }
 }
 

@@ -3,13 +3,13 @@
 use std::net::{Ipv4Addr, TcpStream};
 
 use anyhow::{Context, Result};
+use harness::cluster::Cluster;
+use harness::origin::{dial, greet};
+use harness::usage::resident_bytes;
+use harness::{WAIT_TIMEOUT, legacy_client, raise_file_limit, wait_until};
 use serde::Serialize;
 
 use super::Protocol;
-use tests::cluster::Cluster;
-use tests::origin::{dial, greet};
-use tests::usage::resident_bytes;
-use tests::{WAIT_TIMEOUT, legacy_client, raise_file_limit, wait_until};
 
 /// Number of source addresses. A node gives one address only a share of its connection slots.
 const ADDRESSES: u8 = 50;

@@ -17,15 +17,15 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use client_core::command::{Answer, Command};
 use client_core::model::Target;
+use harness::acks::AckTracker;
+use harness::cluster::Cluster;
+use harness::device::Device;
+use harness::faults::disk::BadDisk;
+use harness::legacy_client::{Call, Client};
+use harness::usage::milliseconds;
+use harness::{SetOnDrop, now};
 
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, receiver, sender};
-use tests::acks::AckTracker;
-use tests::cluster::Cluster;
-use tests::device::Device;
-use tests::faults::disk::BadDisk;
-use tests::legacy_client::{Call, Client};
-use tests::usage::milliseconds;
-use tests::{SetOnDrop, now};
 
 /// Number of workers, each with one message in flight.
 pub const WORKERS: usize = 64;

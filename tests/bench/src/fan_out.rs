@@ -11,6 +11,8 @@ use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
+use harness::usage::{Meter, Usage, milliseconds, resident_bytes, round};
+use harness::{WAIT_TIMEOUT, now};
 use hdrhistogram::Histogram;
 use rustix::net::sockopt::set_tcp_quickack;
 use serde::Serialize;
@@ -20,8 +22,6 @@ use tokio::task::{JoinSet, LocalSet};
 use tokio::time::timeout;
 
 use super::TEXT_BYTES;
-use tests::usage::{Meter, Usage, milliseconds, resident_bytes, round};
-use tests::{WAIT_TIMEOUT, now};
 
 const LETTER: u8 = b'x';
 
@@ -106,7 +106,7 @@ pub(super) fn drive(
     meter: impl FnOnce() -> Meter,
     load: Load,
 ) -> Result<FanOut> {
-    LocalSet::new().block_on(&tests::runtime(), run(members, meter, load))
+    LocalSet::new().block_on(&harness::runtime(), run(members, meter, load))
 }
 
 async fn run(

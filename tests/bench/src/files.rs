@@ -7,18 +7,18 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
+use harness::cluster::{Cluster, Node};
+use harness::faults::proxy;
+use harness::faults::shaping::Shape;
+use harness::files::{Stalled, Upload, put};
+use harness::usage::{milliseconds, resident_bytes, round};
+use harness::v2_client::Client;
+use harness::{median, now};
 use serde::Serialize;
 use wire::codec::Codec;
 
 use super::TEXT_BYTES;
 use super::baselines::garage::{self, Garage};
-use tests::cluster::{Cluster, Node};
-use tests::faults::proxy;
-use tests::faults::shaping::Shape;
-use tests::files::{Stalled, Upload, put};
-use tests::usage::{milliseconds, resident_bytes, round};
-use tests::v2_client::Client;
-use tests::{median, now};
 
 const SMALL_BYTES: usize = 100_000;
 

@@ -4,6 +4,10 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use harness::cluster::{Cluster, Node};
+use harness::usage::{milliseconds, resident_bytes, round};
+use harness::v2_client::Client;
+use harness::{now, wait_until};
 use serde::Serialize;
 use wire::codec::Codec;
 use wire::v2::item::Mark;
@@ -12,10 +16,6 @@ use wire::v2::{Reply, Request};
 
 use super::closed_loop::{self, Plan};
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, chat_producer, receiver, sender};
-use tests::cluster::{Cluster, Node};
-use tests::usage::{milliseconds, resident_bytes, round};
-use tests::v2_client::Client;
-use tests::{now, wait_until};
 
 /// Messages in flight while the state is filled.
 const FILLING: usize = 512;
@@ -32,7 +32,7 @@ const SAMPLES: usize = 21;
 /// Number of sequential messages from which the p99 is taken, unless the state has fewer.
 const SENDS: u64 = 2000;
 
-/// Largest state with which a new server is measured. With more it could outlast [`tests::WAIT_TIMEOUT`].
+/// Largest state with which a new server is measured. With more it could outlast [`harness::WAIT_TIMEOUT`].
 const JOIN_MESSAGES_MAX: u64 = 2_000_000;
 
 /// Results for one size of the state. Times of requests are medians.

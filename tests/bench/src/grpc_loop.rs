@@ -5,6 +5,10 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use harness::cluster::Node;
+use harness::legacy_client::password;
+use harness::usage::{Meter, Usage};
+use harness::{WAIT_TIMEOUT, now};
 use proto::legacy::chat_service_client::ChatServiceClient;
 use proto::legacy::{LoginRequest, SendMessageRequest, StartChatRequest};
 use tokio::task::LocalSet;
@@ -12,10 +16,6 @@ use tonic::transport::{Channel, Endpoint};
 
 use super::closed_loop::{LoadRow, Plan, Recorder, meter};
 use super::{CONVERSATIONS, Protocol, TEXT_BYTES, chat_producer, receiver, sender};
-use tests::cluster::Node;
-use tests::legacy_client::password;
-use tests::usage::{Meter, Usage};
-use tests::{WAIT_TIMEOUT, now};
 
 /// Measures against `target`, on one thread like [`super::closed_loop::run`].
 ///
@@ -43,7 +43,7 @@ pub fn run(target: SocketAddr, nodes: &[Node], plan: Plan) -> Result<LoadRow> {
 
 /// Runs a future that calls [`drive`] on this thread.
 pub(super) fn block_on<T>(future: impl Future<Output = T>) -> T {
-    LocalSet::new().block_on(&tests::runtime(), future)
+    LocalSet::new().block_on(&harness::runtime(), future)
 }
 
 /// Opens a channel of its own to a server. A call that takes longer than [`WAIT_TIMEOUT`] fails.

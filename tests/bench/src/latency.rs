@@ -9,6 +9,10 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
+use harness::cluster::Cluster;
+use harness::usage::round;
+use harness::v2_client::Client;
+use harness::{expect_reply, now};
 use hdrhistogram::Histogram;
 use serde::Serialize;
 use wire::codec::Codec;
@@ -16,10 +20,6 @@ use wire::v2::request::{Send, Sync};
 use wire::v2::{Event, FromClient, Request};
 
 use super::TEXT_BYTES;
-use tests::cluster::Cluster;
-use tests::usage::round;
-use tests::v2_client::Client;
-use tests::{expect_reply, now};
 
 /// Number of pairs in the measurement of throughput.
 const PAIRS: usize = 16;

@@ -1,20 +1,20 @@
-//! Measures throughput and latency over slow, narrow and lossy links between nodes ([`tests::faults::shaping`]).
+//! Measures throughput and latency over slow, narrow and lossy links between nodes ([`harness::faults::shaping`]).
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use harness::faults::proxy;
+use harness::faults::shaping::Shape;
+use harness::usage::{milliseconds, round};
+use harness::v2_client::Client;
+use harness::{expect_reply, median, now};
 use serde::Serialize;
 use wire::codec::Codec;
 use wire::v2::Request;
 use wire::v2::request::Send;
 
 use super::TEXT_BYTES;
-use tests::faults::proxy;
-use tests::faults::shaping::Shape;
-use tests::usage::{milliseconds, round};
-use tests::v2_client::Client;
-use tests::{expect_reply, median, now};
 
 /// Length of the longest message that is allowed.
 const LONG_BYTES: usize = wire::limits::MESSAGE_TEXT_BYTES_MAX;

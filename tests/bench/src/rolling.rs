@@ -11,16 +11,15 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use client_core::command::{Answer, Command};
 use client_core::model::Target;
+use harness::acks::AckTracker;
+use harness::cluster::Cluster;
+use harness::device::Device;
+use harness::usage::milliseconds;
+use harness::v2_client::{password, signup};
+use harness::{SetOnDrop, expect_reply, now, rooms, wait_for};
 use serde::Serialize;
 use wire::v2::request::{Edit, History};
 use wire::v2::{Event, Request};
-
-use tests::acks::AckTracker;
-use tests::cluster::Cluster;
-use tests::device::Device;
-use tests::usage::milliseconds;
-use tests::v2_client::{password, signup};
-use tests::{SetOnDrop, expect_reply, now, rooms, wait_for};
 
 /// Number of people, each with one message in flight. They are spread over all nodes.
 const PEOPLE: usize = 8;

@@ -8,6 +8,11 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use harness::cluster::Cluster;
+use harness::people::{self, Login};
+use harness::usage::{Meter, milliseconds};
+use harness::v2_client::Client;
+use harness::{WAIT_TIMEOUT, expect_reply, median, now, pass, raise_file_limit, rooms};
 use serde::Serialize;
 use wire::codec::Codec;
 use wire::v2::request::{Nickname, Send};
@@ -15,11 +20,6 @@ use wire::v2::{Event, FromClient, Request};
 
 use super::baselines::{ejabberd, ngircd};
 use super::fan_out::{self, FanOut, Load, Members};
-use tests::cluster::Cluster;
-use tests::people::{self, Login};
-use tests::usage::{Meter, milliseconds};
-use tests::v2_client::Client;
-use tests::{WAIT_TIMEOUT, expect_reply, median, now, pass, raise_file_limit, rooms};
 
 /// Rooms of the user whose idle sync is measured.
 pub const IDLE_ROOMS: usize = 200;

@@ -7,6 +7,10 @@ use std::time::Duration;
 
 use anyhow::Result;
 use fastrand::Rng;
+use harness::cluster::{Cluster, Node};
+use harness::usage::round;
+use harness::v2_client::Client;
+use harness::{expect_reply, now, people, rooms, wait_until};
 use serde::Serialize;
 use wire::v2::Request;
 use wire::v2::request::{Search, Users};
@@ -14,10 +18,6 @@ use wire::v2::request::{Search, Users};
 use super::Protocol;
 use super::closed_loop::{self, Plan};
 use super::growth::percentile_ms;
-use tests::cluster::{Cluster, Node};
-use tests::usage::round;
-use tests::v2_client::Client;
-use tests::{expect_reply, now, people, rooms, wait_until};
 
 const WORDS: usize = 50_000;
 const ROOMS: usize = 16;

@@ -5,16 +5,15 @@ use std::thread;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use client_core::command::Password;
+use harness::cluster::{Cluster, Node, json_answer};
+use harness::http::{Tls, WEB_CA, WebSocket, dial, https};
+use harness::usage::resident_bytes;
+use harness::v2_client::{Client, login};
+use harness::{expect_reply, raise_file_limit};
 use serde::Serialize;
 use wire::limits::{DEVICES_PER_USER_MAX, WEBSOCKET_MESSAGE_BYTES_MAX};
 use wire::v2::Request;
 use wire::v2::request::{History, Open};
-
-use tests::cluster::{Cluster, Node, json_answer};
-use tests::http::{Tls, WEB_CA, WebSocket, dial, https};
-use tests::usage::resident_bytes;
-use tests::v2_client::{Client, login};
-use tests::{expect_reply, raise_file_limit};
 
 /// Threads that connect clients. Their logins share fsyncs, so that all are done before the first client's idle timeout.
 const THREADS: usize = 8;

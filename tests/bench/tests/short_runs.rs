@@ -22,7 +22,7 @@ fn program_measures_the_codecs_and_a_cluster() {
 
 #[test]
 fn growth_benchmark_fills_the_state_and_measures_a_join() {
-    let cluster = tests::cluster::Cluster::start(3);
+    let cluster = harness::cluster::Cluster::start(3);
     let row = bench::growth::run(&cluster, 100, drop).unwrap();
     assert!(row.messages >= 100 && row.join.is_some(), "{row:?}");
     cluster.stop();

@@ -7,13 +7,14 @@
 use std::path::Path;
 use std::time::Duration;
 
+use harness::cluster::Node;
+use harness::faults::proxy::Direction;
+use harness::oracle::log_ends;
+use harness::{now, wait_until};
+
 use super::campaign::{Campaign, RECOVERY_ACKS};
 use super::pass;
 use super::schedule::{Away, FaultStep};
-use tests::cluster::Node;
-use tests::faults::proxy::Direction;
-use tests::oracle::log_ends;
-use tests::{now, wait_until};
 
 /// Longest absence of a node, even if the others have not purged enough.
 const ABSENCE_MAX: Duration = Duration::from_secs(90);

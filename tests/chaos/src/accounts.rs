@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use tests::cluster::Node;
-use tests::oracle::{WriteOutcome, accounts};
+use harness::cluster::Node;
+use harness::oracle::{WriteOutcome, accounts};
 
 /// Accounts that clients tried to create, and perhaps to delete again. No name is used twice.
 #[derive(Debug, Default)]

@@ -8,19 +8,19 @@ use std::{fmt, thread};
 
 use clap::builder::RangedU64ValueParser;
 use fastrand::Rng;
+use harness::cluster::{Cluster, Node};
+use harness::faults::clock::true_time;
+use harness::faults::proxy::{self, Network};
+use harness::history::short_log;
+use harness::netns::{Lan, can_make_machines};
+use harness::oracle::WriteOutcome;
+use harness::{now, wait_until};
 
 use super::report::Report;
 use super::schedule::{Cut, Fault, FaultStep, ProcessFault, Schedule, Victims};
 use super::watch::Watch;
 use super::workload::Workload;
 use super::{Violations, devices, pass};
-use tests::cluster::{Cluster, Node};
-use tests::faults::clock::true_time;
-use tests::faults::proxy::{self, Network};
-use tests::history::short_log;
-use tests::netns::{Lan, can_make_machines};
-use tests::oracle::WriteOutcome;
-use tests::{now, wait_until};
 
 /// Campaigns of at least this many seconds include faults of half a minute and more.
 pub(super) const LONG_S: u64 = 120;

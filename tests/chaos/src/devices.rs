@@ -7,13 +7,13 @@ use std::sync::atomic::Ordering::Relaxed;
 use client_core::command::{Answer, Command};
 use client_core::model::{LinkState, Target};
 use fastrand::Rng;
+use harness::cluster::Cluster;
+use harness::device::Device;
+use harness::oracle::{SendOrder, WriteOutcome};
+use harness::{WAIT_TIMEOUT, now};
 
 use super::pass;
 use super::workload::{Shared, Workload};
-use tests::cluster::Cluster;
-use tests::device::Device;
-use tests::oracle::{SendOrder, WriteOutcome};
-use tests::{WAIT_TIMEOUT, now};
 
 /// Each of these people writes to the next one.
 const PEOPLE: [&str; 3] = ["dora", "emil", "finn"];

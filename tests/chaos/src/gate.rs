@@ -3,7 +3,7 @@
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-use tests::{WAIT_TIMEOUT, now};
+use harness::{WAIT_TIMEOUT, now};
 
 /// Gate at which all clients wait during a pause.
 #[derive(Debug, Default)]
@@ -80,7 +80,7 @@ mod tests {
     use std::thread;
 
     use super::*;
-    use tests::wait_until;
+    use harness::wait_until;
 
     #[test]
     fn all_clients_wait_while_the_gate_is_closed() {

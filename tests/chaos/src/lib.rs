@@ -6,7 +6,7 @@
 //! * [`workload`], [`gate`]: clients that write continuously and record the replies.
 //! * `devices`: clients on the client library, which must never be logged out.
 //! * [`watch`]: checks that the term and the indexes in the live status of a node never decrease.
-//! * [`accounts`] and [`tests::oracle`]: compare the recorded replies with every database at the end.
+//! * [`accounts`] and [`harness::oracle`]: compare the recorded replies with every database at the end.
 //! * [`report`]: the results of a campaign.
 //!
 //! [`crashes`] is a second tool. It simulates power loss after every disk call.
@@ -28,7 +28,7 @@ use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use tests::pass;
+use harness::pass;
 
 /// Violations found so far. Clones share one list.
 #[derive(Debug, Clone, Default)]

@@ -4,14 +4,14 @@ use std::fs;
 use std::time::Duration;
 
 use fastrand::Rng;
+use harness::cluster::{Join, Node, Ready};
+use harness::faults::proxy;
+use harness::{now, wait_for, wait_until};
 use serde_json::json;
 
 use super::campaign::{Campaign, LONG_S};
 use super::pass;
 use super::schedule::FaultStep;
-use tests::cluster::{Join, Node, Ready};
-use tests::faults::proxy;
-use tests::{now, wait_for, wait_until};
 
 /// Number of times that a blank node is killed while it joins.
 const JOINING_KILLS: usize = 3;

@@ -36,7 +36,7 @@ impl fmt::Display for Report {
         writeln!(f, "{:<40} {:>5}  {:>10}  {:>10}", "fault", "count", "median ms", "longest ms")?;
         for (kind, gaps) in &self.faults {
             let (median, longest) =
-                (tests::median(gaps.iter().copied()), gaps.iter().copied().max().unwrap_or_default());
+                (harness::median(gaps.iter().copied()), gaps.iter().copied().max().unwrap_or_default());
             writeln!(f, "{kind:<40} {:>5}  {:>10}  {:>10}", gaps.len(), median.as_millis(), longest.as_millis())?;
         }
         writeln!(f, "(write gap; if a majority failed, measured from its return)")?;

@@ -6,11 +6,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use harness::cluster::{Node, copy_files};
+use harness::wait_until;
+
 use super::campaign::Campaign;
 use super::pass;
 use super::schedule::FaultStep;
-use tests::cluster::{Node, copy_files};
-use tests::wait_until;
 
 /// Size of a data directory, in bytes, above which it is not copied.
 const COPY_BYTES_MAX: u64 = 1 << 30;

@@ -16,8 +16,9 @@ use std::sync::mpsc::{Sender, channel};
 use std::thread;
 use std::time::Duration;
 
+use harness::cluster::{Node, Status, ask};
+
 use super::Violations;
-use tests::cluster::{Node, Status, ask};
 
 /// Interval between two requests to the same node.
 const POLL_INTERVAL: Duration = Duration::from_millis(40);

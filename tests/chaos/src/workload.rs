@@ -17,16 +17,16 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
+use harness::acks::AckTracker;
+use harness::legacy_client::{CallError, Client};
+use harness::now;
+use harness::oracle::{Ledger, SendOrder, WriteOutcome};
 use wire::codec::Codec;
 use wire::legacy::reply::ListedMessage;
 
 use super::accounts::Accounts;
 use super::gate::Gate;
 use super::{Violations, pass};
-use tests::acks::AckTracker;
-use tests::legacy_client::{CallError, Client};
-use tests::now;
-use tests::oracle::{Ledger, SendOrder, WriteOutcome};
 
 /// Pipeline depths, assigned to the writers round-robin.
 const WINDOWS: [usize; 4] = [1, 8, 1, 32];

@@ -1,9 +1,9 @@
 //! A short chaos run. `cargo xtask chaos` runs long ones.
 
 use chaos::campaign::{LOG_ENTRIES, Settings, run};
-use tests::cluster::Cluster;
-use tests::legacy_client::Client;
-use tests::oracle::{Ledger, WriteOutcome};
+use harness::cluster::Cluster;
+use harness::legacy_client::Client;
+use harness::oracle::{Ledger, WriteOutcome};
 use wire::codec::Codec;
 
 #[test]

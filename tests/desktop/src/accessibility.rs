@@ -6,14 +6,13 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 
+use harness::Running;
 use rig::child::{die_with_parent, spawn};
 use zbus::MatchRule;
 use zbus::blocking::connection::Builder;
 use zbus::blocking::{Connection, MessageIterator, Proxy};
 use zbus::proxy::CacheProperties;
 use zbus::zvariant::{OwnedObjectPath, OwnedValue};
-
-use tests::Running;
 
 /// Bit of AT-SPI's states that means keyboard focus.
 const FOCUSED: u32 = 12;

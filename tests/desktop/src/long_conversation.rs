@@ -11,11 +11,11 @@ use client_core::command::{Answer, Command};
 use client_core::model::{Delta, Details, Message, MessageSource, Reaction, Receipts, References, Text};
 use client_native::env::Clock;
 use client_native::store::Store;
+use harness::cluster::Cluster;
+use harness::device::Device;
+use harness::{WAIT_TIMEOUT, now, wait_until};
 
 use crate::screen::{Area, Picture, Screen, Window};
-use tests::cluster::Cluster;
-use tests::device::Device;
-use tests::{WAIT_TIMEOUT, now, wait_until};
 
 /// Messages that are written to the profile in one transaction.
 const STEP: u64 = 10_000;

@@ -12,12 +12,11 @@ use std::process::{Command, ExitStatus, Stdio};
 
 use client_core::model::Model;
 use client_native::store::Store;
+use harness::cluster::{program, run_to_end};
+use harness::{Running, wait_for, wait_until};
 use rig::child::{die_with_parent, spawn};
 use rustix::process::Signal;
 use tempfile::TempDir;
-
-use tests::cluster::{program, run_to_end};
-use tests::{Running, wait_for, wait_until};
 
 /// Milliseconds between two typed keys. No key is waited for, and a client that loses keys at this speed is broken.
 const KEY_MS: &str = "2";

@@ -7,9 +7,10 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use harness::cluster::Cluster;
+use harness::now;
+
 use super::bounds::POLL_INTERVAL;
-use tests::cluster::Cluster;
-use tests::now;
 
 /// A running attack, with its targets and the harm it has observed.
 pub struct AttackContext<'c> {

@@ -3,15 +3,15 @@
 use std::net::{Ipv4Addr, SocketAddr};
 
 use anyhow::Result;
+use harness::v2_client::{Client, password};
 use proto::v2::LogInRequest;
 use proto::v2::chat_client::ChatClient;
 use tonic::transport::{Channel, Endpoint};
 use wire::codec::Codec;
 
 use super::attack::AttackContext;
-use tests::v2_client::{Client, password};
 
-pub use tests::origin::{ATTACKER, NEIGHBOUR, dial, greet};
+pub use harness::origin::{ATTACKER, NEIGHBOUR, dial, greet};
 
 /// Opens `count` gRPC connections from an address. On each of their calls the node may send only `window` bytes.
 ///

@@ -7,14 +7,14 @@ use std::thread::{self, Scope};
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use harness::v2_client::{Client, login, password};
+use harness::{now, pass};
 use wire::codec::Codec;
 use wire::v2::request::{History, Send};
 use wire::v2::{Reply, Request};
 
 use super::clients::{ATTACKER, NEIGHBOUR, greet};
 use super::record::{Action, End, LOGIN_INTERVAL, Record, SEND_INTERVAL};
-use tests::v2_client::{Client, login, password};
-use tests::{now, pass};
 
 /// Messages that a control client reads at a time, somewhat more than a screen holds.
 const PAGE: u64 = 50;

@@ -6,6 +6,7 @@ use std::net::TcpStream;
 use std::{fmt, thread};
 
 use anyhow::Result;
+use harness::v2_client::Client;
 use wire::codec::Codec;
 use wire::frame::{self, Splitter};
 use wire::v2::code::Remedy;
@@ -13,7 +14,6 @@ use wire::v2::{FromClient, FromNode, Reply, Request};
 
 use super::attack::AttackContext;
 use super::bounds::POLL_INTERVAL;
-use tests::v2_client::Client;
 
 /// Codec of every flood.
 pub const CODEC: Codec = Codec::Samira2;

@@ -7,13 +7,12 @@ use std::net::{Ipv4Addr, Shutdown, TcpStream};
 
 use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
+use harness::cluster::Cluster;
+use harness::http::{Response, UPGRADE, WebSocket, dial, request};
+use harness::wait_until;
 use wire::codec::Codec;
 use wire::v2::request::{Hello, Nothing};
 use wire::v2::{FromClient, Request};
-
-use tests::cluster::Cluster;
-use tests::http::{Response, UPGRADE, WebSocket, dial, request};
-use tests::wait_until;
 
 /// Fragments that parsers treat specially, in HTTP and in the header of a WebSocket frame.
 const TOKENS: [&[u8]; 14] = [

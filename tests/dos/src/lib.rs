@@ -29,15 +29,14 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-
 use attack::AttackContext;
 use attacks::Attack;
 use bounds::POLL_INTERVAL;
+use harness::cluster::Cluster;
+use harness::{SetOnDrop, now, people};
 use memory::Memory;
 use record::Record;
 use row::AttackRow;
-use tests::cluster::Cluster;
-use tests::{SetOnDrop, now, people};
 
 /// Warm-up time of the control clients before the idle memory is recorded.
 const WARM: Duration = Duration::from_secs(1);

@@ -6,10 +6,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Instant;
 
+use harness::cluster::{Cluster, Node};
+use harness::now;
+use harness::usage::resident_bytes;
+
 use super::bounds::{POLL_INTERVAL, RSS_BYTES_MAX};
-use tests::cluster::{Cluster, Node};
-use tests::now;
-use tests::usage::resident_bytes;
 
 /// Resident bytes at which a node is killed, so that a successful attack does not use up the machine.
 const NODE_BYTES_MAX: u64 = 1 << 30;

@@ -4,10 +4,10 @@ use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use harness::now;
 use hdrhistogram::Histogram;
 
 use super::bounds::{LOGIN_MAX, READ_MAX, SEND_MAX};
-use tests::now;
 
 /// Interval at which each control client sends and reads. A slower request also counts for those that it delayed, which
 /// corrects for coordinated omission.

@@ -5,12 +5,12 @@ use std::fmt;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
+use harness::usage::{milliseconds, round};
 use serde::Serialize;
 
 use super::bounds::{BACK_MAX, RSS_BYTES_MAX};
 use super::memory::Memory;
 use super::record::{Action, Record};
-use tests::usage::{milliseconds, round};
 
 /// Effects of one attack on others. Scripts rely on the names of the fields.
 #[derive(Debug, Serialize)]

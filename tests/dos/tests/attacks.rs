@@ -9,8 +9,8 @@ use std::time::Duration;
 use dos::attacks;
 use dos::attacks::handshakes::HandshakeFlooder;
 use dos::attacks::joins::{JoinFlooder, wrong_request};
-use tests::cluster::Cluster;
-use tests::{WAIT_TIMEOUT, now, wait_until};
+use harness::cluster::Cluster;
+use harness::{WAIT_TIMEOUT, now, wait_until};
 
 /// Length of each attack.
 const LENGTH: Duration = Duration::from_secs(3);
@@ -123,7 +123,7 @@ fn wrong_join_code_writes_no_log_entry() {
     cluster.settle();
     let before = node.status().unwrap();
     let flooder = JoinFlooder::of(&cluster).unwrap();
-    let runtime = tests::runtime();
+    let runtime = harness::runtime();
     let began = now();
     let request = wrong_request().unwrap();
     let tried = runtime.block_on(

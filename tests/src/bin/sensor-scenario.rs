@@ -1,5 +1,5 @@
 //! The program behind `cargo xtask firmware --run`.
 
 fn main() {
-    tests::board::scenario::play();
+    harness::board::scenario::play();
 }

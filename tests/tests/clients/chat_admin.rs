@@ -1,7 +1,7 @@
 //! Administration in the `chat` command line, with the real binaries.
 
+use harness::wait_until;
 use serde_json::Value;
-use tests::wait_until;
 
 use crate::chat_binary::{NOT_LOGGED_IN, REFUSED, Ran, Terminal, USAGE, signed_up};
 use crate::chat_rooms::column;

@@ -7,10 +7,10 @@ use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::Receiver;
 use std::thread;
 
+use harness::cluster::{Cluster, copy_files, program, run_to_end};
+use harness::device::link;
+use harness::{Running, oracle, wait_for, wait_until};
 use serde_json::Value;
-use tests::cluster::{Cluster, copy_files, program, run_to_end};
-use tests::device::link;
-use tests::{Running, oracle, wait_for, wait_until};
 use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 
 /// Exit codes, which scripts rely on.
@@ -440,7 +440,7 @@ fn no_color_turns_escape_sequences_off() {
     let (_cluster, [ann]) = signed_up(1, ["ann"]);
     ann.chat(&["send", "ann", "a note"]).done();
     for (no_color, term, is_styled) in [("", "xterm", true), ("1", "xterm", false), ("", "dumb", false)] {
-        let (screen, terminal) = tests::terminal::open();
+        let (screen, terminal) = harness::terminal::open();
         let mut command = ann.command(&["history", "ann"]);
         assert!(command.env("NO_COLOR", no_color).env("TERM", term).stdout(terminal).status().unwrap().success());
         let line = BufReader::new(screen).lines().nth(1).unwrap().unwrap();
@@ -452,7 +452,7 @@ fn no_color_turns_escape_sequences_off() {
 fn tail_prints_messages_that_reuse_numbers_after_a_rollback() {
     let (cluster, [ann]) = signed_up(1, ["ann"]);
     let (node, copy) = (&cluster.nodes[0], tempfile::tempdir().unwrap());
-    let connect = || tests::v2_client::Client::logged_in(node.address(), wire::codec::Codec::Json2, "bob").unwrap();
+    let connect = || harness::v2_client::Client::logged_in(node.address(), wire::codec::Codec::Json2, "bob").unwrap();
     let send = |text| {
         let send = wire::v2::request::Send { username: "ann", text, seq: 1, ..Default::default() };
         connect().ask(wire::v2::Request::Send(send), |_| Ok(())).unwrap();
@@ -476,7 +476,7 @@ fn tail_prints_messages_that_reuse_numbers_after_a_rollback() {
 #[test]
 fn send_waits_for_a_locked_profile() {
     let (cluster, [ann]) = signed_up(1, ["ann"]);
-    let holder = tests::device::Device::start(&ann.profile, link(&cluster.nodes[0]));
+    let holder = harness::device::Device::start(&ann.profile, link(&cluster.nodes[0]));
     ann.chat(&["send", "ann", "a note", "--timeout", "300ms"]).failed(REFUSED, "another program uses this profile");
     let mut sender = ann.command(&["send", "ann", "a note", "--timeout", "60s"]);
     let mut sender = sender.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();

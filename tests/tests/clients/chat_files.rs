@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use tests::files::Upload;
+use harness::files::Upload;
 
 use crate::chat_binary::{REFUSED, signed_up};
 use crate::chat_rooms::column;

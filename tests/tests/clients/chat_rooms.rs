@@ -1,8 +1,8 @@
 //! Rooms in the `chat` command line, with the real binaries.
 
+use harness::{wait_for, wait_until};
 use rustix::process::Signal;
 use serde_json::Value;
-use tests::{wait_for, wait_until};
 use wire::limits::{ROOM_PUSH_TEXT_BYTES_MAX, ROOM_SYNC_MESSAGES_MAX};
 
 use crate::chat_binary::{REFUSED, Tail, Terminal, USAGE, signed_up};

@@ -4,9 +4,9 @@
 use client_core::command::{Answer, Command, Failure, Password, Ticket};
 use client_core::model::{Conversation, LinkState, Model, Target, WriteState};
 use fastrand::Rng;
-use tests::cluster::Cluster;
-use tests::device::{Device, link};
-use tests::{v2_client, wait_until};
+use harness::cluster::Cluster;
+use harness::device::{Device, link};
+use harness::{v2_client, wait_until};
 use wire::codec::Codec;
 
 /// Number of operations in the random run, unless `SAMIRA_TEST_OPERATIONS` is set.

@@ -2,7 +2,7 @@
 //! that passes the same checks.
 
 use contract::Connector;
-use tests::cluster::Cluster;
+use harness::cluster::Cluster;
 use wire::codec::Codec;
 
 /// One codec is enough, because both decode to the same requests. Each write without a quorum is held for ten seconds.

@@ -2,18 +2,18 @@
 
 use client_core::command::Command;
 use client_core::model::Target;
+use harness::board::emulated::{self, Board};
+use harness::device::Device;
+use harness::v2_client::Client;
+use harness::{expect_reply, rooms, wait_until};
 use rig::firmware;
-use tests::board::emulated::{self, Board};
-use tests::device::Device;
-use tests::v2_client::Client;
-use tests::{expect_reply, rooms, wait_until};
 use wire::codec::Codec;
 use wire::v2::{Request, request};
 
 #[test]
 #[ignore = "firmware"]
 fn sensor_readings_arrive_once_through_failover_resets_and_load() {
-    tests::board::scenario::play();
+    harness::board::scenario::play();
 }
 
 /// Waits until alice has `count` messages with this text, her own included.

@@ -1,15 +1,15 @@
 //! Administration over gRPC: every call, and the status of its refusals.
 
 use data_encoding::HEXLOWER;
+use harness::cluster::Cluster;
+use harness::grpc::{channel, run};
+use harness::legacy_client::password;
 use proto::v2 as pb;
 use proto::v2::AdminAct;
 use proto::v2::chat_client::ChatClient;
 use proto::v2::write_reply::Outcome;
 use proto::v2::write_request::Write;
 use sha2::{Digest, Sha256};
-use tests::cluster::Cluster;
-use tests::grpc::{channel, run};
-use tests::legacy_client::password;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 

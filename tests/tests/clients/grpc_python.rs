@@ -12,12 +12,12 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, channel};
 use std::{fs, thread};
 
+use harness::cluster::{Cluster, run_to_end};
+use harness::legacy_client::Client;
+use harness::python::{self, ROOT};
+use harness::{Running, WAIT_TIMEOUT, wait_until};
 use rustix::process::Signal;
 use tempfile::TempDir;
-use tests::cluster::{Cluster, run_to_end};
-use tests::legacy_client::Client;
-use tests::python::{self, ROOT};
-use tests::{Running, WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 
 /// Number of times that the leader is killed, unless `SAMIRA_KILLS` is set.

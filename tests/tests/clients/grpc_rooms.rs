@@ -1,11 +1,11 @@
 //! Rooms over gRPC: every call, and what each member may see in events, sync, history and previews.
 
+use harness::cluster::Cluster;
+use harness::grpc::run;
 use proto::v2 as pb;
 use proto::v2::event::Event;
 use proto::v2::write_reply::Outcome;
 use proto::v2::write_request::Write;
-use tests::cluster::Cluster;
-use tests::grpc::run;
 use tonic::{Code, Status, Streaming};
 use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
 

@@ -2,10 +2,10 @@
 
 use std::net::SocketAddr;
 
+use harness::grpc::channel;
+use harness::legacy_client::password;
 use proto::v2 as pb;
 use proto::v2::chat_client::ChatClient;
-use tests::grpc::channel;
-use tests::legacy_client::password;
 use tonic::transport::Channel;
 use tonic::{Code, Status};
 
@@ -13,7 +13,7 @@ use tonic::{Code, Status};
 macro_rules! call {
     ($user:expr, $call:ident, $request:expr) => {{
         let request = $request;
-        $user.calls.$call(tests::grpc::with(&$user.token, request)).await.map(tonic::Response::into_inner)
+        $user.calls.$call(harness::grpc::with(&$user.token, request)).await.map(tonic::Response::into_inner)
     }};
 }
 pub(crate) use call;

@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use harness::cluster::Cluster;
+use harness::expect_reply;
+use harness::grpc::{channel, run, with};
+use harness::legacy_client::password;
+use harness::v2_client::Client;
 use proto::v2 as pb;
 use proto::v2::chat_client::ChatClient;
 use proto::v2::event::Event;
 use proto::v2::write_reply::Outcome;
 use proto::v2::write_request::Write;
-use tests::cluster::Cluster;
-use tests::expect_reply;
-use tests::grpc::{channel, run, with};
-use tests::legacy_client::password;
-use tests::v2_client::Client;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::Channel;

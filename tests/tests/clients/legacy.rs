@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use tests::cluster::Cluster;
-use tests::legacy_client::{Call, CallError, Client};
+use harness::cluster::Cluster;
+use harness::legacy_client::{Call, CallError, Client};
 use wire::codec::Codec;
 
 /// Texts of messages, each with whether the receiver had read it.

@@ -5,12 +5,12 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
+use harness::cluster::{Cluster, Node};
+use harness::legacy_client::Client;
+use harness::legacy_page::{AfterDeletion, Counting, Original, Page};
+use harness::oracle::stored_texts;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestCaseResult, TestRng, TestRunner};
-use tests::cluster::{Cluster, Node};
-use tests::legacy_client::Client;
-use tests::legacy_page::{AfterDeletion, Counting, Original, Page};
-use tests::oracle::stored_texts;
 use wire::codec::Codec;
 use wire::limits::LEGACY_REPLY_BYTES_MAX;
 

@@ -1,11 +1,11 @@
 //! Names and passwords on real servers: rules for new names, searches by name, and imported names.
 
 use anyhow::bail;
+use harness::cluster::{Cluster, Node};
+use harness::expect_reply;
+use harness::legacy_client::{self, password};
+use harness::v2_client::{Client, login, signup};
 use rusqlite::{Connection, params};
-use tests::cluster::{Cluster, Node};
-use tests::expect_reply;
-use tests::legacy_client::{self, password};
-use tests::v2_client::{Client, login, signup};
 use wire::codec::Codec;
 use wire::names::Keys;
 use wire::v2::request::{DeleteAccount, Nickname, Password, Send, Signup, Users};

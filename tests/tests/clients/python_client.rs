@@ -1,8 +1,8 @@
 //! A client in Python that is written from docs/wire.md alone, and reads the tables of that page when it runs. It is
 //! tested with the golden files and with a real cluster.
 
-use tests::cluster::Cluster;
-use tests::python;
+use harness::cluster::Cluster;
+use harness::python;
 
 /// Runs a program in tests/python, which must succeed.
 fn run(program: &str, args: &[&str]) {

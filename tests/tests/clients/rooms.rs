@@ -2,9 +2,9 @@
 
 use std::net::Ipv4Addr;
 
-use tests::cluster::{Cluster, Node};
-use tests::v2_client::{self, Client};
-use tests::{expect_reply, rooms};
+use harness::cluster::{Cluster, Node};
+use harness::v2_client::{self, Client};
+use harness::{expect_reply, rooms};
 use wire::v2::request::{Create, History, Members, Send, SetRole, Typing, Watch};
 use wire::v2::room::{Role, Room};
 use wire::v2::{Code, Event, Reply, Request};

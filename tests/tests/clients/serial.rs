@@ -5,11 +5,11 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::fd::{AsFd, AsRawFd};
 
-use tests::board::emulated::{self, chat, provision, serial_address};
-use tests::board::host::{Plugged, buffers, sealed};
-use tests::cluster::Cluster;
-use tests::v2_client::Client;
-use tests::{terminal, wait_until};
+use harness::board::emulated::{self, chat, provision, serial_address};
+use harness::board::host::{Plugged, buffers, sealed};
+use harness::cluster::Cluster;
+use harness::v2_client::Client;
+use harness::{terminal, wait_until};
 use wire::codec::Codec;
 use wire::device::{Device, Endpoint, Event, Key, Loss, To};
 use wire::v2::item::Token;

@@ -3,9 +3,9 @@
 use std::io::Write;
 use std::net::{SocketAddr, TcpStream};
 
-use tests::cluster::Cluster;
-use tests::v2_client::{Client, password};
-use tests::{WAIT_TIMEOUT, read_some};
+use harness::cluster::Cluster;
+use harness::v2_client::{Client, password};
+use harness::{WAIT_TIMEOUT, read_some};
 use wire::codec::Codec;
 use wire::frame::{Splitter, body};
 use wire::limits::{FRAME_BYTES_MIN, MESSAGE_TEXT_BYTES_MAX};

@@ -2,8 +2,8 @@
 
 use client_core::command::{Answer, Command, Failure};
 use client_core::model::Target;
-use tests::cluster::Cluster;
-use tests::device::Device;
+use harness::cluster::Cluster;
+use harness::device::Device;
 
 #[test]
 fn line_endings_are_normalized_and_control_characters_rejected() {

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 
 use anyhow::Result;
-use tests::cluster::Cluster;
-use tests::expect_reply;
-use tests::legacy_client::{self, password};
-use tests::v2_client::{self, Client};
+use harness::cluster::Cluster;
+use harness::expect_reply;
+use harness::legacy_client::{self, password};
+use harness::v2_client::{self, Client};
 use wire::codec::Codec;
 use wire::v2::item::{Mark, Token};
 use wire::v2::request::{

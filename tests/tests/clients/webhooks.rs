@@ -4,10 +4,10 @@ use std::fs;
 use std::net::{Ipv4Addr, TcpListener};
 use std::process::{Command, Stdio};
 
-use tests::cluster::{Cluster, Node, run_to_end};
-use tests::http::{Response, dial, request};
-use tests::python::ROOT;
-use tests::{Running, example, wait_for, wait_until};
+use harness::cluster::{Cluster, Node, run_to_end};
+use harness::http::{Response, dial, request};
+use harness::python::ROOT;
+use harness::{Running, example, wait_for, wait_until};
 
 use crate::chat_binary::{REFUSED, Terminal, signed_up};
 use crate::chat_rooms::column;

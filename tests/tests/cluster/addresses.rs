@@ -3,11 +3,11 @@
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 
-use tests::cluster::{Cluster, Node, program, run_to_end};
-use tests::legacy_client::Client;
-use tests::machines::{PORT, addresses, at, cluster_on, on, open, printed_join_args};
-use tests::netns::Lan;
-use tests::{wait_for, wait_until};
+use harness::cluster::{Cluster, Node, program, run_to_end};
+use harness::legacy_client::Client;
+use harness::machines::{PORT, addresses, at, cluster_on, on, open, printed_join_args};
+use harness::netns::Lan;
+use harness::{wait_for, wait_until};
 use wire::codec::Codec;
 
 /// Second address of the machine with this index.
@@ -216,7 +216,7 @@ fn nodes_and_clients_use_the_last_working_addresses_while_dns_is_down() {
         let output = run_to_end(&mut command);
         assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stderr));
     };
-    let pin = tests::device::link(&cluster.nodes[0]).pin.unwrap();
+    let pin = harness::device::link(&cluster.nodes[0]).pin.unwrap();
     chat(&lan, &["--connect", &format!("samira://n1.lan:5555#{pin}"), "signup", "ann"]);
     chat(&lan, &["send", "ann", "with DNS"]);
     cluster.stop();

@@ -1,9 +1,9 @@
 //! Wrong wall clocks: a board without a battery starts in 1970, and a clock jumps while the node runs.
 
-use tests::cluster::{Cluster, Node};
-use tests::faults::clock::{WrongClock, cluster_with_clocks, true_time};
-use tests::legacy_client::Client;
-use tests::wait_until;
+use harness::cluster::{Cluster, Node};
+use harness::faults::clock::{WrongClock, cluster_with_clocks, true_time};
+use harness::legacy_client::Client;
+use harness::wait_until;
 use wire::codec::Codec;
 
 /// Seconds of a day.

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use harness::cluster::{Join, Node};
+use harness::faults::clock::cluster_with_clocks;
+use harness::wait_until;
 use serde_json::json;
-use tests::cluster::{Join, Node};
-use tests::faults::clock::cluster_with_clocks;
-use tests::wait_until;
 
 const HOUR: i64 = 60 * 60;
 
@@ -24,7 +24,7 @@ fn join_code_expiry_ignores_clock_skew() {
         // Both codes come from the server with the wrong clock. One is used in time, the other too late.
         let good = code(&cluster.nodes[follower], 60);
         let short = code(&cluster.nodes[follower], 1);
-        let made = tests::now();
+        let made = harness::now();
         cluster.join(&format!("fresh{i}"), &good);
         cluster.wait_voters(3 + i);
         wait_until("the short code's time to be over", || made.elapsed() > Duration::from_millis(1500));

@@ -4,11 +4,11 @@ use std::fs;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::process::Stdio;
 
+use harness::cluster::{Cluster, Join, Node, bare_command, run_to_end};
+use harness::legacy_client::Client;
+use harness::netns::Lan;
+use harness::wait_until;
 use serde_json::{Value, json};
-use tests::cluster::{Cluster, Join, Node, bare_command, run_to_end};
-use tests::legacy_client::Client;
-use tests::netns::Lan;
-use tests::wait_until;
 use wire::codec::Codec;
 
 /// Exit code for wrong arguments or a wrong configuration.

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use tests::cluster::Cluster;
-use tests::legacy_client::{Client, Messages};
-use tests::load::Load;
-use tests::{now, wait_until};
+use harness::cluster::Cluster;
+use harness::legacy_client::{Client, Messages};
+use harness::load::Load;
+use harness::{now, wait_until};
 use wire::codec::Codec;
 use wire::legacy::Request;
 

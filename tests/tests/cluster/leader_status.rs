@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use harness::cluster::{Cluster, Node};
+use harness::grpc::channel;
+use harness::v2_client::{Client, leader_of};
+use harness::{WAIT_TIMEOUT, now, wait_until};
 use proto::v2::chat_server::SERVICE_NAME;
-use tests::cluster::{Cluster, Node};
-use tests::grpc::channel;
-use tests::v2_client::{Client, leader_of};
-use tests::{WAIT_TIMEOUT, now, wait_until};
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_check_response::ServingStatus;
 use tonic_health::pb::health_client::HealthClient;
@@ -20,7 +20,7 @@ fn is_serving(address: SocketAddr) -> bool {
         let request = HealthCheckRequest { service: SERVICE_NAME.to_owned() };
         HealthClient::new(channel(address).await).check(request).await.unwrap().into_inner().status()
     };
-    let status = tests::runtime().block_on(async { tokio::time::timeout(WAIT_TIMEOUT, ask).await.unwrap() });
+    let status = harness::runtime().block_on(async { tokio::time::timeout(WAIT_TIMEOUT, ask).await.unwrap() });
     status == ServingStatus::Serving
 }
 

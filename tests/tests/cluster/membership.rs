@@ -1,9 +1,9 @@
 //! Tests of accepted and refused joins.
 
-use tests::cluster::{Cluster, Join};
-use tests::faults::proxy::free_address;
-use tests::legacy_client::Client;
-use tests::load::Load;
+use harness::cluster::{Cluster, Join};
+use harness::faults::proxy::free_address;
+use harness::legacy_client::Client;
+use harness::load::Load;
 use wire::codec::Codec;
 
 #[test]

@@ -1,10 +1,10 @@
 //! Nodes in separate network namespaces: joining with the printed commands, and advertised addresses.
 
-use tests::cluster::Cluster;
-use tests::legacy_client::Client;
-use tests::machines::{addresses, at, cluster_on, on, printed_join_args};
-use tests::netns::Lan;
-use tests::wait_until;
+use harness::cluster::Cluster;
+use harness::legacy_client::Client;
+use harness::machines::{addresses, at, cluster_on, on, printed_join_args};
+use harness::netns::Lan;
+use harness::wait_until;
 use wire::codec::Codec;
 
 #[test]

@@ -3,13 +3,13 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
-use tests::cluster::Cluster;
-use tests::history::{purge_log, short_log};
-use tests::legacy_client::{Call, Client};
-use tests::machines::at;
-use tests::netns::{Lan, Machine};
-use tests::oracle::Ledger;
-use tests::wait_until;
+use harness::cluster::Cluster;
+use harness::history::{purge_log, short_log};
+use harness::legacy_client::{Call, Client};
+use harness::machines::at;
+use harness::netns::{Lan, Machine};
+use harness::oracle::Ledger;
+use harness::wait_until;
 use wire::codec::Codec;
 
 /// Starts three nodes on the first three machines.
@@ -54,7 +54,7 @@ fn leader_that_caught_up_by_snapshot_accepts_writes_when_reelected() {
                 }
             });
         }
-        wait_until("load on the leader", || ledger.count(tests::oracle::WriteOutcome::Stored) >= 20);
+        wait_until("load on the leader", || ledger.count(harness::oracle::WriteOutcome::Stored) >= 20);
         // The writes under way now are only in the old leader's log.
         lan.cut_off(&[old]);
         cut.store(true, Ordering::Relaxed);

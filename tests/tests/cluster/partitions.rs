@@ -1,11 +1,11 @@
 //! One-way and two-way network partitions between nodes, while all processes and their clients keep running.
 
 use client_core::command::Command;
-use tests::device::Device;
-use tests::faults::proxy::{self, Direction};
-use tests::legacy_client::{CallError, Client};
-use tests::load::Load;
-use tests::wait_until;
+use harness::device::Device;
+use harness::faults::proxy::{self, Direction};
+use harness::legacy_client::{CallError, Client};
+use harness::load::Load;
+use harness::wait_until;
 use wire::codec::Codec;
 
 #[test]

@@ -3,10 +3,10 @@
 
 use std::time::Duration;
 
-use tests::cluster::Cluster;
-use tests::legacy_client::{Call, CallError, Client};
-use tests::oracle::{Ledger, WriteOutcome};
-use tests::{now, wait_until};
+use harness::cluster::Cluster;
+use harness::legacy_client::{Call, CallError, Client};
+use harness::oracle::{Ledger, WriteOutcome};
+use harness::{now, wait_until};
 use wire::codec::Codec;
 use wire::legacy::Request;
 use wire::legacy::reply::{LimitReply, UsersReply};

@@ -1,9 +1,9 @@
 //! Member removal: a removed node learns of it, stops permanently, and does not disturb the others.
 
-use tests::cluster::{Cluster, Node};
-use tests::legacy_client::Client;
-use tests::load::Load;
-use tests::wait_until;
+use harness::cluster::{Cluster, Node};
+use harness::legacy_client::Client;
+use harness::load::Load;
+use harness::wait_until;
 use wire::codec::Codec;
 
 /// Exit code of a node that was removed.

@@ -3,9 +3,9 @@
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 
-use tests::cluster::Cluster;
-use tests::legacy_client::{CallError, Client};
-use tests::{now, wait_until};
+use harness::cluster::Cluster;
+use harness::legacy_client::{CallError, Client};
+use harness::{now, wait_until};
 use wire::codec::Codec;
 
 #[test]

@@ -3,11 +3,11 @@
 
 use std::time::{Duration, Instant};
 
-use tests::cluster::Cluster;
-use tests::faults::proxy::{self, Network};
-use tests::faults::shaping::Shape;
-use tests::v2_client::Client;
-use tests::{now, wait_until};
+use harness::cluster::Cluster;
+use harness::faults::proxy::{self, Network};
+use harness::faults::shaping::Shape;
+use harness::v2_client::Client;
+use harness::{now, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::Send;
 use wire::v2::{Reply, Request};

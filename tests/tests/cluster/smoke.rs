@@ -1,9 +1,9 @@
 //! Smoke tests of a single node: startup, both codecs, idling and shutdown.
 
-use tests::cluster::Cluster;
-use tests::legacy_client::{CallError, Client};
-use tests::usage::process_ticks;
-use tests::{now, wait_until};
+use harness::cluster::Cluster;
+use harness::legacy_client::{CallError, Client};
+use harness::usage::process_ticks;
+use harness::{now, wait_until};
 use wire::codec::Codec;
 use wire::legacy::Request;
 use wire::legacy::reply::{HelloReply, LimitReply, Status};

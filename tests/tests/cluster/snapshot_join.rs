@@ -1,10 +1,10 @@
 //! An empty node joins by snapshot after the first log entries were purged, while clients write.
 
-use tests::cluster::Cluster;
-use tests::history::{fill, purge_log, short_log, writer_client};
-use tests::legacy_client::Client;
-use tests::load::Load;
-use tests::usage::resident_bytes;
+use harness::cluster::Cluster;
+use harness::history::{fill, purge_log, short_log, writer_client};
+use harness::legacy_client::Client;
+use harness::load::Load;
+use harness::usage::resident_bytes;
 use wire::codec::Codec;
 
 /// Number of messages in the history, unless `SAMIRA_HISTORY` is set.

@@ -4,10 +4,10 @@
 use std::thread;
 use std::time::Duration;
 
-use tests::cluster::Cluster;
-use tests::history::short_log;
-use tests::load::Load;
-use tests::{now, wait_until};
+use harness::cluster::Cluster;
+use harness::history::short_log;
+use harness::load::Load;
+use harness::{now, wait_until};
 
 /// Entries between two checkpoints, and entries kept. They are so few that a follower needs a snapshot within a second.
 const LOG_ENTRIES: &str = "128,256";

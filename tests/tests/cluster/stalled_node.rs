@@ -4,10 +4,10 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use tests::cluster::Cluster;
-use tests::legacy_client::password;
-use tests::v2_client::{Client, Session, signup};
-use tests::{expect_reply, now, wait_for, wait_until};
+use harness::cluster::Cluster;
+use harness::legacy_client::password;
+use harness::v2_client::{Client, Session, signup};
+use harness::{expect_reply, now, wait_for, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::Resume;
 use wire::v2::{Code, Request};

@@ -3,10 +3,10 @@
 //! `SAMIRA_TEST_CLUSTER_VERSION` simulates an earlier release by lowering the highest cluster version that a node
 //! supports.
 
-use tests::cluster::{Cluster, Node};
-use tests::legacy_client::Client;
-use tests::load::Load;
-use tests::{v2_client, wait_until};
+use harness::cluster::{Cluster, Node};
+use harness::legacy_client::Client;
+use harness::load::Load;
+use harness::{v2_client, wait_until};
 use wire::codec::Codec;
 use wire::replication::command::CLUSTER_VERSION;
 use wire::replication::op::{RawOp, tag_of};

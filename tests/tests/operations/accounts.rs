@@ -1,11 +1,11 @@
 //! Account administration: password reset, account deletion and `logout-all`.
 
 use data_encoding::HEXLOWER;
+use harness::cluster::{Cluster, Node, json_answer};
+use harness::legacy_client;
+use harness::v2_client::{self, Client, login};
 use serde_json::Value;
 use sha2::{Digest, Sha256};
-use tests::cluster::{Cluster, Node, json_answer};
-use tests::legacy_client;
-use tests::v2_client::{self, Client, login};
 use wire::codec::Codec;
 use wire::v2::{Code, Event};
 

@@ -3,12 +3,12 @@
 use std::fs::{self, File};
 
 use data_encoding::HEXLOWER;
+use harness::cluster::{Cluster, FIRST_RUN, Node, bare_command, json_answer, run_to_end};
+use harness::faults::clock::WrongClock;
+use harness::v2_client::{Client, login, password};
+use harness::{legacy_client, wait_for, wait_until};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
-use tests::cluster::{Cluster, FIRST_RUN, Node, bare_command, json_answer, run_to_end};
-use tests::faults::clock::WrongClock;
-use tests::v2_client::{Client, login, password};
-use tests::{legacy_client, wait_for, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::{Reset, Signup};
 use wire::v2::{Code, Request};

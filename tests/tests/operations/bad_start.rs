@@ -6,10 +6,10 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use harness::cluster::{Cluster, bare_command, copy_files, run_to_end};
+use harness::legacy_client::Client;
 use rusqlite::Connection;
 use tempfile::TempDir;
-use tests::cluster::{Cluster, bare_command, copy_files, run_to_end};
-use tests::legacy_client::Client;
 use wire::codec::Codec;
 
 /// Exit code for wrong arguments or a wrong configuration.
@@ -219,7 +219,7 @@ impl Served {
         copy_files(&node.dir, &original);
         for database in ["log.db", "state.db"] {
             // This moves everything into the one file that is damaged.
-            tests::oracle::checkpoint(&original.join(database));
+            harness::oracle::checkpoint(&original.join(database));
         }
         Self { dir, original, copies: 0, wrong: Wrong::default() }
     }

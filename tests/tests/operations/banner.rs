@@ -4,8 +4,8 @@
 use std::fs;
 use std::path::Path;
 
-use tests::cluster::{Cluster, Join, Node};
-use tests::wait_for;
+use harness::cluster::{Cluster, Join, Node};
+use harness::wait_for;
 
 /// Banner of the most recent start.
 fn last_banner(node: &Node) -> String {
@@ -46,7 +46,7 @@ fn check(golden: &str, node: &Node, others: &[(&Node, &str)]) {
         assert_ne!(next, port);
         normal = normal.replace(&code, "CODE").replace(&format!("{next}"), "NEXT-PORT");
     }
-    normal = normal.replace(&pin, "PIN").replace(&tests::cluster::built("node").display().to_string(), "node");
+    normal = normal.replace(&pin, "PIN").replace(&harness::cluster::built("node").display().to_string(), "node");
     normal = normal.replace(&node.dir.display().to_string(), "DATA-DIR");
     for (other, name) in others {
         normal = normal.replace(&format!(":{}", other.address().port()), &format!(":{name}"));

@@ -7,10 +7,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use harness::legacy_client::Client;
+use harness::legacy_page::Original;
+use harness::{Running, terminal};
 use rustix::process::Signal;
-use tests::legacy_client::Client;
-use tests::legacy_page::Original;
-use tests::{Running, terminal};
 use wire::codec::Codec;
 
 /// Header row of the migration table.
@@ -44,7 +44,7 @@ struct Place {
 
 impl Place {
     fn new() -> Self {
-        let port = || tests::faults::proxy::free_address().port();
+        let port = || harness::faults::proxy::free_address().port();
         Self { dir: tempfile::tempdir().unwrap(), ports: [port(), port()], code: String::new() }
     }
 
@@ -66,7 +66,7 @@ impl Place {
             ["cargo", "xtask", rest @ ..] => ("xtask", rest),
             _ => panic!("not one of our commands: {line}"),
         };
-        let mut command = tests::cluster::program(program);
+        let mut command = harness::cluster::program(program);
         command.args(rest).current_dir(self.dir.path()).stderr(Stdio::null());
         command
     }

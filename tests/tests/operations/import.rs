@@ -5,10 +5,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::thread;
 
+use harness::cluster::{Cluster, Node, json_answer};
+use harness::{legacy_client, rooms, v2_client};
 use rusqlite::{Connection, OpenFlags};
 use serde_json::{Value, json};
-use tests::cluster::{Cluster, Node, json_answer};
-use tests::{legacy_client, rooms, v2_client};
 use wire::codec::Codec;
 
 /// A cluster with a default room and a link for the first administrator, as an operator starts it.
@@ -99,7 +99,7 @@ fn import_resumes_after_the_leader_is_killed() {
         let before = position();
         thread::scope(|scope| {
             let command = scope.spawn(|| import(node, &file, &["--from", "samira", "--yes"]));
-            tests::wait_until("the import advances", || position() > before);
+            harness::wait_until("the import advances", || position() > before);
             cluster.nodes[leader].kill();
             command.join().unwrap()
         })

@@ -7,8 +7,8 @@ use std::fs;
 use std::io::Write;
 use std::path::Path;
 
-use tests::cluster::{Node, program, run_to_end};
-use tests::{terminal, v2_client, wait_for};
+use harness::cluster::{Node, program, run_to_end};
+use harness::{terminal, v2_client, wait_for};
 use wire::codec::Codec;
 
 /// Beginnings of lines that no test can run on every machine. `tests/web/packages.js` runs those with `sudo` in containers,

@@ -7,11 +7,11 @@ use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use harness::cluster::{Cluster, Node, bare_command, run_to_end};
+use harness::faults::disk::cluster_on_bad_disks;
+use harness::legacy_client::Client;
+use harness::{Running, example, wait_for, wait_until};
 use serde_json::Value;
-use tests::cluster::{Cluster, Node, bare_command, run_to_end};
-use tests::faults::disk::cluster_on_bad_disks;
-use tests::legacy_client::Client;
-use tests::{Running, example, wait_for, wait_until};
 use wire::codec::Codec;
 
 /// Runs a command about a node. Returns its exit code and its JSON answer.

@@ -6,8 +6,8 @@ use std::os::unix::net::UnixDatagram;
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 
-use tests::WAIT_TIMEOUT;
-use tests::cluster::{Cluster, Node, program, run_to_end};
+use harness::WAIT_TIMEOUT;
+use harness::cluster::{Cluster, Node, program, run_to_end};
 
 #[test]
 fn the_packaged_configuration_file_is_valid() {

@@ -2,11 +2,11 @@
 
 use std::fs;
 
+use harness::cluster::{Cluster, Node, json_answer};
+use harness::faults::clock::WrongClock;
+use harness::legacy_client::Client;
+use harness::wait_until;
 use serde_json::{Value, json};
-use tests::cluster::{Cluster, Node, json_answer};
-use tests::faults::clock::WrongClock;
-use tests::legacy_client::Client;
-use tests::wait_until;
 use wire::codec::Codec;
 
 /// Seconds of a day.
@@ -38,7 +38,7 @@ fn cluster_with_old_messages(count: usize) -> (Cluster, String) {
 
 /// Waits until the message of last year is deleted, and returns the others. One command would delete all that are due.
 fn kept(node: &Node, chat: &str) -> Vec<String> {
-    tests::wait_for("the oldest message to be deleted", || {
+    harness::wait_for("the oldest message to be deleted", || {
         // An open page keeps placeholders for deleted messages, so each check uses a new client.
         let mut ann = Client::logged_in(node.address(), Codec::Json, "ann").unwrap();
         let texts: Vec<_> = ann.messages(chat, "ann").unwrap().into_iter().map(|message| message.content).collect();

@@ -6,12 +6,12 @@ use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::process::{Command, Stdio};
 use std::thread;
 
+use harness::cluster::{Cluster, Join, Node, built};
+use harness::load::Load;
+use harness::v2_client::Client;
+use harness::{Running, WAIT_TIMEOUT, legacy_client, wait_for, wait_until};
 use rustix::fs::{OFlags, fcntl_setfl};
 use rustix::process::Signal;
-use tests::cluster::{Cluster, Join, Node, built};
-use tests::load::Load;
-use tests::v2_client::Client;
-use tests::{Running, WAIT_TIMEOUT, legacy_client, wait_for, wait_until};
 use wire::codec::Codec;
 use wire::v2::Code;
 

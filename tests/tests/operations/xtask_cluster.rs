@@ -6,9 +6,9 @@ use std::net::{TcpListener, TcpStream};
 use std::process::{ChildStdin, Command, Stdio};
 use std::sync::mpsc::Receiver;
 
+use harness::cluster::built;
+use harness::{Running, WAIT_TIMEOUT, now, wait_until};
 use rustix::process::Signal;
-use tests::cluster::built;
-use tests::{Running, WAIT_TIMEOUT, now, wait_until};
 
 const NODES: u16 = 3;
 

@@ -7,10 +7,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 use data_encoding::HEXLOWER;
+use harness::cluster::{Cluster, Node};
+use harness::v2_client::{Client, password};
+use harness::{expect_reply, wait_for, wait_until};
 use sha2::{Digest, Sha256};
-use tests::cluster::{Cluster, Node};
-use tests::v2_client::{Client, password};
-use tests::{expect_reply, wait_for, wait_until};
 use wire::codec::Codec;
 use wire::device::{Event, Loss};
 use wire::v2::admin::{AdminAct, Setting, SignupMode};
@@ -214,12 +214,12 @@ async fn check_table(cluster: &Cluster, site: Site) {
 fn every_action_takes_effect_in_every_dialect_from_a_leader_a_follower_and_across_a_failover() {
     let cluster = start();
     for site in Site::ALL {
-        tests::grpc::run(check_table(&cluster, site));
+        harness::grpc::run(check_table(&cluster, site));
     }
 
     // The end of a suspension does not bring back the key of a board.
     let (node, account) = (&cluster.nodes[0], Account { name: "sensor".into(), password: password("sensor") });
-    tests::grpc::run(DIALECTS[0].sign_up(node, &account.name)).unwrap();
+    harness::grpc::run(DIALECTS[0].sign_up(node, &account.name)).unwrap();
     let key = board_key(node, &account.name, &account.password).unwrap();
     for act in [AdminAct::Suspend, AdminAct::Unsuspend] {
         issue(node, Action::Administer(act), &account, || ());
@@ -301,14 +301,14 @@ async fn check_moderation(cluster: &Cluster, site: Site) {
 #[ignore = "exhaustive"]
 fn roles_reports_and_erasure_take_effect_in_every_dialect_from_a_leader_a_follower_and_across_a_failover() {
     let cluster = start();
-    Site::ALL.into_iter().for_each(|site| tests::grpc::run(check_moderation(&cluster, site)));
+    Site::ALL.into_iter().for_each(|site| harness::grpc::run(check_moderation(&cluster, site)));
     cluster.finish();
 }
 
 /// Signs up with the invitation `code`, at one node after the other. Returns whether the account was created, or
 /// `None` if an attempt had an unknown outcome and the last one was refused.
 fn race(addresses: &[SocketAddr], number: usize, code: &str) -> Option<bool> {
-    let (name, mut attempts) = (tests::people::name(number), 0);
+    let (name, mut attempts) = (harness::people::name(number), 0);
     let signup =
         request::Signup { username: &name, password: &password(&name), invitation: code, ..Default::default() };
     let mut is_certain = true;
@@ -333,7 +333,7 @@ fn each_use_of_an_invitation_counts_once_while_the_leader_is_killed() {
     const USES: usize = 1000;
     // The other clients start when the leader is dead, so that uses are left for its successor however fast these are.
     const EARLY_CLIENTS: usize = 900;
-    tests::raise_file_limit();
+    harness::raise_file_limit();
     let cluster = start();
     let (leader, addresses) = (cluster.leader(), cluster.addresses());
     let survivor = &cluster.nodes[(leader + 1) % 3];
@@ -371,7 +371,7 @@ fn each_use_of_an_invitation_counts_once_while_the_leader_is_killed() {
     }
     assert_eq!(names.len(), USES);
     for (number, is_admitted) in outcomes {
-        let has_account = names.contains(&tests::people::name(number));
+        let has_account = names.contains(&harness::people::name(number));
         assert!(is_admitted.is_none_or(|is_admitted| is_admitted == has_account), "client {number}: {is_admitted:?}");
     }
     cluster.restart(&[leader]);
@@ -390,7 +390,7 @@ fn closed_cluster_stays_closed_across_the_upgrade() {
     let node = &cluster.nodes[0];
     wait_until("the new cluster version", || node.cli(&["account", "promote", ADMIN]).status.success());
     for dialect in DIALECTS {
-        check(tests::grpc::run(dialect.sign_up(node, "eve")), Some("accounts"), &format!("{dialect:?}"));
+        check(harness::grpc::run(dialect.sign_up(node, "eve")), Some("accounts"), &format!("{dialect:?}"));
     }
     cluster.finish();
 }

@@ -2,16 +2,16 @@
 
 use std::net::TcpStream;
 
+use harness::board::emulated::serial_address;
+use harness::board::host::{Plugged, sealed};
+use harness::cluster::Node;
+use harness::legacy_client::{self, CallError};
+use harness::v2_client::{Client, login, signup};
+use harness::{expect_reply, grpc, wait_for};
 use proto::legacy as old;
 use proto::v2 as pb;
 use proto::v2::chat_client::ChatClient;
 use sha2::{Digest, Sha256};
-use tests::board::emulated::serial_address;
-use tests::board::host::{Plugged, sealed};
-use tests::cluster::Node;
-use tests::legacy_client::{self, CallError};
-use tests::v2_client::{Client, login, signup};
-use tests::{expect_reply, grpc, wait_for};
 use tonic::transport::Channel;
 use wire::codec::Codec;
 use wire::device::{Endpoint, Event, Key, Sealed, To};

@@ -5,12 +5,12 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream, UdpSocket};
 use std::os::unix::net::UnixStream;
 
+use harness::cluster::{Cluster, Node};
+use harness::legacy_client::{Client, password};
+use harness::usage::resident_bytes;
+use harness::{WAIT_TIMEOUT, wait_until};
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
-use tests::cluster::{Cluster, Node};
-use tests::legacy_client::{Client, password};
-use tests::usage::resident_bytes;
-use tests::{WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 use wire::frame::Splitter;
 use wire::legacy::{Hello, Request};
@@ -88,7 +88,7 @@ fn exchange(mut stream: TcpStream, bytes: &[u8]) -> Vec<u8> {
     let mut got = Vec::new();
     let mut chunk = [0; 8192];
     loop {
-        match tests::read_some(&mut stream, &mut chunk) {
+        match harness::read_some(&mut stream, &mut chunk) {
             Ok(0) => return got,
             Ok(count) => got.extend_from_slice(&chunk[..count]),
             Err(error) if error.kind() == ErrorKind::ConnectionReset => return got,

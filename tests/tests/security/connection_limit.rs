@@ -3,10 +3,10 @@
 use std::io::Write;
 use std::net::{Ipv4Addr, TcpStream};
 
-use tests::cluster::Cluster;
-use tests::legacy_client::Client;
-use tests::origin::{NEIGHBOUR, dial};
-use tests::{WAIT_TIMEOUT, wait_until};
+use harness::cluster::Cluster;
+use harness::legacy_client::Client;
+use harness::origin::{NEIGHBOUR, dial};
+use harness::{WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::Hello;
 use wire::v2::{FromClient, Request};

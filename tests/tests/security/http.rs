@@ -4,13 +4,13 @@ use std::fs;
 use std::io::Write;
 use std::net::{Ipv4Addr, TcpStream};
 
+use harness::cluster::{Cluster, Node};
+use harness::http::{Response, UPGRADE, WEB_CA, WebSocket, dial, https, request, tls};
+use harness::netns::Lan;
+use harness::usage::resident_bytes;
+use harness::v2_client::{Client, password, signup};
+use harness::{expect_reply, wait_until};
 use serde_json::{Value, json};
-use tests::cluster::{Cluster, Node};
-use tests::http::{Response, UPGRADE, WEB_CA, WebSocket, dial, https, request, tls};
-use tests::netns::Lan;
-use tests::usage::resident_bytes;
-use tests::v2_client::{Client, password, signup};
-use tests::{expect_reply, wait_until};
 use tungstenite::Message;
 use wire::codec::Codec;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, WEBSOCKET_MESSAGE_BYTES_MAX};
@@ -190,10 +190,10 @@ fn plain_http_from_another_machine_gets_only_the_trust_page() {
     let Some(lan) = Lan::for_test(2) else { return };
     for (policy, expected) in [("loopback", [307, 200, 403, 403]), ("any", [404, 200, 200, 101])] {
         let mut cluster = Cluster::empty();
-        let node = tests::machines::on(&cluster, &lan.machines[0], "n1", &["--plaintext", policy]);
+        let node = harness::machines::on(&cluster, &lan.machines[0], "n1", &["--plaintext", policy]);
         cluster.nodes.push(node);
         cluster.nodes[0].start(None);
-        let at = tests::machines::at(&lan.machines[0]);
+        let at = harness::machines::at(&lan.machines[0]);
         let remote = || lan.machines[1].run(|| TcpStream::connect(at)).unwrap();
         let status = |path| Response::to(&request(path, &UPGRADE), &mut remote()).unwrap().status;
         assert_eq!(["/", "/trust", "/node.json", "/ws"].map(status), expected, "{policy}");

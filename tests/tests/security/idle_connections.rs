@@ -4,10 +4,10 @@ use std::io::ErrorKind;
 use std::net::TcpStream;
 use std::time::Duration;
 
-use tests::cluster::Cluster;
-use tests::legacy_client::Client;
-use tests::usage::resident_bytes;
-use tests::{WAIT_TIMEOUT, now, raise_file_limit, wait_until};
+use harness::cluster::Cluster;
+use harness::legacy_client::Client;
+use harness::usage::resident_bytes;
+use harness::{WAIT_TIMEOUT, now, raise_file_limit, wait_until};
 use wire::codec::Codec;
 
 const CONNECTIONS: usize = 5_000;
@@ -23,7 +23,7 @@ const SLOWER_MAX: Duration = Duration::from_millis(50);
 
 /// Median time of a request that reads from the database.
 fn median(client: &mut Client) -> Duration {
-    tests::median((0..PROBES).map(|_| {
+    harness::median((0..PROBES).map(|_| {
         let asked = now();
         client.limit("alice").unwrap();
         asked.elapsed()
@@ -53,7 +53,7 @@ fn five_thousand_idle_connections_do_not_delay_other_clients() {
     wait_until("the idle connections to time out", || node.status().is_some_and(|status| status.clients == 1));
     for mut stream in idle {
         stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-        match tests::read_some(&mut stream, &mut [0]) {
+        match harness::read_some(&mut stream, &mut [0]) {
             Ok(0) => {}
             Err(error) if error.kind() == ErrorKind::ConnectionReset => {}
             other => panic!("a silent connection was told {other:?}"),

@@ -6,15 +6,15 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
 use data_encoding::BASE32_NOPAD_NOCASE;
+use harness::cluster::{Cluster, Join, Node};
+use harness::impostor::{Impostor, StolenKeys, frame, say, server_config};
+use harness::{WAIT_TIMEOUT, runtime, wait_for, wait_until};
 use quinn::crypto::rustls::QuicServerConfig;
 use quinn::{Connection, Endpoint, EndpointConfig, TokioRuntime};
 use rcgen::{CertificateParams, KeyPair};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::json;
-use tests::cluster::{Cluster, Join, Node};
-use tests::impostor::{Impostor, StolenKeys, frame, say, server_config};
-use tests::{WAIT_TIMEOUT, runtime, wait_for, wait_until};
 use wire::replication::entry::Member;
 use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest};
 use wire::replication::rpc::{Hello, Incarnation};
@@ -28,7 +28,7 @@ fn expired_join_code_is_refused() {
     let join = Join { peer: cluster.nodes[0].address().to_string(), code: short["code"].as_str().unwrap().into() };
     // The expiry is checked when the code is used. A node that comes in time would rightly join, so the test waits
     // until the code has certainly expired.
-    let made = tests::now();
+    let made = harness::now();
     wait_until("the code's time to be over", || made.elapsed() > Duration::from_millis(1_500));
     let printed = cluster.new_node("late").refused(&join);
     assert!(printed.contains("has expired") && printed.contains("node join-code"), "{printed}");

@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use harness::cluster::{Cluster, Node};
+use harness::grpc::channel;
+use harness::legacy_client::{CallError, Client};
+use harness::origin::{ATTACKER, NEIGHBOUR, dial, greet};
+use harness::v2_client::{self, password};
+use harness::{WAIT_TIMEOUT, now, wait_until};
 use proto::v2::LogInRequest;
 use proto::v2::chat_client::ChatClient;
-use tests::cluster::{Cluster, Node};
-use tests::grpc::channel;
-use tests::legacy_client::{CallError, Client};
-use tests::origin::{ATTACKER, NEIGHBOUR, dial, greet};
-use tests::v2_client::{self, password};
-use tests::{WAIT_TIMEOUT, now, wait_until};
 use tonic::transport::Channel;
 use wire::codec::Codec;
 use wire::legacy::text;
@@ -52,7 +52,7 @@ impl Attack {
         let state = Attack::default();
         thread::scope(|scope| {
             scope.spawn(|| attack(&state));
-            let _end = tests::SetOnDrop(&state.is_over);
+            let _end = harness::SetOnDrop(&state.is_over);
             wait_until("the attack to reach full speed", || state.answers.load(Ordering::Relaxed) >= WARMUP_ANSWERS);
             others();
         });
@@ -111,7 +111,7 @@ fn grpc_login_flood_does_not_block_logins() {
     let node = &cluster.nodes[0];
     sign_up(node, &["alice", "bob", "carol", "dave"]);
     Attack::beside(
-        |attack| tests::runtime().block_on(call(attack, node.address())),
+        |attack| harness::runtime().block_on(call(attack, node.address())),
         || all_log_in(node, &[(NEIGHBOUR, "alice"), (NEIGHBOUR, "bob"), (ATTACKER, "carol"), (ATTACKER, "dave")]),
     );
     node.stop();

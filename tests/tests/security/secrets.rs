@@ -6,10 +6,10 @@ use std::net::TcpStream;
 use std::os::unix::fs::FileExt;
 use std::process::Stdio;
 
+use harness::cluster::{Cluster, Join, bare_command, program};
+use harness::{Running, wait_until};
 use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 use serde_json::json;
-use tests::cluster::{Cluster, Join, bare_command, program};
-use tests::{Running, wait_until};
 
 #[test]
 fn process_list_does_not_show_the_join_code() {

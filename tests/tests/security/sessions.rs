@@ -3,14 +3,14 @@
 
 use std::net::SocketAddr;
 
+use harness::cluster::Cluster;
+use harness::grpc::{self, Legacy, channel, legacy, log_in, run, sign_up};
+use harness::legacy_client::{self, CallError, password};
+use harness::v2_client::{Client, login, signup};
+use harness::{expect_reply, wait_until};
 use proto::legacy::{DeleteUserRequest, GetChatsRequest, SendMessageRequest};
 use proto::v2 as pb;
 use proto::v2::chat_client::ChatClient;
-use tests::cluster::Cluster;
-use tests::grpc::{self, Legacy, channel, legacy, log_in, run, sign_up};
-use tests::legacy_client::{self, CallError, password};
-use tests::v2_client::{Client, login, signup};
-use tests::{expect_reply, wait_until};
 use tonic::{Code, Status};
 use wire::codec::Codec;
 use wire::v2::request::{self, Password};

@@ -4,8 +4,8 @@ use std::io::{BufRead, BufReader, Write};
 use std::os::unix::net::UnixListener;
 use std::process::Output;
 
+use harness::cluster::{Cluster, Join, bare_command, run_to_end};
 use serde_json::{Value, json};
-use tests::cluster::{Cluster, Join, bare_command, run_to_end};
 
 /// A text that sets a terminal's title, moves up a line, reverses the order of letters, and ends a line.
 const ESCAPES: &str = "x\u{1b}]0;owned\u{7}\u{9b}A\u{202e}y\u{2028}\nWARNING: z";

@@ -4,17 +4,17 @@ use std::io::{self, Read};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 
+use harness::cluster::{Cluster, Node};
+use harness::impostor::{Verifier, provider, trusting};
+use harness::legacy_client::{Call, CallError, Client, password};
+use harness::netns::Lan;
+use harness::usage::resident_bytes;
+use harness::{WAIT_TIMEOUT, wait_until};
 use proto::v2::chat_client::ChatClient;
 use proto::v2::{GetAccountRequest, SignUpRequest};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 use sha2::{Digest, Sha256};
-use tests::cluster::{Cluster, Node};
-use tests::impostor::{Verifier, provider, trusting};
-use tests::legacy_client::{Call, CallError, Client, password};
-use tests::netns::Lan;
-use tests::usage::resident_bytes;
-use tests::{WAIT_TIMEOUT, wait_until};
 use tonic::transport::{Channel, Endpoint};
 use webpki::{EndEntityCert, KeyUsage, anchor_from_trusted_cert};
 use wire::codec::Codec;
@@ -72,11 +72,11 @@ fn grpc_over_tls_requires_alpn_and_accepts_tokens() {
     let cluster = Cluster::start_with_args(1, &["--plaintext", "off"]);
     let node = &cluster.nodes[0];
     let (address, pin) = (node.address(), pin(node));
-    tests::runtime().block_on(async {
+    harness::runtime().block_on(async {
         let mut calls = ChatClient::new(grpc(address, &pin, &[b"h2"]).await.unwrap());
         let request = SignUpRequest { username: "alice".into(), password: password("alice"), ..Default::default() };
         let session = calls.sign_up(request).await.unwrap().into_inner();
-        let request = tests::grpc::with(&session.token, GetAccountRequest {});
+        let request = harness::grpc::with(&session.token, GetAccountRequest {});
         assert_eq!(calls.get_account(request).await.unwrap().into_inner().username, "alice");
 
         // Without the ALPN name the node expects another protocol. With a wrong pin there is no connection.
@@ -111,7 +111,7 @@ fn sign_up(client: &mut Tls, name: &str) {
 
 /// Pin in the client link of a node.
 fn pin(node: &Node) -> String {
-    tests::device::link(node).pin.unwrap().to_string()
+    harness::device::link(node).pin.unwrap().to_string()
 }
 
 #[test]

@@ -7,13 +7,13 @@ use std::net::{IpAddr, Ipv4Addr, TcpStream, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
+use harness::cluster::{Cluster, Node, json_answer};
+use harness::machines::cluster_on;
+use harness::netns::Lan;
+use harness::{wait_for, wait_until};
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
 use serde_json::{Value, json};
-use tests::cluster::{Cluster, Node, json_answer};
-use tests::machines::cluster_on;
-use tests::netns::Lan;
-use tests::{wait_for, wait_until};
 
 /// Arguments that give a loopback cluster a web CA.
 const WEB_CA: [&str; 4] = ["--web-name", "chat.test", "--web-network", "127.0.0.0/8"];
@@ -35,7 +35,7 @@ fn root(node: &Node) -> Option<CertificateDer<'static>> {
 fn accepted(node: &Node, root: &CertificateDer<'static>, host: &str) -> Option<CertificateDer<'static>> {
     let mut roots = RootCertStore::empty();
     roots.add(root.clone()).unwrap();
-    let builder = ClientConfig::builder_with_provider(tests::impostor::provider());
+    let builder = ClientConfig::builder_with_provider(harness::impostor::provider());
     let mut config =
         builder.with_safe_default_protocol_versions().unwrap().with_root_certificates(roots).with_no_client_auth();
     config.alpn_protocols = vec![b"http/1.1".to_vec()];

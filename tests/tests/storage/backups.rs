@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::{fs, thread};
 
+use harness::cluster::{Cluster, Node, bare_command, copy_files, json_answer, run_to_end};
+use harness::faults::clock::WrongClock;
+use harness::faults::disk::on_small_disks;
+use harness::legacy_client::Client;
+use harness::{wait_for, wait_until};
 use serde_json::Value;
-use tests::cluster::{Cluster, Node, bare_command, copy_files, json_answer, run_to_end};
-use tests::faults::clock::WrongClock;
-use tests::faults::disk::on_small_disks;
-use tests::legacy_client::Client;
-use tests::{wait_for, wait_until};
 use wire::codec::Codec;
 
 /// Runs `node backup FILE` on a data directory. Returns the manifest, or the error message.

@@ -3,11 +3,11 @@
 
 use std::fs;
 
-use tests::cluster::Node;
-use tests::faults::clock::{cluster_with_clocks, true_time};
-use tests::history::delete_first;
-use tests::v2_client::Client;
-use tests::wait_until;
+use harness::cluster::Node;
+use harness::faults::clock::{cluster_with_clocks, true_time};
+use harness::history::delete_first;
+use harness::v2_client::Client;
+use harness::wait_until;
 use wire::codec::Codec;
 
 /// Number of long messages, 18 MB in all. A server compacts once 16 MiB are free.

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use client_core::command::{Answer, Command};
 use client_core::model::Target;
+use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
+use harness::device::Device;
+use harness::faults::proxy::free_address;
+use harness::machines::addresses;
+use harness::wait_until;
 use serde_json::Value;
-use tests::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
-use tests::device::Device;
-use tests::faults::proxy::free_address;
-use tests::machines::addresses;
-use tests::wait_until;
 
 /// Exit code of a server that was removed from its cluster.
 const REMOVED: i32 = 3;

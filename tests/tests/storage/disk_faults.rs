@@ -4,11 +4,11 @@
 use std::fs;
 use std::path::Path;
 
-use tests::cluster::{Cluster, Node};
-use tests::faults::disk::cluster_on_bad_disks;
-use tests::load::Load;
-use tests::oracle::checkpoint;
-use tests::wait_until;
+use harness::cluster::{Cluster, Node};
+use harness::faults::disk::cluster_on_bad_disks;
+use harness::load::Load;
+use harness::oracle::checkpoint;
+use harness::wait_until;
 
 /// Waits until a node has stopped because of its disk, while the others still accept writes. Returns its last log line.
 fn wait_disk_failure(node: &Node, load: &Load) -> String {

@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::PathBuf;
 
-use tests::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
-use tests::faults::disk::{SmallDisk, on_small_disks};
-use tests::files::{Upload, fetch, get, put};
-use tests::v2_client::Client;
-use tests::{wait_for, wait_until};
+use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
+use harness::faults::disk::{SmallDisk, on_small_disks};
+use harness::files::{Upload, fetch, get, put};
+use harness::v2_client::Client;
+use harness::{wait_for, wait_until};
 use wire::codec::Codec;
 use wire::v2::request::Delete;
 use wire::v2::{Code, Request};

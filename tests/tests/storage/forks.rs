@@ -3,11 +3,11 @@
 use std::fs;
 use std::io::Write;
 
-use tests::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
-use tests::faults::proxy;
-use tests::legacy_client::Client;
-use tests::oracle::stored_texts;
-use tests::{terminal, wait_until};
+use harness::cluster::{Cluster, Node, bare_command, copy_files, run_to_end};
+use harness::faults::proxy;
+use harness::legacy_client::Client;
+use harness::oracle::stored_texts;
+use harness::{terminal, wait_until};
 use wire::codec::Codec;
 
 #[track_caller]

@@ -8,10 +8,10 @@ use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::process::Command;
 
-use tests::cluster::{Cluster, Node, built_library};
-use tests::faults::disk::{BadDisk, cluster_on_bad_disks};
-use tests::load::Load;
-use tests::wait_until;
+use harness::cluster::{Cluster, Node, built_library};
+use harness::faults::disk::{BadDisk, cluster_on_bad_disks};
+use harness::load::Load;
+use harness::wait_until;
 
 /// Rules that crash the node at an fsync or a write of its log.
 const CRASH_RULES: [&str; 4] = [

@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::ScopedJoinHandle;
 
-use tests::cluster::{Cluster, Node};
-use tests::faults::disk::{SmallDisk, on_small_disks};
-use tests::history::delete_first;
-use tests::legacy_client::{Call, CallError, Client};
-use tests::{v2_client, wait_until};
+use harness::cluster::{Cluster, Node};
+use harness::faults::disk::{SmallDisk, on_small_disks};
+use harness::history::delete_first;
+use harness::legacy_client::{Call, CallError, Client};
+use harness::{v2_client, wait_until};
 use wire::codec::Codec;
 use wire::legacy::text;
 

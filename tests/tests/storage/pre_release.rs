@@ -10,9 +10,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::bail;
+use harness::cluster::{Cluster, bare_command, copy_files, run_to_end};
+use harness::v2_client::Client;
 use serde_json::Value;
-use tests::cluster::{Cluster, bare_command, copy_files, run_to_end};
-use tests::v2_client::Client;
 use wire::codec::Codec;
 use wire::v2::request::{History, Login, Page, Send};
 use wire::v2::{Reply, Request};

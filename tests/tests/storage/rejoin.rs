@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
+use harness::cluster::{Cluster, copy_files};
+use harness::legacy_client::Client;
+use harness::load::Load;
+use harness::{WAIT_TIMEOUT, wait_until};
 use rusqlite::Connection;
-use tests::cluster::{Cluster, copy_files};
-use tests::legacy_client::Client;
-use tests::load::Load;
-use tests::{WAIT_TIMEOUT, wait_until};
 use wire::codec::Codec;
 
 const DATABASES: [&str; 2] = ["log.db", "state.db"];

@@ -5,12 +5,12 @@ use std::fs;
 use std::path::Path;
 
 use client_core::model::{Conversation, LinkState};
+use harness::cluster::{Cluster, Node, copy_files};
+use harness::device::Device;
+use harness::legacy_client::Client;
+use harness::oracle::stored_texts;
+use harness::{wait_for, wait_until};
 use rusqlite::{Connection, params};
-use tests::cluster::{Cluster, Node, copy_files};
-use tests::device::Device;
-use tests::legacy_client::Client;
-use tests::oracle::stored_texts;
-use tests::{wait_for, wait_until};
 use wire::codec::Codec;
 
 /// Exit code for a failure.

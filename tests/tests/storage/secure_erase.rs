@@ -2,10 +2,10 @@
 
 use std::fs;
 
-use tests::cluster::{Cluster, Node};
-use tests::faults::clock::cluster_with_clocks;
-use tests::legacy_client::Client;
-use tests::wait_until;
+use harness::cluster::{Cluster, Node};
+use harness::faults::clock::cluster_with_clocks;
+use harness::legacy_client::Client;
+use harness::wait_until;
 use wire::codec::Codec;
 
 const HOUR: i64 = 60 * 60;

@@ -5,12 +5,12 @@
 
 use std::fs;
 
-use tests::cluster::{Cluster, Node};
-use tests::faults::disk::BadDisk;
-use tests::history::{fill, purge_log, short_log, writer_client};
-use tests::legacy_client::Client;
-use tests::oracle::Ledger;
-use tests::wait_until;
+use harness::cluster::{Cluster, Node};
+use harness::faults::disk::BadDisk;
+use harness::history::{fill, purge_log, short_log, writer_client};
+use harness::legacy_client::Client;
+use harness::oracle::Ledger;
+use harness::wait_until;
 use wire::codec::Codec;
 
 /// Log length of the servers: entries between two snapshots, and entries kept.
@@ -49,7 +49,7 @@ fn finish(cluster: &Cluster) {
 }
 
 /// A new server that has a join code and has not started.
-fn joiner(cluster: &mut Cluster) -> (&Cluster, &Node, BadDisk, tests::cluster::Join) {
+fn joiner(cluster: &mut Cluster) -> (&Cluster, &Node, BadDisk, harness::cluster::Join) {
     let mut node = cluster.new_node(&format!("n{}", cluster.nodes.len() + 1));
     let disk = BadDisk::under(&mut node);
     // The address is fixed in advance, because the node may die before it can report one.

@@ -7,10 +7,10 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 
 use anyhow::{Context, Result, bail, ensure};
+use harness::WAIT_TIMEOUT;
 
 use crate::TEXT_BYTES;
 use crate::producer::Producer;
-use tests::WAIT_TIMEOUT;
 
 /// Kinds of frames.
 const METHOD: u8 = 1;

@@ -55,7 +55,7 @@ pub(crate) fn measure(plans: &[Plan]) -> Result<Vec<LoadRow>> {
         command.args(["listen", "initial-advertise"].map(|verb| format!("--{verb}-peer-urls=http://{for_members}")));
         servers.start(&mut command)?;
     }
-    let leader = servers.wait_for("a leader of etcd", || tests::runtime().block_on(leader(for_clients)))?;
+    let leader = servers.wait_for("a leader of etcd", || harness::runtime().block_on(leader(for_clients)))?;
     let load = |(round, &plan)| grpc_loop::block_on(load(&servers, leader, round, spread(plan)));
     plans.iter().enumerate().map(load).collect()
 }

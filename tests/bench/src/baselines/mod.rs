@@ -17,12 +17,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
+use harness::usage::Meter;
+use harness::{Running, WAIT_TIMEOUT, read_some};
 use rig::child::{die_with_parent, spawn};
 use tempfile::TempDir;
 
 use super::closed_loop::Plan;
-use tests::usage::Meter;
-use tests::{Running, WAIT_TIMEOUT, read_some};
 
 /// Most messages in flight per connection. Both baselines are faster with several connections than with more on one.
 const WINDOW_MAX: usize = 64;

@@ -10,14 +10,14 @@ mod plot;
 use std::hint::black_box;
 use std::time::Duration;
 
+use harness::now;
+use harness::usage::round;
 use prost::Message as _;
 use serde::Serialize;
 use wire::codec::Codec;
 use wire::samira2::table::{self, Whole as _};
 
 use self::messages::{full, proto, sparse};
-use tests::now;
-use tests::usage::round;
 
 pub use plot::svg;
 
@@ -83,7 +83,7 @@ impl<'a> Sampler<'a> {
     }
 
     fn median_ns(&mut self) -> f64 {
-        round(tests::median(self.samples_ns.drain(..)), 1)
+        round(harness::median(self.samples_ns.drain(..)), 1)
     }
 }
 

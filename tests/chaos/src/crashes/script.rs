@@ -7,16 +7,16 @@ use std::fs;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use harness::cluster::{Cluster, Node, copy_files};
+use harness::faults::disk::BadDisk;
+use harness::history::short_log;
+use harness::legacy_client::Client;
+use harness::oracle::{log_ends, messages, stored_texts};
+use harness::wait_for;
 use wire::codec::Codec;
 
 use super::journal::{self, DiskCall};
 use super::simulated_disk::{Image, Loss, SimulatedDisk, read_image};
-use tests::cluster::{Cluster, Node, copy_files};
-use tests::faults::disk::BadDisk;
-use tests::history::short_log;
-use tests::legacy_client::Client;
-use tests::oracle::{log_ends, messages, stored_texts};
-use tests::wait_for;
 
 /// Entries between two snapshots, and entries kept. Few entries make few calls.
 const LOG_ENTRIES: &str = "6,6";

@@ -4,14 +4,14 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
+use harness::WAIT_TIMEOUT;
+use harness::cluster::{Cluster, Node, bare_command, run_to_end};
+use harness::oracle::messages;
 use rig::wait::wait_for;
 use tempfile::TempDir;
 
 use super::script::Acked;
 use super::simulated_disk::Image;
-use tests::WAIT_TIMEOUT;
-use tests::cluster::{Cluster, Node, bare_command, run_to_end};
-use tests::oracle::messages;
 
 /// A directory for trials, in memory if the system has a place for that.
 pub(super) fn directory() -> TempDir {

@@ -5,9 +5,9 @@ use client_core::command::Command;
 use client_core::model::Target;
 use desktop::accessibility::{Element, Reader};
 use desktop::screen::{Screen, Starting, command, held};
-use tests::cluster::Cluster;
-use tests::device::Device;
-use tests::wait_until;
+use harness::cluster::Cluster;
+use harness::device::Device;
+use harness::wait_until;
 
 #[test]
 fn screen_reader_gets_names_focus_and_announcements() {

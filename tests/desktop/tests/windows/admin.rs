@@ -2,8 +2,8 @@
 
 use desktop::accessibility::Reader;
 use desktop::screen::{Screen, Starting, Window, command, held};
-use tests::cluster::{Cluster, json_answer};
-use tests::{wait_for, wait_until};
+use harness::cluster::{Cluster, json_answer};
+use harness::{wait_for, wait_until};
 
 use crate::conversations::say;
 

@@ -8,9 +8,9 @@ use client_core::command::Command;
 use client_core::model::{Model, Target, WriteState};
 use desktop::long_conversation;
 use desktop::screen::{Screen, Window, draft, held};
-use tests::cluster::Cluster;
-use tests::device::{Device, link};
-use tests::{oracle, wait_until};
+use harness::cluster::Cluster;
+use harness::device::{Device, link};
+use harness::{oracle, wait_until};
 
 /// Screen size that fits two windows side by side.
 const TWO: (u32, u32) = (2240, 800);

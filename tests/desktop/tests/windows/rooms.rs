@@ -6,9 +6,9 @@ use std::path::Path;
 use client_core::model::Role;
 use desktop::accessibility::Reader;
 use desktop::screen::{Screen, Starting, Window, command, held};
-use tests::cluster::Cluster;
-use tests::device::link;
-use tests::wait_until;
+use harness::cluster::Cluster;
+use harness::device::link;
+use harness::wait_until;
 
 use crate::conversations::{say, sign_up};
 

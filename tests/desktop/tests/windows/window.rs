@@ -6,9 +6,9 @@ use client_core::command::Command;
 use client_core::model::{Delta, Message, MessageSource, Target};
 use client_native::store::Store;
 use desktop::screen::{Screen, Window, draft, held};
-use tests::cluster::Cluster;
-use tests::device::{Device, link};
-use tests::wait_until;
+use harness::cluster::Cluster;
+use harness::device::{Device, link};
+use harness::wait_until;
 
 use crate::conversations::say;
 use crate::rooms::screenshot;

@@ -10,12 +10,12 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use client_core::link::Pin;
 use client_native::net::tls;
+use harness::device::link;
+use harness::now;
 
 use super::{Attack, AttackFn};
 use crate::attack::AttackContext;
 use crate::clients::{ATTACKER, NEIGHBOUR, dial};
-use tests::device::link;
-use tests::now;
 
 pub(super) const ATTACK: Attack = Attack {
     name: "client-hellos",

@@ -34,7 +34,7 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let mut client = ctx.attacker(Codec::Samira2, NAME)?;
     let conversation = client.open(NAME)?;
     write_long(&mut client, conversation)?;
-    let runtime = tests::runtime();
+    let runtime = harness::runtime();
     let address = ctx.target();
     let (channels, token) = runtime.block_on(async {
         let (_, token) = clients::log_in(ATTACKER, address, NAME).await?;
@@ -50,7 +50,7 @@ async fn run_attack(ctx: &AttackContext<'_>, channels: &[Channel], token: &str, 
         while calls.len() < CONNECTIONS * CALLS && begun < CALLS_MAX {
             let mut client = ChatClient::new(channels[begun % CONNECTIONS].clone());
             let history = GetHistoryRequest { conversation, limit: MESSAGES, ..Default::default() };
-            let request = tests::grpc::with(token, history);
+            let request = harness::grpc::with(token, history);
             calls.spawn(async move { client.get_history(request).await.is_ok() });
             begun += 1;
         }

@@ -44,7 +44,7 @@ const CALL_INTERVAL: Duration = Duration::from_millis(100);
 fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     clients::greet(NEIGHBOUR, ctx.target(), Codec::Samira2)?.sign_up(CALLER)?;
     // On the attacker's thread the caller would wait for the attacker, and not for the node.
-    let (theirs, ours) = (tests::runtime(), tests::runtime());
+    let (theirs, ours) = (harness::runtime(), harness::runtime());
     let attackers = theirs.block_on(clients::narrow(ATTACKER, ctx.target(), CONNECTIONS, 0))?;
     let caller = ours.block_on(clients::log_in(NEIGHBOUR, ctx.target(), CALLER))?;
     Ok(Box::new(move |ctx| {
@@ -84,7 +84,7 @@ async fn run_attack(ctx: &AttackContext<'_>, attackers: Vec<Channel>) -> usize {
 async fn call(ctx: &AttackContext<'_>, (channel, token): (Channel, String)) -> usize {
     let mut served = 0;
     while !ctx.is_over() {
-        match ChatClient::new(channel.clone()).get_account(tests::grpc::with(&token, GetAccountRequest {})).await {
+        match ChatClient::new(channel.clone()).get_account(harness::grpc::with(&token, GetAccountRequest {})).await {
             Ok(_) => served += 1,
             Err(status) => ctx.harm(&format!("a call of somebody else: {status}")),
         }

@@ -7,6 +7,8 @@ use std::time::Duration;
 use std::{io, thread};
 
 use anyhow::Result;
+use harness::impostor::provider;
+use harness::now;
 use quinn_proto::crypto::rustls::QuicClientConfig;
 use quinn_proto::{ClientConfig, Connection, ConnectionHandle, DatagramEvent, Endpoint, EndpointConfig};
 use wire::codec::Codec;
@@ -16,8 +18,6 @@ use crate::attack::AttackContext;
 use crate::bounds::POLL_INTERVAL;
 use crate::clients::{NEIGHBOUR, greet};
 use crate::control_client::LOGIN_USER;
-use tests::impostor::provider;
-use tests::now;
 
 pub(super) const ATTACK: Attack = Attack {
     name: "handshakes",

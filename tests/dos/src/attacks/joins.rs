@@ -6,6 +6,9 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use harness::cluster::Cluster;
+use harness::impostor::provider;
+use harness::now;
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{ClientConfig, Endpoint};
 use rcgen::{CertificateParams, KeyPair};
@@ -20,9 +23,6 @@ use wire::replication::join::JoinRequest;
 use super::{Attack, AttackFn};
 use crate::attack::AttackContext;
 use crate::bounds::POLL_INTERVAL;
-use tests::cluster::Cluster;
-use tests::impostor::provider;
-use tests::now;
 
 pub(super) const IDLE: Attack = Attack {
     name: "idle-joins",
@@ -53,7 +53,7 @@ fn prepare(ctx: &AttackContext<'_>, request: Option<Vec<u8>>) -> Result<AttackFn
     Ok(Box::new(move |ctx| {
         thread::scope(|scope| {
             scope.spawn(|| join(ctx));
-            let begun = tests::runtime().block_on(flooder.flood(&nodes, request.as_deref(), |_| ctx.is_over()));
+            let begun = harness::runtime().block_on(flooder.flood(&nodes, request.as_deref(), |_| ctx.is_over()));
             format!("{begun} connections made")
         })
     }))

@@ -5,6 +5,9 @@ use std::net::{Ipv4Addr, TcpStream};
 use std::thread;
 
 use anyhow::{Context, Result};
+use harness::people::Login;
+use harness::v2_client::Client;
+use harness::{expect_reply, rooms};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX, ROOM_MEMBERS_MAX, ROOM_PUSH_TEXT_BYTES_MAX};
 use wire::v2::request::{Configure, Members, Page, Send, SetRole, Typing, Watch};
 use wire::v2::room::{Role, Room};
@@ -15,9 +18,6 @@ use crate::attack::AttackContext;
 use crate::bounds::POLL_INTERVAL;
 use crate::clients::ATTACKER;
 use crate::flood::{flood, flood_writes};
-use tests::people::Login;
-use tests::v2_client::Client;
-use tests::{expect_reply, rooms};
 
 pub(super) const ATTACK: Attack = Attack {
     name: "largest-room",

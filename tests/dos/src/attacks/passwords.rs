@@ -1,6 +1,8 @@
 //! Attacks that exhaust password hashing: password changes on the attacker's own account, and password guessing.
 
 use anyhow::Result;
+use harness::people;
+use harness::v2_client::{Client, login, password};
 use wire::v2::Request;
 use wire::v2::request::Password;
 
@@ -10,8 +12,6 @@ use crate::bounds::POLL_INTERVAL;
 use crate::clients::{ATTACKER, greet};
 use crate::control_client::LOGIN_USER;
 use crate::flood::{Answers, CODEC, flood, together};
-use tests::people;
-use tests::v2_client::{Client, login, password};
 
 pub(super) const CHANGES: Attack = Attack {
     name: "password-changes",

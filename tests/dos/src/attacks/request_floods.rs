@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::thread;
 
 use anyhow::Result;
+use harness::people;
 use wire::limits::{PIPELINE_MAX, WATCHED_MAX};
 use wire::v2::Request;
 use wire::v2::request::{Open, Send, Users, Watch};
@@ -13,7 +14,6 @@ use super::{Attack, AttackFn};
 use crate::attack::AttackContext;
 use crate::clients::{ATTACKER, greet};
 use crate::flood::{CODEC, flood, flood_writes, together};
-use tests::people;
 
 pub(super) const SEARCHES: Attack = Attack {
     name: "searches",

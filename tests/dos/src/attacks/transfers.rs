@@ -3,12 +3,12 @@
 use std::io::Write as _;
 
 use anyhow::Result;
+use harness::files::Stalled;
 use wire::codec::Codec;
 
 use super::{Attack, AttackFn};
 use crate::attack::AttackContext;
 use crate::bounds::POLL_INTERVAL;
-use tests::files::Stalled;
 
 pub(super) const ATTACK: Attack = Attack {
     name: "slow-transfers",

@@ -6,6 +6,8 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
+use harness::expect_reply;
+use harness::v2_client::read_some;
 use rustix::net::sockopt::set_socket_recv_buffer_size;
 use wire::v2::Request;
 use wire::v2::request::{Sync, Typing};
@@ -14,8 +16,6 @@ use super::{Attack, AttackFn};
 use crate::attack::AttackContext;
 use crate::clients::{NEIGHBOUR, greet};
 use crate::flood::{CODEC, flood};
-use tests::expect_reply;
-use tests::v2_client::read_some;
 
 pub(super) const ATTACK: Attack = Attack {
     name: "typing",

@@ -36,7 +36,7 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
     let conversation = client.open(NAME)?;
     // Each stream begins with these.
     write_long(&mut client, conversation)?;
-    let runtime = tests::runtime();
+    let runtime = harness::runtime();
     let (writer, token, channels) = runtime.block_on(async {
         let (writer, token) = clients::log_in(ATTACKER, ctx.target(), NAME).await?;
         anyhow::Ok((writer, token, clients::narrow(ATTACKER, ctx.target(), CONNECTIONS, 1).await?))
@@ -54,7 +54,7 @@ async fn run_attack(
     let mut streams = JoinSet::new();
     for index in 0..CONNECTIONS * STREAMS {
         let mut client = ChatClient::new(channels[index % CONNECTIONS].clone());
-        let request = tests::grpc::with(token, EventsRequest::default());
+        let request = harness::grpc::with(token, EventsRequest::default());
         streams.spawn(async move { client.events(request).await });
     }
     let mut writer = ChatClient::new(writer);
@@ -63,7 +63,7 @@ async fn run_attack(
         let text = "x".repeat(MESSAGE_TEXT_BYTES_MAX);
         let send = SendRequest { conversation, text, seq: written + 1, ..Default::default() };
         // A node that refuses defends itself, and the message is sent again.
-        written += u64::from(writer.send(tests::grpc::with(token, send)).await.is_ok());
+        written += u64::from(writer.send(harness::grpc::with(token, send)).await.is_ok());
         tokio::time::sleep(INTERVAL).await;
     }
     // An open stream stays in the set until it is dropped here.

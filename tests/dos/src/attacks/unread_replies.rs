@@ -56,7 +56,7 @@ fn prepare(ctx: &AttackContext<'_>) -> Result<AttackFn> {
 }
 
 /// Writes messages of the greatest length, in which JSON escapes every character.
-pub(super) fn write_long(client: &mut tests::v2_client::Client, conversation: u64) -> Result<()> {
+pub(super) fn write_long(client: &mut harness::v2_client::Client, conversation: u64) -> Result<()> {
     let text = "\"".repeat(MESSAGE_TEXT_BYTES_MAX);
     for _ in 0..MESSAGES {
         client.send_text(conversation, &text)?;

@@ -7,6 +7,7 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::Result;
+use harness::http::{WebSocket, dial};
 use wire::limits::WEBSOCKET_MESSAGE_BYTES_MAX;
 use wire::v2::Request;
 use wire::v2::request::History;
@@ -16,7 +17,6 @@ use super::{Attack, AttackFn};
 use crate::attack::AttackContext;
 use crate::bounds::POLL_INTERVAL;
 use crate::clients::{ATTACKER, NEIGHBOUR};
-use tests::http::{WebSocket, dial};
 
 pub(super) const ATTACK: Attack = Attack {
     name: "websockets",

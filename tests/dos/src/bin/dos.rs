@@ -9,7 +9,7 @@ use clap::Parser;
 use clap::builder::PossibleValuesParser;
 use dos::attacks::ALL;
 use dos::row::AttackRow;
-use tests::raise_file_limit;
+use harness::raise_file_limit;
 
 #[derive(Parser)]
 #[command(

@@ -13,7 +13,7 @@ struct Cli {
 }
 
 fn main() -> Result<()> {
-    let (Cli { seconds, seed }, began) = (Cli::parse(), tests::now());
+    let (Cli { seconds, seed }, began) = (Cli::parse(), harness::now());
     let seed = seed.unwrap_or_else(|| std::process::id().into());
     let inputs = dos::http_fuzz::run(seed, |_| began.elapsed().as_secs() < seconds)?;
     println!("{inputs} inputs with seed {seed}, no finding");

@@ -19,10 +19,10 @@ use client_core::app::{ListEntry, Msg, completion, composer};
 use client_core::command::{Answer, Command};
 use client_core::model::{Attachment, LinkState, Message, Target};
 use fastrand::Rng;
-use tests::cluster::Cluster;
-use tests::device::{Device, link};
-use tests::rooms;
-use tests::v2_client::Client;
+use harness::cluster::Cluster;
+use harness::device::{Device, link};
+use harness::rooms;
+use harness::v2_client::Client;
 use wire::codec::Codec;
 
 use window::Window;

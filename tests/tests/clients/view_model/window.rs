@@ -11,7 +11,7 @@ use client_core::link::Link;
 use client_native::env::Clock;
 use client_native::net::driver::{Driver, Settings};
 use client_native::net::files::Outbox;
-use tests::wait_until;
+use harness::wait_until;
 
 /// Rows that fit into the window.
 const ROWS: usize = 8;

@@ -18,11 +18,11 @@ use bench::{
     Protocol, TEXT_BYTES, backup, client, connections, files, growth, grpc_loop, latency, links, rolling, search,
 };
 use clap::{Args, Parser, Subcommand};
+use harness::cluster::Cluster;
+use harness::faults::disk::cluster_on_bad_disks;
+use harness::people;
 use serde::Serialize;
 use serde_json::{Value, json};
-use tests::cluster::Cluster;
-use tests::faults::disk::cluster_on_bad_disks;
-use tests::people;
 
 #[derive(Parser)]
 #[command(
@@ -500,7 +500,7 @@ fn failover(common: &Common, trials: usize, fsync: Duration) -> Result<Value> {
 }
 
 fn print_trials(name: &str, trials: &[f64]) {
-    let (median, longest) = (tests::median(trials.iter().copied()), trials.iter().copied().fold(0.0, f64::max));
+    let (median, longest) = (harness::median(trials.iter().copied()), trials.iter().copied().fold(0.0, f64::max));
     println!("  {name:<28} median {median:>5.0}  longest {longest:>5.0}   {trials:.0?}");
 }
 

@@ -5,9 +5,9 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use bench::websockets;
+use harness::cluster::{PROGRAMS, built};
 use rig::child::die_with_parent;
 use serde_json::{Value, json};
-use tests::cluster::{PROGRAMS, built};
 
 use crate::goal_row;
 
