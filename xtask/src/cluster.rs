@@ -115,7 +115,8 @@ fn build(release: bool) -> Result<PathBuf> {
     println!("Building the server, then the browser client. The first time, this takes about 5 minutes on two cores.");
     let server = timed("server", || cargo::build_binary("node", release))?;
     if let Err(error) = web::build(if release { Profile::Release } else { Profile::Quick }, &[]) {
-        println!("The browser client could not be built, but the other clients work: {error:#}");
+        println!("The browser client could not be built: {error:#}");
+        println!("The other clients work. The link below will too, once `cargo xtask web` has succeeded.");
     }
     heading("cluster");
     Ok(server)

@@ -36,6 +36,6 @@ pub(crate) fn run(args: &test::Args) -> Result<()> {
     // A process that a test kills while it writes its profile damages that file.
     let report = ["report", "--failure-mode", "all", "--ignore-filename-regex", IGNORED];
     step("coverage by line", llvm_cov(&report).arg("--html").envs(env.iter().copied()))?;
-    let floor = if args.all && args.filter.is_empty() { PERCENT_MIN } else { "0" };
+    let floor = if args.is_everything() { PERCENT_MIN } else { "0" };
     step("coverage", llvm_cov(&report).args(["--fail-under-lines", floor]).envs(env.iter().copied()))
 }

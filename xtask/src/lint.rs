@@ -10,6 +10,7 @@ use crate::steps::{heading, step, timed};
 use crate::system::DESKTOP;
 use crate::{firmware, size, tidy, web};
 
+/// A version that conda-forge has, so that CI need not compile it.
 const CARGO_DENY: &str = "0.19.0";
 
 /// Its C compiler comes with the headers of macOS.
@@ -26,6 +27,8 @@ pub(crate) fn run() -> Result<()> {
     step("format", cargo().args(["fmt", "--all", "--check"]))?;
     if Command::new("actionlint").arg("--version").output().is_ok() {
         step("workflow", in_workspace(Command::new("actionlint")).arg(".github/workflows/ci.yml"))?;
+    } else {
+        println!("   the workflow is not checked, because actionlint is not installed");
     }
     heading("tidy");
     tidy::run()?;

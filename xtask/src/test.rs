@@ -19,16 +19,27 @@ use crate::{sim, web};
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Run only the Rust tests whose names contain one of these texts
-    pub(crate) filter: Vec<String>,
+    filter: Vec<String>,
     /// Run every suite, and install what they need
     #[arg(long)]
-    pub(crate) all: bool,
+    all: bool,
     /// Run these suites
     #[arg(long, value_delimiter = ',', default_value = "core", conflicts_with = "all")]
     suite: Vec<Suite>,
     /// Leave these suites out
     #[arg(long, value_name = "SUITE", value_delimiter = ',', requires = "all", hide_possible_values = true)]
     skip: Vec<Suite>,
+}
+
+impl Args {
+    /// Whether no test is left out.
+    pub(crate) fn is_everything(&self) -> bool {
+        self.all && self.skip.is_empty() && self.filter.is_empty()
+    }
+
+    fn matches(&self, test: &Test) -> bool {
+        self.filter.is_empty() || self.filter.iter().any(|text| test.name.contains(text))
+    }
 }
 
 /// Result of one suite. A step that another program counts, such as the doctests, is one test here.
@@ -47,7 +58,8 @@ impl Tally {
     }
 }
 
-/// Builds and runs the tests. `env` is added to the environment of the compiler and of the Rust tests.
+/// Builds and runs the tests. `env` is added to the environment of the compiler and of the Rust tests. The other
+/// tests would not get it, and are then left out.
 ///
 /// # Errors
 /// When the build or a test fails, a suite cannot run, or no test matches the filter.
@@ -59,19 +71,27 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
     for &suite in chosen.iter().filter(|suite| !args.skip.contains(suite)) {
         match suite.prepare() {
             Ok(()) => ready.push(suite),
-            failure => tallies.entry(suite).or_default().add(failure),
+            Err(error) => {
+                println!("   {suite} cannot run: {error:#}");
+                tallies.entry(suite).or_default().add(Err(error));
+            }
         }
     }
-    let runs_whole = |suite| args.filter.is_empty() && ready.contains(&suite);
-    let mut tests = timed("build", || runner::build(cargo_for("build", &ready, env)))?;
-    tests.retain(|test| args.filter.is_empty() || args.filter.iter().any(|text| test.name.contains(text)));
+    let runs_whole = |suite| args.filter.is_empty() && env.is_empty() && ready.contains(&suite);
+    let build = |suites: &[Suite]| timed("build", || runner::build(cargo_for("build", suites, env)));
+    let all_tests = if ready.len() > 1 { build(&ready).ok() } else { None };
     let _early_builds =
         (runs_whole(Suite::Simulator).then(sim::build_early), runs_whole(Suite::Browser).then(web::build_early));
 
     empty_directory(&runner::scratch_dir())?;
     for &suite in &ready {
         let tally = tallies.entry(suite).or_default();
-        let own: Vec<&Test> = tests.iter().filter(|test| test.suite == suite).collect();
+        // The crate that does not build may be that of another suite.
+        let Some(tests) = all_tests.clone().or_else(|| build(&[suite]).map_err(|error| tally.add(Err(error))).ok())
+        else {
+            continue;
+        };
+        let own: Vec<&Test> = tests.iter().filter(|test| test.suite == suite && args.matches(test)).collect();
         if !own.is_empty() {
             let results = timed(&format!("{suite}: {} tests", own.len()), || runner::run(&own, suite.jobs(), env));
             results.into_iter().for_each(|result| tally.add(result));
@@ -94,6 +114,7 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
             | Suite::Load => {}
         }
     }
+    fs::remove_dir_all(runner::scratch_dir())?;
     summarize(&tallies, &stopwatch)
 }
 

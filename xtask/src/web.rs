@@ -45,7 +45,8 @@ pub(crate) struct Args {
     /// Optimise and compress it, as for a package
     #[arg(long)]
     release: bool,
-    /// Then run the browser tests: all of them, or the files in tests/web whose names contain one of these texts
+    /// Then run the browser tests: all of them, or the files in tests/web whose names contain one of these texts.
+    /// Those of the compressed bundle need --release
     #[arg(long, value_name = "FILTER", num_args = 0..)]
     test: Option<Vec<String>>,
 }
@@ -135,7 +136,7 @@ pub(crate) fn test(profile: Profile, filters: &[String]) -> Result<()> {
         name.ends_with(".test.js") && (filters.is_empty() || filters.iter().any(|filter| name.contains(filter)))
     });
     tests.retain(|file| profile == Profile::Release || !file.ends_with("bundle.test.js"));
-    ensure!(!tests.is_empty(), "no test file in tests/web has such a name");
+    ensure!(!tests.is_empty(), "no test file in tests/web has such a name, or it needs --release");
     for program in ["node", "chat", "client-fltk"] {
         build_binary(program, false)?;
     }

@@ -3,11 +3,14 @@
 use chaos::campaign::{LOG_ENTRIES, Settings, run};
 use harness::cluster::Cluster;
 use harness::legacy_client::Client;
+use harness::netns::Lan;
 use harness::oracle::{Ledger, WriteOutcome};
 use wire::codec::Codec;
 
 #[test]
 fn short_chaos_run_violates_no_invariant() {
+    // Without namespaces the campaign would leave out some faults.
+    let Some(_) = Lan::for_test(0) else { return };
     let log_entries = LOG_ENTRIES.into();
     let settings = Settings { seed: 20, seconds: 10, nodes: 3, clients: 6, rate: 300, only: None, log_entries };
     let outcome = run(&settings, &|event| eprintln!("{event}"));

@@ -29,6 +29,7 @@ const SLOW: Duration = Duration::from_secs(20);
 /// Further environment variables.
 pub(crate) type Env<'a> = &'a [(&'a str, &'a str)];
 
+#[derive(Clone)]
 pub(super) struct Test {
     /// Path of the function in its program.
     pub(super) name: String,
@@ -38,9 +39,9 @@ pub(super) struct Test {
     program: PathBuf,
 }
 
-/// Directory for the output of the tests of one run.
+/// Directory for the output of the tests of this run.
 pub(super) fn scratch_dir() -> PathBuf {
-    target_dir().join("test-output")
+    target_dir().join(format!("tmp/tests-{}", std::process::id()))
 }
 
 /// File in which insta lists the goldens that it has compared.
@@ -125,8 +126,11 @@ impl Test {
         command.env("INSTA_SNAPSHOT_REFERENCES_FILE", compared_goldens());
         die_with_parent(command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file));
         let (started, mut child) = (now(), command.spawn()?);
-        let problem = match wait_for(TIMEOUT, || child.try_wait().transpose()).transpose()? {
-            Some(status) if status.success() => {
+        let status = wait_for(TIMEOUT, || child.try_wait().transpose()).transpose()?;
+        let printed = String::from_utf8_lossy(&fs::read(log)?).into_owned();
+        fs::remove_file(log)?;
+        let problem = match status {
+            Some(status) if status.success() && printed.contains(" 1 passed;") => {
                 if started.elapsed() >= SLOW {
                     println!("   passed after {:.0?}: {package} {name}", started.elapsed());
                 }
@@ -135,7 +139,7 @@ impl Test {
             Some(status) => status.to_string(),
             None => child.kill().and_then(|()| child.wait()).map(|_| format!("timed out after {TIMEOUT:?}"))?,
         };
-        println!("   FAILED {package} {name}\n{}", String::from_utf8_lossy(&fs::read(log)?));
+        println!("   FAILED {package} {name}\n{printed}");
         bail!(problem)
     }
 }
