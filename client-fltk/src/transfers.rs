@@ -40,6 +40,9 @@ const RESUME_BACKOFF: Duration = Duration::from_secs(1);
 const VIEWED_SIDE: u32 = 2560;
 const THUMBNAIL_SIDE: f32 = 320.0;
 
+/// Held while a picture is decoded for the viewer. That cannot be cancelled, and may take hundreds of megabytes.
+static DECODING: Mutex<()> = Mutex::new(());
+
 /// A file that the user has chosen, dropped or pasted.
 enum Source {
     Path(PathBuf),
@@ -217,6 +220,10 @@ impl Transfers {
                             Ok(Destination::Memory(outbox.and_then(|it| it.read(job.id).ok()).unwrap_or_default()))
                         }
                     };
+                    let _turn = (job.purpose == Use::View).then(|| DECODING.lock());
+                    if job.purpose == Use::View && running.is_cancelled.load(Relaxed) {
+                        return;
+                    }
                     let serial = job.serial;
                     let report = received.and_then(|received| finish(job, received, scale));
                     reporter.send(report.unwrap_or_else(|ended| Report::Input(Input::Ended(serial, ended))));

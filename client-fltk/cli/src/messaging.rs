@@ -2,12 +2,10 @@
 
 use clap::{Args, Subcommand, ValueEnum};
 use client_core::app::{notifications, strings};
-use client_core::command::{Answer, Command, MemberFilter, MessageSearch};
-use client_core::format::mention_starts;
+use client_core::command::{Answer, Command, MessageSearch};
 use client_core::model::{LinkState, Message};
 use client_core::{emoji, mentions};
 use serde_json::json;
-use wire::limits::{MENTIONS_MAX, NAME_CHARS_MAX};
 use wire::v2::notify::NotifyLevel;
 
 use crate::client::{Client, unexpected_answer};
@@ -108,12 +106,9 @@ pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Outpu
 /// Ids of those whom a text mentions. While connected, the members of a room are looked up first.
 pub(crate) fn mentioned(client: &mut Client, conversation: u64, text: &str) -> Vec<u64> {
     if client.model.room(conversation).is_some() && client.model.link.state == LinkState::Online {
-        for start in mention_starts(text).take(MENTIONS_MAX) {
-            let pattern: String =
-                text[start + 1..].chars().take_while(|c| c.is_alphanumeric()).take(NAME_CHARS_MAX).collect();
-            let filter = MemberFilter { pattern: pattern + "*", ..MemberFilter::default() };
-            // The answer adds them to the model. Without it, only those who are known already are found.
-            _ = client.ask(Command::Members { conversation, filter, after: 0, limit: 0 });
+        for lookup in mentions::lookups(conversation, text) {
+            // Without an answer, only those who are known already are found.
+            _ = client.ask(lookup);
         }
     }
     mentions::find(&client.model, conversation, text, &[])

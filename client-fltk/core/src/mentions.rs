@@ -1,9 +1,10 @@
 //! Finds whom a text mentions. Nodes never read the text: the ids travel beside it.
 
-use wire::limits::MENTIONS_MAX;
+use wire::limits::{MENTIONS_MAX, NAME_CHARS_MAX};
 use wire::v2::item::MENTION_ALL;
 
-use crate::format::Formatted;
+use crate::command::{Command, MemberFilter};
+use crate::format::{Formatted, mention_starts};
 use crate::model::{Model, is_orphaned};
 
 /// What follows the `@` that mentions everybody in a room.
@@ -13,6 +14,15 @@ pub const ALL: &str = "all";
 fn names(model: &Model, users: impl IntoIterator<Item = u64>) -> Vec<(u64, &str)> {
     let name = |user| if user == MENTION_ALL { Some(ALL) } else { Some(&*model.people.get(&user)?.username) };
     users.into_iter().filter_map(|user| Some((user, name(user)?))).collect()
+}
+
+/// Requests for the members of a room whom a text may mention. The answers add them to the model, for [`find`].
+pub fn lookups(conversation: u64, text: &str) -> impl Iterator<Item = Command> {
+    mention_starts(text).take(MENTIONS_MAX).map(move |start| {
+        let name: String = text[start + 1..].chars().take_while(|c| c.is_alphanumeric()).take(NAME_CHARS_MAX).collect();
+        let filter = MemberFilter { pattern: name + "*", ..MemberFilter::default() };
+        Command::Members { conversation, filter, after: 0, limit: 0 }
+    })
 }
 
 /// The ids to send with a text. Those who were `chosen` from a list come first, so that a longer name of somebody else

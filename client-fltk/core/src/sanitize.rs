@@ -21,6 +21,9 @@ pub const PDI: char = '\u{2069}';
 /// Left-to-right mark, an invisible letter.
 pub const LRM: char = '\u{200e}';
 
+/// Combining marks that are shown on one letter. The tallest stacks of Tibetan have as many.
+const ACCENTS_MAX: usize = 8;
+
 /// Sanitizes text for the clipboard or a GUI toolkit: replaces control characters and converts CRLF to LF. The result
 /// has no NUL, which would truncate a C string.
 #[must_use]
@@ -32,11 +35,32 @@ pub fn plain(text: &str) -> Cow<'_, str> {
     Cow::Owned(text.chars().map(|c| if is_control(c) { REPLACEMENT } else { c }).collect())
 }
 
-/// Removes bidirectional overrides, embeddings and isolates, with which a text could read differently from its copy.
+/// Removes what would deceive or disturb a reader: bidirectional controls other than [`LRM`], with which a text could read
+/// differently from its copy, and the accents that [`with_few_accents`] removes.
 #[must_use]
-pub fn without_bidi_overrides(text: &str) -> Cow<'_, str> {
-    let is_override = |c| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    if text.contains(is_override) { text.replace(is_override, "").into() } else { text.into() }
+pub fn legible(text: &str) -> Cow<'_, str> {
+    let reorders = |c| is_direction(c) && c != LRM;
+    if text.contains(reorders) {
+        with_few_accents(&text.replace(reorders, "")).into_owned().into()
+    } else {
+        with_few_accents(text)
+    }
+}
+
+/// Keeps at most [`ACCENTS_MAX`] combining marks on a letter. More paint over other lines, and take seconds to lay out.
+#[must_use]
+pub fn with_few_accents(text: &str) -> Cow<'_, str> {
+    let mut count = 0;
+    let kept = text.chars().filter(move |&c| {
+        match bidi_class(c) {
+            BidiClass::NSM => count += 1,
+            // Joiners and other invisible characters start no new letter.
+            BidiClass::BN => return true,
+            _ => count = 0,
+        }
+        count <= ACCENTS_MAX
+    });
+    if text.is_ascii() || kept.clone().eq(text.chars()) { text.into() } else { kept.collect() }
 }
 
 /// Whether a text has a letter that is written from right to left.
@@ -63,7 +87,7 @@ pub fn with_ltr_username(name: &str) -> String {
 /// Prepares a name or an excerpt for the inside of a sentence, so that its direction does not reorder its neighbours.
 #[must_use]
 pub fn isolated(text: &str) -> String {
-    let text = with_ltr_username(&without_bidi_overrides(text));
+    let text = with_ltr_username(&legible(text));
     if has_rtl(&text) { format!("{FSI}{text}{PDI}") } else { text }
 }
 

@@ -44,7 +44,7 @@ pub(crate) fn select(text: &str) {
 pub(crate) fn drawn(text: &str) -> Cow<'_, str> {
     let is_plain = |c: char| c >= ' ' && !c.is_control() && !sanitize::is_direction(c) && !sanitize::is_separator(c);
     if text.chars().all(is_plain) {
-        return Cow::Borrowed(text);
+        return sanitize::with_few_accents(text);
     }
     let mut drawn = String::with_capacity(text.len());
     for c in sanitize::plain(text).chars() {
@@ -56,7 +56,7 @@ pub(crate) fn drawn(text: &str) -> Cow<'_, str> {
             c => drawn.push(c),
         }
     }
-    Cow::Owned(drawn)
+    sanitize::with_few_accents(&drawn).into_owned().into()
 }
 
 /// Draws text on `baseline`, in the present font and colour, and in this direction whatever its first letter is.

@@ -139,6 +139,7 @@ impl Shell {
     /// Updates everything from the state. Returns what views need, and what the user has seen.
     pub(crate) fn sync(&mut self) -> Vec<Msg> {
         let page = self.ui.app().page();
+        let was_typing = self.chat.composer.has_focus();
         self.paint();
         self.arrange(page);
         let mut msgs = Vec::new();
@@ -158,6 +159,15 @@ impl Shell {
                 if let Some((panel, _)) = &mut self.panel {
                     panel.sync(&self.ui);
                 }
+            }
+        }
+        // The room was deleted, or the user may no longer write there. FLTK has passed the focus on, and in the search
+        // field the rest of the message would open another conversation and be sent there.
+        if was_typing && !self.chat.composer.has_focus() {
+            if self.blank.visible() && self.ui.app().notice.is_some() {
+                app::set_focus(&self.blank);
+            } else if self.chat.group.visible() && app::focus().is_some_and(|it| it.inside(&self.sidebar.group)) {
+                self.chat.timeline.focus();
             }
         }
         let is_wide = self.window.w() >= sizes::WIDE_WITH_PANEL;

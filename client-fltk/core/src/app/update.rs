@@ -579,10 +579,15 @@ fn typed(app: &mut App, conversation: u64, text: &str, caret: usize) -> Vec<Cmd>
     if composer::text(app) == text {
         return Vec::new();
     }
+    let has_new_mention = text.matches('@').count() > composer::text(app).matches('@').count();
     composer::set_text(app, text);
     // A late answer must not take the user away in mid-sentence.
     app.search.is_submitted = false;
     let mut cmds = Vec::from_iter(completion::typed(app, text, caret));
+    // The list looks up a name that is being typed, but not those that were pasted.
+    if has_new_mention && !text[..text.floor_char_boundary(caret)].ends_with('@') && rooms::open(app).is_some() {
+        cmds.extend(crate::mentions::lookups(conversation, text).map(|lookup| Cmd::Ask(lookup, Purpose::Nothing)));
+    }
     if text.is_empty() {
         cmds.extend(sending::stop_typing(app));
     } else if app.now_ms >= app.typing_until_ms && !app.chat.as_ref().is_some_and(Chat::is_editing) {

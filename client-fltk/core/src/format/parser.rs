@@ -6,7 +6,7 @@ use super::edges::continues_word;
 use super::inline::{Mark, backticks, marks};
 use super::links::links;
 use super::text::{Block, BlockKind, CELL_SEPARATOR, Formatted, PARTS_MAX, SpanKind, Style};
-use crate::sanitize::without_bidi_overrides;
+use crate::sanitize::legible;
 
 /// Words after an opening fence that name its language. Any other word there is code, and is shown.
 const LANGUAGES: &str = "bash c c# c++ console cpp cs csharp css csv diff dockerfile go html ini java javascript js json \
@@ -23,7 +23,7 @@ impl Formatted {
     /// Parses a message. The time is linear in its length, and the text that is shown is never longer.
     #[must_use]
     pub fn parse(source: &str) -> Self {
-        let (source, mut parser) = (without_bidi_overrides(source), Parser::default());
+        let (source, mut parser) = (legible(source), Parser::default());
         let mut rest = Some(&*source);
         while let Some(text) = rest {
             rest = parser.block(text);

@@ -103,7 +103,8 @@ fn marks_at_word_edges_become_styles() {
         ("*a *b* and **2*3**", "*a i(b) and b(2*3)"),
         ("`a`/`b` ``c`d`` ```e``` `F`s `g`", "c(a)/c(b) c(c`d) c(e) `F`s c(g)"),
         ("**중요**합니다 นี่**มาก**นะ 用`ls`看，*好*。", "b(중요)합니다 นี่b(มาก)นะ 用c(ls)看，i(好)。"),
-        ("a\u{202e}b\u{2069}c\u{200f}", "abc\u{200f}"),
+        ("a\u{202e}b\u{2069}c \u{200f}1 \u{61c}2", "abc 1 2"),
+        (&format!("a{}b\u{301}", "\u{301}\u{316}".repeat(99)), &format!("a{}b\u{301}", "\u{301}\u{316}".repeat(4))),
     ]);
 }
 

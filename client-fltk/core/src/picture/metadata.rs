@@ -19,6 +19,12 @@ const WEBP_HAS_EXIF: u8 = 0x08;
 const WEBP_HAS_XMP: u8 = 0x04;
 const WEBP_FLAGS_AT: usize = 20;
 
+/// Each scan of a JPEG costs a pass over all pixels, however short it is. Encoders write up to 18.
+const JPEG_SCANS_MAX: usize = 24;
+
+/// The limit of JPEG and GIF. Decoders spend time and memory on each row and column.
+const SIDE_MAX: usize = 65_535;
+
 const EXIF_PREFIX: &[u8] = b"Exif\0\0";
 
 /// Copies a file without its metadata, in linear time. `None` if it is malformed, or a frame has more than `pixels_max`.
@@ -59,7 +65,7 @@ impl Stripper {
 
     fn check_size(&mut self, width: usize, height: usize) -> Option<()> {
         self.size = Some((width, height));
-        (1..=self.pixels_max).contains(&(width as u64 * height as u64)).then_some(())
+        (width.max(height) <= SIDE_MAX && (1..=self.pixels_max).contains(&(width as u64 * height as u64))).then_some(())
     }
 
     /// Exif data with nothing but the orientation of `exif`. `None` if it is upright, or not the first in the file.
@@ -75,7 +81,7 @@ impl Stripper {
     /// ITU-T T.81, annex B.
     fn jpeg(&mut self, mut rest: &[u8]) -> Option<()> {
         self.write(&[rest.split_off(..2)?]);
-        let mut is_in_scan = false;
+        let (mut is_in_scan, mut scans_left) = (false, JPEG_SCANS_MAX);
         loop {
             // Stuffed zeros, restart markers and fill bytes end no scan.
             let is_marker = |pair: &[u8]| pair[0] == 0xff && !matches!(pair[1], 0 | 0xd0..=0xd7 | 0xff);
@@ -92,6 +98,7 @@ impl Stripper {
             let segment = rest.split_off(..2 + big(rest, 2, 2)?)?;
             let data = segment.get(4..)?;
             is_in_scan = marker == 0xda;
+            scans_left = scans_left.checked_sub(is_in_scan.into())?;
             match marker {
                 // Baseline, extended and progressive frames.
                 0xc0..=0xc2 => {

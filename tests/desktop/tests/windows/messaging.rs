@@ -1,6 +1,7 @@
 //! Notifications on a real session bus, and replies, edits, reactions, mentions and search in the desktop client.
 
 use std::fs;
+use std::net::Ipv4Addr;
 
 use client_core::model::Message;
 use data_encoding::HEXLOWER;
@@ -11,15 +12,16 @@ use harness::cluster::Cluster;
 use harness::device::link;
 use harness::files::Upload;
 use harness::v2_client::{Client, login};
-use harness::{expect_reply, wait_until};
+use harness::{expect_reply, rooms, wait_until};
 use sha2::{Digest, Sha256};
 use wire::codec::Codec;
 use wire::v2::Request;
 use wire::v2::item::Mark;
-use wire::v2::request::Receipts;
+use wire::v2::request::{Configure, Page, Receipts, SetRole};
+use wire::v2::room::{Role, Room};
 
 use crate::conversations::{open_login_page, say, sign_up};
-use crate::rooms::{screenshot, wait_shown};
+use crate::rooms::{screenshot, texts, wait_shown};
 
 #[test]
 fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_searches() {
@@ -157,5 +159,47 @@ fn no_message_ends_the_client() {
             model.conversations[&conversation].members[&model.me()].read == number
         });
     }
+    ann.quit();
+}
+
+#[test]
+fn typing_goes_nowhere_else_when_the_room_is_taken_away() {
+    let screen = &Screen::start((1280, 800));
+    let cluster = Cluster::start(1);
+    let profile = cluster.profile("ann");
+    let ann = open_login_page(screen, &profile, &cluster);
+    sign_up(&ann, "ann", "Ann");
+    let mut bob = rooms::greet(Ipv4Addr::LOCALHOST, cluster.nodes[0].address()).unwrap().into_user("bob").unwrap();
+    let users = vec![held(&profile).me()];
+    let [_, deleted, left] = ["hall", "deleted", "left"].map(|name| {
+        let room = rooms::create(&mut bob, name).unwrap();
+        rooms::add(&mut bob, room, &users).unwrap();
+        room
+    });
+    let rooms_joined = || held(&profile).rooms().filter(|(_, room)| room.role == Role::Member).count();
+    let open = |name| {
+        ann.press("ctrl+k");
+        say(&ann, name);
+        wait_shown(&ann, name);
+    };
+    wait_until("the rooms", || rooms_joined() == 3);
+
+    let page = Request::Conversations(Page { conversation: deleted, ..Page::default() });
+    let changed = bob.ask(page, expect_reply!(Conversations(it) => it.conversations[0].room.unwrap().changed)).unwrap();
+    let room = Room { name: "deleted", changed, gone: true, ..Room::default() };
+    let delete = Request::Configure(Configure { conversation: deleted, room, seq: bob.take_seq() });
+    let (role, seq) = (Role::Out.number(), bob.take_seq());
+    let remove = Request::SetRole(SetRole { conversation: left, users, role, seq, ..SetRole::default() });
+    for (name, request, remaining) in [("deleted", delete, 2), ("left", remove, 1)] {
+        open(name);
+        bob.ask(request, expect_reply!(Done(_) => ())).unwrap();
+        wait_until("the room to be gone", || rooms_joined() == remaining);
+        // In the search field, the first line would open the other room.
+        ann.write_lines(&["hall", "private", ""]);
+    }
+    open("hall");
+    say(&ann, "public");
+    wait_until("the last message", || texts(&ann).contains(&"public".to_owned()));
+    assert_eq!(texts(&ann), ["public"]);
     ann.quit();
 }

@@ -21,7 +21,7 @@ fn role(window: &Window<'_>) -> Option<Role> {
 }
 
 /// Texts of the messages in a profile, without notices.
-fn texts(window: &Window<'_>) -> Vec<String> {
+pub(crate) fn texts(window: &Window<'_>) -> Vec<String> {
     let messages = held(window.profile()).conversations.into_values().flat_map(|room| room.messages.into_values());
     messages.filter(|message| message.notice.is_none()).map(|message| message.text.0).collect()
 }

@@ -5,7 +5,7 @@ use std::cell::Cell;
 use client_core::app::messages::excerpt;
 use client_core::format::{BlockKind, Formatted, SpanKind, Style, link_target};
 use client_core::layout::{LINE_BYTES_MAX, lay_out_formatted, word_at};
-use client_core::sanitize::without_bidi_overrides;
+use client_core::sanitize::legible;
 use wire::search::{Query, fold, tokens};
 
 /// How often the layout may measure a byte: in its cell, paragraph, word, letter and run.
@@ -36,7 +36,7 @@ pub fn check(source: &str, width: f64) {
         let target = link_target(&message.text[part]);
         assert!(["https://", "http://", "mailto:"].iter().any(|scheme| target.starts_with(scheme)), "{target}");
     }
-    only_marks_are_removed(&without_bidi_overrides(source), &message);
+    only_marks_are_removed(&legible(source), &message);
     layout_shows_each_letter_once(&message, width);
 }
 

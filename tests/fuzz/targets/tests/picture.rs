@@ -83,3 +83,13 @@ fn webp_frame_of_another_size_than_announced_is_refused() {
     source[frame + 17] = 0;
     assert!(Picture::parse(&source, PIXELS_MAX).is_none());
 }
+
+#[test]
+fn small_files_that_take_long_to_decode_are_no_pictures() {
+    let jpeg = include_bytes!("../../pictures/progressive.jpg");
+    let last_scan = &jpeg[jpeg.windows(2).rposition(|marker| marker == b"\xff\xda").unwrap()..jpeg.len() - 2];
+    let with_scans = |count| [&jpeg[..jpeg.len() - 2], &last_scan.repeat(count)].concat();
+    assert!(Picture::parse(&with_scans(1), PIXELS_MAX).is_some());
+    assert!(Picture::parse(&with_scans(80), PIXELS_MAX).is_none());
+    assert!(Picture::parse(&photo(&RgbImage::new(1, 70_000), ImageFormat::Png, 1, &[]), PIXELS_MAX).is_none());
+}

@@ -341,3 +341,11 @@ fn every_way_out_of_changed_settings_asks_first() {
         }
     }
 }
+
+#[test]
+fn pasted_mention_looks_up_the_member() {
+    let mut app = in_room(Role::Member);
+    let (conversation, text) = (app.chat.as_ref().unwrap().id, "ask @hal please".to_owned());
+    let cmds = update(&mut app, Msg::Typed { conversation, caret: text.len(), text }, NOW);
+    assert!(commands(&cmds).iter().any(|it| matches!(it, Command::Members { filter, .. } if filter.pattern == "hal*")));
+}
