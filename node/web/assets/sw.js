@@ -60,7 +60,12 @@ async function open({ tag }) {
 
 self.addEventListener("install", (event) => event.waitUntil(install()));
 self.addEventListener("activate", (event) => event.waitUntil(activate()));
-self.addEventListener("message", (event) => event.data === "uninstall" && event.waitUntil(uninstall()));
+self.addEventListener("message", (event) => {
+  const [command, next] = event.data;
+  // The navigation is reported as failed when it ends at the browser's warning.
+  const leave = () => next && event.source.navigate(next).catch(() => {});
+  if (command === "uninstall") event.waitUntil(uninstall().finally(leave));
+});
 
 self.addEventListener("fetch", (event) => {
   const { origin, pathname } = new URL(event.request.url);

@@ -193,7 +193,12 @@ fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyVi
         (Certificate::Refused, true, _) => {
             // The warning can be accepted only once the cached page is gone. A login in memory would go with its tab.
             let target = is_shared.get().then_some("_blank");
-            let check = anchor(strings::CHECK).attr("target", target).on(ev::click, |_| install::uninstall());
+            let check = anchor(strings::CHECK).attr("target", target).on(ev::click, move |click| {
+                let next = target.is_none().then_some(TRUST_PATH);
+                if install::uninstall(next) && next.is_some() {
+                    click.prevent_default();
+                }
+            });
             banner("banner info", strings::REFUSED_CERTIFICATE, vec![check.into_any()])
         }
         (Certificate::Unknown, true, _) => {

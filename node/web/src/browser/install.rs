@@ -25,10 +25,12 @@ pub(super) fn service_workers() -> Option<ServiceWorkerContainer> {
 }
 
 /// Removes the cached page until the next start under a trusted certificate. The profile stays.
-pub(crate) fn uninstall() {
-    if let Some(worker) = service_workers().and_then(|workers| workers.controller()) {
-        _ = worker.post_message(&"uninstall".into());
-    }
+///
+/// The service worker then takes this tab to the path `next`. A tab that left at once could come back before the
+/// removal. Returns false if there is no service worker.
+pub(crate) fn uninstall(next: Option<&str>) -> bool {
+    let message = js_sys::Array::of2(&"uninstall".into(), &next.into());
+    service_workers().and_then(|workers| workers.controller()).is_some_and(|it| it.post_message(&message).is_ok())
 }
 
 /// Starts the registration.
