@@ -28,8 +28,9 @@ const BACKUP_RETRY: Duration = Duration::from_secs(10 * 60);
 /// Interval at which a new server checks whether it has anything to back up yet.
 const BACKUP_FIRST_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Niceness of the thread that makes backups in a server. Nobody waits for them.
-const BACKUP_NICE: i32 = 15;
+/// Niceness of the thread that makes backups in a server, the same as for queries. It holds a snapshot open, and at 15
+/// even a tiny backup took half a minute on a busy machine.
+const BACKUP_NICE: i32 = 7;
 
 /// End of a backup's name. The rest is its time.
 const ENDING: &str = "Z.backup";
