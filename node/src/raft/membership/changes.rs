@@ -89,7 +89,7 @@ impl MemberAdmission {
         let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
         self.refuse_impostor(&member, &key)?;
         // A name that is taken, or a joining node that is not reached, must not cost the code.
-        let replaced = self.check(&request).await?;
+        let mut replaced = self.check(&request).await?;
         let ca = self
             .active_ca()
             .map_err(|error| busy(error.to_string()))?
@@ -119,7 +119,7 @@ impl MemberAdmission {
             change_members(raft, ChangeMembers::AddNodes(learner)).await.map_err(busy)?;
         }
         tracing::info!(node = format_args!("{:016x}", member.id), member.name, member.address, "a node joins");
-        for old in replaced {
+        for old in &replaced {
             // A removal is written to the log before it is carried out, so that any leader can complete it. It is
             // written after the joining node is listed. So the same change can take the old node's vote and give the
             // joining node one.
@@ -136,12 +136,16 @@ impl MemberAdmission {
                 "the joining node replaces a member"
             );
         }
+        // The joining node tells its operator whom it replaces from this list, even if the removal is complete by now.
+        let mut listed: Vec<_> = known(raft).into_iter().map(|(member, _)| member).collect();
+        replaced.retain(|old| listed.iter().all(|member| member.id != old.id));
+        listed.extend(replaced);
         Ok(JoinReply::Admitted {
             cluster_id: self.identity.cluster_id.clone(),
             cluster_name: self.identity.cluster_name.clone(),
             certificate: certificate.to_vec(),
             address: member.address,
-            members: known(raft).into_iter().map(|(member, _)| member).collect(),
+            members: listed,
         })
     }
 
