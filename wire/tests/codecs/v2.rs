@@ -82,7 +82,8 @@ fn each_codec<'a, T: serde::Serialize + table::Whole<'a>>(message: &T, check: im
     assert_eq!(dest, expected, "the table writes the bytes of serde");
     for codec in Codec::V2 {
         let mut bytes = frame(codec, message);
-        assert!(Splitter::of_node(codec).push(&bytes).is_ok_and(|end| end.is_some()));
+        // Nested lists can make a message larger than any that a node sends.
+        assert!(Splitter::with_bytes_max(codec, bytes.len()).push(&bytes).is_ok_and(|end| end.is_some()));
         check(codec, body(codec, &mut bytes));
     }
 }
