@@ -111,6 +111,14 @@ pub fn scroll_through(window: &Window<'_>, screen: &Screen, pages: usize) -> Res
     window.point(0, WINDOW.1 + 20);
     // This key moves the focus from the text field to the newest message.
     window.press("shift+Tab");
+    // On a busy machine, keys arrive before the messages are loaded. They must not carry the view back to the end.
+    let at_end = settled(screen, |_| true)?;
+    window.freeze();
+    window.press("Home");
+    window.press_often("Page_Down", pages);
+    window.thaw();
+    moved(screen, &at_end).context("Home and Page_Down at once")?;
+    scroll_with(window, screen, "End").context("End after those")?;
     let mut before = screen.picture(shifted(TIMELINE));
     for (far, near) in [("Home", "Page_Down"), ("End", "Page_Up")] {
         window.press(far);

@@ -287,12 +287,6 @@ fn scrolls_through_a_long_conversation() {
     window.press_often("Up", 40);
     window.press("ctrl+c");
     window.assert_on_clipboard(&long_conversation::words(1));
-    // On a busy machine, keys arrive faster than messages load. They must not carry the view over the gap to the end.
-    window.press("shift+Tab");
-    window.freeze();
-    window.press_often("Page_Down", 150);
-    window.thaw();
-    long_conversation::scroll_with(&window, screen, "End").unwrap();
     window.quit();
 }
 
