@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use crate::cargo::in_workspace;
-use crate::set_up::{rustup_add, tool};
+use crate::set_up::{add_component, tool};
 use crate::steps::step;
 use crate::test;
 
@@ -18,7 +18,7 @@ const PERCENT_MIN: &str = "80";
 const IGNORED: &str = "(^|/)(tests|xtask|snapshots)/|/tests.rs$";
 
 pub(crate) fn run(args: &test::Args) -> Result<()> {
-    rustup_add("component", "llvm-tools", |installed| installed.starts_with("llvm-tools"))?;
+    add_component("llvm-tools")?;
     let program = tool("cargo-llvm-cov", CARGO_LLVM_COV, &["llvm-cov", "--version"])?;
     let llvm_cov = |args: &[&str]| {
         let mut command = in_workspace(Command::new(&program));

@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::Result;
 
 use crate::cargo::{cargo, in_workspace};
-use crate::set_up::{BARE_METAL, boards, python, rustup_add, tool};
+use crate::set_up::{BARE_METAL, add_component, add_target, boards, python, tool};
 use crate::steps::{heading, step, timed};
 use crate::system::DESKTOP;
 use crate::{firmware, size, tidy, web};
@@ -20,7 +20,7 @@ pub(crate) fn run() -> Result<()> {
     heading("set-up");
     boards()?;
     for component in ["rustfmt", "clippy"] {
-        rustup_add("component", component, |installed| installed.starts_with(component))?;
+        add_component(component)?;
     }
     DESKTOP.require()?;
 
@@ -52,7 +52,7 @@ fn microcontrollers() -> Result<()> {
 /// Checks that what `cargo xtask cluster` builds, and `chat`, compile for macOS.
 fn macos() -> Result<()> {
     const TARGET: &str = "aarch64-apple-darwin";
-    rustup_add("target", TARGET, |installed| installed == TARGET)?;
+    add_target(TARGET)?;
     let zig = format!("{} -m ziglang", python(&[ZIG])?.display());
     let mut check = cargo();
     check.args(["check", "--locked", "--workspace", "--bin=node", "--bin=chat", "--bin=xtask", "--target", TARGET]);

@@ -6,7 +6,7 @@ use std::process::Command;
 use anyhow::{Context, Result, bail};
 
 use crate::cargo::{cargo, target_dir};
-use crate::set_up::rustup_add;
+use crate::set_up::add_target;
 use crate::steps::{run, step};
 use crate::system::{EMULATORS, FOR_AARCH64, FOR_X86_64};
 use crate::web::{self, Profile};
@@ -67,7 +67,7 @@ impl Processor {
         needs.require().with_context(first)?;
         // Programs for this target need no library of the system.
         let target = format!("{}-unknown-linux-musl", self.name());
-        rustup_add("target", &target, |installed| installed == target)?;
+        add_target(&target)?;
         Ok(target)
     }
 

@@ -19,9 +19,9 @@ pub(crate) const GRPC_PACKAGES: [&str; 4] =
 /// Installs the targets, tools and emulator for microcontrollers.
 pub(crate) fn boards() -> Result<()> {
     for (target, _) in rig::firmware::TARGETS {
-        rustup_add("target", target, |installed| installed == target)?;
+        add_target(target)?;
     }
-    rustup_add("component", "llvm-tools", |installed| installed.starts_with("llvm-tools"))?;
+    add_component("llvm-tools")?;
     BOARDS.require()
 }
 
@@ -70,8 +70,17 @@ pub(crate) fn python(packages: &[&str]) -> Result<PathBuf> {
     Ok(interpreter)
 }
 
-/// Installs a target or component with rustup, unless it is installed already.
-pub(crate) fn rustup_add(kind: &str, name: &str, is_it: impl Fn(&str) -> bool) -> Result<()> {
+/// Installs a target with rustup, unless it is installed already.
+pub(crate) fn add_target(name: &str) -> Result<()> {
+    rustup_add("target", name, |installed| installed == name)
+}
+
+/// Like [`add_target`], for a component. rustup lists those with the host's name appended.
+pub(crate) fn add_component(name: &str) -> Result<()> {
+    rustup_add("component", name, |installed| installed.starts_with(name))
+}
+
+fn rustup_add(kind: &str, name: &str, is_it: impl Fn(&str) -> bool) -> Result<()> {
     let listed = Command::new("rustup").args([kind, "list", "--installed"]).current_dir(root()).output();
     let listed = listed.with_context(|| format!("rustup is needed to have the {kind} {name}: https://rustup.rs"))?;
     if String::from_utf8_lossy(&listed.stdout).lines().any(|line| is_it(line.trim())) {

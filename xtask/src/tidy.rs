@@ -31,7 +31,6 @@ const OWNED: &[Owned] = &[
             "tests/bench/src/baselines/etcd.rs",
             "tests/src/grpc.rs",
             "tests/dos/src",
-            "tests/desktop/tests/windows/conversations.rs",
             "tests/tests/clients/grpc.rs",
             "tests/tests/clients/grpc_rooms.rs",
             "tests/tests/clients/grpc_admin.rs",

@@ -8,7 +8,7 @@ use anyhow::{Result, ensure};
 use rig::child::die_with_parent;
 
 use crate::cargo::{Background, build_binary, cargo, files_in, root, target_dir};
-use crate::set_up::rustup_add;
+use crate::set_up::add_target;
 use crate::steps::step;
 use crate::system::{BROWSERS, DESKTOP, SCREEN};
 
@@ -74,10 +74,6 @@ fn cargo_web(subcommand: &str, selection: &[&str]) -> Command {
     command
 }
 
-fn add_target() -> Result<()> {
-    rustup_add("target", WASM, |installed| installed == WASM)
-}
-
 /// Builds the page into [`files`]. `features` are further arguments of cargo.
 ///
 /// # Errors
@@ -87,7 +83,7 @@ pub(crate) fn build(profile: Profile, features: &[&str]) -> Result<()> {
         Profile::Quick => (None, None, "debug"),
         Profile::Release => (Some("--release"), Some("--features=compress"), "release"),
     };
-    add_target()?;
+    add_target(WASM)?;
     step("browser client", cargo_web("build", &MODULE).args(optimise).args(features))?;
     let module = target_dir().join(WASM).join(directory).join("web.wasm");
     step("bundle", cargo_web("run", &BUNDLER).args(compress).arg("--").arg(module).arg("node/web/assets").arg(files()))
@@ -100,7 +96,7 @@ pub(crate) fn build_early() -> Background {
 
 /// Checks the code that the main workspace's checks do not see. That includes `client-core` as it is built for browsers.
 pub(crate) fn lint() -> Result<()> {
-    add_target()?;
+    add_target(WASM)?;
     step("format of the browser client", cargo().args(["fmt", "--all", "--check", "--manifest-path", MANIFEST]))?;
     step("clippy on the browser client", cargo_web("clippy", &MODULE).args(TEST_FEATURES).args(DENY_WARNINGS))?;
     step("clippy on its bundler", cargo_web("clippy", &BUNDLER).arg("--all-features").args(DENY_WARNINGS))?;
@@ -124,7 +120,7 @@ pub(crate) fn install_packages() -> Result<()> {
 /// Installs what the tests need. One of them chats with the desktop client.
 pub(crate) fn prepare_tests() -> Result<()> {
     [BROWSERS, DESKTOP, SCREEN].iter().try_for_each(|needs| needs.require())?;
-    add_target()?;
+    add_target(WASM)?;
     install_packages()
 }
 

@@ -1,6 +1,6 @@
 //! Runs each Rust test in a process of its own, with a timeout, from one queue for all crates.
 //!
-//! cargo-nextest does the same, but takes longer to compile than the tests take to run. With the threads of `cargo test`,
+//! cargo-nextest does the same, but a fresh machine would have to compile it first. With the threads of `cargo test`,
 //! the children of one test would briefly inherit the sockets and file locks of the others.
 
 use std::fs::{self, File};
