@@ -191,7 +191,7 @@ fn commands_tolerate_a_closed_pipe_but_fail_on_unwritable_output() {
     let dir = &cluster.nodes[0].dir;
     let line = format!("'{}' status --data-dir '{}'", built("node").display(), dir.display());
     let piped =
-        Command::new("/bin/sh").args(["-c", &format!("{line} | (read -r first; echo $first)")]).output().unwrap();
+        Command::new("/bin/sh").args(["-c", &format!("{line} | (read -r first && echo $first)")]).output().unwrap();
     assert!(piped.status.success() && piped.stderr.is_empty(), "{}", String::from_utf8_lossy(&piped.stderr));
     assert_eq!(String::from_utf8_lossy(&piped.stdout).lines().count(), 1);
 
