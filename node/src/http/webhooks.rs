@@ -82,12 +82,12 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<&
     let (head, body) = request.into_parts();
     let client = head.extensions.get::<Client>().expect("the guard has added it");
     let digest = code_digest(head.uri.path().trim_start_matches(PATH));
-    let user = server.webhooks.find(digest, client.address.ip().into()).await?;
+    let webhook = server.webhooks.find(digest, client.address.ip().into()).await?;
     head.extensions.get::<Arc<HeldSlots>>().inspect(|slots| slots.note_login());
 
     let Message { text, mentions_all } = {
-        let body = server.read(user, body).await;
-        server.webhooks.charge(user, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
+        let body = server.read(webhook.user, body).await;
+        server.webhooks.charge(webhook.user, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
         let body = body?;
         Message::parse(&body).map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
     };
@@ -96,7 +96,7 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<&
         return Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, reason));
     }
     let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
-    server.webhooks.post(user, &PostWebhook { digest, key, text: &text, mentions_all }).await?;
+    server.webhooks.post(webhook, &PostWebhook { digest, key, text: &text, mentions_all }).await?;
     Ok("ok")
 }
 

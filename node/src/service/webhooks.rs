@@ -2,6 +2,7 @@
 
 use chat_state::features::PostWebhook;
 use chat_state::op::EncodedOp;
+use chat_state::room::Webhook;
 use chat_state::state::Lookup as _;
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
@@ -11,6 +12,7 @@ use super::RealCluster;
 use super::backend::{Backend, Cluster as _};
 pub(crate) use super::v2::rejection::Rejection;
 use crate::fairness::network::Network;
+use crate::raft::io::propose::ProposeError;
 use crate::raft::io::read::Freshness;
 
 /// Bytes of a body that cost one unit of the rate limit on requests.
@@ -25,17 +27,17 @@ fn unknown() -> Rejection {
 }
 
 impl Webhooks {
-    /// User id of the webhook with this digest. Nothing reaches the log before this check.
-    pub(crate) async fn find(&self, digest: [u8; 32], from: Network) -> Result<u64, Rejection> {
+    /// The webhook with this digest. Nothing reaches the log before this check.
+    pub(crate) async fn find(&self, digest: [u8; 32], from: Network) -> Result<Webhook, Rejection> {
         let queries = self.0.queries.for_connection(from, 0);
         let find = || queries.run(move |reader| reader.webhook(&digest));
         if let Some(webhook) = find().await? {
-            return Ok(webhook.user);
+            return Ok(webhook);
         }
         // Another node may have created it a moment ago.
         match self.0.cluster.barrier().await {
             Freshness::Stale => Err(Rejection::unconfirmed("this webhook exists")),
-            Freshness::Linearizable => find().await?.map(|webhook| webhook.user).ok_or_else(unknown),
+            Freshness::Linearizable => find().await?.ok_or_else(unknown),
         }
     }
 
@@ -44,10 +46,17 @@ impl Webhooks {
         Ok(self.0.rate_limits.request(user, 1 + (body_bytes / BODY_BYTES_PER_REQUEST) as u32)?)
     }
 
-    /// Posts a message as the webhook `user`, and returns when it is committed.
-    pub(crate) async fn post(&self, user: u64, post: &PostWebhook<'_>) -> Result<(), Rejection> {
+    /// Posts a message and returns when it is committed. It counts towards the quota of the webhook's creator.
+    pub(crate) async fn post(
+        &self,
+        Webhook { user, by, .. }: Webhook,
+        post: &PostWebhook<'_>,
+    ) -> Result<(), Rejection> {
         let op = EncodedOp::new(post);
         self.0.admit(user, op.cost())?;
+        if self.0.quota.is_reached(by) {
+            return Err(ProposeError::QuotaReached.into());
+        }
         match self.0.write(Auth::Anonymous, &op).await? {
             Outcome::Refused(Refusal::NoSuchUser) => return Err(unknown()),
             Outcome::Refused(Refusal::NumberTaken) => {

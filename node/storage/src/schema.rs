@@ -30,6 +30,7 @@ pub(super) const MIGRATIONS: &[&str] = &[
     include_str!("schema/revisions.sql"),
     include_str!("schema/files.sql"),
     include_str!("schema/webhooks.sql"),
+    include_str!("schema/payers.sql"),
 ];
 
 /// Newest format that this build knows.

@@ -33,6 +33,27 @@ fn post(node: &Node, url: &str, header: &str, body: &str) -> (u16, String) {
 }
 
 #[test]
+fn webhooks_and_topics_count_towards_the_quota_of_the_person_responsible() {
+    let (mut cluster, ann, url) = with_webhook(1);
+    cluster.stop();
+    cluster.nodes[0].args.extend(["--account-quota".into(), "2K".into()]);
+    let node = &cluster.nodes[0];
+    node.start(None);
+    let second = ann.chat(&["room", "webhook", "lab", "Builds"]).done().trim().to_owned();
+    let fill = |url| post(node, url, "X: y", &format!(r#"{{"text": "{}"}}"#, "x".repeat(2048))).0;
+    assert_eq!(fill(&url), 200);
+    let name = column(&ann, "room members lab Monitoring", "member", "username").remove(0);
+    ann.chat(&["room", "remove", "lab", name.as_str().unwrap()]).done();
+    assert_eq!(fill(&second), 507);
+
+    let number = column(&ann, "history #lab", "message", "number").remove(0).to_string();
+    ann.chat(&["delete", "#lab", &number, "--yes"]).done();
+    let set_topic = |digit: u8| ann.chat(&["room", "set", "lab", "--topic", &digit.to_string().repeat(256)]);
+    (0..8).for_each(|digit| drop(set_topic(digit).done()));
+    set_topic(8).failed(REFUSED, "quota");
+}
+
+#[test]
 fn webhook_posts_once_on_every_node_until_it_is_revoked() {
     let (cluster, ann, url) = with_webhook(3);
     let check = |url: &str, header: &str, body: &str, (status, text): (u16, &str)| {

@@ -3,6 +3,7 @@
 use rusqlite::{Connection, params};
 
 use super::rows::{Prepared as _, capped, sql, u64_at};
+use super::usage::{CHARGE, charge_at};
 
 /// See [`chat_state::state::Rows::expired_upto`].
 ///
@@ -36,8 +37,8 @@ pub(crate) fn expired_upto(
     Ok(tombstones.into_iter().chain(last_expired).max())
 }
 
-/// Removes the oldest `count_max` messages up to number `upto`, and as many tombstones. Returns the sender and the bytes
-/// of text of each removed row, with its number unless it was a tombstone.
+/// Removes the oldest `count_max` messages up to number `upto`, and as many tombstones. Returns [`charge_at`] of each
+/// removed row, with its number unless it was a tombstone.
 pub(crate) fn remove(
     connection: &Connection,
     conversation: u64,
@@ -45,14 +46,19 @@ pub(crate) fn remove(
     count_max: u32,
 ) -> rusqlite::Result<Vec<(u64, i64, Option<u64>)>> {
     connection.find_all(
-        "DELETE FROM messages WHERE id IN (
+        &format!(
+            "DELETE FROM messages WHERE id IN (
             SELECT * FROM (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 0 AND number <= ?2
                            ORDER BY number LIMIT ?3)
             UNION ALL
             SELECT * FROM (SELECT id FROM messages WHERE conversation = ?1 AND deleted = 1 AND number <= ?2
                            ORDER BY changed LIMIT ?3))
-         RETURNING sender, octet_length(text), iif(deleted, NULL, number)",
+         RETURNING {CHARGE}, iif(deleted, NULL, number)"
+        ),
         params![sql(conversation), capped(upto), count_max],
-        |row| Ok((u64_at(row, 0)?, row.get(1)?, row.get::<_, Option<i64>>(2)?.map(i64::cast_unsigned))),
+        |row| {
+            let (user, bytes) = charge_at(row)?;
+            Ok((user, bytes, row.get::<_, Option<i64>>(3)?.map(i64::cast_unsigned)))
+        },
     )
 }

@@ -5,12 +5,14 @@
 //!
 //! The totals are not replicated state: they only decide what is proposed.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use rusqlite::{Connection, params};
+use chat_state::room::Notice;
+use rusqlite::{Connection, Row, params};
 
-use super::rows::{Prepared as _, sql};
+use super::rows::{Prepared as _, sql, u64_at};
 
 /// Bytes of text of one account that are counted in memory before their sum is written to the database.
 const STORED_TEXT_UNWRITTEN_MAX: i64 = 64 << 10;
@@ -63,8 +65,10 @@ pub(crate) struct Usage {
     known: BTreeMap<u64, Sum>,
 }
 
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Copy)]
 struct Sum {
+    /// The account that is charged: the creator of a webhook, and otherwise this account.
+    payer: u64,
     written: i64,
     since: i64,
 }
@@ -82,34 +86,40 @@ impl Usage {
         let Some(max) = self.quota.0.bytes_max else { return Ok(()) };
         let max = i64::try_from(max).unwrap_or(i64::MAX);
         let mut statement = connection.prepare("SELECT user FROM stored_text WHERE bytes >= ?1")?;
-        let reached = statement.query_map([max], |row| super::rows::u64_at(row, 0))?.collect::<Result<_, _>>()?;
+        let reached = statement.query_map([max], |row| u64_at(row, 0))?.collect::<Result<_, _>>()?;
         *self.quota.reached() = reached;
         Ok(())
     }
 
     /// Adds the changes of entries. Must be called inside their transaction.
     pub(crate) fn count(&mut self, connection: &Connection, changes: &Changes) -> rusqlite::Result<()> {
-        for (&user, &change) in changes {
-            let sum = match self.known.get_mut(&user) {
-                Some(sum) => sum,
-                None => {
-                    let written =
-                        connection
-                            .find_one("SELECT bytes FROM stored_text WHERE user = ?1", [sql(user)], |row| row.get(0))?;
-                    self.known.entry(user).or_insert(Sum { written: written.unwrap_or(0), since: 0 })
-                }
-            };
+        for (&sender, &change) in changes {
+            let user = self.sum(connection, sender)?.payer;
+            let sum = self.sum(connection, user)?;
             sum.since += change;
             if sum.since.abs() >= STORED_TEXT_UNWRITTEN_MAX {
                 write(connection, user, sum)?;
             }
-            self.quota.note(user, sum.written + sum.since);
+            let bytes = sum.written + sum.since;
+            self.quota.note(user, bytes);
         }
         if self.known.len() > STORED_TEXT_USERS_KNOWN_MAX {
             self.write_all(connection)?;
             self.known.clear();
         }
         Ok(())
+    }
+
+    fn sum(&mut self, connection: &Connection, user: u64) -> rusqlite::Result<&mut Sum> {
+        Ok(match self.known.entry(user) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(unknown) => {
+                let query = "SELECT ifnull(payer, user), bytes FROM stored_text WHERE user = ?1";
+                let found = connection.find_one(query, [sql(user)], |row| Ok((u64_at(row, 0)?, row.get(1)?)))?;
+                let (payer, written) = found.unwrap_or((user, 0));
+                unknown.insert(Sum { payer, written, since: 0 })
+            }
+        })
     }
 
     /// Writes all sums that have changed since they were last written.
@@ -121,8 +131,22 @@ impl Usage {
     }
 }
 
+/// Columns of `messages` for [`charge_at`].
+pub(crate) const CHARGE: &str = "sender, notice, octet_length(text)";
+
+/// The account whose quota a message counts towards, and its bytes. For a notice that is the user who acted.
+pub(crate) fn charge_at(row: &Row<'_>) -> rusqlite::Result<(u64, i64)> {
+    let notice = row.get_ref(1)?.as_blob_or_null()?.and_then(|bytes| postcard::from_bytes::<Notice>(bytes).ok());
+    Ok((notice.map_or(u64_at(row, 0)?, |notice| notice.by), row.get(2)?))
+}
+
+/// Charges the text of the new account `user` to `payer`.
+pub(crate) fn set_payer(connection: &Connection, user: u64, payer: u64) -> rusqlite::Result<()> {
+    connection.write("INSERT INTO stored_text (user, bytes, payer) VALUES (?1, 0, ?2)", [user, payer].map(sql))
+}
+
 fn write(connection: &Connection, user: u64, sum: &mut Sum) -> rusqlite::Result<()> {
-    *sum = Sum { written: sum.written + sum.since, since: 0 };
+    *sum = Sum { written: sum.written + sum.since, since: 0, ..*sum };
     connection.write(
         "INSERT INTO stored_text (user, bytes) VALUES (?1, ?2) ON CONFLICT (user) DO UPDATE SET bytes = ?2",
         params![sql(user), sum.written],

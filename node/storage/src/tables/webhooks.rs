@@ -21,6 +21,7 @@ pub(crate) fn users(connection: &Connection, which: WebhookFilter) -> rusqlite::
 }
 
 pub(crate) fn add(connection: &Connection, digest: &[u8; 32], webhook: Webhook) -> rusqlite::Result<()> {
+    super::usage::set_payer(connection, webhook.user, webhook.by)?;
     let row = params![sql(webhook.user), digest, sql(webhook.room), sql(webhook.by)];
     connection.write("INSERT INTO webhooks (user, digest, room, by) VALUES (?1, ?2, ?3, ?4)", row)
 }

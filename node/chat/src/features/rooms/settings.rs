@@ -167,8 +167,8 @@ impl Prepare for request::Configure<'_> {
 
 impl Op for ConfigureRoom<'_> {
     fn cost(&self) -> Cost {
-        // Deleting a room frees space.
-        Cost { needs_free_space: self.settings.is_some(), ..Cost::SMALL }
+        // A notice stores each new name and topic. Deleting a room frees space.
+        Cost { needs_free_space: self.settings.is_some(), needs_quota: self.settings.is_some(), ..Cost::SMALL }
     }
 
     fn authorize(&self, auth: Auth) -> bool {

@@ -8,7 +8,8 @@ use rusqlite::params;
 
 use super::Tx;
 use crate::tables::rows::{Prepared as _, sql};
-use crate::tables::{details, expiry, files, records, rows};
+use crate::tables::usage::{CHARGE, charge_at};
+use crate::tables::{details, expiry, files, records};
 
 impl Tx<'_> {
     pub(super) fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
@@ -92,6 +93,7 @@ impl Tx<'_> {
         notice: Notice,
         text: &str,
     ) -> rusqlite::Result<()> {
+        *self.texts.entry(notice.by).or_default() += text.len() as i64;
         let notice = postcard::to_allocvec(&notice).expect("a notice always encodes");
         self.messages()?.write(
             "INSERT INTO messages (id, conversation, number, time_ms, notice, text, sender, device, epoch, seq)
@@ -130,11 +132,9 @@ impl Tx<'_> {
         self.cache.rooms.get_mut().count(self.connection, id, |room| room.last_number = 0)
     }
 
-    /// Credits deleted text to its sender's quota. Notices count towards nobody's.
-    fn free_text(&mut self, sender: u64, bytes: i64) {
-        if sender != 0 {
-            *self.texts.entry(sender).or_default() -= bytes;
-        }
+    /// Credits deleted text to a user's quota.
+    fn free_text(&mut self, user: u64, bytes: i64) {
+        *self.texts.entry(user).or_default() -= bytes;
     }
 
     fn remove_details(&mut self, conversation: u64, numbers: RangeInclusive<u64>) -> rusqlite::Result<()> {
@@ -149,10 +149,9 @@ impl Tx<'_> {
     pub(super) fn take_text(&mut self, conversation: u64, number: u64) -> rusqlite::Result<()> {
         self.deleted = true;
         let stored = self.messages()?.find_one(
-            "SELECT sender, octet_length(text) FROM messages
-                 WHERE conversation = ?1 AND number = ?2 AND deleted = 0",
+            &format!("SELECT {CHARGE} FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0"),
             params![sql(conversation), sql(number)],
-            |row| Ok((rows::u64_at(row, 0)?, row.get::<_, i64>(1)?)),
+            charge_at,
         )?;
         if let Some((sender, bytes)) = stored {
             self.removed_texts += 1;
