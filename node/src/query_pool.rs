@@ -1,7 +1,7 @@
 //! Thread pool for queries, so that no read blocks the async thread or the apply thread.
 //!
-//! The queue is fair: round-robin over subnets, then over each subnet's connections, with one running query per
-//! connection. So a connection with five hundred expensive queries delays only itself.
+//! The queue is fair: round-robin over subnets, then over each subnet's accounts and anonymous connections, with one
+//! running query for each. So an account with five hundred expensive queries delays only itself.
 
 use std::fmt;
 use std::path::Path;
@@ -138,6 +138,13 @@ impl Queries {
     /// A handle to the same threads, whose queries are queued under the key of one connection.
     pub fn for_connection(&self, network: Network, connection: u64) -> Queries {
         Queries { queue_key: (network, connection), ..self.clone() }
+    }
+
+    /// A handle to the same threads, whose queries are queued under the key of one account in the same network. So an
+    /// account occupies one thread, however many connections it opens.
+    pub fn for_account(&self, user: u64) -> Queries {
+        // Connection numbers never have all their high bits set.
+        self.for_connection(self.queue_key.0, !user)
     }
 
     /// Runs `query` on one consistent state.

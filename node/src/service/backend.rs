@@ -244,7 +244,8 @@ impl<C: Cluster> Backend<C> {
         query: impl FnOnce(&StateReader, bool) -> Result<T, QueryError> + Send + 'static,
     ) -> Result<Read<T>, ReadError> {
         let stale = self.cluster.barrier().await == Freshness::Stale;
-        let value = self.queries.run(move |reader| {
+        let queries = self.queries.for_account(who.user);
+        let value = queries.run(move |reader| {
             Ok(match ended(reader, who, stale)? {
                 Some(why) => Err(why),
                 None => Ok(query(reader, stale)?),

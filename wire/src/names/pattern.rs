@@ -5,19 +5,34 @@
 //! compatibility forms make no difference in any script, because the pattern is compared with the [`search_key`] of a
 //! name. Neither does the kind of apostrophe or hyphen. A pattern also matches a name with which it collides.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::str::Chars;
 
 use super::collision::{collide, plain_punctuation};
 use super::fold::unaccented;
 use super::search_key;
 
+/// Characters of a key, and of a pattern, that are compared. That is twice the longest name, but one character may have
+/// a key of 18 (U+FDFA).
+const CHARS_MAX: usize = u128::BITS as usize - 1;
+
 /// A parsed search pattern.
+///
+/// It is matched by the shift-and algorithm (Baeza-Yates and Gonnet, 1992). Bit `i` of each mask stands for the position
+/// after `i` characters of the pattern, not counting `*`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pattern {
     text: String,
-    parts: Vec<Part>,
+    longest_literal: String,
+    /// Positions at which each character follows.
+    chars: BTreeMap<char, u128>,
+    /// Positions at which `?` follows.
+    ones: u128,
+    /// Positions with a `*`.
+    stars: u128,
+    /// The position after the last character.
+    end: u128,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,8 +53,8 @@ impl Pattern {
         if !text.contains(is_wild) {
             let key = search_key(text);
             let piece = key.chars().map(Part::Char);
-            let parts = core::iter::once(Part::Any).chain(piece).chain([Part::Any]).collect();
-            return Pattern { text: text.into(), parts };
+            let parts: Vec<_> = core::iter::once(Part::Any).chain(piece).chain([Part::Any]).collect();
+            return Pattern::compile(text, &parts);
         }
         let mut parts = Vec::new();
         // Only a typed `*` or `?` is a wildcard. A character that folds to one is not.
@@ -61,7 +76,32 @@ impl Pattern {
         if parts.first() == space {
             parts.remove(0);
         }
-        Pattern { text: text.into(), parts }
+        Pattern::compile(text, &parts)
+    }
+
+    fn compile(text: &str, parts: &[Part]) -> Pattern {
+        let literals = parts.split(|part| !matches!(part, Part::Char(_)));
+        let longest = literals.max_by_key(|literal| literal.len()).unwrap_or_default().iter();
+        let longest =
+            longest.filter_map(|part| if let Part::Char(c) = *part { Some(plain_punctuation(c)) } else { None });
+        let mut pattern = Pattern {
+            text: text.into(),
+            longest_literal: longest.collect(),
+            chars: BTreeMap::new(),
+            ones: 0,
+            stars: 0,
+            end: 1,
+        };
+        for &part in parts {
+            match part {
+                _ if pattern.end == 1 << CHARS_MAX => break,
+                Part::Char(c) => *pattern.chars.entry(plain_punctuation(c)).or_default() |= pattern.end,
+                Part::One => pattern.ones |= pattern.end,
+                Part::Any => pattern.stars |= pattern.end,
+            }
+            pattern.end <<= u32::from(part != Part::Any);
+        }
+        pattern
     }
 
     /// The pattern as it was typed.
@@ -72,10 +112,8 @@ impl Pattern {
 
     /// The longest text that every matching key contains, once its characters have passed [`plain_punctuation`].
     #[must_use]
-    pub fn longest_literal(&self) -> String {
-        let literals = self.parts.split(|part| !matches!(part, Part::Char(_)));
-        let longest = literals.max_by_key(|literal| literal.len()).unwrap_or_default().iter();
-        longest.filter_map(|part| if let Part::Char(c) = *part { Some(plain_punctuation(c)) } else { None }).collect()
+    pub fn longest_literal(&self) -> &str {
+        &self.longest_literal
     }
 
     /// Whether the pattern matches `name`.
@@ -84,52 +122,28 @@ impl Pattern {
         self.matches_key(&search_key(name)) || collide(&self.text, name)
     }
 
-    /// Whether the pattern matches the name with this [`search_key`]. The number of steps is at most the length of the
-    /// pattern times that of the key. After a mismatch only the last `*` takes more text, because each earlier one has
-    /// taken the shortest text that works. Collisions are left to the caller, which has an index for them.
+    /// Whether the pattern matches the name with this [`search_key`], in one step for each of its first 127 characters.
+    /// Collisions are left to the caller, which has an index for them.
     #[must_use]
     pub fn matches_key(&self, key: &str) -> bool {
-        let mut at = 0;
-        let mut rest = key.chars();
-        let mut widen: Option<(usize, Chars<'_>)> = None;
-        loop {
-            if self.parts.get(at) == Some(&Part::Any) {
-                at += 1;
-                widen = Some((at, rest.clone()));
-                continue;
-            }
-            let before = rest.clone();
-            let fits = match (self.parts.get(at), rest.next()) {
-                (None, None) => return true,
-                (Some(Part::One), Some(_)) => true,
-                (Some(Part::Char(wanted)), Some(c)) => {
-                    *wanted == c || plain_punctuation(*wanted) == plain_punctuation(c)
-                }
-                _ => false,
-            };
-            if fits {
-                at += 1;
-                continue;
-            }
-            // The name has ended, so a `*` that takes more of it does not help.
-            if before.as_str().is_empty() {
-                return false;
-            }
-            match &mut widen {
-                None => return false,
-                Some((after, from)) => {
-                    from.next();
-                    at = *after;
-                    rest = from.clone();
-                }
-            }
-        }
+        let reached = key.chars().take(CHARS_MAX).fold(1, |reached: u128, c| {
+            let accepting = self.ones | self.chars.get(&plain_punctuation(c)).unwrap_or(&0);
+            (reached & accepting) << 1 | reached & self.stars
+        });
+        reached & self.end != 0
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_beginning_of_an_overlong_key_is_compared() {
+        let name = "\u{FDFA}".repeat(63) + "z";
+        assert!(Pattern::parse(&name).matches_key(&search_key(&name)));
+        assert!(!Pattern::parse("z").matches(&name));
+    }
 
     #[test]
     fn patterns_match_by_substring_or_wildcard() {

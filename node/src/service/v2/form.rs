@@ -4,6 +4,7 @@
 //! [`Form::frame`], which shortens what is still too long.
 
 use wire::codec::Codec;
+use wire::limits::{NODE_FRAME_BYTES_MAX, NODE_FRAME_JSON_BYTES_MAX};
 use wire::v2::event::{Bye, Nodes};
 use wire::v2::item::{Conversation, Message, Person};
 use wire::v2::reply::{Account, Error, Session, Welcome};
@@ -33,7 +34,13 @@ pub(super) struct Form {
 impl Form {
     /// Whether a frame of so many bytes may be sent.
     pub(super) fn takes(self, bytes: usize) -> bool {
-        self.frame_max.is_none_or(|max| bytes <= max)
+        bytes <= self.bytes_max()
+    }
+
+    /// The client's bound, or else that of the protocol.
+    fn bytes_max(self) -> usize {
+        let protocol = if self.codec == Codec::Samira2 { NODE_FRAME_BYTES_MAX } else { NODE_FRAME_JSON_BYTES_MAX };
+        self.frame_max.map_or(protocol, |max| max.min(protocol))
     }
 
     /// Reads up to `count` items, halving the count until their reply fits or one is left.
@@ -56,8 +63,10 @@ impl Form {
 
     /// Encodes a message as a frame that the client can take.
     pub(super) fn frame(self, mut message: FromNode<'_>) -> Vec<u8> {
-        let whole = self.encode(&message);
-        let Some(max) = self.frame_max.filter(|max| whole.len() > *max) else { return whole };
+        let (whole, max) = (self.encode(&message), self.bytes_max());
+        if whole.len() <= max {
+            return whole;
+        }
         while !self.fits(&message) && halve_list(&mut message) {}
         if !self.fits(&message) {
             leave_out_topics(&mut message);

@@ -85,8 +85,7 @@ impl StateReader {
         for user in self.users_colliding(typed, (&found_by(typed), &looks_like(typed)), u64::MAX)? {
             colliding.extend(self.user(user)?.map(|user| directory.find(&user.name)).filter(|entry| !entry.is_empty()));
         }
-        let literal = search.pattern.longest_literal();
-        let literal = Finder::new(&literal);
+        let literal = Finder::new(search.pattern.longest_literal());
         let counted_max = search.skip.saturating_add(search.count.saturating_add(search.counted_after) as u64);
         let (mut people, mut total, mut from) = (Vec::new(), 0, 0);
         while total < counted_max {

@@ -17,6 +17,9 @@ use crate::tables::rows::{Prepared as _, person_at, sql, u64_at};
 /// skipped, so without a bound one member could make everybody's syncs slow. So many take about a millisecond.
 pub(super) const SCANNED_MAX: u64 = 10_000;
 
+/// Rooms that one search examines, in about a tenth of a second. That is ten for each person of the largest site.
+const ROOMS_SCANNED_MAX: u32 = 100_000;
+
 /// A room of which a user is a member.
 #[derive(Debug, Clone)]
 pub(super) struct Joined {
@@ -139,7 +142,8 @@ impl StateReader {
         skip: u64,
         count: usize,
     ) -> Result<(Vec<ListedRoom>, bool), QueryError> {
-        let query = format!("SELECT search, id, {ROOM} FROM rooms {filter} ORDER BY search, id");
+        let query =
+            format!("SELECT search, id, {ROOM} FROM rooms {filter} ORDER BY search, id LIMIT {ROOMS_SCANNED_MAX}");
         let mut statement = self.connection.prepare_cached(&query)?;
         let (mut rows, mut listed, mut skipped) = (statement.query([])?, Vec::new(), 0);
         while let Some(row) = rows.next()? {
