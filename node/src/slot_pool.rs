@@ -55,10 +55,10 @@ impl HeldSlots {
         HeldSlots { held, displaced, counter, logged_in: AtomicBool::new(false) }
     }
 
-    /// Records a login on this connection, so that it is no longer evicted as unauthenticated.
-    pub fn note_login(&self) {
-        if !self.logged_in.swap(true, Ordering::Relaxed) {
-            self.held.iter().for_each(|(pool, slot)| pool.lock().note_login(*slot, true));
+    /// Records whether this connection is authenticated, which protects it from eviction.
+    pub fn note_login(&self, logged_in: bool) {
+        if self.logged_in.swap(logged_in, Ordering::Relaxed) != logged_in {
+            self.held.iter().for_each(|(pool, slot)| pool.lock().note_login(*slot, logged_in));
         }
     }
 

@@ -55,7 +55,7 @@ impl Peer {
 
     /// Records a login or a valid token. The connection slot then counts as authenticated, and is evicted last.
     pub(super) fn note_login(&self) {
-        self.lease.slots.note_login();
+        self.lease.slots.note_login(true);
     }
 }
 

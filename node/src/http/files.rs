@@ -90,6 +90,8 @@ struct Transfer {
     /// The attachment of a download.
     attachment: Option<Attachment>,
     authorized_at: Instant,
+    /// Its connection is safe from eviction only until the transfer ends, so the user's limit covers idle ones too.
+    slots: Option<Arc<HeldSlots>>,
 }
 
 impl Transfer {
@@ -101,12 +103,12 @@ impl Transfer {
         let client = head.extensions.get::<Client>().expect("the guard has added it");
         let queries = server.queries.for_connection(Network::from(client.address.ip()), grant.device);
         let (user, file, attachment) = authorize(&queries, grant).await?;
-        let running = server.count(user, 1);
-        let transfer = Transfer { server, queries, grant, user, file, attachment, authorized_at };
+        let (running, slots) = (server.count(user, 1), head.extensions.get().cloned());
+        let transfer = Transfer { server, queries, grant, user, file, attachment, authorized_at, slots };
         if running > TRANSFERS_PER_USER_MAX {
             return Err((StatusCode::TOO_MANY_REQUESTS, "This account has too many transfers. Wait for one to end."));
         }
-        head.extensions.get::<Arc<HeldSlots>>().inspect(|slots| slots.note_login());
+        transfer.slots.iter().for_each(|slots| slots.note_login(true));
         Ok(transfer)
     }
 
@@ -146,6 +148,7 @@ impl Transfer {
 impl Drop for Transfer {
     fn drop(&mut self) {
         self.server.count(self.user, -1);
+        self.slots.iter().for_each(|slots| slots.note_login(false));
     }
 }
 

@@ -1,4 +1,6 @@
 //! `/hooks/CODE`: incoming webhooks in Slack's format (docs/wire.md, section 28).
+//!
+//! Their connections may be evicted like anonymous ones. Otherwise one URL would be enough to hold all slots.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,7 +25,6 @@ use super::client::Client;
 use crate::limits::STALL_TIMEOUT;
 use crate::service::webhooks::{Rejection, Webhooks};
 use crate::slack::payload::Message;
-use crate::slot_pool::HeldSlots;
 
 /// Bytes of a body. Senders often repeat their text as a fallback, and form encoding can triple it.
 const BODY_BYTES_MAX: usize = 256 << 10;
@@ -83,7 +84,6 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<&
     let client = head.extensions.get::<Client>().expect("the guard has added it");
     let digest = code_digest(head.uri.path().trim_start_matches(PATH));
     let webhook = server.webhooks.find(digest, client.address.ip().into()).await?;
-    head.extensions.get::<Arc<HeldSlots>>().inspect(|slots| slots.note_login());
 
     let Message { text, mentions_all } = {
         let body = server.read(webhook.user, body).await;

@@ -14,6 +14,10 @@ use super::connection::{Connection, Parts};
 use super::port::Port;
 use crate::fairness::network::Network;
 use crate::limits::SERIAL_CALL_INTERVAL;
+use crate::slot_pool::HeldSlots;
+
+/// Timeout of a serial link over TCP that carries no connection. A device that is awake calls within 5 seconds.
+const SERIAL_UNUSED_MAX: Duration = Duration::from_secs(15);
 
 /// Bytes read from one link per [`SERIAL_READ_INTERVAL`]. That limits it to about a megabaud, even in a flood over TCP.
 const SERIAL_READ_BYTES: usize = 1024;
@@ -36,11 +40,11 @@ struct SerialLink<'p> {
     next_call: Instant,
 }
 
-/// Serves a link until it fails, or has carried no connection for `unused_max`.
+/// Serves a link until it fails. One over TCP has a `slot`, and ends after [`SERIAL_UNUSED_MAX`] too.
 pub(super) async fn serve(
     port: Port,
     network: Network,
-    unused_max: Option<Duration>,
+    slot: Option<&HeldSlots>,
     parts: &Parts,
 ) -> io::Result<Infallible> {
     let (began, listener) = (parts.clock.now(), Listener::default());
@@ -48,7 +52,8 @@ pub(super) async fn serve(
         SerialLink { parts, port, network, listener, connection: None, began, unused_since: began, next_call: began };
     let (mut packet, mut bytes, mut read) = (Packet::default(), [0; SERIAL_READ_BYTES], 0);
     loop {
-        let deadline = link.transmit().await?.or(unused_max.map(|max| link.unused_since + max));
+        let deadline = link.transmit().await?.or(slot.map(|_| link.unused_since + SERIAL_UNUSED_MAX));
+        slot.inspect(|slot| slot.note_login(link.connection.is_some()));
         if link.connection.is_none() && deadline.is_some_and(|at| at <= parts.clock.now()) {
             return Err(io::ErrorKind::TimedOut.into());
         }

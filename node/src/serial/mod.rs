@@ -18,20 +18,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::net::TcpListener;
+use tokio::sync::Notify;
 
 pub use self::connection::Parts;
 use self::port::Port;
 use crate::config::serial::Serial;
-use crate::fairness::network::Network;
-use crate::fairness::quota::FairQuota;
-use crate::limits::SERIAL_CALL_INTERVAL;
+use crate::fairness::connection_slots::Bounds;
+use crate::slot_pool::{HeldSlots, Holder, SlotPool};
 use crate::task;
 
-/// Maximum serial links over TCP; one network gets half of the free slots. They use half of `FILES_RESERVED`.
+/// Serial links over TCP. They use half of `FILES_RESERVED`. A new link evicts one that has shown no key.
 const SERIAL_LINKS_MAX: usize = 64;
 
-/// Timeout of a serial link over TCP that carries no connection. A device that is awake calls within 5 seconds.
-const SERIAL_UNUSED_MAX: Duration = Duration::from_secs(15);
+/// Pause after each new link. It limits the rate of key lookups, and leaves a board a second to show its key in a flood.
+const SERIAL_ACCEPT_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Time between two attempts to open a port that is unplugged, or to accept after an error.
 const SERIAL_REOPEN_INTERVAL: Duration = Duration::from_secs(1);
@@ -84,7 +84,8 @@ impl SerialLinks {
             return Ok(());
         }
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let (parts, slots) = (Arc::new(parts), FairQuota::new(SERIAL_LINKS_MAX));
+        let (parts, slots) =
+            (Arc::new(parts), SlotPool::new(Bounds { slots_max: SERIAL_LINKS_MAX, share: SERIAL_LINKS_MAX / 2 }));
         for (path, baud) in self.ports {
             runtime.spawn(keep_open(path, baud, parts.clone()));
         }
@@ -117,7 +118,7 @@ async fn keep_open(path: PathBuf, baud: u32, parts: Arc<Parts>) {
     }
 }
 
-async fn accept(listener: TcpListener, slots: FairQuota<Network>, parts: Arc<Parts>) {
+async fn accept(listener: TcpListener, slots: SlotPool, parts: Arc<Parts>) {
     loop {
         let Ok((socket, peer)) =
             listener.accept().await.inspect_err(|error| tracing::warn!(%error, "cannot accept a serial link"))
@@ -125,17 +126,24 @@ async fn accept(listener: TcpListener, slots: FairQuota<Network>, parts: Arc<Par
             tokio::time::sleep(SERIAL_REOPEN_INTERVAL).await;
             continue;
         };
-        let (network, parts) = (peer.ip().into(), parts.clone());
-        let (Some(slot), Ok(port)) = (slots.take(network, 1), Port::socket(socket)) else {
+        let (network, parts, displaced) = (peer.ip().into(), parts.clone(), Arc::new(Notify::new()));
+        let Ok(port) = Port::socket(socket) else { continue };
+        let Ok((slot, evicted)) = slots.lock().take(network, Holder::Task(displaced.clone())) else {
             tracing::debug!(%peer, "serial link refused: connection limit reached");
             continue;
         };
+        if let Some(Holder::Task(evicted)) = evicted {
+            evicted.notify_one();
+        }
+        let slot = HeldSlots::new(vec![(slots.clone(), slot)], displaced, None);
         task::spawn(async move {
-            let Err(error) = link::serve(port, network, Some(SERIAL_UNUSED_MAX), &parts).await;
-            tracing::debug!(%peer, %error, "serial link closed");
-            // A new link gets its first key lookup at once, so reconnecting must not bypass the rate limit.
-            tokio::time::sleep(SERIAL_CALL_INTERVAL).await;
-            drop(slot);
+            tokio::select! {
+                () = slot.displaced() => {}
+                Err(error) = link::serve(port, network, Some(&slot), &parts) => {
+                    tracing::debug!(%peer, %error, "serial link closed");
+                }
+            }
         });
+        tokio::time::sleep(SERIAL_ACCEPT_INTERVAL).await;
     }
 }

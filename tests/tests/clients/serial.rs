@@ -94,6 +94,20 @@ fn hotplugged_serial_port_is_served_until_the_key_is_revoked() {
 }
 
 #[test]
+fn silent_connections_neither_keep_a_board_out_nor_evict_it() {
+    let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
+    let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();
+    let connect = |_| TcpStream::connect(serial_address(&cluster.nodes[0])).unwrap();
+    let _before = [(); 70].map(connect);
+    let mut board = Plugged::new(sealed(&key), connect(()));
+    assert_eq!(board.next_event(), Event::Online);
+    let mut after = [(); 70].map(connect);
+    assert_eq!(after[0].read(&mut [0]).unwrap(), 0, "the oldest silent link is closed");
+    board.endpoint.send(To::Name("sensor"), "still here").unwrap();
+    assert!(matches!(board.next_event(), Event::Sent { .. }));
+}
+
+#[test]
 fn board_with_a_full_outbox_answers_each_backlog_message_once() {
     let (cluster, directory) = (emulated::cluster(1), tempfile::tempdir().unwrap());
     let key = Key::parse(provision(&cluster.nodes[0], directory.path()).as_bytes()).unwrap();

@@ -1,6 +1,7 @@
 //! Incoming webhooks, and the examples for bots in the user guide.
 
 use std::fs;
+use std::io::Write as _;
 use std::net::{Ipv4Addr, TcpListener};
 use std::process::{Command, Stdio};
 
@@ -51,6 +52,23 @@ fn webhooks_and_topics_count_towards_the_quota_of_the_person_responsible() {
     let set_topic = |digit: u8| ann.chat(&["room", "set", "lab", "--topic", &digit.to_string().repeat(256)]);
     (0..8).for_each(|digit| drop(set_topic(digit).done()));
     set_topic(8).failed(REFUSED, "quota");
+}
+
+#[test]
+fn webhook_requests_without_a_body_do_not_keep_browsers_out() {
+    harness::raise_file_limit();
+    let (cluster, _ann, url) = with_webhook(1);
+    let connect = || dial(Ipv4Addr::LOCALHOST, cluster.nodes[0].address()).unwrap();
+    let head = |length| request(&url[url.find("/hooks/").unwrap()..], &[length]).replacen("GET", "POST", 1);
+    let mut stalled = Vec::new();
+    for _ in 0..1030 {
+        let mut socket = connect();
+        // The answer to the first request shows that the node has taken the connection.
+        assert_eq!(Response::to(&head("Content-Length: 0"), &mut socket).unwrap().status, 400);
+        stalled.push(socket);
+    }
+    stalled.iter_mut().for_each(|socket| drop(socket.write_all(head("Content-Length: 9").as_bytes())));
+    assert_eq!(Response::to(&request("/node.json", &[]), &mut connect()).unwrap().status, 200);
 }
 
 #[test]
