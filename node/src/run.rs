@@ -328,7 +328,10 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     if let Some(warning) = clock.warning() {
         tracing::warn!("{warning}");
     }
-    if let Some(version) = config.test_cluster_version {
+    if tunables::test_switch("PASSWORDS").is_some() {
+        tracing::warn!("a test switch makes new password hashes weak: do not use this server for real accounts");
+    }
+    if let Some(version) = tunables::test_switch("CLUSTER_VERSION").and_then(|version| version.parse().ok()) {
         tunables::set_cluster_version(version);
     }
     let data = Arc::new(DataDir::open(&config.data_dir, entropy)?);

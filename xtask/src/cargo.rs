@@ -82,7 +82,7 @@ pub(crate) fn build_binary(binary: &str, release: bool) -> Result<PathBuf> {
     // `--workspace` gives the dependencies the same features as in the tests. Otherwise many would be built again.
     command.args(["build", "--workspace", "--bin", binary]);
     if release {
-        command.arg("--release");
+        command.args(["--release", "--features=node-base/test-switches"]);
     }
     built(&mut command, binary)
 }

@@ -57,6 +57,8 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     let programs = args.programs.clone().map_or_else(|| processor.build_server(), Ok)?;
     for program in ["node", "chat"] {
         processor.strip(&programs.join(program), &stage.join(program))?;
+        let has_switch = String::from_utf8_lossy(&fs::read(stage.join(program))?).contains("SAMIRA_TEST_");
+        ensure!(!has_switch || args.programs.is_some(), "{program} was built with a test switch");
     }
     run("node manual", processor.command(&stage.join("node")).arg("manual").arg(&stage))?;
     let server = package("node", processor, &out)?;

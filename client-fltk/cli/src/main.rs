@@ -32,11 +32,9 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{Parser, Subcommand, ValueEnum};
+use clap::{Parser, Subcommand};
 use client_core::limits::DAY_MS;
-use client_native::net::driver::Settings;
 use client_native::options::Options;
-use wire::codec::Codec;
 
 /// Command-line client for a Samira cluster
 ///
@@ -63,17 +61,8 @@ struct Cli {
     /// Timeout for connecting and for storing a message: 10s, 500ms, 2m
     #[arg(long, global = true, value_name = "TIME", default_value = "10s", value_parser = duration)]
     timeout: Duration,
-    /// Wire codec, for tests
-    #[arg(long, global = true, hide = true, default_value = "samira2")]
-    codec: CodecName,
     #[command(subcommand)]
     command: ChatCommand,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum CodecName {
-    Samira2,
-    Json2,
 }
 
 /// Commands of the command line.
@@ -384,12 +373,7 @@ fn add_comment_tip(usage: &mut clap::Error) {
 }
 
 fn run(cli: Cli, out: &mut output::Output) -> Result<(), CliError> {
-    let codec = match cli.codec {
-        CodecName::Samira2 => Codec::Samira2,
-        CodecName::Json2 => Codec::Json2,
-    };
     let settings = cli.options.into_settings().map_err(|error| CliError::Usage(error.to_string()))?;
-    let settings = Settings { codec, ..settings };
     let secrets = password::Source { stdin: cli.password_stdin };
     commands::run(cli.command, settings, &secrets, cli.timeout, out)
 }

@@ -63,12 +63,22 @@ pub struct Tunables {
 
 static TUNABLES: OnceLock<Tunables> = OnceLock::new();
 
+/// Value of the environment variable `SAMIRA_TEST_{name}`. Always `None` in a release build without the feature
+/// `test-switches`, and so in every package.
+pub fn test_switch(name: &str) -> Option<String> {
+    if cfg!(any(debug_assertions, feature = "test-switches")) {
+        std::env::var(format!("SAMIRA_TEST_{name}")).ok()
+    } else {
+        None
+    }
+}
+
 /// The tunables of this process.
 pub fn tunables() -> &'static Tunables {
     TUNABLES.get_or_init(|| {
         let mut tunables = Tunables::from_environment().unwrap_or(Tunables::DEFAULT);
         // Tests that sign up thousands of users would otherwise hash for minutes.
-        if std::env::var("SAMIRA_TEST_PASSWORDS").is_ok_and(|given| given == "insecure") {
+        if test_switch("PASSWORDS").is_some_and(|given| given == "insecure") {
             tunables.password_cost = (8, 1, 1);
         }
         tunables
@@ -117,7 +127,7 @@ impl Tunables {
     /// Reads `SAMIRA_TEST_LOG_ENTRIES`, which only tests set. With `256,512` the log is so short that a follower needs
     /// a snapshot after an absence of seconds. Any other text means the usual lengths.
     fn from_environment() -> Option<Self> {
-        let given = std::env::var("SAMIRA_TEST_LOG_ENTRIES").ok()?;
+        let given = test_switch("LOG_ENTRIES")?;
         let (between, kept) = given.split_once(',')?;
         let number = |text: &str| text.parse().ok().filter(|&number| number > 0);
         let (snapshot_entries, log_kept_entries) = (number(between)?, number(kept)?);

@@ -568,12 +568,8 @@ pub struct RunArgs {
     #[arg(long, requires = "trust_data")]
     #[serde(skip)]
     pub yes: bool,
-    /// Emulates an older release in tests: the highest cluster version that this server supports.
-    #[arg(long, env = "SAMIRA_TEST_CLUSTER_VERSION", value_name = "VERSION", hide = true)]
-    #[serde(skip)]
-    pub test_cluster_version: Option<u16>,
     /// Whether a new cluster gets its default room and a link for its first administrator. Most tests turn it off.
-    #[arg(long, env = "SAMIRA_TEST_FIRST_RUN", value_name = "BOOL", hide = true)]
+    #[arg(skip)]
     #[serde(skip)]
     pub test_first_run: Option<bool>,
     /// How to log [default: pretty]

@@ -51,7 +51,6 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         admin_http_token,
         auto_rejoin,
         trust_data,
-        test_cluster_version: _,
         first_run: _,
         log,
     } = config;

@@ -20,6 +20,7 @@ use crate::host::{host_of, is_host_port, is_link_local, valid_name};
 use crate::limits::{DEVICE_DAYS_MIN, MAX_CLIENTS_DEFAULT};
 use crate::os::{program, service};
 use crate::trust::join_code::JoinCode;
+use crate::tunables::test_switch;
 
 /// Bytes that are read of a file with a join code or a token, which is one line.
 const SECRET_FILE_BYTES_MAX: u64 = 4096;
@@ -115,8 +116,6 @@ pub struct Config {
     pub auto_rejoin: bool,
     /// Whether to start although the data looks like an older copy.
     pub trust_data: bool,
-    /// Highest cluster version that this server supports. Only tests set it, to emulate an older release.
-    pub test_cluster_version: Option<u16>,
     /// Whether a new cluster gets its default room and a link for its first administrator. Only tests turn it off.
     pub first_run: bool,
     /// Format of the logs.
@@ -336,8 +335,9 @@ impl Config {
             admin_http_token,
             auto_rejoin: args.auto_rejoin.or(file.auto_rejoin).unwrap_or(true),
             trust_data: args.trust_data,
-            test_cluster_version: args.test_cluster_version,
-            first_run: args.test_first_run.unwrap_or(true),
+            first_run: args
+                .test_first_run
+                .unwrap_or_else(|| test_switch("FIRST_RUN").is_none_or(|value| value != "false")),
             log: args.log.or(file.log).unwrap_or(LogFormat::Pretty),
         })
     }

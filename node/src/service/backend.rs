@@ -2,6 +2,7 @@
 
 use std::future::Future;
 
+use chat_state::features::accounts::{Rehash, password_digest};
 use chat_state::file::File;
 use chat_state::op::{Cost, EncodedOp};
 use chat_state::state::Lookup;
@@ -11,10 +12,11 @@ use wire::replication::command::{Command, Outcome, Reach, Writer};
 use wire::replication::op::Auth;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
+use zeroize::Zeroizing;
 
 use super::auth::login_throttle::{AccountHash, AttemptSource, LoginAttempt, LoginThrottle};
 use super::auth::look_alikes::LookAlikeLogins;
-use super::auth::passwords::{PasswordError, Passwords};
+use super::auth::passwords::{PasswordError, Passwords, is_weak};
 use super::rate_limits::{Offenders, RateLimits};
 use crate::bridge::{Answers, Origin};
 use crate::env::{Clock, Entropy};
@@ -195,8 +197,36 @@ impl<C: Cluster> Backend<C> {
         let mut attempt = self.login_attempt(name, if is_own { device } else { 0 });
         attempt.name = account.as_ref().map(|account| account.name.as_str().into());
         let hash = account.as_ref().map(|account| account.password_hash.clone());
+        let needs_rehash =
+            !stale && account.as_ref().is_some_and(|it| !it.bot && !it.suspended && is_weak(&it.password_hash));
+        let kept = needs_rehash.then(|| Zeroizing::new(password.clone()));
         let right = self.passwords.verify(attempt, password, hash).await?;
-        Ok(Read { value: account.filter(|_| right), stale })
+        let value = match (account.filter(|_| right), kept) {
+            (Some(account), Some(password)) => self.rehash::<E>(account, &password).await?,
+            (account, _) => account,
+        };
+        Ok(Read { value, stale })
+    }
+
+    /// Replaces the weak hash against which `password` was verified. Returns the account as it is afterwards, or `None` if
+    /// it has another password by now.
+    async fn rehash<E: From<QueryError> + From<PasswordError>>(
+        &self,
+        old: Account,
+        password: &str,
+    ) -> Result<Option<Account>, E> {
+        let password_hash = self.passwords.hash(password.to_owned()).await?;
+        let auth = Auth::Password { user: old.id, digest: password_digest(&old.password_hash) };
+        match self.write(auth, &EncodedOp::new(&Rehash { password_hash: &password_hash })).await {
+            Ok(Outcome::Done) => return Ok(Some(Account { password_hash, ..old })),
+            // Probably another login was faster.
+            Ok(_) if self.cluster.barrier().await != Freshness::Stale => {}
+            Ok(_) | Err(_) => return Err(PasswordError::Busy.into()),
+        }
+        let new = self.account_for_login(&old.name).await?;
+        let hash = new.as_ref().map(|account| account.password_hash.clone());
+        let right = self.passwords.verify(self.login_attempt(&old.name, 0), password.to_owned(), hash).await?;
+        Ok(new.filter(|_| right))
     }
 
     /// Lifts the login lockout of an account whose password was reset. The reset is in the replicated state, so every

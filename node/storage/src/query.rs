@@ -62,6 +62,8 @@ pub struct Account {
     pub suspended: bool,
     /// Time at which the password was set with a reset link, in milliseconds since 1970; 0 if it was not.
     pub reset_ms: u64,
+    /// Whether it is a bot.
+    pub bot: bool,
 }
 
 /// Leaves out the password hash, which must not be logged.
@@ -174,7 +176,7 @@ impl StateReader {
     /// The live account with this name.
     pub fn account(&self, name: &str) -> Result<Option<Account>, QueryError> {
         Ok(self.find_one(
-            "SELECT id, name, nickname, password_hash, view_limit, suspended, reset_ms FROM users
+            "SELECT id, name, nickname, password_hash, view_limit, suspended, reset_ms, bot FROM users
              WHERE name = ?1 AND deleted_ms IS NULL",
             [name],
             |row| {
@@ -186,6 +188,7 @@ impl StateReader {
                     view_limit: row.get(4)?,
                     suspended: row.get(5)?,
                     reset_ms: u64_at(row, 6)?,
+                    bot: row.get(7)?,
                 })
             },
         )?)

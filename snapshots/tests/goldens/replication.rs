@@ -170,6 +170,7 @@ fn ops_match_the_goldens() {
         send_files: SendFiles { post: captioned, files: vec![picture.clone()] },
         forget_files: ForgetFiles { files: vec![1, 128] },
         webhook: AddWebhook { room: 9, digest: HASH, signup: Signup { password_hash: "$sha256$", ..signup } },
+        rehash: Rehash { password_hash: "$argon2id$" },
         post_webhook: PostWebhook { digest: HASH, key: Some(HASH), text: "hello", mentions_all: true },
         import_files: Import { digest: HASH, position: 300, items: vec![with_files] },
     }

@@ -48,7 +48,7 @@ fn webhooks_and_topics_count_towards_the_quota_of_the_person_responsible() {
     assert_eq!(fill(&second), 507);
 
     let number = column(&ann, "history #lab", "message", "number").remove(0).to_string();
-    ann.chat(&["delete", "#lab", &number, "--yes"]).done();
+    ann.chat(&["delete", "#lab", &number]).done();
     let set_topic = |digit: u8| ann.chat(&["room", "set", "lab", "--topic", &digit.to_string().repeat(256)]);
     (0..8).for_each(|digit| drop(set_topic(digit).done()));
     set_topic(8).failed(REFUSED, "quota");

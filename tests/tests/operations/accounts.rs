@@ -69,3 +69,25 @@ fn logout_all_ends_every_session_after_confirmation() {
     assert_eq!(log_in(here, "ann", &v2_client::password("ann")), None);
     cluster.stop();
 }
+
+#[test]
+fn weak_hash_is_replaced_at_login() {
+    let mut cluster =
+        Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_TEST_PASSWORDS".into(), "insecure".into())));
+    Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "ann").unwrap();
+    cluster.stop();
+    cluster.nodes[0].env.pop();
+    let node = &cluster.nodes[0];
+    node.start(None);
+    let is_weak = || node.cli_stdout(&["export"]).contains("m=8,t=1");
+    assert_eq!(log_in(node, "ann", &v2_client::password("bob")), Some(Code::BadCredentials));
+    assert!(is_weak());
+    std::thread::scope(|scope| {
+        for _ in 0..3 {
+            scope.spawn(|| assert_eq!(log_in(node, "ann", &v2_client::password("ann")), None));
+        }
+    });
+    assert!(!is_weak());
+    assert_eq!(account(node, &["show", "ann"]).unwrap()["devices"], 4, "nobody was logged out");
+    node.wait_printed("password hashes weak");
+}

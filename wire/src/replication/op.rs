@@ -20,6 +20,7 @@ const OTHER_OPS: &[(&str, LogTag)] = &[
     ("send_files", LogTag { tag: 108, since: 7 }),
     ("forget_files", LogTag { tag: 109, since: 7 }),
     ("post_webhook", LogTag { tag: 110, since: 8 }),
+    ("rehash", LogTag { tag: 111, since: 1 }),
 ];
 
 /// Newest cluster version that changed anything other than the set of ops: a cluster command, [`Auth`], or a rule.

@@ -47,6 +47,36 @@ impl Op for SetPassword<'_> {
     }
 }
 
+/// Replaces a weak hash by a strong one of the same password. Nobody is logged out.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rehash<'a> {
+    /// Password hash: Argon2id in PHC text form.
+    pub password_hash: &'a str,
+}
+
+impl Op for Rehash<'_> {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Password { .. })
+    }
+
+    fn validate(&self) -> bool {
+        self.password_hash.len() <= PASSWORD_HASH_BYTES_MAX
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        state.write(&Change::PasswordSet { id: at.user, password_hash: self.password_hash })?;
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
 /// Deletes the account. It leaves all rooms, its messages stay, and its name is reserved for `NAME_RESERVATION_MS`.
 ///
 /// A device is enough to authorize it, because the request of a legacy client carries no password.

@@ -30,6 +30,7 @@ pub mod webhooks;
 // Every op, under the name that has its log tag: that of its request, or one in `wire::replication::op`.
 crate::op::ops! {
     password: accounts::SetPassword<'a>,
+    rehash: accounts::Rehash<'a>,
     delete_account: accounts::DeleteAccount,
     bind_address: addresses::BindAddress,
     administer: admin::Administer,

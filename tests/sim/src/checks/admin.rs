@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
 use chat_state::admin::{Flags, Invitation};
+use chat_state::features::accounts::Rehash;
 use chat_state::features::audit::OPERATOR;
 use chat_state::features::{
     AddWebhook, DeleteAccount, DeleteMessages, Register, ResetPassword, SetPassword, SetRole, Signup,
@@ -285,6 +286,9 @@ impl Administration {
                 "an administrative change is audited: no row for the reset of user {id}"
             );
         } else if group.is_import {
+            return Ok(());
+        } else if let Some((auth, _)) = commands.writes::<Rehash<'_>>().find(|(_, op)| op.password_hash == hash) {
+            ensure!(self.is_own(auth, id), "only its owner's login rehashes a password: user {id}");
             return Ok(());
         } else if !commands.writes::<SetPassword<'_>>().any(|(auth, _)| self.is_own(auth, id)) {
             group.require_audit(&[AdminAct::ReplaceBotToken, AdminAct::RevokeBotToken], id, &self.admins())?;

@@ -80,7 +80,7 @@ fn new_person() -> (String, String) {
 }
 
 impl Source {
-    /// A file with these user names and passwords. The passwords are hashed like tokens, which needs no salt.
+    /// A file with these user names and passwords. The passwords are hashed like tokens, so the first login rehashes them.
     fn new(people: impl Iterator<Item = (String, String)>) -> Source {
         let hash = |password: &str| format!("{TOKEN_PREFIX}{}", HEXLOWER.encode(&code_digest(password)));
         let people = people.map(|(name, password)| (name, hash(&password))).collect();
