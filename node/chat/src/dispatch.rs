@@ -9,7 +9,7 @@ use wire::replication::op::{Auth, RawOp};
 
 use crate::dedup::{self, SeqCheck};
 use crate::features::accounts::{self, password_digest};
-use crate::features::{AnyOp, admin, audit, files, gaps, join_codes, nodes, retention, rooms, sessions};
+use crate::features::{AnyOp, admin, audit, credentials, files, gaps, join_codes, nodes, retention, rooms, sessions};
 use crate::rule::{Context, Rejection, RuleResult, live, refuse};
 use crate::state::{Change, Rows, State};
 
@@ -36,6 +36,8 @@ pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>)
             retention::expire_with_tombstones(state, at, messages, age_ms)
         }
         Command::LogOutAll => accounts::log_out_all(state, at),
+        Command::RevokeAll { keep_passwords } => credentials::revoke_all(state, at, keep_passwords),
+        Command::Restored => credentials::restored(state, at),
         Command::PurgeRoom { room } => rooms::settings::purge(state, room),
         Command::Expire { conversation, now_ms, default_days } => {
             retention::expire(state, conversation, now_ms.min(at.time_ms), default_days)

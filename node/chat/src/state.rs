@@ -116,6 +116,9 @@ pub trait Rows: Lookup + Sized {
     /// Ids of the devices on which a user is logged in, least recently used first.
     fn live_devices(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
 
+    /// Ids of all accounts that are not deleted, in ascending order.
+    fn live_users(&self) -> Result<Vec<u64>, Self::Error>;
+
     /// Ids of the users with a logged-in device or an address-bound login, in ascending order.
     fn logged_in_users(&self) -> Result<Vec<u64>, Self::Error>;
 

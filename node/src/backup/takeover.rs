@@ -81,6 +81,7 @@ pub(super) fn begin(
         }
         commands.push(set(new, CaStage::Sole));
     }
+    commands.push(Command::Restored);
     let random = |error: getrandom::Error| file("log.db")(error.into());
     commands.push(Command::SkipNumbers { gap_id: Entropy::system().bytes().map_err(random)? });
 

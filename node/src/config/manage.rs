@@ -93,7 +93,16 @@ pub enum AccountCommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Log out every device of every account, for example after a server was stolen
+    /// After a theft: revoke all logins, passwords, links, bot tokens, webhooks and join codes, and print reset links
+    RevokeAll {
+        /// Keep the passwords of people. The thief has their hashes, and may have set some
+        #[arg(long)]
+        keep_passwords: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Log out every device of every account. Passwords, links and bot tokens stay valid
     LogoutAll {
         /// Do not ask for confirmation
         #[arg(long)]

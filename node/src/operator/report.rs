@@ -241,7 +241,7 @@ pub fn removed(removed: &MemberRemoved, same_server: &str) -> String {
          If somebody else may have that disk, or a copy of it, rotate the CA{where_to}. Clients and servers stay connected:\n  \
          node ca rotate{same_server}\n\
          After that, follow the remaining steps under \"A stolen machine\" in \
-         docs/operations/disaster-recovery.md, which end with `node account logout-all`."
+         docs/operations/disaster-recovery.md, which end with `node account revoke-all`."
     )
     .expect("text grows");
     if *voters == 2 {
@@ -356,6 +356,11 @@ fn attached_files(manifest: &Manifest, file: &Path) -> String {
     lines.into_iter().filter(|(count, _)| *count > 0).map(|(_, line)| line + "\n").collect()
 }
 
+/// What an operator has to redo after a restore or a recovery.
+const UNDONE: &str = "All invitations, reset links and join codes are revoked. Everything else is as it was at that time, so \
+    redo any later suspensions, bans, blocks, demotions, removals from rooms, deletions and changes of the policy. Old passwords, \
+    bot tokens, webhooks and logged-out devices may work again: if one was stolen, run `node account revoke-all`.";
+
 /// Output of `node restore`.
 pub fn restored(restored: &Restored) -> String {
     let Restored { backup, same_ca, data_dir, .. } = restored;
@@ -392,7 +397,7 @@ pub fn restored(restored: &Restored) -> String {
     format!(
         "Cluster {cluster} is restored from a backup made on {}, at entry {}.\n\nStart its first server, with --listen as before if \
          that was given:\n  {}\nThen start the others with empty data directories, each with the line of\n  \
-         node join-code --data-dir {directory}\n\n{links} Never start a server of the old cluster again.{fence}",
+         node join-code --data-dir {directory}\n\n{links} Never start a server of the old cluster again.{fence}\n\n{UNDONE}",
         moment(backup.time_ms),
         backup.index,
         start_command(data_dir),
@@ -442,7 +447,7 @@ pub fn recovered(recovered: &Recovered) -> String {
     format!(
         "{name} is the only server of its cluster now. {removed} {links}\n\nStart it as before, with the same --listen:\n  \
          {}\nThen let the others join with empty data directories, each with the line of\n  node join-code \
-         --data-dir {directory}\nNever start a removed server again, and keep its directory until nobody misses a message.",
+         --data-dir {directory}\nNever start a removed server again, and keep its directory until nobody misses a message.\n\n{UNDONE}",
         start_command(data_dir)
     )
 }

@@ -33,8 +33,8 @@ use crate::storage::query::{QueryError, StateReader};
 /// Rows of a list in one answer, which then stays far below the size limit of the admin socket.
 const PAGE_ROWS_MAX: usize = 1000;
 
-/// Validity of the link for the first administrator, and of that for an added account, in seconds.
-const WEEK_S: u64 = 7 * 24 * 60 * 60;
+/// Validity of the link for the first administrator, and of those for accounts without a password, in seconds.
+pub(crate) const WEEK_S: u64 = 7 * 24 * 60 * 60;
 
 /// Random bytes of a code or a token.
 const CODE_BYTES: usize = 16;
@@ -134,6 +134,11 @@ impl Operator<'_> {
         }
         self.backend.require_majority().await?;
         Ok(match action {
+            Action::RevokeAll { keep_passwords } => {
+                self.backend.manage(&Command::RevokeAll { keep_passwords }).await?;
+                tracing::warn!(keep_passwords, "an operator has revoked all credentials");
+                Value::Null
+            }
             Action::ListAccounts { pattern, skip } => json(self.accounts(&pattern, skip).await?),
             Action::ShowAccount { account } => json(self.account(&account).await?),
             Action::AddAccount(new) => json(self.add_account(new).await?),

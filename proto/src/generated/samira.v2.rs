@@ -1746,6 +1746,7 @@ pub enum AdminAct {
     LogOutAll = 22,
     Import = 23,
     AddWebhook = 24,
+    RevokeAll = 25,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1779,6 +1780,7 @@ impl AdminAct {
             Self::LogOutAll => "ADMIN_ACT_LOG_OUT_ALL",
             Self::Import => "ADMIN_ACT_IMPORT",
             Self::AddWebhook => "ADMIN_ACT_ADD_WEBHOOK",
+            Self::RevokeAll => "ADMIN_ACT_REVOKE_ALL",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1809,6 +1811,7 @@ impl AdminAct {
             "ADMIN_ACT_LOG_OUT_ALL" => Some(Self::LogOutAll),
             "ADMIN_ACT_IMPORT" => Some(Self::Import),
             "ADMIN_ACT_ADD_WEBHOOK" => Some(Self::AddWebhook),
+            "ADMIN_ACT_REVOKE_ALL" => Some(Self::RevokeAll),
             _ => None,
         }
     }

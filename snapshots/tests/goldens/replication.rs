@@ -223,6 +223,8 @@ fn commands_match_the_goldens() {
         ("erase_messages", Command::EraseMessages { user: 300, messages: vec![1, 128], is_last: true }),
         ("set_web", Command::SetWeb { replaces: 3, value: b"\x01\x00" }),
         ("file_stored", Command::FileStored { file: 300, holders: vec![1, LOG_ID.node] }),
+        ("revoke_all", Command::RevokeAll { keep_passwords: true }),
+        ("restored", Command::Restored),
     ];
     for (name, command) in &commands {
         golden(&format!("command_{name}"), command, &mut Vec::new());

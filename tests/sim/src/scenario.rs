@@ -254,13 +254,21 @@ fn compare(devices: &[Arc<Device>], rng: &mut Rng) -> BTreeMap<Position, String>
     stored
 }
 
-/// Runs `logout-all` on one server. Once it has replied, no server may serve any session.
+/// Runs `logout-all` or `revoke-all` on one server. Once it has replied, no server may serve any session.
 fn log_out_all(rng: &mut Rng) {
     let (deadline, servers) = (sim_os::now() + STAGE_TIMEOUT, servers::all());
     let log_in = |address| retry_until(deadline, "people can log in", || test_client::log_in(address));
     let sessions: Vec<_> = servers.iter().map(|server| log_in(server.address())).collect();
     count("logout-all", 1);
-    retry_until(deadline, "all devices can be logged out", || pick(rng, &servers).log_out_all());
+    if rng.bool() {
+        retry_until(deadline, "all devices can be logged out", || pick(rng, &servers).log_out_all());
+    } else {
+        let revoke = json!({ "command": "manage", "action": "revoke-all", "keep_passwords": false });
+        retry_until(deadline, "all credentials can be revoked", || pick(rng, &servers).ask(revoke.clone()));
+        if test_client::log_in(pick(rng, &servers).address()).is_ok_and(lifecycle::is_served) {
+            fail("no password survives revoke-all");
+        }
+    }
     if sessions.into_iter().any(lifecycle::is_served) {
         fail("no session survives logout-all");
     }

@@ -91,3 +91,24 @@ fn weak_hash_is_replaced_at_login() {
     assert_eq!(account(node, &["show", "ann"]).unwrap()["devices"], 4, "nobody was logged out");
     node.wait_printed("password hashes weak");
 }
+
+#[test]
+fn revoke_all_shuts_a_thief_out_and_lists_the_administrators() {
+    let cluster = Cluster::start(1);
+    let node = &cluster.nodes[0];
+    Client::logged_in(node.address(), Codec::Samira2, "thief").unwrap();
+    account(node, &["promote", "thief"]).unwrap();
+    let token = account(node, &["add", "spy", "--bot"]).unwrap()["token"].take();
+    let logins =
+        [("thief", v2_client::password("thief")), ("spy", HEXLOWER.encode(&Sha256::digest(token.as_str().unwrap())))];
+    let refusals = || logins.each_ref().map(|(name, password)| log_in(node, name, password));
+
+    assert!(account(node, &["revoke-all"]).unwrap_err().contains("STOP WORKING"));
+    assert_eq!(refusals(), [None; 2]);
+    let revoked = account(node, &["revoke-all", "--yes"]).unwrap();
+    assert_eq!(refusals(), [Some(Code::BadCredentials); 2]);
+    assert_eq!(
+        [&revoked["administrators"][0], &revoked["reset_links"][0]["account"], &revoked["bots"][0]],
+        ["thief", "thief", "spy"]
+    );
+}

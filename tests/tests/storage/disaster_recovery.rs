@@ -150,6 +150,36 @@ fn replace_by_backup(cluster: &mut Cluster, name: &str) -> Node {
 }
 
 #[test]
+fn restore_revokes_links_and_keeps_devices_logged_in() {
+    let mut cluster = Cluster::start(1);
+    let mut people = People::create(&cluster);
+    let old = cluster.nodes.remove(0);
+    // Each connection rotates the tokens.
+    let mut reconnect = |text| {
+        old.stop();
+        old.start(None);
+        people.say(text);
+    };
+    reconnect("one");
+    json_answer(&old.cli(&["invite", "create", "--json"])).unwrap();
+    let [file, secret] = ["backup", "secret"].map(|name| cluster.profile(name).display().to_string());
+    fs::write(&secret, PASSPHRASE).unwrap();
+    old.cli(&["backup", &file, "--with-ca", "--passphrase-file", &secret]);
+    ["two", "three"].into_iter().for_each(reconnect);
+    old.kill();
+    fs::remove_dir_all(&old.dir).unwrap();
+
+    let printed = old.cli_stdout(&["restore", &file, "--passphrase-file", &secret, "--yes"]);
+    let restored = cluster.start_node(old, None);
+    assert_eq!(
+        json_answer(&restored.cli(&["invite", "list", "--json"])).unwrap()["invitations"],
+        serde_json::json!([])
+    );
+    assert!(printed.contains("suspensions"), "{printed}");
+    people.say("four");
+}
+
+#[test]
 fn the_server_that_made_the_backup_is_removed_by_the_restored_one() {
     let mut cluster = Cluster::start(3);
     let old = replace_by_backup(&mut cluster, "restored");

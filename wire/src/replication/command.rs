@@ -169,6 +169,13 @@ pub enum Command<'a> {
         /// Ids of the nodes that have reported a complete, verified and fsynced copy.
         holders: Vec<u64>,
     },
+    /// Revokes every credential in the state, after a server was stolen.
+    RevokeAll {
+        /// Whether the passwords of people stay valid.
+        keep_passwords: bool,
+    },
+    /// Adapts the credentials to a restore or a recovery, which has lost the entries after this state.
+    Restored,
 }
 
 /// Stages of a CA rotation. At most two CAs exist: the current one and its successor.
@@ -198,6 +205,8 @@ impl Command<'_> {
             | Command::SkipNumbers { .. }
             | Command::SetCaStage { .. }
             | Command::ExpireMessages { .. }
+            | Command::RevokeAll { .. }
+            | Command::Restored
             | Command::LogOutAll => 1,
             Command::PurgeRoom { .. } => 3,
             Command::Expire { .. } | Command::EraseMessages { .. } => 4,

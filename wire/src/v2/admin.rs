@@ -157,6 +157,8 @@ numbered! {
         Import = 23,
         /// An owner has added a webhook to a room.
         AddWebhook = 24,
+        /// An operator revoked all credentials.
+        RevokeAll = 25,
     }
 }
 
@@ -310,6 +312,7 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::ConfigureRoom => write!(f, "{by} changed the settings of {room}"),
             AdminAct::DeleteRoom => write!(f, "{by} deleted the room {room}"),
             AdminAct::LogOutAll => write!(f, "{by} logged out all devices"),
+            AdminAct::RevokeAll => write!(f, "{by} revoked all credentials"),
             AdminAct::AddWebhook => write!(f, "{by} added the webhook {user} to {room}"),
             AdminAct::Import => write!(f, "{by} began an import"),
         }

@@ -167,14 +167,18 @@ impl Op for ResumeDevice {
         };
         let (incarnations, rest): (Vec<_>, Vec<_>) =
             state.tokens(device)?.into_iter().partition(|token| token.role == TokenRole::Incarnation);
-        let (families, tokens): (Vec<_>, Vec<_>) = rest.into_iter().partition(|token| token.role == TokenRole::Family);
-        let is_known_family = families.iter().any(|known| known.hash == *family_hash);
+        let (families, mut tokens): (Vec<_>, Vec<_>) =
+            rest.into_iter().partition(|token| matches!(token.role, TokenRole::Family | TokenRole::RestoredFamily));
+        let family = families.iter().find(|known| known.hash == *family_hash).map(|known| known.role);
+        if family == Some(TokenRole::RestoredFamily) && !state.is_token(old_hash)? {
+            tokens.insert(0, Token { hash: *old_hash, role: TokenRole::Pending, rank: 0 });
+        }
+        let is_known_family = family == Some(TokenRole::Family);
         let is_same_process =
             incarnation.is_some_and(|incarnation| incarnations.iter().any(|known| known.hash == *incarnation));
         let presented = match tokens.iter().find(|token| token.hash == *old_hash) {
             Some(token) => token.role,
-            // After a rollback or a restore the owner's token is newer than this state. Retrying it would never
-            // succeed.
+            // After a rollback the owner's token is newer than this state. Retrying it would never succeed.
             None if is_known_family && !is_same_process => TokenRole::Retired,
             None => return Err(Rejection::Refused(Refusal::TokenUnknown)),
         };

@@ -8,6 +8,7 @@ pub mod admin;
 pub mod audit;
 pub mod blocks;
 pub mod conversations;
+pub(crate) mod credentials;
 pub mod devices;
 pub mod files;
 pub(crate) mod gaps;

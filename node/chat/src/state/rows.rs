@@ -193,6 +193,8 @@ pub enum TokenRole {
     Incarnation,
     /// Not a token, but the digest of the prefix that the device's tokens share.
     Family,
+    /// The family after a restore, until the device resumes. Its token may be a successor that was lost from the state.
+    RestoredFamily,
 }
 
 /// A token of a device.

@@ -7,8 +7,8 @@ mod text;
 use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
 use std::path::PathBuf;
 
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 use super::admin::{self, AskError, LoggedOut, Request};
 use super::confirm::{self, Declined};
@@ -16,8 +16,9 @@ use crate::config::args::RunningNode;
 use crate::config::manage::{AccountCommand, InviteCommand, PolicyCommand};
 use crate::config::resolved::data_dir;
 use crate::os::terminal;
+use crate::service::admin::WEEK_S;
 use crate::service::admin::protocol::{
-    Account, Accounts, Action, AuditLog, Invitations, NewAccount, PolicyChange, Secret,
+    Account, Accounts, Action, AuditLog, Credentials, Invitations, NewAccount, PolicyChange, Secret,
 };
 
 /// Longest password that is read from standard input, in bytes.
@@ -32,6 +33,15 @@ pub enum CommandError {
     /// The operator did not confirm, or gave no usable password.
     #[error(transparent)]
     Declined(#[from] Declined),
+}
+
+/// Result of `node account revoke-all`.
+#[derive(Default, Serialize, Deserialize)]
+struct Revoked {
+    administrators: Vec<String>,
+    /// User names of the bots, which need new tokens.
+    bots: Vec<String>,
+    reset_links: Vec<Credentials>,
 }
 
 /// The commands for one running node. Each returns the text to print.
@@ -58,14 +68,7 @@ impl Manager {
             |account, suspended| self.run(Action::SetSuspended { account, suspended }, text::suspension);
         match command {
             AccountCommand::List { pattern } => {
-                let (pattern, mut all) = (pattern.unwrap_or_default(), Accounts { accounts: Vec::new(), more: true });
-                while all.more {
-                    let skip = all.accounts.len() as u64;
-                    let page: Accounts = self.ask(Action::ListAccounts { pattern: pattern.clone(), skip })?;
-                    all.accounts.extend(page.accounts);
-                    all.more = page.more;
-                }
-                Ok(self.show(&all, text::accounts))
+                Ok(self.show(&self.accounts(&pattern.unwrap_or_default())?, text::accounts))
             }
             AccountCommand::Show { account } => self.run(Action::ShowAccount { account }, text::account),
             AccountCommand::Add { account, nickname, password_stdin, admin, bot } => {
@@ -86,12 +89,39 @@ impl Manager {
                 let delete = Action::DeleteAccount { account: found.account, with_messages };
                 self.run(delete, |deleted| text::deleted(deleted, with_messages))
             }
+            AccountCommand::RevokeAll { keep_passwords, yes } => self.revoke_all(keep_passwords, yes),
             AccountCommand::LogoutAll { yes } => {
                 let log_out = |confirm| admin::ask::<LoggedOut>(&self.directory, &Request::LogoutAll { confirm });
                 confirm::ask(&text::logout_warning(log_out(false)?.devices), yes)?;
                 Ok(self.show(&log_out(true)?, text::logged_out))
             }
         }
+    }
+
+    fn accounts(&self, pattern: &str) -> Result<Accounts, AskError> {
+        let mut all = Accounts { accounts: Vec::new(), more: true };
+        while all.more {
+            let skip = all.accounts.len() as u64;
+            let page: Accounts = self.ask(Action::ListAccounts { pattern: pattern.to_owned(), skip })?;
+            all.accounts.extend(page.accounts);
+            all.more = page.more;
+        }
+        Ok(all)
+    }
+
+    fn revoke_all(&self, keep_passwords: bool, yes: bool) -> Result<String, CommandError> {
+        confirm::ask(&text::revocation_warning(&self.accounts("")?.accounts, keep_passwords), yes)?;
+        self.ask::<()>(Action::RevokeAll { keep_passwords })?;
+        let mut revoked = Revoked::default();
+        for Account { account, admin, bot, suspended, .. } in self.accounts("")?.accounts {
+            revoked.administrators.extend(admin.then(|| account.clone()));
+            if bot {
+                revoked.bots.push(account);
+            } else if !keep_passwords && !suspended {
+                revoked.reset_links.push(self.ask(Action::Reset { account, valid_s: WEEK_S })?);
+            }
+        }
+        Ok(self.show(&revoked, text::all_revoked))
     }
 
     /// Runs `node invite`.

@@ -1,5 +1,6 @@
 //! Output of `node account`, `node invite`, `node policy` and `node audit` for people.
 
+use super::Revoked;
 use crate::env::utc;
 use crate::operator::admin::LoggedOut;
 use crate::operator::qr;
@@ -107,13 +108,50 @@ pub(super) fn deleted(Account { account, .. }: &Account, with_messages: bool) ->
 pub(super) fn logout_warning(devices: u64) -> String {
     format!(
         "This logs out all {devices} devices of all accounts. They erase their drafts and cached messages, including \
-         any that the servers have lost in a restore. Everybody must enter their password again, and every \
+         any that the servers have lost in a restore. Everybody must log in again, and every \
          microcontroller needs a new key. No message is deleted."
     )
 }
 
+pub(super) fn revocation_warning(accounts: &[Account], keep_passwords: bool) -> String {
+    let people = count(accounts.iter().filter(|account| !account.bot).count() as u64, "account");
+    let passwords = match keep_passwords {
+        true => "Passwords stay valid, including any that a thief has set.".to_owned(),
+        false => format!(
+            "THE PASSWORDS OF {people} STOP WORKING. This command prints a reset link for each, so save its output."
+        ),
+    };
+    format!(
+        "{}\nIt also revokes all invitations, reset links, join codes and bot tokens, and removes all webhooks.\n{passwords}",
+        logout_warning(accounts.iter().map(|account| account.devices).sum())
+    )
+}
+
+pub(super) fn all_revoked(Revoked { administrators, bots, reset_links }: &Revoked) -> String {
+    let mut text = String::new();
+    if !reset_links.is_empty() {
+        let rows = reset_links.iter().filter_map(|reset| Some([reset.account.clone(), reset.link.clone()?.0]));
+        let links = table(rows);
+        text += &format!(
+            "{}\n\nGive each link only to the person whose account it is. They are valid for 7 days.\n",
+            links.trim_end()
+        );
+    }
+    if !bots.is_empty() {
+        text += &format!("Bots, which get a new token from `node account reset NAME`: {}\n", bots.join(", "));
+    }
+    let administrators = if administrators.is_empty() { "none".to_owned() } else { administrators.join(", ") };
+    text + &format!(
+        "Administrators: {administrators}\nDemote those who should not be. Look for other changes with `node audit`, \
+         `node account list` and `node policy get`."
+    )
+}
+
 pub(super) fn logged_out(logged_out: &LoggedOut) -> String {
-    format!("Logged out {} devices. Ask everybody to log in and to change their password.", logged_out.devices)
+    format!(
+        "Logged out {} devices. After a theft that is not enough: run `node account revoke-all`.",
+        logged_out.devices
+    )
 }
 
 pub(super) fn invited(NewInvitation { link, invitation }: &NewInvitation) -> String {

@@ -32,7 +32,10 @@ pub(in crate::raft) fn authorize(from: u64, run: &Run<'_>) -> Option<OwnedRun> {
 /// Whether a command records a decision that the leader makes after checks of its own.
 fn is_leader_only(command: &Command<'_>) -> bool {
     match command {
-        Command::ConsumeJoinCode { .. } | Command::SetNodeKey { .. } | Command::RemoveNode { .. } => true,
+        Command::ConsumeJoinCode { .. }
+        | Command::SetNodeKey { .. }
+        | Command::RemoveNode { .. }
+        | Command::Restored => true,
         Command::SetCaStage { stage, .. } => *stage == CaStage::Adopted,
         Command::Write { .. }
         | Command::Void
@@ -46,6 +49,7 @@ fn is_leader_only(command: &Command<'_>) -> bool {
         | Command::EraseMessages { .. }
         | Command::SetWeb { .. }
         | Command::FileStored { .. }
+        | Command::RevokeAll { .. }
         | Command::LogOutAll => false,
     }
 }

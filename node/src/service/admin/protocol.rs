@@ -29,6 +29,11 @@ impl fmt::Debug for Secret {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "kebab-case")]
 pub enum Action {
+    /// Revokes every credential. The answer is `null`.
+    RevokeAll {
+        /// Whether the passwords of people stay valid.
+        keep_passwords: bool,
+    },
     /// One page of the accounts. The answer is [`Accounts`].
     ListAccounts {
         /// Pattern for their names; empty for all.

@@ -148,9 +148,13 @@ impl TokenStatus {
         };
         Ok(match (role, reader.device(device)?) {
             // A token that is known only by its family may be newer than a restored state, and so may the device's messages.
-            (None | Some(TokenRole::Family), Some(known)) if known.revoked => TokenStatus::Void,
+            (None | Some(TokenRole::Family | TokenRole::RestoredFamily), Some(known)) if known.revoked => {
+                TokenStatus::Void
+            }
             (Some(_), Some(known)) if known.revoked => TokenStatus::Revoked,
-            (Some(TokenRole::Retired | TokenRole::Family), Some(_)) => TokenStatus::Replaced,
+            (Some(TokenRole::Retired | TokenRole::Family | TokenRole::RestoredFamily), Some(_)) => {
+                TokenStatus::Replaced
+            }
             (Some(TokenRole::Current | TokenRole::Pending), Some(known)) => TokenStatus::Valid {
                 who: Identity { user: known.user, device, read_only: false },
                 seen_ms: known.seen_ms,

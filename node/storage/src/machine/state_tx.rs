@@ -306,6 +306,11 @@ impl Rows for Tx<'_> {
         device_rows::live_devices(self.connection, user)
     }
 
+    fn live_users(&self) -> rusqlite::Result<Vec<u64>> {
+        self.connection
+            .find_all("SELECT id FROM users WHERE deleted_ms IS NULL ORDER BY id", [], |row| rows::u64_at(row, 0))
+    }
+
     fn logged_in_users(&self) -> rusqlite::Result<Vec<u64>> {
         device_rows::logged_in_users(self.connection)
     }

@@ -14,6 +14,7 @@ pub(crate) const fn role_to_sql(role: TokenRole) -> i64 {
         TokenRole::Retired => 2,
         TokenRole::Incarnation => 3,
         TokenRole::Family => 4,
+        TokenRole::RestoredFamily => 5,
     }
 }
 
@@ -24,6 +25,7 @@ pub(crate) fn role_from_sql(column: usize, role: i64) -> rusqlite::Result<TokenR
         2 => Ok(TokenRole::Retired),
         3 => Ok(TokenRole::Incarnation),
         4 => Ok(TokenRole::Family),
+        5 => Ok(TokenRole::RestoredFamily),
         other => {
             let error = format!("{other} is not a valid token role");
             Err(rusqlite::Error::FromSqlConversionFailure(column, Type::Integer, error.into()))

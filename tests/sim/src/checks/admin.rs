@@ -137,6 +137,11 @@ impl Administration {
                 self.account(id).name.clone_from(name);
                 self.sign_up(id, name, group)?;
             }
+            Row::UserDeleted { .. } | Row::Password { .. } | Row::Room { .. } | Row::Membership { .. }
+                if group.commands.all.contains(&Command::RevokeAll { keep_passwords: false }) =>
+            {
+                self.void_links(|_| true)
+            }
             Row::UserDeleted { id } => self.delete_account(id, group)?,
             Row::Flags { id, flags } => self.set_flags(id, flags, group)?,
             Row::Password { id, ref hash } => self.set_password(id, hash, group)?,

@@ -334,6 +334,17 @@ fn reuse_of_a_forgotten_token_is_detected_by_its_family() {
 }
 
 #[test]
+fn token_from_after_a_backup_is_accepted_once_after_the_restore() {
+    let (_directory, mut m, _reader) = with_phone();
+    let resume = |m: &mut Machine, old, new, family| m.apply(anonymous(ops::resume(PHONE, old, new, None, family)));
+    assert_eq!(resume(&mut m, 0, 1, 200), RESUMED);
+    m.apply(Command::Restored);
+    assert_eq!(resume(&mut m, 7, 8, 201), refused(Refusal::TokenUnknown));
+    assert_eq!([resume(&mut m, 7, 8, 200), resume(&mut m, 8, 9, 200)], [RESUMED; 2]);
+    assert_eq!(resume(&mut m, 5, 6, 200), refused(Refusal::TokenReused));
+}
+
+#[test]
 fn log_out_all_ends_every_device_token_and_bound_address() {
     let (_directory, mut m, reader) = with_phone();
     m.apply(with_password(ALICE, ops::login_legacy(10, "legacy")));

@@ -105,6 +105,8 @@ fn cluster_commands() -> impl Strategy<Value = Command<'static>> {
         (certificates, stages).prop_map(|(certificate, stage)| Command::SetCaStage { certificate, stage }),
         Just(Command::Void),
         Just(Command::LogOutAll),
+        Just(Command::Restored),
+        any::<bool>().prop_map(|keep_passwords| Command::RevokeAll { keep_passwords }),
         ids().prop_map(|room| Command::PurgeRoom { room }),
     ]
 }

@@ -1,6 +1,7 @@
 //! Tests of the rules of administration.
 
 mod accounts;
+mod credentials;
 mod invitations;
 mod moderation;
 mod retention;

@@ -1,0 +1,54 @@
+//! Commands on the credentials of all accounts, after a theft or a restore (docs/adr/0043).
+//!
+//! A new kind of credential needs a line in [`revoke_all`]. The test `revoke_all_leaves_no_credential` fails for every
+//! column of the state that it does not know.
+
+use wire::replication::command::Outcome;
+use wire::v2::admin::AdminAct;
+
+use super::accounts::{delete, drop_invitations, log_out_everywhere, set_password};
+use super::admin::bots::TOKEN_PREFIX;
+use super::audit;
+use crate::admin::{InvitationFilter, Subject};
+use crate::room::WebhookFilter;
+use crate::rule::{Context, RuleResult, live};
+use crate::state::{Change, Revocation, Rows, State, TokenRole};
+
+pub(crate) fn revoke_all<S: State>(state: &mut S, at: Context, keep_passwords: bool) -> RuleResult<S> {
+    revoke_links(state, at)?;
+    for user in state.live_users()? {
+        if !state.webhooks(WebhookFilter::User(user))?.is_empty() {
+            delete(state, at, user)?;
+        } else if keep_passwords && !live(state, user)?.flags.bot {
+            log_out_everywhere(state, at, user, Revocation::Operator)?;
+        } else {
+            set_password(state, at, user, TOKEN_PREFIX, Revocation::Operator)?;
+        }
+    }
+    audit::record(state, at, AdminAct::RevokeAll, Subject::default())?;
+    Ok(Outcome::Done)
+}
+
+/// The lost entries may have used or revoked any link, and have rotated the token of any device.
+pub(crate) fn restored<S: State>(state: &mut S, at: Context) -> RuleResult<S> {
+    revoke_links(state, at)?;
+    for user in state.logged_in_users()? {
+        for device in state.live_devices(user)? {
+            for family in state.tokens(device)?.iter().filter(|token| token.role == TokenRole::Family) {
+                state.write(&Change::TokenSet {
+                    device,
+                    hash: &family.hash,
+                    role: TokenRole::RestoredFamily,
+                    rank: 0,
+                })?;
+            }
+        }
+    }
+    Ok(Outcome::Done)
+}
+
+/// Revokes all invitations, reset links and join codes.
+fn revoke_links<S: State>(state: &mut S, at: Context) -> Result<(), S::Error> {
+    drop_invitations(state, at, InvitationFilter::Expired(u64::MAX))?;
+    state.write(&Change::JoinCodesCleared)
+}
