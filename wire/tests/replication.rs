@@ -85,7 +85,7 @@ fn reply() -> impl Strategy<Value = PeerReply> {
         any::<bool>().prop_map(|linked| PeerReply::Reaches { linked }),
         (vec(any::<u8>(), 0..40), vec(any::<u8>(), 0..40))
             .prop_map(|(by, certificate)| PeerReply::CrossSigned(CrossSignature { by, certificate })),
-        any::<(u64, u64)>().prop_map(|(time_ms, stamp_ms)| PeerReply::Clock { time_ms, stamp_ms }),
+        any::<u64>().prop_map(|time_ms| PeerReply::Clock { time_ms }),
     ]
 }
 

@@ -118,21 +118,18 @@ impl Entropy {
     }
 }
 
-/// Cluster wall-clock time: this machine's time, unless that is certainly wrong.
-///
-/// A machine with a wrong clock continues from the newest time that it has seen in the cluster, so message timestamps
-/// do not go backwards when it becomes leader.
+/// The newest time in the log, from which a cluster continues if all its clocks are certainly wrong.
 #[derive(Debug, Clone)]
-pub struct ClusterTime {
+pub struct LogTime {
     clock: Clock,
     /// The newest time that was seen, and when.
     newest: Arc<Mutex<Option<(u64, Instant)>>>,
 }
 
-impl ClusterTime {
+impl LogTime {
     /// Begins without a time from the cluster.
     pub fn new(clock: Clock) -> Self {
-        ClusterTime { clock, newest: Arc::default() }
+        LogTime { clock, newest: Arc::default() }
     }
 
     /// Records a time seen in the cluster, in milliseconds since 1970. Older times are ignored.
@@ -143,9 +140,9 @@ impl ClusterTime {
         }
     }
 
-    /// Milliseconds since 1970, UTC.
-    pub fn now_ms(&self) -> u64 {
-        self.at(self.clock.unix_ms(), self.clock.monotonic())
+    /// Returns `unix_ms`, unless that is before [`WRITTEN_MS`].
+    pub fn correct(&self, unix_ms: u64) -> u64 {
+        self.at(unix_ms, self.clock.monotonic())
     }
 
     fn at(&self, unix_ms: u64, now: Instant) -> u64 {
@@ -194,7 +191,7 @@ mod tests {
     #[test]
     fn wrong_clock_does_not_move_cluster_time_backwards() {
         let clock = Clock::manual(0);
-        let (time, now) = (ClusterTime::new(clock), clock.monotonic());
+        let (time, now) = (LogTime::new(clock), clock.monotonic());
         assert_eq!(time.at(5, now), 5, "nothing better is known");
         let stamped = WRITTEN_MS + 1000;
         time.observe(stamped);

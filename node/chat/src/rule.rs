@@ -12,7 +12,7 @@ use crate::state::{Lookup, Rows, State, User};
 pub struct Context {
     /// Id of the live account that a write acts for. 0 for an anonymous write, an operator and a cluster command.
     pub user: u64,
-    /// Time of the batch in milliseconds since 1970, by the leader's clock.
+    /// Time of the batch in milliseconds since 1970, in cluster time (ADR 61).
     pub time_ms: u64,
     /// Writer of the command.
     pub writer: Writer,

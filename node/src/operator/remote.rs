@@ -31,7 +31,7 @@ pub struct PublicStatus {
     pub pin: String,
     /// All servers of the cluster.
     pub members: Vec<PublicMember>,
-    /// Milliseconds by which the server's clock is ahead of this machine's, give or take the time of the answer.
+    /// Milliseconds by which the cluster time is ahead of this machine's, give or take the time of the answer.
     pub clock_ahead_ms: i64,
 }
 

@@ -283,10 +283,12 @@ impl RunningNode {
         let pin = self.pin()?;
         let code = JoinCode::generate(pin, self.entropy).map_err(|error| error.to_string())?;
         let lifetime = u64::try_from(valid.as_millis()).expect("hours fit");
-        // The entry that uses up the code has the leader's time. So the leader's clock counts, which may be hours away
-        // from this one.
-        let now = self.consensus.clocks.leader_ms().await;
-        let now = now.ok_or_else(|| format!("no join code could be made: {}", self.consensus.leadership.missing()))?;
+        // The barrier waits for the end of an election.
+        self.consensus.reads.barrier().await;
+        let now = self.consensus.clocks.now().await;
+        let now = now
+            .ok_or_else(|| format!("no join code could be made: {}", self.consensus.leadership.missing()))?
+            .latest_ms;
         let add = Command::AddJoinCode { hash: JoinCode::hash(&code.secret), expires_ms: now.saturating_add(lifetime) };
         match self.consensus.proposer.propose(&add).await {
             Ok(Outcome::Done) => {
@@ -348,7 +350,8 @@ impl RunningNode {
             if !self.consensus.is_current().await {
                 return Err(unchanged(&"without a majority this server cannot tell what message-days would delete"));
             }
-            let before_ms = self.clock.unix_ms().saturating_sub(u64::from(days) * 24 * 60 * 60 * 1000);
+            self.consensus.clocks.measure().await;
+            let before_ms = self.consensus.clocks.now_ms().saturating_sub(u64::from(days) * 24 * 60 * 60 * 1000);
             return Ok(Reloaded { unconfirmed: Some(Unconfirmed { days, before_ms }), ..Reloaded::default() });
         }
         let reloaded = {
@@ -407,7 +410,6 @@ impl Monitored for RunningNode {
 impl RunningNode {
     fn member_list(&self) -> Vec<MemberStatus> {
         let leadership = &self.consensus.leadership;
-        self.consensus.clocks.look_again();
         let status = |(member, voter): (Member, bool)| {
             let unreached_for = leadership.unreached_for(member.id);
             let ahead_ms = self.consensus.clocks.ahead_ms(member.id);

@@ -53,7 +53,7 @@ use wire::replication::rpc::ClusterSettings;
 
 use self::server::{AnswerParts, PeerServer};
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
-use crate::env::{Clock, ClusterTime, Entropy};
+use crate::env::{Clock, Entropy, LogTime};
 use crate::files::{self, Files};
 use crate::limits::{CALL_TIMEOUT, HEARTBEAT, QUORUM_LEASE};
 use crate::query_pool::Queries;
@@ -182,7 +182,7 @@ pub struct Consensus {
     pub reads: Reads,
     /// View of the present leader and of the members.
     pub leadership: Leadership,
-    /// Differences between the clocks of the members and this node's.
+    /// Cluster time, and the clocks of the members.
     pub clocks: Clocks,
     /// Cluster-wide settings of this node and of the other members.
     pub settings: Settings,
@@ -395,7 +395,7 @@ impl Consensus {
         let (builder, changed_files) = (SnapshotBuilder::new(state_files.clone()), state.changed_files().clone());
         let applied = Arc::new(watch::Sender::new(state.applied().map(|id| id.index)));
         let (hashes, received_hashes) = (state.hashes().clone(), ReceivedHashes::default());
-        let time = ClusterTime::new(clock);
+        let time = LogTime::new(clock);
         if let Some(newest) = state.newest_message_ms()? {
             time.observe(newest);
         }
@@ -435,7 +435,9 @@ impl Consensus {
             store.latency().clone(),
             fault_latch,
         );
-        let sequencer = Sequencer::new(raft.clone(), time.clone(), entropy, leadership.clone());
+        let clocks = Clocks::new(leadership.clone(), time);
+        task::spawn(clocks.clone().monitor());
+        let sequencer = Sequencer::new(raft.clone(), clocks.clone(), entropy, leadership.clone());
         let proposer =
             ProposerTask::start(entropy, leadership.clone(), sequencer.clone(), store, completions, fault_latch)
                 .await?;
@@ -457,7 +459,6 @@ impl Consensus {
             fault_latch: fault_latch.clone(),
         };
         let files = Files::start(file_parts, entropy)?;
-        let clocks = Clocks::new(leadership.clone(), time.clone());
         let settings = Settings::new(leadership.clone(), parts.settings);
         let admission = MemberAdmission {
             apply: apply.clone(),
@@ -493,7 +494,6 @@ impl Consensus {
             in_progress: Arc::default(),
         };
         server.fill(AnswerParts {
-            clocks: clocks.clone(),
             settings: settings.clone(),
             raft: raft.clone(),
             log: log.clone(),

@@ -24,7 +24,6 @@ use super::io::{gossip, read};
 use super::membership::changes::{self, MemberAdmission};
 use super::membership::key_distribution;
 use super::membership::removal::{Removal, Remover};
-use super::monitor::clocks::Clocks;
 use super::monitor::disk_space::Space;
 use super::monitor::divergence::ReceivedHashes;
 use super::monitor::forks::ForkDetector;
@@ -48,7 +47,6 @@ pub(super) struct AnswerParts {
     pub(super) raft: Raft,
     pub(super) log: RaftLog,
     pub(super) leadership: Leadership,
-    pub(super) clocks: Clocks,
     pub(super) settings: Settings,
     pub(super) sequencer: Sequencer,
     pub(super) admission: MemberAdmission,
@@ -148,7 +146,6 @@ impl Handler for PeerServer {
         let Some(parts) = self.parts.get() else { return };
         if let Some(peer) = parts.leadership.peers().find(node) {
             peer.arrived();
-            parts.clocks.measure(node);
             parts.settings.exchange_in_background(node);
         }
     }
@@ -331,10 +328,7 @@ impl AnswerParts {
                 PeerReply::Done
             }
             PeerRequest::Reaches { node } => PeerReply::Reaches { linked: self.leadership.reaches(node) },
-            PeerRequest::Clock => {
-                let time_ms = self.leadership.clock().unix_ms();
-                PeerReply::Clock { time_ms, stamp_ms: self.clocks.stamp_ms() }
-            }
+            PeerRequest::Clock => PeerReply::Clock { time_ms: self.leadership.clock().unix_ms() },
             PeerRequest::Settings(theirs) => {
                 // A node that dials its own address must not overwrite its settings with an older copy.
                 if from != self.leadership.node() {

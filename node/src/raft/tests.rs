@@ -10,7 +10,7 @@ use super::adapter::log_storage::RaftLog;
 use super::adapter::snapshot::SnapshotBuilder;
 use super::adapter::state_machine::ChatStateMachine;
 use super::adapter::types::TypeConfig;
-use crate::env::{Clock, ClusterTime};
+use crate::env::{Clock, LogTime};
 use crate::storage::fault::FaultLatch;
 use crate::storage::machine::apply::ApplyThread;
 use crate::storage::machine::snapshot::StateFiles;
@@ -31,7 +31,7 @@ impl StoreBuilder<TypeConfig, RaftLog, ChatStateMachine, tempfile::TempDir> for 
             // The suite applies entries that it never appended.
             durable_end: watch::channel(u64::MAX).1,
             log: log.clone(),
-            time: ClusterTime::new(clock),
+            time: LogTime::new(clock),
         };
         Ok((directory, log, machine))
     }

@@ -48,9 +48,11 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// has a link to it.
     fn may_be_alive(&self, process: Writer) -> bool;
 
-    /// Whether this node's clock is independent of the leader's, which stamps the entries. Also true without other
-    /// nodes.
-    fn is_second_clock(&self) -> bool;
+    /// Cluster time in milliseconds since 1970; see [`crate::raft::monitor::clocks::Clocks::now_ms`].
+    fn now_ms(&self) -> u64;
+
+    /// The time by which data expires; see [`crate::raft::monitor::clocks::Bounds`]. `None` without a majority.
+    fn earliest_ms(&self) -> impl Future<Output = Option<u64>> + Send;
 
     /// Members of the cluster, as clients receive them.
     fn nodes(&self) -> Vec<NodeAddress>;

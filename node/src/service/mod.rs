@@ -238,9 +238,12 @@ impl Cluster for RealCluster {
         }
     }
 
-    fn is_second_clock(&self) -> bool {
-        let leadership = &self.consensus.leadership;
-        leadership.leader() != Some(leadership.node()) || leadership.members().len() == 1
+    fn now_ms(&self) -> u64 {
+        self.consensus.clocks.now_ms()
+    }
+
+    async fn earliest_ms(&self) -> Option<u64> {
+        Some(self.consensus.clocks.now().await?.earliest_ms)
     }
 
     fn nodes(&self) -> Vec<NodeAddress> {

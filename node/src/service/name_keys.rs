@@ -39,9 +39,8 @@ impl<C: Cluster> Backend<C> {
         invitation: Option<[u8; 32]>,
     ) -> Result<Outcome, ProposeError> {
         let (name, Keys { fold, skeleton, .. }) = (username.to_owned(), Keys::of(username));
-        // No barrier is needed: a name stays taken for weeks after its account is deleted. Apply uses the leader's
-        // clock, so a node whose clock is behind refuses such a name for that much longer.
-        let since_ms = self.clock.unix_ms().saturating_sub(NAME_RESERVATION_MS);
+        // No barrier is needed: a name stays taken for weeks after its account is deleted.
+        let since_ms = self.cluster.now_ms().saturating_sub(NAME_RESERVATION_MS);
         let owners = self.queries.run(move |reader| reader.users_colliding(&name, (&fold, &skeleton), since_ms)).await;
         if !owners.map_err(|_| ProposeError::Overloaded)?.is_empty() {
             return Ok(Outcome::Refused(Refusal::NameTaken));

@@ -47,7 +47,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// Everything that [`Web::start`] is given.
 #[derive(Debug)]
 pub struct Parts {
-    /// Clock for the validity of certificates.
+    /// Clock for the timers of mDNS.
     pub clock: Clock,
     /// Source of the members and of the record.
     pub consensus: Arc<Consensus>,
@@ -213,6 +213,7 @@ impl Web {
         if !self.is_supported() || self.parts.consensus.leadership.leader().is_none() {
             return Ok(());
         }
+        self.parts.consensus.clocks.known().ok_or("the cluster time is not known")?;
         let Some(next) = view.next_record().map_err(|error| error.to_string())? else { return Ok(()) };
         // A replica that is behind would only add an entry that is refused.
         if !self.parts.consensus.is_current().await || self.parts.consensus.roster().web.0 != view.revision {
@@ -268,7 +269,7 @@ impl Web {
     }
 
     fn view_without_keys(&self) -> View {
-        let Parts { clock, consensus, identity, .. } = &self.parts;
+        let Parts { consensus, identity, .. } = &self.parts;
         let (roster, Settings { config, provided }) = (consensus.roster(), self.settings.borrow().clone());
         let members = consensus.leadership.members().into_iter();
         let mut addresses: BTreeMap<_, _> = members.map(|(member, _)| (member.id, member.address)).collect();
@@ -281,7 +282,7 @@ impl Web {
             cluster_name: identity.cluster_name.clone(),
             local_name: mdns::local_name(&identity.cluster_id),
             is_leader: consensus.leadership.leader() == Some(identity.node),
-            now_ms: clock.unix_ms(),
+            now_ms: now_ms(consensus, &record),
             addresses,
             config,
             provided,
@@ -301,4 +302,11 @@ impl Web {
         }
         opened.as_ref().map(|(_, keys)| keys.clone())
     }
+}
+
+/// The time for certificates. While the voters' clocks are tied, it is the one that suits the present leaf best.
+fn now_ms(consensus: &Consensus, record: &Record) -> u64 {
+    let issued_ms = record.ca.as_ref().and_then(|ca| validity_ms(&ca.public.leaf)).map_or(0, |valid| valid.start);
+    let known = consensus.clocks.known().map(|bounds| issued_ms.max(bounds.earliest_ms).min(bounds.latest_ms));
+    known.unwrap_or_else(|| consensus.clocks.now_ms())
 }

@@ -53,7 +53,7 @@ impl View {
 
     /// The record as this node wants it to be; `None` if it is so already.
     ///
-    /// Only the leader renews, because nodes with different clocks would replace each other's leaf for ever.
+    /// Only the leader renews, so that there is one new leaf.
     pub(super) fn next_record(&self) -> Result<Option<Record>, CaError> {
         let mut next = self.record.clone();
         next.urls.retain(|&node, _| node != self.node && (!self.is_leader || self.addresses.contains_key(&node)));

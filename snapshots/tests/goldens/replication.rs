@@ -491,7 +491,7 @@ fn peer_replies_match_the_goldens() {
         ("peer_reply_current_vote", PeerReply::CurrentVote(Some(VOTE))),
         ("peer_reply_settings", PeerReply::Settings(settings())),
         ("peer_reply_cross_signed", PeerReply::CrossSigned(cross_signature())),
-        ("peer_reply_clock", PeerReply::Clock { time_ms: 300, stamp_ms: 1_700_000_000_000 }),
+        ("peer_reply_clock", PeerReply::Clock { time_ms: 300 }),
         ("peer_reply_file_progress", PeerReply::FileProgress(4100)),
         ("peer_reply_files_full", PeerReply::FilesFull),
         ("peer_reply_file_range", PeerReply::FileRange(b"%PDF".to_vec())),

@@ -16,7 +16,7 @@ use crate::network::Network;
 pub(crate) const FIRST_DESCRIPTOR: i32 = 1 << 24;
 
 /// Wall-clock time at the start of every run, since the Unix epoch: 2030-03-01.
-const START_TIME: Duration = Duration::from_secs(1_898_553_600);
+pub const START_TIME: Duration = Duration::from_secs(1_898_553_600);
 
 /// The wall clock of a machine. Its monotonic clock is always correct.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

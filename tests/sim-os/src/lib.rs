@@ -35,5 +35,5 @@ mod stack;
 
 pub use control::{DiskImage, Machine, Observation, Process, Record, branch, halt, log, now, run};
 pub use disk::DiskHealth;
-pub use kernel::WallClock;
+pub use kernel::{START_TIME, WallClock};
 pub use network::Link;

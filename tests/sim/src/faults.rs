@@ -49,6 +49,7 @@ pub(crate) fn cause(fault: Fault, devices: &[Arc<Device>], rng: &mut Rng) {
         lasting(time, vec![Part::Disk(machine)]).for_each(|_| server.set_disk(DiskHealth::HEALTHY));
     };
     let clock = |wrong| {
+        watch::clocks().wrong.insert(machine);
         machine.set_clock(wrong);
         lasting(time, vec![Part::Clock(machine)]).for_each(|_| machine.set_clock(WallClock::Ahead(Duration::ZERO)));
     };

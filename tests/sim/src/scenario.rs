@@ -160,6 +160,8 @@ fn create_accounts(rng: &mut Rng) -> Result<Vec<Arc<Device>>> {
 }
 
 fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>, rng: &mut Rng) {
+    let removals = plan.faults.iter().filter(|fault| fault.kind == Kind::Removal).count();
+    watch::clocks().has_single_voter = plan.cluster.nodes - removals <= 1;
     workload::set_workload_running(true);
     devices.iter().for_each(|device| device.choose_by(rng.fork()));
     let visits: [(&str, workload::Visit); _] = [

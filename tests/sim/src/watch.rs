@@ -16,6 +16,7 @@ use wire::replication::entry::{Entry, Payload};
 use wire::replication::op::OPS;
 
 use crate::checks::admin::Administration;
+use crate::checks::clocks::Clocks;
 use crate::checks::consensus::Consensus;
 use crate::checks::files::{FileChange, Files};
 use crate::checks::messages::Messages;
@@ -54,6 +55,7 @@ struct Trigger {
 static WATCH: LazyLock<Mutex<Watch>> = LazyLock::new(Mutex::default);
 static ROOMS: LazyLock<Mutex<Rooms>> = LazyLock::new(Mutex::default);
 static ADMINISTRATION: LazyLock<Mutex<Administration>> = LazyLock::new(Mutex::default);
+static CLOCKS: LazyLock<Mutex<Clocks>> = LazyLock::new(Mutex::default);
 static FILES: LazyLock<Mutex<Files>> = LazyLock::new(Mutex::default);
 static MESSAGES: LazyLock<Mutex<Messages>> = LazyLock::new(Mutex::default);
 
@@ -78,6 +80,11 @@ pub(crate) fn rooms() -> MutexGuard<'static, Rooms> {
 /// The attached files as of the newest entry that any node has applied.
 pub(crate) fn files() -> MutexGuard<'static, Files> {
     lock(&FILES)
+}
+
+/// The record of wrong clocks.
+pub(crate) fn clocks() -> MutexGuard<'static, Clocks> {
+    lock(&CLOCKS)
 }
 
 /// Records that a copy was damaged.
@@ -182,6 +189,7 @@ impl Watch {
 
 /// Passes the rows of an entry that is applied for the first time to the oracles.
 fn check_rows(rows: &[Row], commands: &Commands<'_>) -> Result<()> {
+    clocks().check(commands)?;
     let (mut administration, mut rooms) = (administration(), rooms());
     for group in groups(rows) {
         administration.apply(group, commands, &rooms)?;

@@ -1,9 +1,10 @@
 //! Wrong wall clocks: a board without a battery starts in 1970, and a clock jumps while the node runs.
 
-use harness::cluster::{Cluster, Node};
+use harness::cluster::{Cluster, Node, json_answer};
 use harness::faults::clock::{WrongClock, cluster_with_clocks, true_time};
 use harness::legacy_client::Client;
 use harness::wait_until;
+use serde_json::Value;
 use wire::codec::Codec;
 
 /// Seconds of a day.
@@ -93,4 +94,26 @@ fn clock_jumps_cause_no_outage_or_election() {
     cluster.start_together(&[0, 1, 2]);
     all_serve(&cluster, "last");
     cluster.stop();
+}
+
+#[test]
+fn leader_with_a_wrong_clock_is_outvoted() {
+    let mut clocks = Vec::new();
+    let cluster = Cluster::start_prepared(3, |node| {
+        clocks.push(WrongClock::under(node));
+        node.args.extend(harness::http::WEB_CA.map(String::from));
+    });
+    let leader = cluster.leader();
+    let node = &cluster.nodes[leader];
+    let run = |words: &[&str]| json_answer(&node.cli(&[words, &["--json"]].concat())).unwrap();
+    let is_near = |ms: &Value, expected_ms: u64| ms.as_u64().unwrap().abs_diff(expected_ms) < 3_600_000;
+    let expires_ms = run(&["web", "show"])["expires_ms"].as_u64().unwrap();
+    for (name, days) in [("behind", -40), ("ahead", 2 * 365)] {
+        clocks[leader].move_by(days * DAY);
+        client(node, name);
+        let account = run(&["account", "show", name]);
+        assert!(is_near(&account["created_ms"], true_time().as_millis() as u64), "{account}");
+        let web = run(&["web", "rotate", "--yes"]);
+        assert!(is_near(&web["expires_ms"], expires_ms), "{web}");
+    }
 }

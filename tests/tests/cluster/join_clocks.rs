@@ -17,7 +17,7 @@ fn code(on: &Node, valid_s: u64) -> Join {
 
 #[test]
 fn join_code_expiry_ignores_clock_skew() {
-    let (mut cluster, clocks) = cluster_with_clocks(2);
+    let (mut cluster, clocks) = cluster_with_clocks(3);
     let follower = cluster.follower();
     for (i, ahead) in [HOUR, -HOUR].into_iter().enumerate() {
         clocks[follower].move_by(ahead);
@@ -26,7 +26,7 @@ fn join_code_expiry_ignores_clock_skew() {
         let short = code(&cluster.nodes[follower], 1);
         let made = harness::now();
         cluster.join(&format!("fresh{i}"), &good);
-        cluster.wait_voters(3 + i);
+        cluster.wait_voters(4 + i);
         wait_until("the short code's time to be over", || made.elapsed() > Duration::from_millis(1500));
         let printed = cluster.new_node(&format!("late{i}")).refused(&short);
         assert!(printed.contains("has expired"), "{printed}");

@@ -135,12 +135,11 @@ pub enum Command<'a> {
         /// Id of the room.
         room: u64,
     },
-    /// Retention: removes a batch of the oldest messages of a conversation or room, and raises its floor. A message must
-    /// have expired both by `now_ms` and by the time of the entry, so that one wrong clock deletes nothing.
+    /// Retention: removes a batch of the oldest messages of a conversation or room, and raises its floor.
     Expire {
         /// Id of the conversation or room.
         conversation: u64,
-        /// Time on the clock of the proposing node, in milliseconds since 1970, UTC.
+        /// Time that a majority of the voters' clocks has reached, in milliseconds since 1970, UTC.
         now_ms: u64,
         /// Retention period of the cluster while the policy has none, from the settings of the nodes; 0 for none.
         default_days: u64,

@@ -379,9 +379,6 @@ pub enum PeerReply {
     Clock {
         /// Time on the machine's clock, in milliseconds since 1970, UTC.
         time_ms: u64,
-        /// Time that the answering node would stamp on an entry now. It differs from the clock if the clock is
-        /// certainly wrong.
-        stamp_ms: u64,
     },
     /// Answers [`PeerRequest::CrossSign`] with a cross-signature for the key.
     CrossSigned(CrossSignature),

@@ -64,7 +64,7 @@ pub struct MessageLocation {
     pub number: u64,
     /// User id of the sender.
     pub sender: u64,
-    /// Time at which it was stored, in milliseconds since 1970, by the leader's clock.
+    /// Time at which it was stored, in milliseconds since 1970, in cluster time.
     pub time_ms: u64,
 }
 

@@ -11,7 +11,7 @@ use wire::replication::decode_prefix;
 use super::log_storage::RaftLog;
 use super::snapshot::{Meta, Snapshot, SnapshotBuilder, SnapshotContent};
 use super::types::{Applied, LogId, StoredMembership, TypeConfig, log_id_in, log_id_out, stored_membership_in};
-use crate::env::ClusterTime;
+use crate::env::LogTime;
 use crate::storage::machine::apply::ApplyThread;
 use crate::storage::raft_log::entry::{LogEntry, LogPayload};
 use crate::tunables::tunables;
@@ -27,7 +27,7 @@ pub struct ChatStateMachine {
     pub(in crate::raft) durable_end: watch::Receiver<u64>,
     pub(in crate::raft) log: RaftLog,
     /// Receives the times in the entries.
-    pub(in crate::raft) time: ClusterTime,
+    pub(in crate::raft) time: LogTime,
 }
 
 impl ChatStateMachine {

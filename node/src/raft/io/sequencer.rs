@@ -10,11 +10,12 @@ use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, 
 use wire::replication::encode;
 
 use super::gaps::Gaps;
-use crate::env::{ClusterTime, Entropy};
+use crate::env::Entropy;
 use crate::limits::CALL_TIMEOUT;
 use crate::raft::adapter::Raft;
 use crate::raft::adapter::types::Proposal;
 use crate::raft::election::leader::Leadership;
+use crate::raft::monitor::clocks::Clocks;
 use crate::task;
 
 /// Most entries that are proposed and not yet applied.
@@ -61,7 +62,7 @@ pub(in crate::raft) enum SequencerError {
 #[derive(Clone)]
 pub(in crate::raft) struct Sequencer {
     raft: Raft,
-    time: ClusterTime,
+    clocks: Clocks,
     leadership: Leadership,
     gaps: Arc<Mutex<Gaps>>,
     /// Backpressure: one permit for each byte that may be in flight.
@@ -69,9 +70,9 @@ pub(in crate::raft) struct Sequencer {
 }
 
 impl Sequencer {
-    pub(in crate::raft) fn new(raft: Raft, time: ClusterTime, entropy: Entropy, leadership: Leadership) -> Self {
+    pub(in crate::raft) fn new(raft: Raft, clocks: Clocks, entropy: Entropy, leadership: Leadership) -> Self {
         let gaps = Arc::new(Mutex::new(Gaps::new(leadership.clock(), entropy)));
-        Sequencer { raft, time, leadership, gaps, window: Arc::new(Semaphore::new(BYTES_IN_FLIGHT_MAX)) }
+        Sequencer { raft, clocks, leadership, gaps, window: Arc::new(Semaphore::new(BYTES_IN_FLIGHT_MAX)) }
     }
 
     fn gaps(&self) -> MutexGuard<'_, Gaps> {
@@ -95,6 +96,7 @@ impl Sequencer {
     }
 
     async fn propose(&self, run: &OwnedRun) -> Result<Vec<Outcome>, SequencerError> {
+        let time_ms = self.clocks.now().await.ok_or(SequencerError::Refused)?.latest_ms;
         // Use the newest cluster version that all voters support: a voter stops at an entry with an unknown version.
         let cluster_version = self.leadership.cluster_version();
         if cluster_version < CLUSTER_VERSION && run.cluster_version() > cluster_version {
@@ -109,7 +111,7 @@ impl Sequencer {
         };
         let gap = gap.map(|(writer, commands)| OwnedRun { writer, first_seq: 1, count: 1, commands });
         let runs = gap.iter().chain([run]).map(OwnedRun::as_wire).collect();
-        let entry = Proposal(encode(&Batch { cluster_version, time_ms: self.time.now_ms(), runs }).into());
+        let entry = Proposal(encode(&Batch { cluster_version, time_ms, runs }).into());
         match self.raft.client_write(entry).await {
             Ok(mut response) => {
                 if gap.is_some() {

@@ -110,14 +110,14 @@ impl MemberAdmission {
             if !is_former {
                 return Err(JoinRefusal::CodeUnknown);
             }
-            let expires_ms = self.clocks.stamp_ms().saturating_add(JOIN_CODE_LIFETIME.as_millis() as u64);
+            let expires_ms = self.clocks.now_ms().saturating_add(JOIN_CODE_LIFETIME.as_millis() as u64);
             let add = Command::AddJoinCode { hash: JoinCode::hash(&request.secret), expires_ms };
             return match self.proposer.propose(&add).await {
                 Ok(_) => Ok(false),
                 Err(error) => Err(busy(error.to_string())),
             };
         };
-        if code.expires_ms <= self.clocks.stamp_ms() {
+        if code.expires_ms <= self.clocks.now_ms() {
             return Err(JoinRefusal::CodeExpired);
         }
         match code.used_by {

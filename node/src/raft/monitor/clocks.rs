@@ -1,140 +1,181 @@
-//! Measures clock skew between this node and the others.
+//! Cluster time: the median of the voters' clocks (docs/adr/0061).
 //!
-//! Ordering never depends on clocks, but users see timestamps and join codes expire. So a node asks a peer for its time
-//! when the peer connects, and again when an operator reads the status. An idle cluster sends nothing. A reply is
-//! assumed to date from the middle of its round trip.
+//! Ordering never depends on clocks, but timestamps, expiry and certificates do. Each node asks the others for their time,
+//! and extrapolates the answers by its monotonic clock.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
-use tokio::time::Instant;
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
 use wire::replication::rpc::{PeerReply, PeerRequest};
 
-use crate::env::ClusterTime;
-use crate::limits::{CALL_TIMEOUT, LEADER_RETRY_INTERVAL, WRITE_HOLD};
-use crate::quic::peer::Lane;
+use crate::env::{LogTime, WRITTEN_MS};
+use crate::limits::CALL_TIMEOUT;
+use crate::quic::peer::{Lane, Peer};
 use crate::raft::election::leader::Leadership;
 use crate::task;
 
-/// Difference between the clocks of two servers above which an operator is warned.
+/// Difference up to which two clocks count as equal. An operator is warned of a larger one.
 const CLOCK_SKEW_MAX: Duration = Duration::from_secs(2);
 
-/// Interval between clock skew checks while an operator is watching the status.
+/// Interval at which the other nodes are asked for their time.
 const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Last known differences of the members' clocks. Clones share them.
+/// Bounds of the true time, in milliseconds since 1970, provided that no majority of the clocks is wrong. Both are the median
+/// if the number of voters is odd and all have answered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Bounds {
+    /// The time that a majority of the clocks has reached. Messages and devices expire by it.
+    pub earliest_ms: u64,
+    /// The time that a majority has not passed. Entries are stamped with it, so that nothing seems older than it is.
+    pub latest_ms: u64,
+}
+
+impl Bounds {
+    /// Computes the bounds from times, each with the id of its node. `None` if these nodes are no majority.
+    fn of(mut times: Vec<(u64, u64)>, is_majority: impl Fn(&BTreeSet<u64>) -> bool) -> Option<Bounds> {
+        let completing_majority = |times: &[(u64, u64)]| {
+            let mut nodes = BTreeSet::new();
+            times.iter().find(|(_, node)| nodes.insert(*node) && is_majority(&nodes)).map(|(ms, _)| *ms)
+        };
+        times.sort_unstable();
+        let latest_ms = completing_majority(&times)?;
+        times.reverse();
+        // Boards without a battery may be a majority.
+        let latest_ms = if latest_ms < WRITTEN_MS { times[0].0 } else { latest_ms };
+        Some(Bounds { earliest_ms: completing_majority(&times)?, latest_ms })
+    }
+}
+
+/// What this node knows about the members' clocks. Clones share it.
 #[derive(Debug, Clone)]
 pub struct Clocks {
     leadership: Leadership,
-    time: ClusterTime,
-    known: Arc<Mutex<ClockOffsets>>,
+    log_time: LogTime,
+    samples: Arc<Mutex<BTreeMap<u64, Sample>>>,
 }
 
-#[derive(Debug, Default)]
-struct ClockOffsets {
-    /// Milliseconds by which the clock of each member is ahead of this node's.
-    ahead_ms: BTreeMap<u64, i64>,
-    looked: Option<Instant>,
-}
-
-/// Answer of another node: its clock, and the time that it would stamp on an entry.
+/// The clocks of another node and of this one at the same instant.
 #[derive(Debug, Clone, Copy)]
-struct Times {
-    time_ms: u64,
-    stamp_ms: u64,
+struct Sample {
+    at: Instant,
+    theirs_ms: u64,
+    ours_ms: u64,
+}
+
+impl Sample {
+    /// The sample as it would be at `now`, if neither clock was set meanwhile.
+    fn extrapolated(self, now: Instant) -> Sample {
+        let passed_ms = (now - self.at).as_millis() as u64;
+        Sample { at: now, theirs_ms: self.theirs_ms.saturating_add(passed_ms), ours_ms: self.ours_ms + passed_ms }
+    }
 }
 
 impl Clocks {
-    pub(in crate::raft) fn new(leadership: Leadership, time: ClusterTime) -> Self {
-        Clocks { leadership, time, known: Arc::default() }
+    pub(in crate::raft) fn new(leadership: Leadership, log_time: LogTime) -> Self {
+        Clocks { leadership, log_time, samples: Arc::default() }
     }
 
-    /// Time that this node would stamp on an entry now, in milliseconds since 1970.
-    pub(in crate::raft) fn stamp_ms(&self) -> u64 {
-        self.time.now_ms()
+    /// [`Bounds::latest_ms`] as far as it is known, or else the time of this machine. Nothing may be deleted by it.
+    pub fn now_ms(&self) -> u64 {
+        self.estimate().0.map_or_else(|| self.leadership.clock().unix_ms(), |bounds| bounds.latest_ms)
     }
 
-    /// Milliseconds by which a member's clock was ahead of this node's when it was last asked.
+    /// The cluster time, if a majority has answered since this machine's clock was last set.
+    pub fn known(&self) -> Option<Bounds> {
+        let (bounds, is_confirmed) = self.estimate();
+        bounds.filter(|_| is_confirmed)
+    }
+
+    /// Like [`Clocks::known`], but asks the other nodes if necessary.
+    pub async fn now(&self) -> Option<Bounds> {
+        let mut answers = None;
+        loop {
+            if let Some(bounds) = self.known() {
+                return Some(bounds);
+            }
+            answers.get_or_insert_with(|| self.ask_all()).next().await?;
+        }
+    }
+
+    /// The bounds, and whether a majority has confirmed them.
+    ///
+    /// A clock that was set looks the same as a machine that was suspended, after which all samples are behind.
+    fn estimate(&self) -> (Option<Bounds>, bool) {
+        let (clock, node) = (self.leadership.clock(), self.leadership.node());
+        let (now, own_ms) = (clock.monotonic(), clock.unix_ms());
+        let is_own = |ms| !is_skewed(difference(ms, own_ms));
+        let (mut times, mut confirmed) = (vec![(own_ms, node)], BTreeSet::from([node]));
+        for (&member, sample) in self.lock().iter() {
+            let Sample { theirs_ms, ours_ms, .. } = sample.extrapolated(now);
+            // Otherwise the noise of each measurement would move the time back and forth.
+            times.push((if is_own(theirs_ms) { own_ms } else { theirs_ms }, member));
+            confirmed.extend(is_own(ours_ms).then_some(member));
+        }
+        let bounds = Bounds::of(times, |nodes| self.leadership.is_majority(nodes));
+        let bounds = bounds.map(|it| Bounds { latest_ms: self.log_time.correct(it.latest_ms), ..it });
+        (bounds, self.leadership.is_majority(&confirmed))
+    }
+
+    /// Milliseconds by which a member's clock is ahead of this node's.
     pub fn ahead_ms(&self, member: u64) -> Option<i64> {
-        self.lock().ahead_ms.get(&member).copied()
+        let (sample, clock) = (*self.lock().get(&member)?, self.leadership.clock());
+        Some(difference(sample.extrapolated(clock.monotonic()).theirs_ms, clock.unix_ms()))
     }
 
-    /// Asks all linked members for their time, in the background. Does nothing within [`CLOCK_CHECK_INTERVAL`] of the
-    /// last time.
-    pub fn look_again(&self) {
-        {
-            let (mut known, now) = (self.lock(), self.leadership.clock().now());
-            if known.looked.is_some_and(|looked| now - looked < CLOCK_CHECK_INTERVAL) {
+    /// Asks all linked members for their time, and waits for their answers.
+    pub async fn measure(&self) {
+        self.ask_all().count().await;
+    }
+
+    /// Keeps the samples up to date.
+    pub(in crate::raft) async fn monitor(self) {
+        let mut links = self.leadership.peers().links();
+        loop {
+            let clocks = self.clone();
+            task::spawn(async move { clocks.measure().await });
+            if let Ok(Err(_)) = tokio::time::timeout(CLOCK_CHECK_INTERVAL, links.changed()).await {
                 return;
             }
-            known.looked = Some(now);
-        }
-        for (member, _) in self.leadership.members() {
-            if member.id != self.leadership.node() && self.leadership.reaches(member.id) {
-                self.measure(member.id);
-            }
         }
     }
 
-    /// Asks one member for its time, in the background.
-    pub(in crate::raft) fn measure(&self, member: u64) {
-        let clocks = self.clone();
-        task::spawn(async move {
-            let Some(answer) = clocks.ask(member).await else { return };
-            let ahead_ms = difference(answer.time_ms, clocks.leadership.clock().unix_ms());
-            let before = clocks.lock().ahead_ms.insert(member, ahead_ms);
-            if is_skewed(ahead_ms) && !before.is_some_and(is_skewed) {
-                let members = clocks.leadership.members();
-                let name = members.into_iter().find(|(other, _)| other.id == member).map(|(other, _)| other.name);
-                tracing::warn!(
-                    peer = format_args!("{member:016x}"),
-                    name,
-                    ahead_ms,
-                    "the clocks of this server and of a peer differ; set them right, for example with NTP"
-                );
-            }
-        });
+    fn ask_all(&self) -> FuturesUnordered<impl Future<Output = ()>> {
+        self.leadership.peers().linked().into_iter().map(|linked| self.ask(linked.peer)).collect()
     }
 
-    /// Time that the leader would stamp on an entry now, in milliseconds since 1970.
-    ///
-    /// Waits for a leader as long as a write does; `None` if none answers.
-    pub async fn leader_ms(&self) -> Option<u64> {
-        let mut leadership = self.leadership.clone();
-        let asked = async {
-            loop {
-                match leadership.leader() {
-                    Some(leader) if leader == leadership.node() => return self.stamp_ms(),
-                    Some(leader) => {
-                        if let Some(answer) = self.ask(leader).await {
-                            return answer.stamp_ms;
-                        }
-                    }
-                    None => {}
-                }
-                let _ = tokio::time::timeout(LEADER_RETRY_INTERVAL, leadership.changed()).await;
-            }
+    async fn ask(&self, peer: Arc<Peer>) {
+        let (clock, member) = (self.leadership.clock(), peer.id());
+        let asked = clock.monotonic();
+        let Ok(PeerReply::Clock { time_ms }) = peer.call(Lane::Control, &PeerRequest::Clock, CALL_TIMEOUT).await else {
+            return;
         };
-        tokio::time::timeout(WRITE_HOLD, asked).await.ok()
-    }
-
-    /// Asks a member for its time, and adds half the round trip.
-    async fn ask(&self, member: u64) -> Option<Times> {
-        let peer = self.leadership.peers().find(member)?;
-        let clock = self.leadership.clock();
-        let asked = clock.now();
-        match peer.call(Lane::Control, &PeerRequest::Clock, CALL_TIMEOUT).await {
-            Ok(PeerReply::Clock { time_ms, stamp_ms }) => {
-                let half = u64::try_from((clock.now() - asked).as_millis() / 2).unwrap_or_default();
-                Some(Times { time_ms: time_ms.saturating_add(half), stamp_ms: stamp_ms.saturating_add(half) })
-            }
-            _ => None,
+        let (at, ours_ms) = (clock.monotonic(), clock.unix_ms());
+        // The answer dates from some time in the round trip, which is long after a stall.
+        let theirs_ms = ours_ms.clamp(time_ms, time_ms.saturating_add((at - asked).as_millis() as u64));
+        let before = self.lock().insert(member, Sample { at, theirs_ms, ours_ms });
+        let ahead_ms = difference(theirs_ms, ours_ms);
+        if is_skewed(ahead_ms) && !before.is_some_and(|before| is_skewed(difference(before.theirs_ms, before.ours_ms)))
+        {
+            let name = self
+                .leadership
+                .members()
+                .into_iter()
+                .find(|(other, _)| other.id == member)
+                .map(|(other, _)| other.name);
+            tracing::warn!(
+                peer = format_args!("{member:016x}"),
+                name,
+                ahead_ms,
+                "the clocks of this server and of a peer differ; set them right, for example with NTP"
+            );
         }
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, ClockOffsets> {
-        self.known.lock().expect("nobody panics while holding this lock")
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Sample>> {
+        self.samples.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -151,6 +192,22 @@ fn difference(theirs: u64, ours: u64) -> i64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn bounds_enclose_the_time_of_the_majority() {
+        let check = |voters: usize, times: &[u64], expected: Option<[u64; 2]>| {
+            let times = times.iter().map(|time| WRITTEN_MS + time).zip(1..).collect();
+            let bounds = Bounds::of(times, |nodes| nodes.len() > voters / 2);
+            assert_eq!(bounds.map(|it| [it.earliest_ms, it.latest_ms].map(|ms| ms - WRITTEN_MS)), expected);
+        };
+        check(1, &[5], Some([5, 5]));
+        check(2, &[9, 5], Some([5, 9]));
+        check(3, &[9, 5, 1], Some([5, 5]));
+        check(3, &[1, 5], Some([1, 5]));
+        check(3, &[5], None);
+        check(4, &[5, 5, 9, 5], Some([5, 5]));
+        check(5, &[1, 5, 1], Some([1, 5]));
+    }
 
     #[test]
     fn skew_above_two_seconds_is_reported_in_both_directions() {

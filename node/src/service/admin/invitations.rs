@@ -10,6 +10,7 @@ use wire::names::search_key;
 
 use super::protocol::{Invitation, Invitations, NewInvitation, Secret};
 use super::{Operator, PAGE_ROWS_MAX, Rooms, WEEK_S};
+use crate::service::backend::Cluster as _;
 use crate::storage::query::admin::ListedInvitation;
 
 /// Name of the room that a new cluster has.
@@ -66,7 +67,7 @@ impl Operator<'_> {
         self.store_link(code, EncodedOp::new(&Invite { digest, uses: 1, valid_ms, rooms: Vec::new(), user })).await
     }
 
-    /// Applies the op that stores the link with this code. The link is read back, because the leader's clock sets its expiry.
+    /// Applies the op that stores the link with this code. The link is read back, because the entry's time sets its expiry.
     async fn store_link(&self, code: &Secret, op: EncodedOp) -> Result<NewInvitation, String> {
         self.write(op).await?;
         let digest = code_digest(&code.0);
@@ -79,7 +80,7 @@ impl Operator<'_> {
     }
 
     pub(super) async fn invitations(&self, skip: u64) -> Result<Invitations, String> {
-        let (now_ms, rooms) = (self.backend.clock.unix_ms(), self.rooms().await?);
+        let (now_ms, rooms) = (self.backend.cluster.now_ms(), self.rooms().await?);
         let (page, more) = self.query(move |reader| reader.invitations(now_ms, skip, PAGE_ROWS_MAX)).await?;
         Ok(Invitations { invitations: page.into_iter().map(|listed| describe(listed, &rooms)).collect(), more })
     }

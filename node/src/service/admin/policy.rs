@@ -9,6 +9,7 @@ use wire::v2::admin::Setting;
 
 use super::protocol::{PolicyChange, PolicyValue, PolicyValues};
 use super::{Operator, Rooms};
+use crate::service::backend::Cluster as _;
 
 /// Parses the value of a setting.
 fn parse(setting: Setting, text: &str, rooms: &Rooms) -> Result<u64, String> {
@@ -83,7 +84,7 @@ impl Operator<'_> {
                 None => self.query(move |reader| reader.policy(setting)).await?.unwrap_or(0),
             };
             if days == 0 || value < days {
-                let before_ms = expired_before_ms(self.backend.clock.unix_ms(), value, 0);
+                let before_ms = expired_before_ms(self.backend.cluster.now_ms(), value, 0);
                 let messages = self.query(move |reader| reader.count_older(room, before_ms)).await?;
                 return Ok(PolicyChange { new, would_delete: Some(messages) });
             }

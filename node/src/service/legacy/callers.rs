@@ -248,7 +248,7 @@ impl<C: Cluster> Callers<C> {
         name: &str,
         anybody: bool,
     ) -> Result<Option<Bound>, QueryError> {
-        let (name, now, octets) = (name.to_owned(), self.backend.clock.unix_ms(), octets(address));
+        let (name, now, octets) = (name.to_owned(), self.backend.cluster.now_ms(), octets(address));
         let device_name = job::device_name(origin);
         let look = self.backend.queries.run(move |reader| {
             let found = match reader.user_named(&name)? {
@@ -276,7 +276,7 @@ impl<C: Cluster> Callers<C> {
                 Ok(())
             }
             CallOrigin::Address(address) => {
-                let (user, now, octets) = (who.id, self.backend.clock.unix_ms(), octets(*address));
+                let (user, now, octets) = (who.id, self.backend.cluster.now_ms(), octets(*address));
                 let until = self.backend.queries.run(move |reader| reader.bound_until(user, &octets)).await?;
                 if until.is_some_and(|until| until > now.saturating_add(millis(ADDRESS_BOUND_AGAIN))) {
                     return Ok(());
@@ -324,7 +324,7 @@ impl<C: Cluster> Callers<C> {
 
     /// Ends a login that was committed for a failover, unless its connections were closed because this node stops.
     async fn end(&self, who: &LegacyLogin, address: IpAddr, stopping: &watch::Receiver<bool>) {
-        let (user, octets, now) = (who.id, octets(address), self.backend.clock.unix_ms());
+        let (user, octets, now) = (who.id, octets(address), self.backend.cluster.now_ms());
         // The leader may have answered before this node has applied the login.
         self.backend.cluster.barrier().await;
         let by = self.backend.queries.run(move |reader| reader.bound_by(user, &octets, now)).await;

@@ -255,7 +255,7 @@ impl<C: Cluster> Backend<C> {
     /// in use lately, nothing is written.
     async fn device_of(&self, user: u64, password: [u8; 32]) -> Result<Credential, Failure> {
         let name = device_name(self.origin);
-        let (wanted, now) = (name.clone(), self.clock.unix_ms());
+        let (wanted, now) = (name.clone(), self.cluster.now_ms());
         let known = self.queries.run(move |reader| {
             // All reads see one state. If the password has changed since its check, the device must not be used.
             let current = reader.password_hash(user)?.is_some_and(|hash| password_digest(&hash) == password);

@@ -4,8 +4,7 @@
 //! The state records the use of a device at most once a day. Every node reports the devices that are connected to it,
 //! and those that send a token.
 //!
-//! Every node also scans for idle devices, and the first one to find them logs them out. The leader's clock stamps the
-//! entry. A device is logged out only if it has expired by both clocks, the scanning node's and the leader's.
+//! Every node also scans for idle devices, and the first one to find them logs them out.
 
 use std::time::Duration;
 
@@ -27,7 +26,7 @@ impl<C: Cluster> Backend<C> {
     /// Records in the background that a device is in use, unless the last record (`seen_ms`) is younger than
     /// [`DEVICE_SEEN_MS`].
     pub(in crate::service) fn note_use(&self, device: u64, seen_ms: u64) {
-        if seen_ms.saturating_add(DEVICE_SEEN_MS) <= self.clock.unix_ms() {
+        if seen_ms.saturating_add(DEVICE_SEEN_MS) <= self.cluster.now_ms() {
             self.note_uses(vec![device]);
         }
     }
@@ -77,7 +76,8 @@ async fn idle_max<C: Cluster>(backend: &Backend<C>, settings: &Settings) -> Opti
 /// Logs out one batch of unused devices. Returns whether there may be more.
 pub(in crate::service) async fn expire_batch<C: Cluster>(backend: &Backend<C>, unused: Duration) -> bool {
     let unused_ms = unused.as_millis() as u64;
-    let before = backend.clock.unix_ms().saturating_sub(unused_ms);
+    let Some(now_ms) = backend.cluster.earliest_ms().await else { return false };
+    let before = now_ms.saturating_sub(unused_ms);
     let found = backend.queries.run(move |reader| reader.unused_devices(before, DEVICES_PER_COMMAND_MAX)).await;
     let devices = match found {
         Ok(devices) if !devices.is_empty() => devices,

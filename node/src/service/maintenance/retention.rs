@@ -1,8 +1,4 @@
 //! Retention: expiry of old messages, by the policy or else as far as the flags of all voters allow it ([`Settings`]).
-//!
-//! The log entry carries the leader's time, and a message is deleted only if it has expired by that time too. Followers
-//! do the scanning, so two clocks must agree and one wrong clock deletes nothing. A single-node cluster has only its
-//! own clock.
 
 use std::time::Duration;
 
@@ -63,22 +59,18 @@ pub(in crate::service) async fn expire<C: Cluster, F: Future<Output = u64>>(
     backend: &Backend<C>,
     flag_days: impl Fn() -> F,
 ) -> Option<()> {
-    if !backend.cluster.is_second_clock() {
-        return Some(());
-    }
     let policy = backend.queries.run(|reader| reader.policy(Setting::MessageDays)).await.ok()?;
     // The flags are asked for again before each command, because a voter may have changed its own meanwhile.
     let default_days = || async { if policy.is_some() { 0 } else { flag_days().await } };
-    let (now_ms, days) = (backend.clock.unix_ms(), policy.unwrap_or(0).max(default_days().await));
+    let (now_ms, days) = (backend.cluster.earliest_ms().await?, policy.unwrap_or(0).max(default_days().await));
     let mut next = Some(0);
     while let Some(after) = next {
         let scan =
             backend.queries.run(move |reader| reader.expiring(after, SCANNED_AT_ONCE, now_ms, days)).await.ok()?;
         let mut has_deleted = false;
         for conversation in scan.found {
-            // It is refused if nothing has expired by the leader's clock, or if another node was faster.
+            // It is refused if another node was faster.
             let command = Command::Expire { conversation, now_ms, default_days: default_days().await };
-            backend.cluster.is_second_clock().then_some(())?;
             let outcome = backend.propose(&command).await;
             has_deleted |=
                 outcome.inspect_err(|error| tracing::info!(%error, "retention is delayed")).ok()? == Outcome::Done;

@@ -53,6 +53,7 @@ fn opened_from(address: Ipv4Addr, conn: ConnId, codec: Codec) -> Event {
 /// Cluster that applies writes at once, or after [`Server::release`].
 #[derive(Clone)]
 struct FakeCluster {
+    clock: Clock,
     inner: Arc<Mutex<Inner>>,
 }
 
@@ -138,8 +139,12 @@ impl Cluster for FakeCluster {
         true
     }
 
-    fn is_second_clock(&self) -> bool {
-        true
+    fn now_ms(&self) -> u64 {
+        self.clock.unix_ms()
+    }
+
+    async fn earliest_ms(&self) -> Option<u64> {
+        Some(self.now_ms())
     }
 
     fn nodes(&self) -> Vec<NodeAddress> {
@@ -228,7 +233,7 @@ impl Server {
             has_free_space: true,
             unsupported: None,
         };
-        let cluster = FakeCluster { inner: Arc::new(Mutex::new(inner)) };
+        let cluster = FakeCluster { clock, inner: Arc::new(Mutex::new(inner)) };
         let mut backend =
             Backend { rate_limits: RateLimits::new(policy, clock), quota, ..backend(&cluster, &path, clock, entropy) };
         if inline_queries {
@@ -385,7 +390,7 @@ fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -
         look_alikes: super::auth::look_alikes::LookAlikeLogins::default(),
         clock,
         entropy,
-        cluster: cluster.clone(),
+        cluster: FakeCluster { clock, ..cluster.clone() },
         queries: Queries::start(path, 2, FaultLatch::default()).unwrap(),
         passwords: Passwords::start(clock, entropy).unwrap(),
         login_throttle: LoginThrottle::new(clock, entropy),

@@ -59,7 +59,7 @@ pub(super) async fn run<C: Cluster>(
     job: AdminJob,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let (user, now_ms, cluster) = (requester.who.user, backend.clock.unix_ms(), backend.cluster.clone());
+    let (user, now_ms, cluster) = (requester.who.user, backend.cluster.now_ms(), backend.cluster.clone());
     let read = backend.read(requester.who, move |reader, stale| {
         if !reader.is_admin(user)? {
             return Ok(None);
@@ -122,7 +122,7 @@ pub(super) async fn policy<C: Cluster>(
     request::Policy { days, conversation }: request::Policy,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let (user, before_ms) = (requester.who.user, expired_before_ms(backend.clock.unix_ms(), days, 0));
+    let (user, before_ms) = (requester.who.user, expired_before_ms(backend.cluster.now_ms(), days, 0));
     if days != 0 {
         backend.rate_limits.request(user, COUNT_UNITS)?;
     }
@@ -181,7 +181,7 @@ pub(super) async fn find_code<C: Cluster>(
     is_wanted: fn(&ListedInvitation) -> bool,
 ) -> Result<Read<ListedInvitation>, Rejection> {
     let stale = backend.cluster.barrier().await == Freshness::Stale;
-    let now_ms = backend.clock.unix_ms();
+    let now_ms = backend.cluster.now_ms();
     match backend.queries.run(move |reader| reader.valid_invitation(&digest, now_ms)).await?.filter(is_wanted) {
         Some(value) => Ok(Read { value, stale }),
         None if stale => Err(Rejection::unconfirmed("this link is valid")),

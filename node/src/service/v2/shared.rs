@@ -115,7 +115,7 @@ impl<C: Cluster> V2<C> {
                     samira: session.machine.version().unwrap_or(PROTOCOL_VERSION),
                     cluster: &self.node_names.cluster,
                     node: &self.node_names.node,
-                    time_ms: self.work.backend.clock.unix_ms(),
+                    time_ms: self.work.backend.cluster.now_ms(),
                     silence_ms: tunables().silence_ms_max,
                     text_max: MESSAGE_TEXT_BYTES_MAX as u64,
                     pipeline: PIPELINE_MAX as u64,

@@ -5,6 +5,7 @@
 pub(crate) mod accounts;
 pub(crate) mod admin;
 pub(crate) mod caches;
+pub(crate) mod clocks;
 pub(crate) mod consensus;
 pub(crate) mod files;
 pub(crate) mod messages;

@@ -17,7 +17,7 @@ use super::messages::Position;
 /// The commands of a log entry, whether or not they were refused.
 #[derive(Debug, Default)]
 pub(crate) struct Commands<'a> {
-    /// Time on the leader's clock.
+    /// Cluster time of the entry.
     pub(crate) time_ms: u64,
     pub(crate) all: Vec<Command<'a>>,
 }
