@@ -24,6 +24,9 @@ const MISSING_MAX: usize = 1 << 16;
 /// Rows that one query reads.
 const PAGE_FILES: u32 = 4096;
 
+/// Reason why there is no census.
+pub const NOT_COUNTED: &str = "the copies of the files could not be counted in time, because the disk is slow";
+
 /// The replication of the stored files.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -38,6 +41,10 @@ pub struct Census {
     pub files_unavailable: u64,
     /// Bytes that the answering members still have to copy, in all.
     pub file_bytes_to_copy: u64,
+    /// Files that this server lacks, and that another member has or may have.
+    pub files_missing_here: u64,
+    /// Bytes of these files.
+    pub file_bytes_missing_here: u64,
     /// Members that did not answer, or have not caught up with the log.
     #[serde(skip)]
     pub members_unknown: usize,
@@ -75,6 +82,18 @@ impl Census {
         warnings
     }
 
+    /// What this server still has to copy, if anything.
+    pub fn missing_here(&self) -> Option<String> {
+        (self.files_missing_here > 0).then(|| {
+            format!(
+                "this server still has to copy {} ({}), so do not replace another server yet. If that does not go down, start \
+                 or remove the servers that are down, or free space here",
+                counted(self.files_missing_here),
+                Size(self.file_bytes_missing_here)
+            )
+        })
+    }
+
     /// Reason against the removal of the member `name`, if this census was taken without it.
     pub fn objection(&self, name: &str) -> Option<String> {
         (self.files_below_majority > 0).then(|| {
@@ -95,9 +114,31 @@ pub fn counted(files: u64) -> String {
 }
 
 impl Files {
+    /// Checks that this node has had all files at some time since its start. The state must be up to date.
+    ///
+    /// Later uploads do not count, because each is on a majority, and readiness would flap.
+    ///
+    /// # Errors
+    /// What is missing, in words for an operator.
+    pub async fn check_caught_up(self: &Arc<Self>) -> Result<(), String> {
+        if !self.has_caught_up() {
+            self.census(None).await.ok_or(NOT_COUNTED)?.missing_here().map_or(Ok(()), Err)?;
+            self.lock().has_caught_up = true;
+        }
+        Ok(())
+    }
+
+    /// Whether [`Files::check_caught_up`] has succeeded.
+    pub fn has_caught_up(&self) -> bool {
+        self.lock().has_caught_up
+    }
+
     /// The files of this node. `None` if its state cannot be read.
     pub async fn inventory(self: &Arc<Self>) -> Option<Inventory> {
         let applied = self.parts.queries.run(|reader| reader.last_change()).await.ok()?;
+        if !self.reader.run(|directory| directory.path().is_dir()).await {
+            self.rescan();
+        }
         // A task, because changes that were taken would be lost if the caller's timeout cancelled the work.
         let files = self.clone();
         task::spawn(async move { files.reconcile().await }).await.ok()??;
@@ -136,6 +177,10 @@ impl Files {
                 let is_held = |node| inventories.get(&node).is_some_and(|inventory| inventory.has(file.id));
                 let is_concern = left.as_ref().is_none_or(|left| left.missing.binary_search(&file.id).is_err());
                 census.file_bytes_to_copy += file.size * lacking as u64;
+                if !is_held(self.parts.node) && (lacking < inventories.len() || members_unknown > 0) {
+                    census.files_missing_here += 1;
+                    census.file_bytes_missing_here += file.size;
+                }
                 if is_concern && !is_majority(&voters, is_held) {
                     census.files_below_majority += 1;
                     if lacking == inventories.len() {

@@ -91,6 +91,7 @@ struct State {
     /// Progress of the other members, for each open file that a client uploads to this node.
     uploads: BTreeMap<u64, BTreeMap<u64, Replica>>,
     links: BTreeMap<u64, Arc<Link>>,
+    has_caught_up: bool,
 }
 
 /// What is known about the copy of another member.

@@ -56,6 +56,8 @@ const ADMIN_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 pub enum Request {
     /// State of the node and its cluster. The answer is a [`Status`].
     Status,
+    /// The conditions of `/readyz`. The answer is a [`Readiness`].
+    Readiness,
     /// A new join code. The answer is a [`NewCode`].
     JoinCode {
         /// Seconds for which the code is valid, [`JOIN_CODE_LIFETIME`](crate::limits::JOIN_CODE_LIFETIME) if absent.
@@ -370,6 +372,13 @@ pub struct Unconfirmed {
     pub days: u32,
     /// Messages from before this time would be deleted now, in milliseconds since 1970, UTC.
     pub before_ms: u64,
+}
+
+/// Answer to [`Request::Readiness`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Readiness {
+    /// Reasons why the node is not ready; empty if it is.
+    pub failures: Vec<String>,
 }
 
 /// Answer to [`Request::Barrier`].

@@ -17,7 +17,7 @@ use wire::v2::admin::Setting;
 
 use super::admin::{
     Administration, Barrier, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members,
-    NewCode, Reloaded, Request, Rotated, Status, Unconfirmed, WriteChecked, to_line,
+    NewCode, Readiness, Reloaded, Request, Rotated, Status, Unconfirmed, WriteChecked, to_line,
 };
 use super::banner::{Banner, client_link};
 use super::metrics::{self, Measured};
@@ -31,7 +31,7 @@ use crate::config::listed::{self, changed, cluster_wide};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::{Clock, Entropy};
-use crate::files::census::Census;
+use crate::files::census::{Census, NOT_COUNTED};
 use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX};
 use crate::listen;
 use crate::os::{systemd, terminal};
@@ -84,6 +84,10 @@ impl Administration for RunningNode {
         let accounts = &self.managed.0;
         match request {
             Request::Status => to_line(self.status().await),
+            Request::Readiness => {
+                let failures = self.readiness().await.into_iter().filter_map(|condition| condition.failure);
+                to_line(Ok(Readiness { failures: failures.collect() }))
+            }
             Request::JoinCode { valid_s } => to_line(self.new_code(valid_s.map(Duration::from_secs)).await),
             Request::Members => to_line(Ok(self.members())),
             Request::CheckWrite => to_line(self.check_write().await),
@@ -136,7 +140,9 @@ impl RunningNode {
             (self.needs_administrator().await, self.settings_warnings().await);
         let faults = members.iter().filter_map(MemberStatus::warning).collect::<Vec<_>>();
         let census = self.census(None).await;
-        let file_warnings = census.as_ref().map_or_else(|error| vec![error.clone()], Census::warnings);
+        let mut file_warnings = census.as_ref().map_or_else(|error| vec![error.clone()], Census::warnings);
+        file_warnings
+            .extend(census.iter().filter(|_| !self.consensus.files.has_caught_up()).find_map(Census::missing_here));
         // The log is read after the state, which is therefore never shown ahead of the log.
         let indexes = self.consensus.indexes();
         let forks = self.consensus.forks.forks();
@@ -199,9 +205,7 @@ impl RunningNode {
     }
 
     async fn census(&self, leaving: Option<u64>) -> Result<Census, String> {
-        let census = self.consensus.files.census(leaving).await;
-        census
-            .ok_or_else(|| "the copies of the files could not be counted in time, because the disk is slow".to_owned())
+        self.consensus.files.census(leaving).await.ok_or_else(|| NOT_COUNTED.to_owned())
     }
 
     async fn forget_files(&self, mut files: Vec<u64>) -> Result<Census, String> {
@@ -384,13 +388,16 @@ impl Monitored for RunningNode {
         let leadership = &self.consensus.leadership;
         let condition = |name, failure| Condition { name, failure };
         let no_leader = (!self.consensus.is_current().await).then(|| leadership.waiting_for());
-        let waits = self.consensus.rollback_guard.waits_for();
+        let copying = || (!leadership.votes()).then(|| "this server is copying the messages of the others".to_owned());
+        let waits = self.consensus.rollback_guard.waits_for().or_else(copying);
+        let files = if no_leader.is_none() { self.consensus.files.check_caught_up().await.err() } else { None };
         let full = (!self.consensus.space.has_free_space() || leadership.is_paused())
             .then(|| self.consensus.space.warnings(leadership).join("; "));
         let leaving = self.leaving.load(Relaxed).then(|| "this server is stopping".to_owned());
         vec![
             condition("majority", no_leader),
             condition("vote", waits),
+            condition("files", files),
             condition("disk", full),
             condition("stay", leaving),
         ]

@@ -12,8 +12,9 @@ use std::time::Duration;
 use std::{fs, io, thread};
 
 use serde::{Deserialize, Serialize};
+use wire::v2::file::Size;
 
-use super::admin::{self, NewCode, Request, Status};
+use super::admin::{self, NewCode, Readiness, Request, Status};
 use super::notice::Notice;
 use super::{banner, doctor, manual, qr, remote, report};
 use crate::backup::chown_to_directory_owner;
@@ -24,6 +25,7 @@ use crate::cluster::identity::{DataDir, IDENTITY, Identity};
 use crate::config::args::{RunArgs, SetupArgs};
 use crate::config::resolved::{CodeSource, Config};
 use crate::env::{Clock, Entropy, utc};
+use crate::files::census::Census;
 use crate::listen::{self, Bound};
 use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
 use crate::os::{program, terminal};
@@ -40,7 +42,10 @@ const CLOCK_SKEW_MAX: Duration = Duration::from_secs(60);
 /// How long the cluster may take to admit this server, and then how long the server may make no progress.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Interval between two lines about the files that are copied.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Seconds for which the link for the next machine is valid: enough to install that machine.
 const JOIN_LINK_VALID_S: u64 = 2 * 60 * 60;
@@ -98,7 +103,7 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     service::install()?;
     service::start(has_changed)?;
     done(format_args!("the service `samira` runs with {CONFIG}, and starts at boot"));
-    let status = wait_for_vote()?;
+    let status = wait_until_ready()?;
 
     let ask = Path::new(DATA_DIR);
     let set_up = || admin::ask::<NewInvitation>(ask, &Request::Manage(Action::SetUp { valid_s: ADMIN_LINK_VALID_S }));
@@ -293,18 +298,27 @@ fn with_setting(text: &str, key: &str, value: &str) -> String {
     lines.join("\n") + "\n"
 }
 
-/// Waits until the running server votes, and its cluster can write.
-fn wait_for_vote() -> Result<Status, Failure> {
-    let (clock, mut last) = (Clock::system(), None);
-    let mut progressed = clock.monotonic();
+/// Waits until the running server votes and has all files, and prints the progress.
+fn wait_until_ready() -> Result<Status, Failure> {
+    let (clock, data) = (Clock::system(), Path::new(DATA_DIR));
+    let (mut progressed, mut last, mut printed) = (clock.monotonic(), None, None);
     loop {
-        let status: Status = admin::ask(Path::new(DATA_DIR), &Request::Status)?;
-        let is_voter = status.members.iter().any(|member| member.id == status.node_id && member.voter);
-        let copying = (!is_voter).then(|| "this server copies the data of the others".to_owned());
-        let Some(reason) = status.waiting_for.clone().or(copying) else { return Ok(status) };
-        if last.replace(status.applied) != Some(status.applied) {
-            progressed = clock.monotonic();
-        } else if clock.monotonic() - progressed > TIMEOUT {
+        let Readiness { failures } = admin::ask(data, &Request::Readiness)?;
+        let (status, now): (Status, _) = (admin::ask(data, &Request::Status)?, clock.monotonic());
+        let Some(reason) = failures.first() else { return Ok(status) };
+        // One large file can take any time on a slow link.
+        if let Some(census @ Census { files_missing_here: 1.., .. }) = &status.files {
+            progressed = now;
+            if printed.is_none_or(|printed| now - printed >= PROGRESS_INTERVAL) {
+                if printed.replace(now).is_none() {
+                    terminal::print_error(census.missing_here().unwrap_or_default());
+                }
+                let copied = census.file_bytes - census.file_bytes_missing_here;
+                terminal::print_error(format_args!("    copied {} of {}", Size(copied), Size(census.file_bytes)));
+            }
+        } else if last.replace(status.applied) != Some(status.applied) {
+            progressed = now;
+        } else if now - progressed > TIMEOUT {
             return Err(format!("the service runs, and goes on waiting: {reason}. Watch it with `node status`").into());
         }
         thread::sleep(POLL_INTERVAL);

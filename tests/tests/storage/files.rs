@@ -146,7 +146,7 @@ fn files_survive_the_replacement_of_every_node() {
 
 #[test]
 #[ignore = "namespaces"]
-fn removal_is_refused_while_the_remaining_node_has_no_space_for_a_file() {
+fn new_node_without_a_file_is_not_ready_and_replaces_nobody() {
     on_small_disks(|| {
         let (disk, upload) = (SmallDisk::of_mib(256), Upload::random(1, 8 << 20));
         let mut cluster = Cluster::start(1);
@@ -155,13 +155,17 @@ fn removal_is_refused_while_the_remaining_node_has_no_space_for_a_file() {
         let ballast = disk.fill_up_to(64 << 20);
         let (mut small, join) = (cluster.new_node("small"), cluster.nodes[0].invite());
         disk.put_under(&mut small);
+        small.args.extend(["--admin-http".into(), "127.0.0.1:0".into()]);
         cluster.start_node(small, Some(&join));
         cluster.wait_voters(2);
         let [old, small] = &cluster.nodes[..] else { unreachable!() };
 
         let refusal = json_answer(&old.cli(&["members", "remove", &old.name, "--yes", "--json"])).unwrap_err();
         assert!(refusal.contains("1 file that no majority of the remaining voters has"), "{refusal}");
+        let (status, text) = small.http_get("/readyz");
+        assert!(status == 503 && text.contains("has to copy 1 file"), "{text}");
         drop(ballast);
+        wait_until("readiness", || small.http_get("/readyz").0 == 200);
         run(old, &["members", "remove", &old.name, "--wait", "--yes"]);
         assert!(has(small, file, &upload));
     });

@@ -157,6 +157,13 @@ impl Leadership {
         self.metrics.borrow_watched().membership_config.membership().voter_ids().collect()
     }
 
+    /// Whether this node is a voter; during a change of the members, of both sets.
+    pub fn votes(&self) -> bool {
+        let metrics = self.metrics.borrow_watched();
+        let sets = metrics.membership_config.membership().get_joint_config();
+        !sets.is_empty() && sets.iter().all(|voters| voters.contains(&self.node()))
+    }
+
     /// Whether these nodes are a majority of the voters; during a change of the members, of both sets.
     pub(in crate::raft) fn is_majority(&self, nodes: &BTreeSet<u64>) -> bool {
         let metrics = self.metrics.borrow_watched();

@@ -1,4 +1,4 @@
-//! The invariants of attached files. docs/faults.md lists them as F1 to F10.
+//! The invariants of attached files. docs/faults.md lists them as F1 to F11.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -68,7 +68,10 @@ pub(crate) fn finish(plan: &Plan, rng: &mut Rng) {
     }
     match rng.u8(..4) {
         // The later stages need the servers that the devices know.
-        0 if !plan.rolls_back && plan.recovery.is_none() => replace_all_servers(rng),
+        0 if !plan.rolls_back && plan.recovery.is_none() => match servers::all().len() >= 3 && rng.bool() {
+            true => reinstall(pick(rng, &servers::all()).as_ref(), rng),
+            false => replace_all_servers(rng),
+        },
         1 | 2 => lose_all_copies(pick(rng, &stored), rng),
         _ => retry_until(sim_os::now() + STAGE_TIMEOUT, "people can log in", || {
             reader::lose_access(pick(rng, &servers::all()).address())
@@ -114,14 +117,38 @@ fn expect_status(unavailable: u64) {
     });
 }
 
+/// A disk with space for text, but not for files.
+fn only_for_text() -> DiskHealth {
+    let healthy = Disk { free: DiskHealth::HEALTHY.free_bytes, bytes: 2 * DiskHealth::HEALTHY.free_bytes };
+    DiskHealth { free_bytes: healthy.free - healthy.free_for_files(None), ..DiskHealth::HEALTHY }
+}
+
+/// Reinstalls a server under its own name, and delays its copies. An operator goes on to the next server when it is ready.
+fn reinstall(server: &Server, rng: &mut Rng) {
+    count("reinstalled servers", 1);
+    server.wipe();
+    server.machine.set_disk(only_for_text());
+    let is_ready = || server.ask(json!({ "command": "readiness" })).is_ok_and(|it| it["failures"] == json!([]));
+    retry_until(sim_os::now() + 3 * STAGE_TIMEOUT, "every server is back in time", servers::all_vote);
+    let space_at = sim_os::now() + ms(rng.u64(..1000));
+    retry_until(space_at + STAGE_TIMEOUT, "a new server becomes ready", || {
+        if sim_os::now() >= space_at {
+            server.machine.set_disk(DiskHealth::HEALTHY);
+        }
+        is_ready().then_some(()).context("it is not")
+    });
+    let stored = watch::files().stored();
+    if let Some(id) = stored.into_iter().find(|&id| !disks::is_intact(server.machine, id)) {
+        fail(format_args!("a new server is ready only with all files: {} lacks {id}", server.name));
+    }
+}
+
 /// Replaces each server in turn by a new one, which at first has space for text but not for files.
 fn replace_all_servers(rng: &mut Rng) {
     count("replacements of all servers", 1);
-    let healthy = Disk { free: DiskHealth::HEALTHY.free_bytes, bytes: 2 * DiskHealth::HEALTHY.free_bytes };
-    let tight = DiskHealth { free_bytes: healthy.free - healthy.free_for_files(None), ..DiskHealth::HEALTHY };
     for old in servers::all() {
         let new = Server::add(&format!("after-{}", old.name), CLUSTER_VERSION);
-        new.machine.set_disk(tight);
+        new.machine.set_disk(only_for_text());
         new.mark_late_join();
         retry_until(sim_os::now() + STAGE_TIMEOUT, "every server is back in time", servers::all_vote);
         let space_after = ms(rng.u64(..2000));
