@@ -14,6 +14,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
+use futures_util::future::join_all;
 use tokio::task::AbortHandle;
 use wire::replication::encode;
 use wire::replication::join::JoinRefusal;
@@ -24,8 +25,10 @@ use crate::config::resolved::Config;
 use crate::env::Entropy;
 use crate::limits::LOSSES_MAX;
 use crate::listen::{self, Bound};
+use crate::quic::join_client::{JoinError, ca_of_member};
 use crate::storage::fault::Damage;
 use crate::task;
+use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::trust::join_code::JoinCode;
 
 /// Directory for the new identity, inside the data directory.
@@ -90,7 +93,7 @@ pub async fn rejoin(
     }
     // Before it admits the new node, the cluster checks that other nodes and clients can connect.
     let Ok(bound) = listen::bind(config.listen) else { return Ok(None) };
-    let Ok(udp) = bound.udp.try_clone() else { return Ok(None) };
+    let (Ok(udp), Ok(udp_again)) = (bound.udp.try_clone(), bound.udp.try_clone()) else { return Ok(None) };
     report(Progress::Lost { why: why.to_owned() });
     let staged = DataDir::open(&data.file(STAGED), entropy)?;
     let secret = match fs::read(staged.file(SHOWN)) {
@@ -113,7 +116,15 @@ pub async fn rejoin(
         code: &JoinCode { pin: data.pin()?, secret },
     };
     let rejecting = reject_clients(&bound.tcp);
-    let joined = join(&joiner, &staged, bound.address, udp, &report).await;
+    let mut joined = join(&joiner, &staged, bound.address, udp, &report).await;
+    let mut former_pins = old.former_pins.clone();
+    if matches!(joined, Err(BootstrapError::Join(JoinError::WrongCluster(_))))
+        && let Some(pin) = rotated_pin(&data, &old, &peers).await?
+    {
+        former_pins.push(joiner.code.pin.to_string());
+        let code = &JoinCode { pin, secret: joiner.code.secret.clone() };
+        joined = join(&JoiningNode { code, ..joiner }, &staged, bound.address, udp_again, &report).await;
+    }
     rejecting.into_iter().for_each(|task| task.abort());
     if let Err(BootstrapError::Refused(_)) = &joined {
         // A cross-signature expires after some minutes, like a join code. The next start makes a new one.
@@ -126,13 +137,21 @@ pub async fn rejoin(
         BootstrapError::Refused(refusal) => BootstrapError::RejoinRefused(refusal),
         error => error,
     })?;
-    let former_pins = old.former_pins.iter().chain(&identity.former_pins).cloned().collect();
+    former_pins.extend_from_slice(&identity.former_pins);
     staged.keep(&Identity { former_pins, ..identity })?;
     drop(staged);
     if let Some(lost_dir) = finish(&data)? {
         report(Progress::Rejoined { lost_dir });
     }
     Ok(Some(bound))
+}
+
+/// Pin of the CA after a rotation that this node has missed, from a member whose key it knows without its databases.
+async fn rotated_pin(data: &DataDir, old: &Identity, peers: &[String]) -> Result<Option<Pin>, IdentityError> {
+    let signers = data.cross_signatures()?.into_iter().filter_map(|it| Fingerprint::of_certificate(&it.by.into()));
+    let (keys, own) = (Vec::from_iter(signers.chain(old.known_peers.values().copied())), data.pin()?);
+    let pins = join_all(peers.iter().map(|peer| ca_of_member(peer, own, &keys))).await;
+    Ok(pins.into_iter().flatten().find(|pin| *pin != own))
 }
 
 /// Records corruption found at run time. The next start then rejoins even if its own check passes, because that check

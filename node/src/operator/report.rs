@@ -441,7 +441,10 @@ pub fn recovered(recovered: &Recovered) -> String {
         removed => format!("Removed: {}.", removed.join(", ")),
     };
     let links = match same_ca {
-        true => "Client links are good as before.",
+        true => {
+            "Client links stay valid, unless the CA was rotated while this server was down. In that case run \
+            `node ca rotate` again, and give everybody the new link."
+        }
         false => "Clients need the new link from `node status`: this server had no key of the old CA.",
     };
     format!(

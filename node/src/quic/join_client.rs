@@ -17,7 +17,7 @@ use super::frame::{encode_frame, read_message, write_frame};
 use crate::limits::{FATAL_EXIT_DELAY, JOIN_TIMEOUT, ROUND_TRIP_MAX};
 use crate::trust::certificate;
 use crate::trust::chains::TlsError;
-use crate::trust::fingerprint::Pin;
+use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::trust::setup;
 
 /// Handshake timeout of a joining node: four times [`ROUND_TRIP_MAX`]. QUIC's own timeout grows with every late answer.
@@ -37,7 +37,18 @@ pub(super) struct Reached {
 /// # Errors
 /// The node cannot be reached, or its CA is not the pinned one.
 pub(super) async fn reach(address: &str, pin: Pin) -> Result<Reached, JoinError> {
-    let client = client_config(setup::join_client(pin)?);
+    connect(address, pin, client_config(setup::join_client(pin)?)).await
+}
+
+/// Pin of the CA of the node at `address`, if it proves one of these `keys`. It presents `preferred` while that is active.
+pub async fn ca_of_member(address: &str, preferred: Pin, keys: &[Fingerprint]) -> Option<Pin> {
+    let reached = connect(address, preferred, client_config(setup::unverified_join_client().ok()?)).await.ok()?;
+    let chain = reached.connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
+    let [own, ca] = &chain[..] else { return None };
+    keys.contains(&Fingerprint::of_certificate(own)?).then(|| Pin::of_certificate(ca))?
+}
+
+async fn connect(address: &str, pin: Pin, client: quinn::ClientConfig) -> Result<Reached, JoinError> {
     // A name may lead to several servers. One of another cluster ends its own attempt and no other.
     let wrong = Arc::new(Mutex::new(None));
     let seen = wrong.clone();

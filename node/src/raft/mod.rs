@@ -461,6 +461,7 @@ impl Consensus {
         let files = Files::start(file_parts, entropy)?;
         let settings = Settings::new(leadership.clone(), parts.settings);
         let admission = MemberAdmission {
+            own: own.subscribe(),
             apply: apply.clone(),
             data: data.clone(),
             identity: identity.clone(),

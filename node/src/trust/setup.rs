@@ -116,6 +116,14 @@ pub fn join_client(pin: Pin) -> Result<QuicClientConfig, TlsError> {
     pinned_client(Expected::IssuedBy(pin), &[ALPN_JOIN])
 }
 
+/// Settings as [`join_client`], for a caller that checks the member's key after the handshake.
+///
+/// # Errors
+/// The cryptography of this build cannot do QUIC.
+pub fn unverified_join_client() -> Result<QuicClientConfig, TlsError> {
+    pinned_client(Expected::Anybody, &[ALPN_JOIN])
+}
+
 /// Settings to dial a joining node, which must prove the key of its certificate request.
 ///
 /// # Errors

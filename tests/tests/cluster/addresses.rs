@@ -139,6 +139,18 @@ fn renumbered_cluster_reconnects_from_one_peer_address() {
 
 #[test]
 #[ignore = "namespaces"]
+fn node_joins_after_the_leader_has_changed_its_address() {
+    let Some(lan) = Lan::for_test(2) else { return };
+    let mut cluster = cluster_on(&lan, 1);
+    lan.machines[0].renumber(lan.machines[0].ip(), elsewhere(0));
+    wait_listed(&cluster, &[moved(0)]);
+    let words = ["--peers", &moved(0), "--join-code", &cluster.nodes[0].invite().code];
+    cluster.start_node(on(&cluster, &lan.machines[1], "n2", &words), None);
+    cluster.wait_voters(2);
+}
+
+#[test]
+#[ignore = "namespaces"]
 fn address_change_at_runtime_is_detected_and_announced() {
     let Some(lan) = Lan::for_test(3) else { return };
     let cluster = cluster_on(&lan, 3);

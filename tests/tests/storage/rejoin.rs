@@ -59,6 +59,22 @@ fn node_with_lost_databases_rejoins_automatically_under_load() {
 }
 
 #[test]
+fn node_that_missed_a_ca_rotation_rejoins_automatically() {
+    let cluster = Cluster::start(3);
+    let [away, other, _] = &cluster.nodes[..] else { unreachable!() };
+    wait_until("the others' signatures", || away.dir.join("endorsements").exists());
+    away.stop();
+    cluster.leader();
+    for words in [&["ca", "rotate"][..], &["ca", "rotate", "--finish", "--yes"]] {
+        assert!(other.cli(words).status.success());
+    }
+    lose(&away.dir);
+    away.start(None);
+    cluster.wait_voters(3);
+    cluster.finish();
+}
+
+#[test]
 fn node_that_detects_divergence_rejoins_automatically() {
     let cluster = Cluster::start(3);
     Client::with_conversation(cluster.nodes[0].address(), Codec::Json, ["ann", "bob"]).unwrap();

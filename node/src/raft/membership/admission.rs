@@ -128,19 +128,17 @@ impl MemberAdmission {
     }
 
     async fn probe_joiner(&self, request: &JoinRequest) -> Result<(), JoinRefusal> {
-        let address = request.member.address.clone();
+        let (address, own) = (request.member.address.clone(), self.own.borrow().address.clone());
         let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
-        let probed = self.leadership.peers().probe(&address, key.pin(), &self.identity.address).await;
+        let probed = self.leadership.peers().probe(&address, key.pin(), &own).await;
         probed.map_err(|error| {
             let node = format_args!("{:016x}", request.member.id);
             tracing::warn!(node, name = request.member.name, address, ?error, "cannot admit a joining node");
             match error {
                 ProbeError::Unreached(reason) => JoinRefusal::Unreached { address, reason },
-                ProbeError::OneWay(reason) => JoinRefusal::OneWay {
-                    name: self.identity.name.clone(),
-                    address: self.identity.address.clone(),
-                    reason,
-                },
+                ProbeError::OneWay(reason) => {
+                    JoinRefusal::OneWay { name: self.identity.name.clone(), address: own, reason }
+                }
             }
         })
     }

@@ -55,6 +55,8 @@ pub(in crate::raft) struct MemberAdmission {
     pub(in crate::raft) apply: ApplyThread,
     pub(in crate::raft) data: Arc<DataDir>,
     pub(in crate::raft) identity: Arc<Identity>,
+    /// This node with its present address.
+    pub(in crate::raft) own: watch::Receiver<Member>,
     pub(in crate::raft) proposer: Proposer,
     pub(in crate::raft) leadership: Leadership,
     pub(in crate::raft) reads: Reads,
