@@ -14,7 +14,7 @@ use std::time::Duration;
 use clap::Parser;
 use node::backup::archive::{Input, Options};
 use node::backup::restore::CaChoice;
-use node::backup::{BackupError, Takeover, archive, destination, recover, restore, schedule, sealed};
+use node::backup::{BackupError, Takeover, archive, recover, restore, schedule, sealed};
 use node::cluster::export::{export, identity};
 use node::config::args::{
     AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RunArgs, RunningNode, WebCommand,
@@ -42,7 +42,7 @@ const FAILED: u8 = 1;
 const USAGE: u8 = 2;
 /// Exit code of a server that was removed from its cluster, so that starting it again is of no use.
 const REMOVED: u8 = 3;
-/// Exit code of `node status` and `node backup` without a majority.
+/// Exit code of `node status` and `node backup` without a majority, and of the former with full disks.
 const CANNOT_WRITE: u8 = 4;
 /// Exit code of a server that has fenced itself, because its data directory is stale, duplicated or gone. The systemd
 /// unit does not restart it.
@@ -186,7 +186,7 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Status { connect: None, node } => {
             let status: Status = ask(&node, &Request::Status)?;
             show_sanitized(node.json, &status, report::status)?;
-            Ok(if status.waiting_for.is_none() { DONE } else { CANNOT_WRITE })
+            Ok(if status.waiting_for.is_none() && !status.disks_full { DONE } else { CANNOT_WRITE })
         }
         AdminCommand::Doctor { node, bundle } => examine(node, bundle),
         AdminCommand::Manual { directory } => Ok(manual::write(&directory, program::PACKAGED).map(|()| DONE)?),
@@ -333,19 +333,28 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
     let data = usable_data_dir(node.data_dir)?;
-    let (doubt, code) = staleness(&data);
+    let ((doubt, code), disk) = (staleness(&data), admin::data_disk(&data));
     let state = StateReader::open(&data.join("state.db"))?;
     if let Some(doubt) = doubt {
         terminal::complain(format_args!("warning: the export may lack recent changes: {doubt}"));
     }
     if is_dash(file) {
-        let (_, attached) = transfer::export::write(&state, io::stdout().lock())?;
+        // A thread, because a pipe that nobody reads blocks the export, while the server's WAL grows.
+        let check_wal = disk.watch();
+        std::thread::spawn(move || {
+            while check_wal().inspect_err(|error| terminal::complain(error)).is_ok() {
+                std::thread::park_timeout(Duration::from_secs(1));
+            }
+            terminal::flush();
+            std::process::exit(FAILED.into());
+        });
+        let (_, attached) = transfer::export::write(&state, io::stdout().lock(), disk.watch())?;
         if !attached.is_empty() {
             terminal::complain("warning: a pipe cannot hold the attached files. Name a file to export them too");
         }
         return Ok(code);
     }
-    let (counts, attached) = transfer::export::write_file(&state, file)?;
+    let (counts, attached) = transfer::export::write_file(&state, file, &disk)?;
     let (mut text, mut missing) = (format!("Exported {counts} to {}.", file.display()), 0);
     if !attached.is_empty() {
         let (from, to) =
@@ -369,11 +378,11 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
     let (data, passphrase) = (usable_data_dir(node.data_dir)?, secret(passphrase_file)?);
-    let (doubt, code) = staleness(&data);
+    let ((doubt, code), disk) = (staleness(&data), admin::data_disk(&data));
     let options = Options { passphrase: passphrase.as_deref().map(String::as_str), stale: doubt.is_some(), ..options };
     let manifest = match is_dash(file) {
-        true => archive::stream(&data, io::stdout().as_fd().try_clone_to_owned()?.into(), options)?,
-        false => archive::make(&data, file, options)?,
+        true => archive::stream(&disk, io::stdout().as_fd().try_clone_to_owned()?.into(), options)?,
+        false => archive::make(&disk, file, options)?,
     };
     let is_piped_without_files = manifest.contents.files_omitted > 0 && !options.without_files;
     if is_piped_without_files {
@@ -388,7 +397,7 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
         terminal::print_error(text);
         return Ok(code);
     }
-    if destination::is_on_data_disk(file, &data) {
+    if storage::free_space::is_on_data_disk(file, &data) {
         terminal::complain(format_args!("warning: {}", schedule::ON_DATA_DISK));
     }
     print(&text).and(Ok(code))

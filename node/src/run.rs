@@ -13,6 +13,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use wire::replication::join::JoinRefusal;
 
+use crate::backup::BackupError;
 use crate::backup::schedule::Schedule;
 use crate::bridge::{self, CallReplies};
 use crate::causes::causes;
@@ -414,8 +415,9 @@ async fn serve(
     let parts = web::Parts { clock, consensus: consensus.clone(), data: data.clone(), identity: identity.clone() };
     let web = web::Web::start(parts, web::Settings::load(&config.web)?, &fault_latch);
     let queries = consensus.queries.clone();
-    let (space, removed_texts) = (consensus.space.clone(), consensus.removed_texts.clone());
-    let _indexer = start_indexer(&data.file("state.db"), clock, removed_texts, move || space.has_free_space())?;
+    let (disk, removed_texts) = (consensus.space.disk().clone(), consensus.removed_texts.clone());
+    let _indexer =
+        start_indexer(&data.file("state.db"), clock, removed_texts, move |bytes| disk.check_temporary(bytes).is_ok())?;
 
     let (to_service, batches) = mpsc::channel(INPUT_BATCHES_MAX);
     let tls = setup::client_server(chains.clone())?;
@@ -493,7 +495,7 @@ async fn serve(
     let (stats, log, token) = (transport.stats(), config.log, config.admin_http_token.as_ref().map(|it| it.sha256));
     let schedule = config.backups.clone().map(|plan| {
         let name = format!("{}-{:016x}", identity.name, identity.node);
-        Schedule::start(clock, plan, data.path(), &name, blocking_read_barrier(&consensus))
+        Schedule::start(clock, plan, consensus.space.disk().clone(), &name, backup_barrier(&consensus))
     });
     let schedule = schedule.transpose().map_err(RunError::Thread)?;
     let running = RunningNode {
@@ -644,14 +646,20 @@ async fn wait_for_end(
     }
 }
 
-/// [`Consensus::is_current`] for a thread outside of the runtime. It returns false once the runtime has stopped.
-fn blocking_read_barrier(consensus: &Arc<Consensus>) -> impl Fn() -> bool + Send + use<> {
+/// The barrier of [`Schedule::start`], for a thread outside of the runtime.
+fn backup_barrier(consensus: &Arc<Consensus>) -> impl Fn(bool) -> Result<(), BackupError> + Send + use<> {
     let (runtime, consensus) = (tokio::runtime::Handle::current(), Arc::downgrade(consensus));
-    move || {
-        let Some(consensus) = consensus.upgrade() else { return false };
+    move |needs_files| {
+        let consensus = consensus.upgrade().ok_or(BackupError::Stale)?;
         let (done, answer) = tokio::sync::oneshot::channel();
-        runtime.spawn(async move { done.send(consensus.is_current().await) });
-        answer.blocking_recv().unwrap_or(false)
+        runtime.spawn(async move {
+            done.send(match consensus.is_current().await {
+                false => Err(BackupError::Stale),
+                true if needs_files => consensus.files.check_caught_up().await.map_err(BackupError::Copying),
+                true => Ok(()),
+            })
+        });
+        answer.blocking_recv().unwrap_or(Err(BackupError::Stale))
     }
 }
 

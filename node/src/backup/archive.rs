@@ -24,7 +24,7 @@ use wire::replication::command::CaStage;
 use zeroize::Zeroizing;
 
 use super::destination::{self, Temporary};
-use super::files::{self, Contents};
+use super::files::{self, Contents, Transaction};
 use super::sealed::Sealed;
 use super::{BackupError, names};
 use crate::causes::causes;
@@ -34,6 +34,7 @@ use crate::env::{Clock, Entropy, day};
 use crate::host::valid_name;
 use crate::storage::fault::{self, DAMAGED};
 use crate::storage::files::Writer;
+use crate::storage::free_space::{self, DataDisk};
 use crate::storage::import;
 use crate::storage::inspect::{Inspector, MessageStamp};
 use crate::storage::machine::state::{OpenError, StateFileError, write_snapshot_throttled};
@@ -167,21 +168,22 @@ pub struct Options<'p> {
     pub without_files: bool,
 }
 
-/// Makes a backup of the node in the directory `data`, and replaces `file` when it is complete and checked.
+/// Makes a backup of the node on `disk`, and replaces `file` when it is complete and checked.
 ///
 /// # Errors
 /// [`BackupError`] if there is no node, if its state cannot be read, if the file cannot be written, or if replacing it
 /// would lose something. An old backup in its place is then still there.
-pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, BackupError> {
+pub fn make(disk: &DataDisk, file: &Path, options: Options<'_>) -> Result<Manifest, BackupError> {
+    let data = disk.data();
     let (source, directory) = (Source::open(data, options.passphrase.is_some())?, parent(file));
     destination::check(directory, data)?;
     // Checked before the snapshot, to refuse early, and after it, because another backup may have finished meanwhile.
     check_replaceable(file, &source, source.index()?, options)?;
-    let (part, manifest, lock) = write(data, directory, options)?;
+    let (part, manifest, files) = write(disk, directory, options)?;
     check_replaceable(file, &source, manifest.index, options)?;
     release(file, || {
         fs::rename(&part.path, file).map_err(BackupError::write(file))?;
-        drop(lock);
+        files.into_iter().for_each(Transaction::commit);
         destination::sync_directory(directory).map_err(BackupError::file(directory))
     })?;
     if let Err(error) = destination::remember_mount(directory, data) {
@@ -195,8 +197,8 @@ pub fn make(data: &Path, file: &Path, options: Options<'_>) -> Result<Manifest, 
 ///
 /// # Errors
 /// [`BackupError`] if there is no node, if its state cannot be read, or if the snapshot or `output` cannot be written.
-pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Manifest, BackupError> {
-    let (part, manifest, _) = write(data, data, Options { without_files: true, ..options })?;
+pub fn stream(disk: &DataDisk, mut output: File, options: Options<'_>) -> Result<Manifest, BackupError> {
+    let (part, manifest, _) = write(disk, disk.data(), Options { without_files: true, ..options })?;
     let mut backup = File::open(&part.path).map_err(BackupError::file(&part.path))?;
     // Unlinked first, so that nothing is left if the pipeline is killed.
     drop(part);
@@ -209,17 +211,20 @@ pub fn stream(data: &Path, mut output: File, options: Options<'_>) -> Result<Man
     Ok(manifest)
 }
 
-/// Writes a backup to a temporary file in `directory`, and checks it. The last result is the lock on its attached files.
+/// Writes a backup to a temporary file in `directory`, and checks it.
 fn write(
-    data: &Path,
+    disk: &DataDisk,
     directory: &Path,
     options: Options<'_>,
-) -> Result<(Temporary, Manifest, Option<File>), BackupError> {
+) -> Result<(Temporary, Manifest, Option<Transaction>), BackupError> {
+    let data = disk.data();
     let (identity, exported, state) = (export::identity(data)?, export::export(data)?, data.join("state.db"));
     let keys = options.passphrase.map(|_| Keys::read(data, &exported)).transpose()?;
     let mut part = Temporary::for_backup(directory, data, identity.node)?;
-    destination::check_space(&state, directory)?;
-    write_snapshot_throttled(&state, &part.path).map_err(|error| match error {
+    let bytes = free_space::of_copy(&state);
+    if directory == data { disk.check_temporary(bytes) } else { disk.check(directory, bytes) }?;
+    write_snapshot_throttled(&state, &part.path, disk).map_err(|error| match error {
+        StateFileError::NoSpace(error) => error.into(),
         error if matches!(error, StateFileError::Unusable(_)) || fault::remedy(&error) == Some(DAMAGED) => error.into(),
         error => BackupError::write(directory)(error),
     })?;
@@ -232,9 +237,9 @@ fn write(
         keys.check_complete(&snapshot)?;
     }
     let (listed, to) = (snapshot.files().map_err(unreadable)?, files::beside(directory, identity.node));
-    let lock = (!options.without_files && !listed.is_empty()).then(|| files::lock(&to)).transpose()?;
-    let contents = match lock {
-        Some(_) => files::copy(&listed, data, &to)?,
+    let mut files = (!options.without_files && !listed.is_empty()).then(|| Transaction::begin(to)).transpose()?;
+    let contents = match &mut files {
+        Some(files) => files::copy(&listed, disk, files)?,
         None => Contents { files_omitted: listed.len() as u64, ..Contents::default() },
     };
     let (bytes, sha256) = digest(&part.path, u64::MAX, |_| Ok(()))?;
@@ -276,7 +281,7 @@ fn write(
     // The check should read the medium, and not the page cache.
     crate::storage::uncache(&part.file);
     verify(&part.path).map_err(BackupError::write(directory))?;
-    Ok((part, manifest, lock))
+    Ok((part, manifest, files))
 }
 
 /// Checks that a backup of `source` up to the log `index` may take the name `file`. Even with `force` it replaces nothing

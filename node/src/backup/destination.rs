@@ -11,7 +11,7 @@ use rustix::fs::OFlags;
 
 use super::BackupError;
 use crate::env::Entropy;
-use crate::storage::free_space;
+use crate::storage::free_space::is_on_data_disk;
 
 /// File in the data directory that lists the mount points of the disks that have received backups, one on each line.
 const MOUNTS: &str = "backup-mounts";
@@ -71,11 +71,6 @@ pub(super) fn remember_mount(directory: &Path, data: &Path) -> io::Result<()> {
     file.sync_all()
 }
 
-/// Whether `path` is on the file system of the data directory, so that both are lost together.
-pub fn is_on_data_disk(path: &Path, data: &Path) -> bool {
-    matches!((fs::metadata(path), fs::metadata(data)), (Ok(place), Ok(data)) if place.dev() == data.dev())
-}
-
 /// Mount point of the file system that holds a canonical path; `None` if the system does not tell.
 fn mount_point(path: &Path) -> Option<PathBuf> {
     match fs::read("/proc/self/mounts") {
@@ -100,19 +95,6 @@ fn mount_points(table: &str) -> impl Iterator<Item = PathBuf> {
 /// The longest of these mount points that contains `path`.
 fn deepest(points: impl Iterator<Item = PathBuf>, path: &Path) -> Option<PathBuf> {
     points.filter(|point| point.is_absolute() && path.starts_with(point)).max_by_key(|point| point.components().count())
-}
-
-/// Checks that `directory` has space for a copy of the database at `state`. On the same disk, the server's reserve stays
-/// free.
-pub(super) fn check_space(state: &Path, directory: &Path) -> Result<(), BackupError> {
-    let bytes = fs::metadata(state).map_err(BackupError::file(state))?.len();
-    // Some network file systems report no size. Writing will show whether there is enough space.
-    let Some(disk) = free_space::disk(directory).filter(|disk| disk.bytes > 0) else { return Ok(()) };
-    let kept = if is_on_data_disk(directory, state) { disk.default_reserve() } else { 0 };
-    match (bytes + kept).saturating_sub(disk.free) {
-        0 => Ok(()),
-        missing => Err(BackupError::DiskFull { path: directory.to_owned(), missing }),
-    }
 }
 
 /// Creates `directory` if it is missing, and checks that no other user can replace a file while it is being written.

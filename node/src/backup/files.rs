@@ -1,6 +1,7 @@
 //! The attachments of a backup, in a directory beside it that all backups of the same server share.
 //!
-//! So each file is copied once. It is deleted with the last backup that lists it.
+//! So each file is copied once, or linked if the directory is on the data disk. It is deleted with the last backup that
+//! lists it.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use super::{BackupError, destination};
 use crate::cluster::export;
 use crate::storage::files::{Directory, WriteError, Writer};
+use crate::storage::free_space::DataDisk;
 use crate::storage::inspect::Inspector;
 
 /// What a backup holds of the files that its state lists.
@@ -53,26 +55,55 @@ fn of_node(data: &Path) -> Result<(Vec<File>, Directory), BackupError> {
     Ok((Inspector::of_state(&data.join("state.db"))?.files()?, directory))
 }
 
-/// Makes sure that `to` has a verified copy of each of `listed`, from the node in the directory `data`.
+/// A directory of files while a backup is written. It is locked, and dropping it removes what the backup has added.
+pub(super) struct Transaction {
+    directory: Directory,
+    added: Vec<u64>,
+    _lock: fs::File,
+}
+
+impl Transaction {
+    pub(super) fn begin(directory: Directory) -> Result<Transaction, BackupError> {
+        Ok(Transaction { _lock: lock(&directory)?, directory, added: Vec::new() })
+    }
+
+    pub(super) fn commit(mut self) {
+        self.added.clear();
+    }
+}
+
+impl Drop for Transaction {
+    fn drop(&mut self) {
+        let mut writer = Writer::beside(self.directory.clone());
+        // The next backup reuses a file that stays.
+        self.added.iter().for_each(|&id| drop(writer.remove(id)));
+    }
+}
+
+/// Makes sure that the directory of `transaction` has a verified copy of each of `listed`, from the node on `disk`.
 ///
 /// Copies from earlier backups are read again, because a backup that says "checked" must be restorable.
-pub(super) fn copy(listed: &[File], data: &Path, to: &Directory) -> Result<Contents, BackupError> {
-    let (mut contents, mut missing) = (Contents::default(), BTreeSet::new());
+pub(super) fn copy(listed: &[File], disk: &DataDisk, transaction: &mut Transaction) -> Result<Contents, BackupError> {
+    let (data, Transaction { directory: to, added, .. }) = (disk.data(), transaction);
     let from = Directory::of_node(data, &export::identity(data)?.cluster_id);
-    let mut writer = Writer::beside(to.clone());
-    for file in listed {
-        let mut copy = || -> Result<bool, WriteError> {
-            if to.verify(file) {
-                return Ok(true);
-            }
-            writer.mark_damaged(file.id)?;
-            Ok(writer.copy(file, &from.path_of(file.id))? && to.verify(file))
-        };
-        match copy().map_err(BackupError::write(to.path()))? {
-            true => contents.add(file),
-            false => _ = missing.insert(file.id),
+    let (mut writer, mut uncopied) = (Writer::beside(to.clone()), Vec::new());
+    for file in listed.iter().filter(|file| !to.verify(file)) {
+        added.extend((!to.has(file.id)).then_some(file.id));
+        writer.mark_damaged(file.id).map_err(BackupError::write(to.path()))?;
+        if !writer.link(file, &from) {
+            uncopied.push(file);
         }
     }
+    disk.check(to.path(), uncopied.iter().filter(|file| from.has(file.id)).map(|file| file.size).sum())?;
+    let mut missing = BTreeSet::new();
+    for file in uncopied {
+        // Uploads go on meanwhile.
+        disk.check(to.path(), file.size)?;
+        writer.copy(file, &from.path_of(file.id)).map_err(BackupError::write(to.path()))?;
+        missing.extend((!to.verify(file)).then_some(file.id));
+    }
+    let mut contents = Contents::default();
+    listed.iter().filter(|file| !missing.contains(&file.id)).for_each(|file| contents.add(file));
     if !missing.is_empty() {
         // A file that was deleted since the snapshot is no loss.
         contents.files_missing = of_node(data)?.0.iter().filter(|file| missing.contains(&file.id)).count() as u64;
@@ -89,25 +120,32 @@ pub(super) fn lock(directory: &Directory) -> Result<fs::File, BackupError> {
     Ok(lock)
 }
 
-/// Runs `node files import`: gives the node in the directory `data` the files that it lacks, from the directory `from`.
+/// Runs `node files import`: gives the node on `disk` the files that it lacks, from the directory `from`.
 ///
 /// # Errors
 /// There is no node, or its disk cannot be written.
-pub fn import(data: &Path, from: &Path) -> Result<Contents, BackupError> {
+pub fn import(disk: &DataDisk, from: &Path) -> Result<Contents, BackupError> {
+    let data = disk.data();
     fs::read_dir(from).map_err(BackupError::file(from))?;
     let (mut listed, directory) = of_node(data)?;
     listed.retain(|file| !directory.has(file.id));
     // A data directory may be given instead of its directory of files.
     let inner = directory.path().strip_prefix(data).map(|inner| from.join(inner)).ok().filter(|inner| inner.is_dir());
-    let contents = copy_missing(&listed, inner.as_deref().unwrap_or(from), &directory);
+    let contents = copy_missing(&listed, inner.as_deref().unwrap_or(from), &directory, disk);
     chown_to_owner_of(data, &directory)?;
     contents
 }
 
 /// Copies each file that `from` has under its id, as nodes and backups do, or under its SHA-256, as exports do.
-pub(super) fn copy_missing(listed: &[File], from: &Path, to: &Directory) -> Result<Contents, BackupError> {
+pub(super) fn copy_missing(
+    listed: &[File],
+    from: &Path,
+    to: &Directory,
+    disk: &DataDisk,
+) -> Result<Contents, BackupError> {
     let (mut writer, mut contents) = (Writer::beside(to.clone()), Contents::default());
     for file in listed {
+        disk.check_temporary(file.size - writer.progress(file))?;
         let mut copy = |name: String| writer.copy(file, &from.join(name)).map_err(|error| full_or_failed(to, error));
         match copy(file.id.to_string())?
             || copy(format!("{}.damaged", file.id))?

@@ -19,6 +19,7 @@ use wire::replication::entry::{Member, Membership};
 
 use crate::causes::causes;
 use crate::cluster::identity::IdentityError;
+use crate::storage::free_space::NoSpace;
 use crate::storage::machine::state;
 use crate::storage::raft_log::log_store;
 use crate::trust::ca::CaError;
@@ -47,6 +48,8 @@ pub struct Takeover {
     pub index: u64,
     /// Time after which messages may be missing, in milliseconds since 1970; `None` if there are no messages.
     pub complete_until_ms: Option<u64>,
+    /// Attached files that the result will lack.
+    pub files_missing: u64,
 }
 
 /// Errors of a backup, a restore or a recovery.
@@ -121,13 +124,11 @@ pub enum BackupError {
         path: PathBuf,
     },
     /// The disk is too full for a backup.
-    #[error("{path} has too little free space for a backup: free {} MB more there, or choose another disk", missing.div_ceil(1_000_000))]
-    DiskFull {
-        /// Directory for the backup.
-        path: PathBuf,
-        /// Bytes that are missing.
-        missing: u64,
-    },
+    #[error(transparent)]
+    NoSpace(#[from] NoSpace),
+    /// A new server does not have all files yet.
+    #[error("{0}")]
+    Copying(String),
     /// The target directory is in use.
     #[error("{path} is not empty: nothing was changed. Choose an empty directory with --data-dir")]
     NotEmpty {

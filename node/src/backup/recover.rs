@@ -170,6 +170,7 @@ pub fn recover(
         survivor: Some(survivor.identity.node),
         index: survivor.end()?.map_or(0, |end| end.index),
         complete_until_ms: survivor.state.newest_message_ms()?,
+        files_missing: files::count_missing(survivor.data.path())?,
     };
     if let Err(reason) = approve(&takeover) {
         mark.map(|mark| std::fs::write(&mark_path, mark)).transpose().map_err(BackupError::file(&mark_path))?;

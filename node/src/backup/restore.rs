@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use wire::replication::entry::Member;
 
 use super::archive::{self, Manifest};
+use super::files::Contents;
 use super::takeover::{self, Successor};
 use super::{BackupError, Takeover, chown_to_directory_owner, files};
 use crate::cluster::addresses::own_address;
@@ -19,7 +20,8 @@ use crate::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
 use crate::env::{Clock, Entropy};
 use crate::storage::fault::FaultLatch;
-use crate::storage::files::Directory;
+use crate::storage::files::{Directory, Writer};
+use crate::storage::free_space::DataDisk;
 use crate::storage::inspect::Inspector;
 use crate::storage::machine::state::StateDb;
 use crate::storage::raft_log::log_store::LogStore;
@@ -107,7 +109,10 @@ pub fn restore(
     let data = DataDir::open(directory, Entropy::system())?;
     let mut undo = Undo(Some(data.path()));
     let (staged, state_path, log_path) = (data.file(STAGED), data.file("state.db"), data.file("log.db"));
+    let disk = DataDisk::new(data.path(), None);
+    disk.check_temporary(manifest.bytes)?;
     archive::extract(file, &manifest, &staged)?;
+    let Contents { files, files_missing, files_omitted, .. } = manifest.contents;
     let takeover = Takeover {
         cluster: manifest.cluster.clone(),
         cluster_id: manifest.cluster_id.clone(),
@@ -115,6 +120,7 @@ pub fn restore(
         survivor: None,
         index: manifest.index,
         complete_until_ms: Some(manifest.time_ms),
+        files_missing: files_missing + files_omitted + if with_files { 0 } else { files },
     };
     let drill = matches!(ca_choice, CaChoice::Drill(_));
     let cluster_id = if drill {
@@ -125,7 +131,14 @@ pub fn restore(
     };
     let attachments = Directory::of_node(data.path(), &cluster_id);
     if with_files {
-        restore_files(file, &manifest, &Inspector::of_snapshot(&staged)?.files()?, &attachments)?;
+        let (listed, from) =
+            (Inspector::of_snapshot(&staged)?.files()?, files::beside(archive::parent(file), manifest.node));
+        // A drill must not change the owner of a file that it shares with the real server.
+        if !drill {
+            let mut writer = Writer::beside(attachments.clone());
+            listed.iter().for_each(|file| _ = writer.link(file, &from));
+        }
+        check_count(&from, &manifest, files::copy_missing(&listed, from.path(), &attachments, &disk)?.files)?;
     }
     // Without `node.json` beside it nothing starts with this state.
     fs::rename(&staged, &state_path).map_err(BackupError::file(&state_path))?;
@@ -214,17 +227,6 @@ fn check_count(directory: &Directory, manifest: &Manifest, intact: u64) -> Resul
         expected - intact
     );
     Err(BackupError::unusable(directory.path(), &why))
-}
-
-/// Copies the files of the backup `file` into a new data directory. `listed` are those that its state lists.
-fn restore_files(
-    file: &Path,
-    manifest: &Manifest,
-    listed: &[chat_state::file::File],
-    to: &Directory,
-) -> Result<(), BackupError> {
-    let from = files::beside(archive::parent(file), manifest.node);
-    check_count(&from, manifest, files::copy_missing(listed, from.path(), to)?.files)
 }
 
 /// The CA, the key of the server that made the backup, and the new CA if a rotation was not finished.

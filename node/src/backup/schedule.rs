@@ -20,6 +20,7 @@ use crate::causes::causes;
 use crate::config::resolved::BackupPlan;
 use crate::env::{Clock, utc};
 use crate::files::census::counted;
+use crate::storage::free_space::{DataDisk, is_on_data_disk};
 use crate::storage::lower_thread_priority;
 
 /// Maximum delay before a failed backup is retried.
@@ -43,7 +44,7 @@ pub struct Schedule(Arc<Inner>);
 struct Inner {
     clock: Clock,
     plan: BackupPlan,
-    data: PathBuf,
+    disk: DataDisk,
     /// Directory for the backups of this server.
     directory: PathBuf,
     state: Mutex<BackupStatus>,
@@ -97,26 +98,26 @@ pub struct CompletedBackup {
 }
 
 impl Schedule {
-    /// Starts a thread that makes backups of a node whose data is in the directory `data`. `name` is its directory for them.
+    /// Starts a thread that makes backups of the node on `disk`. `name` is its directory for them.
     ///
-    /// `is_current` blocks until `state.db` has everything that the cluster has acknowledged, and returns false if no
-    /// majority confirms that.
+    /// `barrier` blocks until `state.db` has everything that the cluster has acknowledged. With `true` it also fails while
+    /// the node copies files, because the first backup of a new server would otherwise lack them for a day.
     ///
     /// # Errors
     /// The system refused the thread.
     pub fn start(
         clock: Clock,
         plan: BackupPlan,
-        data: &Path,
+        disk: DataDisk,
         name: &str,
-        is_current: impl Fn() -> bool + Send + 'static,
+        barrier: impl Fn(bool) -> Result<(), BackupError> + Send + 'static,
     ) -> io::Result<Schedule> {
         // `node doctor` looks for the newest file, from another working directory.
         let directory = std::path::absolute(plan.directory.join(name))?;
         let state = Mutex::new(BackupStatus { every_s: plan.every.as_secs(), ..BackupStatus::default() });
-        let schedule = Schedule(Arc::new(Inner { clock, plan, data: data.to_owned(), directory, state }));
+        let schedule = Schedule(Arc::new(Inner { clock, plan, disk, directory, state }));
         let own = schedule.clone();
-        thread::Builder::new().name("backup".into()).spawn(move || own.run(&is_current))?;
+        thread::Builder::new().name("backup".into()).spawn(move || own.run(&barrier))?;
         Ok(schedule)
     }
 
@@ -125,7 +126,7 @@ impl Schedule {
         self.lock().clone()
     }
 
-    fn run(&self, is_current: &dyn Fn() -> bool) {
+    fn run(&self, barrier: &dyn Fn(bool) -> Result<(), BackupError>) {
         lower_thread_priority(BACKUP_NICE);
         let newest = self.0.superseded(None).ok().and_then(|mut backups| backups.pop());
         let mut wait = self.0.until_due(newest.as_ref());
@@ -134,14 +135,18 @@ impl Schedule {
         }
         loop {
             sleep(self.0.clock, wait);
-            wait = match self.0.back_up(is_current) {
+            let is_first = self.lock().newest.is_none();
+            wait = match barrier(is_first).and_then(|()| self.0.back_up()) {
                 Ok(backup) => {
                     tracing::info!(file = %backup.file.display(), bytes = backup.bytes, "backup made");
                     self.record(backup);
                     self.0.plan.every
                 }
-                // A server that has just joined has no state or no vote yet.
-                Err(BackupError::Empty { .. } | BackupError::NoVote) => BACKUP_FIRST_CHECK_INTERVAL,
+                // A server that has just joined has no state, vote or files yet.
+                Err(BackupError::Empty { .. } | BackupError::NoVote | BackupError::Copying(_)) => {
+                    self.lock().failure = None;
+                    BACKUP_FIRST_CHECK_INTERVAL
+                }
                 Err(error) => {
                     let failure = causes(&error);
                     let before = self.lock().failure.replace(failure.clone());
@@ -158,7 +163,7 @@ impl Schedule {
 
     fn record(&self, newest: CompletedBackup) {
         // Not under the lock, which `node status` needs: a network share may hang.
-        let on_data_disk = destination::is_on_data_disk(&newest.file, &self.0.data);
+        let on_data_disk = is_on_data_disk(&newest.file, self.0.disk.data());
         let every_s = self.0.plan.every.as_secs();
         *self.lock() = BackupStatus { newest: Some(newest), failure: None, every_s, on_data_disk };
     }
@@ -186,16 +191,13 @@ impl Inner {
         self.plan.every.saturating_sub(age.map_or(Duration::MAX, Duration::from_millis))
     }
 
-    fn back_up(&self, is_current: &dyn Fn() -> bool) -> Result<CompletedBackup, BackupError> {
-        if !is_current() {
-            return Err(BackupError::Stale);
-        }
-        destination::check(&self.plan.directory, &self.data)?;
+    fn back_up(&self) -> Result<CompletedBackup, BackupError> {
+        destination::check(&self.plan.directory, self.disk.data())?;
         destination::make_private_directory(&self.directory)?;
         let passphrase = self.plan.passphrase_file.as_deref().map(sealed::passphrase).transpose()?;
         let options = Options { passphrase: passphrase.as_deref().map(String::as_str), ..Options::default() };
         let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
-        let manifest = archive::make(&self.data, &file, options)?;
+        let manifest = archive::make(&self.disk, &file, options)?;
         let made = CompletedBackup::new(file, &manifest);
         if manifest.contents.files_missing > 0 {
             // It stays, but replaces no older backup, which may have those files.
@@ -224,7 +226,7 @@ impl Inner {
 
     /// Backups that have nothing that a backup up to the log `index` lacks, or one that is made now. The oldest is first.
     fn superseded(&self, index: Option<u64>) -> Result<Vec<CompletedBackup>, BackupError> {
-        let source = Source::open(&self.data, self.plan.passphrase_file.is_some())?;
+        let source = Source::open(self.disk.data(), self.plan.passphrase_file.is_some())?;
         let index = index.map_or_else(|| source.index(), Ok)?;
         let mut found = Vec::new();
         for file in self.files() {
@@ -298,7 +300,13 @@ mod tests {
             passphrase_file: None,
         };
         let clock = Clock::manual(1_797_759_000_000);
-        Inner { clock, plan, data: PathBuf::new(), directory: directory.to_owned(), state: Mutex::default() }
+        Inner {
+            clock,
+            plan,
+            disk: DataDisk::new(directory, None),
+            directory: directory.to_owned(),
+            state: Mutex::default(),
+        }
     }
 
     #[test]
@@ -322,14 +330,15 @@ mod tests {
             Machine::on(StateDb::open(&data.file("state.db")).unwrap()).signup("ann");
         }
         let place = tempfile::tempdir().unwrap();
-        let mut inner = Inner { data: own.path().to_owned(), ..inner(&place.path().join("a")) };
+        let mut inner = Inner { disk: DataDisk::new(own.path(), None), ..inner(&place.path().join("a")) };
         let secret = place.path().join("secret");
         fs::write(&secret, "correct horse").unwrap();
         inner.plan = BackupPlan { keep: 1, passphrase_file: Some(secret), ..inner.plan };
         destination::make_private_directory(&inner.directory).unwrap();
         let file = |second: u64| inner.directory.join(format!("{}{ENDING}", stamp(second * 1000)));
         let make = |second, data: &Path, passphrase| {
-            archive::make(data, &file(second), Options { passphrase, ..Options::default() }).unwrap();
+            archive::make(&DataDisk::new(data, None), &file(second), Options { passphrase, ..Options::default() })
+                .unwrap();
         };
 
         fs::write(file(1), "damaged").unwrap();
@@ -341,7 +350,7 @@ mod tests {
         // The node's own backup is the newest, so any other that counted would be deleted in its place.
         make(5, own.path(), Some("correct horse"));
 
-        inner.back_up(&|| true).unwrap();
+        inner.back_up().unwrap();
         let kinds = ["damaged", "another passphrase", "another cluster", "another CA", "own"];
         let deleted: Vec<_> = (1..).zip(kinds).filter(|&(second, _)| !file(second).exists()).collect();
         assert_eq!(deleted, [(5, "own")]);

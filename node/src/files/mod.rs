@@ -18,7 +18,6 @@ pub mod replicate;
 pub mod ticket;
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use std::{fmt, io};
@@ -36,7 +35,7 @@ use crate::query_pool::Queries;
 use crate::quic::endpoint::{Linked, Peers};
 use crate::storage::fault::FaultLatch;
 use crate::storage::files::{Directory, Range, WriteError, Writer};
-use crate::storage::free_space;
+use crate::storage::free_space::DataDisk;
 use crate::storage::machine::changed_files::ChangedFiles;
 use crate::storage::tables::roster::Roster;
 use crate::trace_hooks::{self, Step};
@@ -48,8 +47,8 @@ const ROW_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct Parts {
     /// Id of this node.
     pub node: u64,
-    /// The data directory.
-    pub data: PathBuf,
+    /// The disk, whose reserve stays free for text.
+    pub disk: DataDisk,
     /// Directory of this node's copies.
     pub directory: Directory,
     /// Clock for tickets and the scrub.
@@ -62,8 +61,6 @@ pub struct Parts {
     pub roster: watch::Receiver<Roster>,
     /// Links to the other members.
     pub peers: Arc<Peers>,
-    /// Returns the bytes that the operator wants to stay free for text; `None` for the default.
-    pub reserve: Box<dyn Fn() -> Option<u64> + Send + Sync>,
     /// Receives the failures of the disk.
     pub fault_latch: FaultLatch,
 }
@@ -152,12 +149,12 @@ impl Files {
         offset: u64,
         bytes: &[u8],
     ) -> Result<u64, WriteError> {
-        let Parts { data, reserve, changed, fault_latch, .. } = &self.parts;
+        let Parts { disk, changed, fault_latch, .. } = &self.parts;
         if let Some(reason) = fault_latch.reason() {
             return Err(WriteError::Io(io::Error::other(reason.to_string())));
         }
         let before = writer.progress(file);
-        if free_space::disk(data).is_some_and(|disk| disk.free_for_files(reserve()) < file.size - before) {
+        if disk.check(disk.data(), file.size - before).is_err() {
             writer.discard(file.id);
             return Err(WriteError::Full);
         }

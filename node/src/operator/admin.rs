@@ -33,6 +33,7 @@ use crate::raft::monitor::forks::Fork;
 use crate::service::LoginFailureCounts;
 use crate::service::admin::import::BATCH_BYTES_MAX;
 use crate::service::admin::protocol::{Action, Secret};
+use crate::storage::free_space::DataDisk;
 use crate::task;
 
 /// Administrators served at once. Further ones wait.
@@ -93,6 +94,8 @@ pub enum Request {
     },
     /// Read barrier: waits until `state.db` has everything that was acknowledged. The answer is a [`Barrier`].
     Barrier,
+    /// The setting `disk-reserve`. The answer is a number of bytes, or `null` for the default.
+    DiskReserve,
     /// A request about accounts, invitations, policy or the audit log. [`Action`] names the answers.
     Manage(Action),
     /// A batch of an import. The answer is a [`BatchAnswer`](crate::service::admin::import::BatchAnswer).
@@ -180,6 +183,9 @@ pub struct Status {
     /// The servers that this node waits for, in words. They are missing for a majority, or must confirm something
     /// before this node votes.
     pub waiting_for: Option<String>,
+    /// Whether messages are refused, because no majority has free disk space.
+    #[serde(default)]
+    pub disks_full: bool,
     /// The highest cluster version that all voters support.
     #[serde(default, rename = "rule_level")]
     pub cluster_version: u16,
@@ -587,6 +593,11 @@ fn process(pid: &Option<i32>) -> String {
 /// [`AskError`] if no node runs there, if it does not answer, or if it refuses.
 pub fn ask<T: for<'a> Deserialize<'a>>(directory: &Path, request: &Request) -> Result<T, AskError> {
     ask_within(ADMIN_TIMEOUT, directory, request)
+}
+
+/// The disk of a data directory, with the reserve of its node if that answers.
+pub fn data_disk(directory: &Path) -> DataDisk {
+    DataDisk::new(directory, ask_within(ADMIN_IDLE_TIMEOUT, directory, &Request::DiskReserve).ok().flatten())
 }
 
 /// Process that has locked a data directory, from the system's list of locks. To try the lock could keep a

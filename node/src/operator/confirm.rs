@@ -10,6 +10,7 @@ use super::admin::Status;
 use super::remote::{self, PublicStatus};
 use super::report::moment;
 use crate::backup::Takeover;
+use crate::files::census::counted;
 use crate::os::terminal;
 use crate::raft::monitor::settings::is_retention_difference;
 
@@ -98,7 +99,7 @@ pub fn takeover(takeover: &Takeover) -> Result<String, Declined> {
 
 /// Decides from the `answers` at the addresses of the former members, which are in the order of the members.
 fn judge(takeover: &Takeover, answers: &[Option<PublicStatus>]) -> Result<String, Declined> {
-    let Takeover { cluster, cluster_id, membership, survivor, index, complete_until_ms } = takeover;
+    let Takeover { cluster, cluster_id, membership, survivor, index, complete_until_ms, files_missing } = takeover;
     let answered = membership.nodes.iter().zip(answers).filter_map(|(member, answer)| Some((member, answer.as_ref()?)));
     let alive: Vec<(&Member, &PublicStatus)> =
         answered.filter(|(_, status)| status.cluster_id == *cluster_id).collect();
@@ -137,6 +138,12 @@ fn judge(takeover: &Takeover, answers: &[Option<PublicStatus>]) -> Result<String
         "This makes one server the whole cluster {cluster}, with the data up to entry {index}. Whatever the old cluster \
          acknowledged later is lost: this can be {since}, and accounts and password changes."
     );
+    if *files_missing > 0 {
+        text += &format!(
+            "\nIt LACKS {}. `node files import` adds files from another disk or backup.",
+            counted(*files_missing)
+        );
+    }
     let silent = membership.nodes.iter().filter(|member| !available.contains(&member.id));
     let silent = list(silent.collect());
     if !silent.is_empty() {
@@ -172,6 +179,7 @@ mod tests {
             survivor,
             index: 7,
             complete_until_ms: None,
+            files_missing: 0,
         };
         let answer = |letter| {
             (letter != '-').then(|| PublicStatus {

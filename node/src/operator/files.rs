@@ -48,7 +48,7 @@ pub fn checked(Checked { intact, damaged, missing }: &Checked) -> String {
 /// # Errors
 /// See [`files::import`].
 pub fn import(data: &Path, from: &Path) -> Result<Contents, BackupError> {
-    let imported = files::import(data, from);
+    let imported = files::import(&admin::data_disk(data), from);
     rescan(data);
     imported
 }

@@ -8,7 +8,6 @@ use wire::v2::file::Size;
 
 use crate::backup::BackupError;
 use crate::backup::archive::Manifest;
-use crate::backup::destination::is_on_data_disk;
 use crate::backup::files::{self, Contents};
 use crate::backup::recover::{Recovered, RecoveryPlan};
 use crate::backup::restore::Restored;
@@ -30,6 +29,7 @@ use crate::os::{program, service};
 use crate::raft::election::leader::TWO_VOTERS;
 use crate::service::LoginFailureCounts;
 use crate::storage::fault;
+use crate::storage::free_space::is_on_data_disk;
 
 /// Text for a failed command or node: the error, its causes, and the remedy if a disk is the cause.
 pub fn failure(error: &(dyn std::error::Error + 'static)) -> String {

@@ -97,6 +97,7 @@ impl Administration for RunningNode {
             Request::Log { filter } => to_line(set_log_filter(filter)),
             Request::Reload { confirmed_days } => to_line(self.reload(confirmed_days).await),
             Request::Barrier => to_line(Ok(Barrier { is_current: self.consensus.is_current().await })),
+            Request::DiskReserve => to_line(Ok(self.consensus.space.disk().reserve())),
             Request::Manage(action) => to_line(self.manage(action).await),
             Request::Import { batch } => to_line(accounts.import(&batch.0).await),
             Request::LogoutAll { confirm } => {
@@ -177,6 +178,7 @@ impl RunningNode {
                 .rollback_guard
                 .waits_for()
                 .or_else(|| leader.is_none().then(|| leadership.waiting_for())),
+            disks_full: !self.consensus.space.has_free_space(),
             cluster_version: leadership.cluster_version(),
             needs_administrator,
             files: census.ok(),

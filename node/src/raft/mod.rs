@@ -61,6 +61,7 @@ use crate::quic::endpoint::{self, EndpointError, Peers};
 use crate::storage;
 use crate::storage::fault::{Damage, FaultLatch};
 use crate::storage::files::Directory;
+use crate::storage::free_space::DataDisk;
 use crate::storage::machine::apply::ApplyThread;
 use crate::storage::machine::hashes::Hashes;
 use crate::storage::machine::snapshot::{StateFiles, finish_received};
@@ -391,7 +392,8 @@ impl Consensus {
         state.set_listener(parts.listener);
         state.set_quota(parts.quota)?;
         let removed_texts = state.removed_texts();
-        let state_files = Arc::new(StateFiles::open(&state_path, fault_latch.clone())?);
+        let disk = DataDisk::new(data.path(), parts.disk_reserve);
+        let state_files = Arc::new(StateFiles::open(&state_path, fault_latch.clone())?.on(disk.clone()));
         let (builder, changed_files) = (SnapshotBuilder::new(state_files.clone()), state.changed_files().clone());
         let applied = Arc::new(watch::Sender::new(state.applied().map(|id| id.index)));
         let (hashes, received_hashes) = (state.hashes().clone(), ReceivedHashes::default());
@@ -443,19 +445,17 @@ impl Consensus {
                 .await?;
         let reads = Reads::start(raft.clone(), leadership.clone(), applied.subscribe(), fault_latch);
         let own = track_own_address(me, listed, identity, listen, &leadership, data, fault_latch);
-        let space = Space::new(clock, data.path().to_owned(), parts.disk_reserve, fault_latch.clone());
+        let space = Space::new(clock, disk.clone(), fault_latch.clone());
         let queries = Queries::start(&state_path, QUERY_THREADS, fault_latch.clone())?.beside(apply.clone());
-        let reserved = space.clone();
         let file_parts = files::Parts {
             node: identity.node,
-            data: data.path().to_owned(),
+            disk,
             directory: Directory::of_node(data.path(), &identity.cluster_id),
             clock,
             queries: queries.clone(),
             changed: changed_files,
             roster: roster.clone(),
             peers: peers.clone(),
-            reserve: Box::new(move || reserved.reserve()),
             fault_latch: fault_latch.clone(),
         };
         let files = Files::start(file_parts, entropy)?;

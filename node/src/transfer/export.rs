@@ -9,20 +9,28 @@ use data_encoding::HEXLOWER;
 
 use super::report::Counts;
 use crate::storage::files::Directory;
+use crate::storage::free_space::{DataDisk, NoSpace};
 use crate::storage::query::StateReader;
 use crate::storage::query::transfer::{ExportError, Line};
 
 /// Bytes of an attached file that are copied at a time.
 const COPY_BYTES: usize = 1 << 20;
 
+/// Messages between two checks of the free space. They take at most a few megabytes.
+const MESSAGES_PER_CHECK: u64 = 32;
+
 /// The attached files that an export names.
 pub type Attached = Vec<chat_state::file::File>;
 
-/// Writes an export of `state` to `output`.
+/// Writes an export of `state` to `output`, as long as `check_space` succeeds.
 ///
 /// # Errors
 /// See [`ExportError`].
-pub fn write(state: &StateReader, output: impl Write) -> Result<(Counts, Attached), ExportError> {
+pub fn write(
+    state: &StateReader,
+    output: impl Write,
+    check_space: impl Fn() -> Result<(), NoSpace>,
+) -> Result<(Counts, Attached), ExportError> {
     let (mut output, mut counts, mut attached) = (BufWriter::new(output), Counts::default(), Vec::new());
     state.export(|line| {
         match line {
@@ -36,6 +44,9 @@ pub fn write(state: &StateReader, output: impl Write) -> Result<(Counts, Attache
             }
             _ => {}
         }
+        if counts.messages.is_multiple_of(MESSAGES_PER_CHECK) {
+            check_space().map_err(io::Error::other)?;
+        }
         serde_json::to_writer(&mut output, line)?;
         output.write_all(b"\n")
     })?;
@@ -46,11 +57,17 @@ pub fn write(state: &StateReader, output: impl Write) -> Result<(Counts, Attache
 /// Writes an export of `state` to a new file that only its owner can read. After an error there is no such file.
 ///
 /// # Errors
-/// See [`ExportError`]. An existing file is never replaced, because it may be a key, a database or a backup.
-pub fn write_file(state: &StateReader, path: &Path) -> Result<(Counts, Attached), ExportError> {
+/// See [`ExportError`]. It also fails if the attached files would not fit beside it.
+/// An existing file is never replaced, because it may be a key, a database or a backup.
+pub fn write_file(state: &StateReader, path: &Path, disk: &DataDisk) -> Result<(Counts, Attached), ExportError> {
     let file = File::options().write(true).create_new(true).mode(0o600).open(path);
     let file = file.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))?;
-    let written = write(state, &file).and_then(|counts| Ok(file.sync_all().map(|()| counts)?));
+    let check_wal = disk.watch();
+    let written = write(state, &file, || disk.check(path, 1).and(check_wal())).and_then(|(counts, attached)| {
+        disk.check(path, attached.iter().map(|file| file.size).sum()).map_err(io::Error::other)?;
+        file.sync_all()?;
+        Ok((counts, attached))
+    });
     if written.is_err() {
         // A file that stays lacks its last line, so an import rejects it.
         let _ = fs::remove_file(path);

@@ -1,9 +1,11 @@
-//! Free disk space, and how much of it an incoming snapshot needs.
+//! Free disk space: the reserve that all other writers leave to the databases, and what an incoming snapshot needs.
 //!
 //! A snapshot occupies up to three times its size during installation: the received file, the write-ahead log of
 //! `state.db`, and the growth of `state.db` itself.
 
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use rusqlite::{Connection, OpenFlags};
 
@@ -17,6 +19,9 @@ const SNAPSHOT_RESERVE_BYTES: u64 = 16 << 20;
 /// Default disk reserve of the data directory. It holds writes that were already accepted, both WALs, and hours of
 /// receipts, logins and deletions.
 const DISK_RESERVE_BYTES: u64 = 256 << 20;
+
+/// Bytes that a temporary file may take even from the reserve.
+pub(crate) const SMALL_BYTES: u64 = 4 << 20;
 
 /// Error when the disk is too full for a snapshot. The node retries automatically.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -65,6 +70,11 @@ pub fn within(state: &Path) -> u64 {
     pages(state).map_or(0, Pages::free_bytes)
 }
 
+/// Bytes of a compact copy of the database at `state`.
+pub fn of_copy(state: &Path) -> u64 {
+    pages(state).map_or(0, Pages::used_bytes)
+}
+
 /// Whether the next start-up will vacuum the database at `state`, and has the free space for that.
 pub fn is_worth_vacuuming(state: &Path) -> bool {
     pages(state).filter(|pages| pages.are_mostly_free()).is_some_and(|pages| {
@@ -108,9 +118,91 @@ impl Disk {
     ///
     /// They leave up to four times that reserve, so text goes on long after files have stopped.
     pub fn free_for_files(self, reserve: Option<u64>) -> u64 {
-        let reserve = reserve.unwrap_or_else(|| self.default_reserve());
-        self.free.saturating_sub(reserve).saturating_sub(reserve.saturating_mul(3).min(self.bytes / 8))
+        self.free.saturating_sub(self.kept_from_files(reserve))
     }
+
+    fn kept_from_files(self, reserve: Option<u64>) -> u64 {
+        let reserve = reserve.unwrap_or_else(|| self.default_reserve());
+        reserve.saturating_add(reserve.saturating_mul(3).min(self.bytes / 8))
+    }
+}
+
+/// A copy of data does not fit, or would leave too little space for messages.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{} has too little free space: free {} more there, or use another disk", directory.display(), bytes(*missing))]
+pub struct NoSpace {
+    directory: PathBuf,
+    missing: u64,
+}
+
+/// The disk of a data directory, with its reserve. Whatever copies data asks here first. Clones share the reserve.
+#[derive(Debug, Clone)]
+pub struct DataDisk {
+    data: PathBuf,
+    reserve: Arc<Mutex<Option<u64>>>,
+}
+
+impl DataDisk {
+    /// The disk of the directory `data`, on which `reserve` bytes stay free; `None` for the default.
+    pub fn new(data: &Path, reserve: Option<u64>) -> DataDisk {
+        DataDisk { data: data.to_owned(), reserve: Arc::new(Mutex::new(reserve)) }
+    }
+
+    /// Path of the data directory.
+    pub fn data(&self) -> &Path {
+        &self.data
+    }
+
+    /// Bytes that the operator wants to stay free; `None` for the default.
+    pub fn reserve(&self) -> Option<u64> {
+        *self.reserve.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Changes [`DataDisk::reserve`].
+    pub fn set_reserve(&self, reserve: Option<u64>) {
+        *self.reserve.lock().unwrap_or_else(PoisonError::into_inner) = reserve;
+    }
+
+    /// Checks that `bytes` may be stored in `directory`. On this disk they leave as much free as attachments do.
+    ///
+    /// # Errors
+    /// See [`NoSpace`].
+    pub fn check(&self, directory: &Path, bytes: u64) -> Result<(), NoSpace> {
+        let is_here = is_on_data_disk(directory, &self.data);
+        require(directory, bytes, |disk| if is_here { disk.kept_from_files(self.reserve()) } else { 0 })
+    }
+
+    /// Checks that `bytes` may be in the data directory for a while. They leave a quarter more than the reserve free.
+    ///
+    /// # Errors
+    /// See [`NoSpace`].
+    pub fn check_temporary(&self, bytes: u64) -> Result<(), NoSpace> {
+        require(&self.data, bytes, |disk| (self.reserve().unwrap_or(disk.default_reserve()) / 4).saturating_mul(5))
+    }
+
+    /// Returns a check for a long read of the state, during which its WAL grows. It fails when the disk has filled up to
+    /// near the reserve. A disk that was as full before may still be backed up.
+    pub fn watch(&self) -> impl Fn() -> Result<(), NoSpace> + Send + use<> {
+        let (disk, before) = (self.clone(), free(&self.data).unwrap_or(0));
+        move || match free(&disk.data) {
+            Some(now) if now + SMALL_BYTES < before => disk.check_temporary(1),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn require(directory: &Path, bytes: u64, kept: impl FnOnce(Disk) -> u64) -> Result<(), NoSpace> {
+    // Some network file systems report no size. Writing will show whether there is enough space.
+    let Some(disk) = disk(directory).filter(|disk| disk.bytes > 0 && bytes > 0) else { return Ok(()) };
+    match bytes.saturating_add(kept(disk)).saturating_sub(disk.free) {
+        0 => Ok(()),
+        missing => Err(NoSpace { directory: directory.to_owned(), missing }),
+    }
+}
+
+/// Whether `path` is on the file system of the data directory, so that both are lost together.
+pub fn is_on_data_disk(path: &Path, data: &Path) -> bool {
+    matches!((path.metadata(), data.metadata()), (Ok(place), Ok(data)) if place.dev() == data.dev())
 }
 
 /// Space of the file system that holds `directory`, if the system reports it.

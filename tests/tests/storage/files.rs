@@ -172,6 +172,41 @@ fn new_node_without_a_file_is_not_ready_and_replaces_nobody() {
 }
 
 #[test]
+#[ignore = "namespaces"]
+fn backups_and_exports_on_a_data_disk_that_is_half_full_of_files_do_not_stop_chat() {
+    on_small_disks(|| {
+        let (disk, upload) = (SmallDisk::of_mib(64), Upload::random(1, 35 << 20));
+        let mut cluster = Cluster::start_prepared(1, |node| disk.put_under(node));
+        let [file, ..] = send(&cluster.nodes[0], &upload);
+        cluster.stop();
+        let beside = |name| cluster.nodes[0].dir.with_file_name(name).display().to_string();
+        let [backups, export] = ["backups", "export"].map(beside);
+        fs::create_dir(&backups).unwrap();
+        cluster.nodes[0].args.extend(["--backup-dir".into(), backups]);
+        let node = &cluster.nodes[0];
+        node.start(None);
+        let backup = wait_for("a backup", || {
+            let backups = node.admin("status").unwrap()["backups"].take();
+            assert!(!backups["failure"].to_string().contains("space"), "{backups}");
+            backups["newest"]["file"].as_str().map(str::to_owned)
+        });
+        let is_refused = |words: &[&str]| json_answer(&node.cli(words)).unwrap_err().contains("too little free space");
+        assert!(is_refused(&["export", &export]) && !fs::exists(&export).unwrap());
+        assert!(disk.free() > 20 << 20);
+        run(node, &["status"]);
+
+        let ballast = disk.fill_up_to(6 << 20);
+        wait_until("the status to fail", || node.cli(&["status"]).status.code() == Some(4));
+        drop(ballast);
+        node.stop();
+        fs::remove_dir_all(&node.dir).unwrap();
+        run(node, &["restore", &backup, "--yes"]);
+        node.start(None);
+        assert!(download(node, file) == upload.bytes);
+    });
+}
+
+#[test]
 fn missing_file_is_reported_and_can_be_imported() {
     let mut cluster = Cluster::start(1);
     let [file, ..] = send(&cluster.nodes[0], &Upload::random(1, 1000));

@@ -12,7 +12,6 @@
 //! with a low disk also drops the part of its log that is kept only for followers that are behind.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -29,7 +28,7 @@ use crate::raft::adapter::Raft;
 use crate::raft::election::failover::transfer_leadership;
 use crate::raft::election::leader::Leadership;
 use crate::storage::fault::FaultLatch;
-use crate::storage::free_space::{self, Disk};
+use crate::storage::free_space::{self, DataDisk, Disk};
 use crate::task;
 
 /// Assumed maximum rate at which a disk fills, in bytes per second. It determines the time of the next disk check.
@@ -54,7 +53,7 @@ pub struct Space(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     clock: Clock,
-    directory: PathBuf,
+    disk: DataDisk,
     /// Passes the state of this disk on to the threads of the databases.
     fault_latch: FaultLatch,
     /// Whether writes that need space are refused.
@@ -66,8 +65,6 @@ struct Inner {
 
 #[derive(Debug, Default)]
 struct Disks {
-    /// Bytes that the operator wants to stay free; `None` for the default.
-    reserve: Option<u64>,
     /// Free bytes of this node's disk, while it is low.
     here: Option<u64>,
     /// Nodes with a low disk, each with the time of its last report.
@@ -151,32 +148,26 @@ fn check_interval(free: u64, reserve: u64) -> Duration {
 }
 
 impl Space {
-    /// Starts for the databases in `directory`. `reserve` is the number of bytes that the operator wants to stay free.
-    pub(in crate::raft) fn new(
-        clock: Clock,
-        directory: PathBuf,
-        reserve: Option<u64>,
-        fault_latch: FaultLatch,
-    ) -> Space {
+    pub(in crate::raft) fn new(clock: Clock, disk: DataDisk, fault_latch: FaultLatch) -> Space {
         Space(Arc::new(Inner {
             clock,
-            directory,
+            disk,
             fault_latch,
             refuses: AtomicBool::new(false),
-            disks: Mutex::new(Disks { reserve, ..Disks::default() }),
+            disks: Mutex::default(),
             reported: Notify::new(),
         }))
     }
 
     /// Sets another number of bytes that shall stay free, `None` for the default, and measures the disk again.
     pub fn set_reserve(&self, reserve: Option<u64>) {
-        self.lock().reserve = reserve;
+        self.0.disk.set_reserve(reserve);
         self.0.reported.notify_one();
     }
 
-    /// Bytes that the operator wants to stay free; `None` for the default.
-    pub fn reserve(&self) -> Option<u64> {
-        self.lock().reserve
+    /// The disk of this node.
+    pub fn disk(&self) -> &DataDisk {
+        &self.0.disk
     }
 
     /// Whether the databases may grow.
@@ -208,7 +199,7 @@ impl Space {
     }
 
     fn own_warning(&self, free: u64) -> String {
-        let (directory, free_mib) = (self.0.directory.display(), free >> 20);
+        let (directory, free_mib) = (self.0.disk.data().display(), free >> 20);
         format!("the disk of {directory} is nearly full ({free_mib} MiB are free){}", self.consequence())
     }
 
@@ -231,9 +222,9 @@ impl Space {
         let mut logged = None;
         loop {
             // If the free space cannot be measured, a failed write will show that the disk is full.
-            let disk = free_space::disk(&self.0.directory).unwrap_or(Disk { free: u64::MAX, bytes: u64::MAX });
-            let (free, reserve) = (disk.free, self.lock().reserve.unwrap_or_else(|| disk.default_reserve()));
-            let left = left(free, free_space::within(&self.0.directory.join("state.db")), reserve);
+            let disk = free_space::disk(self.0.disk.data()).unwrap_or(Disk { free: u64::MAX, bytes: u64::MAX });
+            let (free, reserve) = (disk.free, self.0.disk.reserve().unwrap_or_else(|| disk.default_reserve()));
+            let left = left(free, free_space::within(&self.0.disk.data().join("state.db")), reserve);
             let was_low = self.lock().here.is_some();
             let low = is_low(was_low, left, reserve);
             self.lock().here = low.then_some(free);

@@ -314,6 +314,20 @@ impl Writer {
         Ok(true)
     }
 
+    /// Adds a file as a hard link to its copy in `from`, which takes no space. Returns false if the file system cannot do
+    /// that, or if that copy is missing or damaged.
+    pub fn link(&mut self, file: &File, from: &Directory) -> bool {
+        let path = self.directory.path_of(file.id);
+        if self.directory.create().and_then(|()| fs::hard_link(from.path_of(file.id), &path)).is_err() {
+            return false;
+        }
+        let is_linked = self.directory.verify(file) && crate::schema::sync_directory(&path).is_ok();
+        if !is_linked {
+            let _ = fs::remove_file(path);
+        }
+        is_linked
+    }
+
     /// Makes the complete copy with this id count as missing.
     ///
     /// # Errors

@@ -24,7 +24,7 @@ use super::progress::Progress;
 use super::state::{Checkpointer, OpenError, StateDb, write_snapshot};
 use super::state_snapshot::{self, RemoveOnDrop};
 use crate::fault::{self, FaultLatch};
-use crate::free_space::{self, DiskFull};
+use crate::free_space::{self, DataDisk, DiskFull, SMALL_BYTES};
 use crate::raft_log::entry::Position;
 use crate::raft_log::log_store::LogStore;
 use crate::schema;
@@ -47,6 +47,7 @@ const CANNOT_KEEP: &str = "cannot write an incoming snapshot";
 pub struct StateFiles {
     state: PathBuf,
     directory: PathBuf,
+    disk: DataDisk,
     checkpointer: Mutex<Checkpointer>,
     counter: AtomicU64,
     arrivals: Arc<Mutex<ReceiveState>>,
@@ -123,7 +124,21 @@ impl StateFiles {
         }
         let checkpointer = Mutex::new(Checkpointer::open(state)?);
         let (counter, arrivals) = (AtomicU64::new(0), Arc::default());
-        Ok(StateFiles { state: state.to_owned(), directory, checkpointer, counter, arrivals, fault_latch })
+        Ok(StateFiles {
+            state: state.to_owned(),
+            disk: DataDisk::new(&directory, None),
+            directory,
+            checkpointer,
+            counter,
+            arrivals,
+            fault_latch,
+        })
+    }
+
+    /// Makes outgoing snapshots leave the reserve of this disk free, instead of the default one.
+    #[must_use]
+    pub fn on(self, disk: DataDisk) -> Self {
+        StateFiles { disk, ..self }
     }
 
     /// Makes everything published so far durable, and returns the last such entry and the members. Blocks on the disk.
@@ -150,6 +165,7 @@ impl StateFiles {
     }
 
     fn try_create(&self) -> Result<SnapshotFile, StateFileError> {
+        self.disk.check_temporary(free_space::of_copy(&self.state).saturating_sub(SMALL_BYTES))?;
         let path = self.directory.join(format!("{PREFIX}{}.tmp", self.counter.fetch_add(1, Ordering::Relaxed)));
         let removed = RemoveOnDrop(path.clone());
         let progress = write_snapshot(&self.state, &path)?.into();

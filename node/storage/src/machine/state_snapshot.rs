@@ -10,6 +10,7 @@
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use rusqlite::backup::{Backup, StepResult};
 use rusqlite::{Connection, OpenFlags};
 
 use super::progress::Progress;
-use crate::free_space::DiskFull;
+use crate::free_space::{DataDisk, DiskFull, NoSpace};
 use crate::schema::{self, OpenError};
 use crate::sqlite::wal::{passive_checkpoint, wal_path};
 use node_base::env::Clock;
@@ -54,6 +55,9 @@ pub enum StateFileError {
     /// The disk is too full for the snapshot.
     #[error(transparent)]
     DiskFull(DiskFull),
+    /// An outgoing snapshot or a backup would take the disk reserve.
+    #[error(transparent)]
+    NoSpace(#[from] NoSpace),
     /// Another connection kept the live database locked.
     #[error("the state database is locked by another connection")]
     Busy,
@@ -135,25 +139,29 @@ pub fn write_snapshot(path: &Path, snapshot: &Path) -> Result<Progress, StateFil
 /// disk. It takes no locks on `snapshot`, which may be on a network share, and leaves the last fsync to the caller.
 ///
 /// # Errors
-/// As [`write_snapshot`].
-pub fn write_snapshot_throttled(path: &Path, snapshot: &Path) -> Result<(), StateFileError> {
+/// As [`write_snapshot`], or if `disk` fills up meanwhile.
+pub fn write_snapshot_throttled(path: &Path, snapshot: &Path, disk: &DataDisk) -> Result<(), StateFileError> {
     let io = |source| StateFileError::Io { path: snapshot.to_owned(), source };
     let mut source = schema::open_reader(path).map_err(StateFileError::Unusable)?;
     schema::make_private(snapshot).map_err(io)?;
     let (clock, written) = (Clock::system(), File::open(snapshot).map_err(io)?);
-    let mut began = clock.monotonic();
+    let (mut began, check_space, (stop, stopped)) = (clock.monotonic(), disk.watch(), mpsc::sync_channel(1));
     let throttle = move || {
         if clock.monotonic() - began >= THROTTLE_SLICE {
             // Fsync incrementally. One large fsync at the end would stall every other one.
             let _ = written.sync_data();
             thread::park_timeout((clock.monotonic() - began) * THROTTLE_SLEEP_FACTOR);
             began = clock.monotonic();
+            return check_space().map_err(|error| stop.try_send(error)).is_err();
         }
         false
     };
     source.progress_handler(THROTTLE_STEPS, Some(throttle)).map_err(StateFileError::Sqlite)?;
     source.busy_timeout(LOCK_TIMEOUT).map_err(StateFileError::Sqlite)?;
-    source.execute("VACUUM INTO ?1", [schema::uri(snapshot, "nolock=1")]).map(drop).map_err(StateFileError::Sqlite)
+    source
+        .execute("VACUUM INTO ?1", [schema::uri(snapshot, "nolock=1")])
+        .map(drop)
+        .map_err(|error| stopped.try_recv().map_or(StateFileError::Sqlite(error), Into::into))
 }
 
 fn vacuum_into(source: &Connection, snapshot: &Path) -> Result<Progress, StateFileError> {

@@ -13,6 +13,7 @@ use node_base::env::Clock;
 use node_base::tunables::tunables;
 
 use super::index::{self, Index};
+use crate::free_space::SMALL_BYTES;
 use crate::lower_thread_priority;
 use crate::query::StateReader;
 use crate::schema::OpenError;
@@ -51,7 +52,8 @@ pub struct Indexer {
     state: StateReader,
 }
 
-/// Starts the thread for the state at `path`. It ends when the result is dropped, and pauses unless `has_free_space`.
+/// Starts the thread for the state at `path`. It ends when the result is dropped, and asks `has_free_space` for the bytes
+/// that it is about to write.
 /// `removed_texts` is [`crate::machine::state::StateDb::removed_texts`], which the thread resets.
 ///
 /// # Errors
@@ -60,7 +62,7 @@ pub fn start_indexer(
     path: &Path,
     clock: Clock,
     removed_texts: Arc<AtomicU64>,
-    has_free_space: impl Fn() -> bool + Send + 'static,
+    has_free_space: impl Fn(u64) -> bool + Send + 'static,
 ) -> std::result::Result<Sender<()>, OpenError> {
     let (indexer, (keep_running, stop)) = (Indexer::new(StateReader::open(path)?), mpsc::channel());
     let sleep = move |polls| {
@@ -100,14 +102,16 @@ impl Schedule {
         Self { purged_ms: now_ms, purge_after: FIRST_PURGE, removed_texts, ..Self::default() }
     }
 
-    pub(super) fn poll(&mut self, indexer: &Indexer, now_ms: u64, has_free_space: impl Fn() -> bool) -> Result<()> {
+    pub(super) fn poll(&mut self, indexer: &Indexer, now_ms: u64, has_free_space: impl Fn(u64) -> bool) -> Result<()> {
         let (last, path) = (indexer.state.last_change()?, index::path(&indexer.state));
         let has_many_removed = self.removed_texts.load(Relaxed) >= REMOVED_MAX;
         let interval = if has_many_removed { EARLY_PURGE_INTERVAL } else { self.purge_after };
         if u128::from(now_ms.abs_diff(self.purged_ms)) >= interval.as_millis() {
             self.removed_texts.store(0, Relaxed);
             (self.purged_ms, self.purge_after) = (now_ms, PURGE_INTERVAL);
-            if has_free_space() { indexer.purge()? } else { index::discard(&path) }
+            // A purge rewrites the index, through its WAL.
+            let bytes = 2 * path.metadata().map_or(0, |index| index.len()) + SMALL_BYTES;
+            if has_free_space(bytes) { indexer.purge()? } else { index::discard(&path) }
         }
         let before = std::mem::replace(&mut self.polled, last);
         // The index also becomes invalid when its last message expires or is purged with its room.
@@ -116,7 +120,7 @@ impl Schedule {
         }
         if last.abs_diff(self.indexed) >= tunables().search_batch {
             let is_quiet = || indexer.state.last_change().is_ok_and(|now| now.abs_diff(before) <= BURST_CHANGES);
-            if indexer.catch_up(|| has_free_space() && is_quiet())? {
+            if indexer.catch_up(|| has_free_space(SMALL_BYTES) && is_quiet())? {
                 self.indexed = last;
             }
         }

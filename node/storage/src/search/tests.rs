@@ -188,7 +188,7 @@ fn many_deletions_are_purged_within_a_minute() {
     let mut schedule = indexer::Schedule::new(START_MS, world.machine.db.removed_texts());
     let mut delete_and_poll = |numbers, minute: u64| {
         world.machine.write(world.users[0], ops::delete(Chat::Id(world.conversations[0]), numbers));
-        schedule.poll(&world.indexer, START_MS + minute * 60_000, || true).unwrap();
+        schedule.poll(&world.indexer, START_MS + minute * 60_000, |_| true).unwrap();
         let index = Index::open_if_valid(&world.reader).unwrap().unwrap();
         index.candidates("jqx", u64::MAX >> 1, 9).unwrap().len()
     };
@@ -204,13 +204,13 @@ fn room_messages_count_as_removed_only_when_they_are_gone() {
     (0..2).for_each(|_| world.send("jqx"));
     world.index();
     let mut schedule = indexer::Schedule::new(START_MS, world.machine.db.removed_texts());
-    schedule.poll(&world.indexer, START_MS, || true).unwrap();
+    schedule.poll(&world.indexer, START_MS, |_| true).unwrap();
     world.machine.write(world.users[0], ops::delete(Chat::Id(world.conversations[0]), vec![1]));
     for _ in 0..9 {
         world.machine.write(world.users[0], ops::send(Chat::Id(world.conversations[1]), "other"));
     }
     let mut candidates_after = |world: &World, minute: u64| {
-        schedule.poll(&world.indexer, START_MS + minute * 60_000, || true).unwrap();
+        schedule.poll(&world.indexer, START_MS + minute * 60_000, |_| true).unwrap();
         Index::open_if_valid(&world.reader).unwrap().unwrap().candidates("jqx", u64::MAX >> 1, 9).unwrap().len()
     };
     assert_eq!(candidates_after(&world, 1), 2);
