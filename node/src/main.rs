@@ -12,10 +12,12 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::Parser;
-use node::backup::archive::{Input, Options};
+use node::backup::archive::Options;
+use node::backup::input::Input;
 use node::backup::restore::CaChoice;
 use node::backup::{BackupError, Takeover, archive, recover, restore, schedule, sealed};
 use node::cluster::export::{export, identity};
+use node::cluster::passphrase;
 use node::config::args::{
     AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RunArgs, RunningNode, WebCommand,
 };
@@ -148,22 +150,20 @@ fn administer(command: AdminCommand) -> Outcome {
                 let reason = "with `-`, standard input must be the backup, and not a terminal or the passphrase";
                 return Err(Failure { reason: reason.into(), code: USAGE });
             }
-            let (passphrase, input) = (secret(passphrase_file)?, Input::open(&file)?);
-            let passphrase = passphrase.as_deref().map(String::as_str);
+            let input = Input::open(&file, secret(passphrase_file)?)?;
             if check {
-                return show(node.json, &restore::check(input.path(), passphrase, !without_files)?, |manifest| {
+                return show(node.json, &restore::check(input, !without_files)?, |manifest| {
                     report::backup(manifest, &file)
                 });
             }
             let ca = match new_ca {
                 true => CaChoice::New,
-                false if drill => CaChoice::Drill(passphrase),
-                false => CaChoice::Old(passphrase),
+                false if drill => CaChoice::Drill,
+                false => CaChoice::Old,
             };
             let directory = data_dir(node.data_dir);
-            let restored = restore::restore(input.path(), &directory, name, ca, !without_files, |takeover| {
-                approve(takeover, yes)
-            })?;
+            let restored =
+                restore::restore(input, &directory, name, ca, !without_files, |takeover| approve(takeover, yes))?;
             show(node.json, &restored, report::restored)
         }
         AdminCommand::Recover { plan: true, node, .. } => {
@@ -243,8 +243,14 @@ fn manage_files(command: FilesCommand) -> Outcome {
             show(node.json, &checked, files::checked)?;
             Ok(if checked.damaged.is_empty() && checked.missing.is_empty() { DONE } else { FAILED })
         }
-        FilesCommand::Import { directory, node } => {
-            show(node.json, &files::import(&usable_data_dir(node.data_dir)?, &directory)?, files::imported)
+        FilesCommand::Import { directory, passphrase_file, node } => {
+            let data = usable_data_dir(node.data_dir)?;
+            let passphrase = secret(passphrase_file.or_else(|| passphrase::file(&data)))?;
+            show(
+                node.json,
+                &files::import(&data, &directory, passphrase.as_deref().map(String::as_str))?,
+                files::imported,
+            )
         }
         FilesCommand::Forget { yes, node } => {
             let census = files::forget(&data_dir(node.data_dir), yes).map_err(|error| Failure::new(&*error, FAILED))?;
@@ -377,7 +383,8 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
         let reason = "a backup is not written to a terminal. Redirect standard output, or name a file";
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
-    let (data, passphrase) = (usable_data_dir(node.data_dir)?, secret(passphrase_file)?);
+    let data = usable_data_dir(node.data_dir)?;
+    let passphrase = secret(passphrase_file.or_else(|| passphrase::file(&data)))?;
     let ((doubt, code), disk) = (staleness(&data), admin::data_disk(&data));
     let options = Options { passphrase: passphrase.as_deref().map(String::as_str), stale: doubt.is_some(), ..options };
     let manifest = match is_dash(file) {

@@ -19,6 +19,7 @@ use crate::bridge::{self, CallReplies};
 use crate::causes::causes;
 use crate::cluster::bootstrap::{BootstrapError, Progress, RemovedError, bootstrap_or_join};
 use crate::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
+use crate::cluster::passphrase;
 use crate::cluster::rejoin::{self, rejoin};
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
@@ -563,6 +564,7 @@ async fn supervise(
             if running.data.erase_ca_keys()? {
                 tracing::info!("deleted the local CA key");
             }
+            let _ = std::fs::remove_file(running.data.file(passphrase::FILE));
             // The removal may have been requested over this node's socket, whose client still waits for the answer.
             administered.idle().await;
             Err(RemovedError::new(&running.identity, &by, &running.data).into())

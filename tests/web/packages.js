@@ -94,6 +94,33 @@ test("three blank machines become a cluster", async (t) => {
     t.diagnostic(`${sent.length - 1} messages were sent during the upgrade`);
   });
 
+  await t.test("after replacing every server and restoring the default backup, the browser carries on", async () => {
+    const [, passphrase] = welcome.match(/without it:\s+(\S+)/);
+    const options = ["--data-dir", join(shared, "profile")];
+    await run(chatProgram, [...options, "send", "room:General", "--file", root]);
+    await first.shell("samira-node invite create && samira-node account add alerts --bot");
+    const wipe = (machine) => machine.shell("systemctl stop samira; rm -rf /var/lib/samira /etc/samira");
+    const add = async (machine, member) => machine.shell(nextLine(await member.shell("samira-node join-code")));
+    for (const machine of machines) {
+      await wipe(machine);
+      await machine.shell("rm -rf /var/lib/samira-backups");
+      assert.doesNotMatch(await add(machine, machine === first ? second : first), /WRITE DOWN/);
+    }
+    const backup = await waitFor("a backup", async () => (await status(first)).backups.newest);
+    assert.equal(await first.shell("find /var/lib/samira/files -type f -links 2 | wc -l"), "1\n");
+
+    for (const machine of machines) await wipe(machine);
+    t.diagnostic(await first.shell(`echo ${passphrase} | samira-node restore ${backup.file} --passphrase-file - --yes`));
+    assert.doesNotMatch(await first.shell("samira-node setup"), /WRITE DOWN/);
+    for (const machine of [second, third]) await add(machine, first);
+    assert.match(await third.shell("samira-node files check"), /Intact: 1 file/);
+    assert.match(await third.shell("samira-node account list"), /alerts/);
+    await page.reload();
+    await openConversation(page, "General");
+    await send(page, "After the restore");
+    await waitFor("the message", async () => (await third.shell("samira-node export | cat")).includes("After the restore"));
+  });
+
   await t.test("a backup disk can be mounted, and a configuration error is not restarted", async () => {
     await third.shell("mount -t tmpfs -o mode=755 none /var/lib/samira-backups && systemctl restart samira");
     await waitFor("a backup on that disk", async () => (await status(third)).backups.newest && !(await status(third)).backups.on_data_disk);

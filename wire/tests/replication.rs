@@ -228,6 +228,7 @@ proptest! {
             cluster_id: text.clone(),
             cluster_name: text.clone(),
             certificate: secret,
+            passphrase: Some(text.clone()),
             address: text,
             members: vec![member],
         };

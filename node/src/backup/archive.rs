@@ -4,7 +4,14 @@
 //! state.db, as SQLite writes it | manifest, JSON | its SHA-256 | length of both, 8 bytes, big endian | "SAMIRA BACKUP 2\n"
 //! ```
 //!
-//! SQLite ignores what follows its last page, so its tools can read a backup too. The backup command takes the snapshot
+//! With a passphrase, all of that is [encrypted](super::encryption). An [`Envelope`] around it lets commands without the
+//! passphrase compare and prune backups. It is authenticated too: the ids as associated data, and the manifest by its copy.
+//!
+//! ```text
+//! the encrypted backup | ids of the attached files, 8 bytes each, big endian | manifest and the rest, as above
+//! ```
+//!
+//! SQLite ignores what follows its last page, so its tools can read a plain backup. The backup command takes the snapshot
 //! over its own SQLite connection. The node need not run.
 //!
 //! A backup is written to a temporary file, read back and checked, and only then renamed. It replaces an existing backup
@@ -13,8 +20,8 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read, Seek, SeekFrom, Write};
-use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::{FileExt as _, OpenOptionsExt};
+use std::path::Path;
 
 use data_encoding::HEXLOWER;
 use rcgen::{KeyPair, PublicKeyData};
@@ -24,16 +31,17 @@ use wire::replication::command::CaStage;
 use zeroize::Zeroizing;
 
 use super::destination::{self, Temporary};
+use super::encryption::Key;
 use super::files::{self, Contents, Transaction};
 use super::sealed::Sealed;
-use super::{BackupError, names};
+use super::{BackupError, CHANGED, names};
 use crate::causes::causes;
 use crate::cluster::ca_rotation::pin_of;
 use crate::cluster::export::{self, Exported};
 use crate::env::{Clock, Entropy, day};
 use crate::host::valid_name;
 use crate::storage::fault::{self, DAMAGED};
-use crate::storage::files::Writer;
+use crate::storage::files::{Directory, Writer};
 use crate::storage::free_space::{self, DataDisk};
 use crate::storage::import;
 use crate::storage::inspect::{Inspector, MessageStamp};
@@ -46,6 +54,9 @@ const MAGIC: &[u8; 16] = b"SAMIRA BACKUP 2\n";
 
 /// Longest manifest. Its longest part are the names of the members.
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
+
+/// Longest list of ids in an envelope: 16 million files.
+const IDS_BYTES_MAX: u64 = 128 << 20;
 
 /// Bytes that are copied at a time.
 const PIECE_BYTES: usize = 256 << 10;
@@ -98,9 +109,38 @@ pub struct Manifest {
     /// rotation the certificate and key of the new CA follow.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<Sealed>,
+    /// Id of the key of the attached files, if they are encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub files_key: Option<u32>,
+    /// Present if the backup is encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub envelope: Option<Envelope>,
+}
+
+/// What precedes the manifest of an encrypted backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Envelope {
+    /// Id of the key.
+    pub key: u32,
+    /// Bytes of the encrypted backup.
+    pub stream_bytes: u64,
+    /// Bytes of that and of the ids.
+    pub bytes: u64,
+    /// SHA-256 of both, hexadecimal, by which damage is found without the passphrase.
+    pub sha256: String,
 }
 
 impl Manifest {
+    /// The directory with the attached files, if the backup is at `path`.
+    pub fn files_beside(&self, path: &Path) -> Directory {
+        files::beside(parent(path), self.node, self.files_key)
+    }
+
+    /// Bytes that precede the manifest.
+    fn offset(&self) -> u64 {
+        self.envelope.as_ref().map_or(self.bytes, |envelope| envelope.bytes)
+    }
+
     /// Whether all names are valid server names. They are printed, and become part of certificates.
     fn has_valid_names(&self) -> bool {
         let is_id = self.cluster_id.len() == 16 && self.cluster_id.bytes().all(|byte| byte.is_ascii_hexdigit());
@@ -120,7 +160,7 @@ impl Manifest {
         } else if self.messages.unwrap_or(0) > 2 * source.state.messages()? {
             Some("has more than twice as many messages as this server. Check that they were deleted on purpose")
         } else if self.keys.is_some() && !source.with_keys {
-            Some("holds the CA key, and the new backup would not (--with-ca)")
+            Some("holds the CA key, and the new backup would not (--passphrase-file)")
         } else if self.keys.is_some() && self.pin != source.pin {
             Some("holds the key of another CA, as after a CA rotation or a restore with --new-ca")
         } else {
@@ -158,7 +198,7 @@ impl Source {
 /// Options of one backup.
 #[derive(Clone, Copy, Default)]
 pub struct Options<'p> {
-    /// With a passphrase the backup holds the keys of the CA and of this server.
+    /// With a passphrase the backup is encrypted, and holds the keys of the CA and of this server.
     pub passphrase: Option<&'p str>,
     /// Whether to replace a backup that has something that the new one lacks.
     pub force: bool,
@@ -166,6 +206,8 @@ pub struct Options<'p> {
     pub stale: bool,
     /// Whether to leave out the attached files.
     pub without_files: bool,
+    /// Whether the attached files stay unencrypted, so that they can be linked.
+    pub plain_files: bool,
 }
 
 /// Makes a backup of the node on `disk`, and replaces `file` when it is complete and checked.
@@ -220,9 +262,16 @@ fn write(
     let data = disk.data();
     let (identity, exported, state) = (export::identity(data)?, export::export(data)?, data.join("state.db"));
     let keys = options.passphrase.map(|_| Keys::read(data, &exported)).transpose()?;
-    let mut part = Temporary::for_backup(directory, data, identity.node)?;
-    let bytes = free_space::of_copy(&state);
-    if directory == data { disk.check_temporary(bytes) } else { disk.check(directory, bytes) }?;
+    let key = options.passphrase.map(|passphrase| Key::derive(passphrase, &identity.cluster_id));
+    let check_space = |directory: &Path| {
+        let bytes = free_space::of_copy(&state);
+        if directory == data { disk.check_temporary(bytes) } else { disk.check(directory, bytes) }
+    };
+    destination::remove_leftovers([directory, data], data, identity.node);
+    // The plain text of an encrypted backup never reaches the destination.
+    let staging = if key.is_some() { data } else { directory };
+    [directory, staging].into_iter().try_for_each(check_space)?;
+    let mut part = Temporary::for_backup(staging, data, identity.node)?;
     write_snapshot_throttled(&state, &part.path, disk).map_err(|error| match error {
         StateFileError::NoSpace(error) => error.into(),
         error if matches!(error, StateFileError::Unusable(_)) || fault::remedy(&error) == Some(DAMAGED) => error.into(),
@@ -232,21 +281,23 @@ fn write(
         |error: OpenError| BackupError::Write { path: directory.to_owned(), cause: without_advice(&error) };
     let snapshot = Inspector::of_snapshot(&part.path).map_err(unreadable)?;
     let progress = snapshot.progress().map_err(unreadable)?;
-    let applied = progress.applied().ok_or(BackupError::Empty { path: state })?;
+    let applied = progress.applied().ok_or(BackupError::Empty { path: state.clone() })?;
     if let Some(keys) = &keys {
         keys.check_complete(&snapshot)?;
     }
-    let (listed, to) = (snapshot.files().map_err(unreadable)?, files::beside(directory, identity.node));
+    let files_key = key.as_ref().filter(|_| !options.plain_files);
+    let (listed, to) =
+        (snapshot.files().map_err(unreadable)?, files::beside(directory, identity.node, files_key.map(Key::id)));
     let mut files = (!options.without_files && !listed.is_empty()).then(|| Transaction::begin(to)).transpose()?;
     let contents = match &mut files {
-        Some(files) => files::copy(&listed, disk, files)?,
+        Some(files) => files::copy(&listed, disk, files, files_key)?,
         None => Contents { files_omitted: listed.len() as u64, ..Contents::default() },
     };
     let (bytes, sha256) = digest(&part.path, u64::MAX, |_| Ok(()))?;
     let sealed = keys.zip(options.passphrase).map(|(keys, passphrase)| {
         Sealed::new(&keys.pem, &sha256, passphrase, Entropy::system()).map_err(BackupError::write(directory))
     });
-    let manifest = Manifest {
+    let mut manifest = Manifest {
         time_ms: Clock::system().unix_ms(),
         node: identity.node,
         name: Some(identity.name),
@@ -266,22 +317,58 @@ fn write(
         bytes,
         sha256,
         keys: sealed.transpose()?,
+        files_key: files_key.map(Key::id),
+        envelope: None,
     };
     drop(snapshot);
-    let mut finish = || -> io::Result<()> {
-        let mut text = serde_json::to_vec(&manifest)?;
-        text.extend_from_slice(&Sha256::digest(&text));
-        text.extend_from_slice(&(text.len() as u64).to_be_bytes());
-        text.extend_from_slice(MAGIC);
-        part.file.seek(SeekFrom::Start(bytes))?;
-        part.file.write_all(&text)?;
-        part.file.sync_all()
-    };
-    finish().map_err(BackupError::write(directory))?;
+    finish(&mut part, &manifest).map_err(BackupError::write(staging))?;
+    if let Some(key) = &key {
+        check_space(directory)?;
+        let plain = std::mem::replace(&mut part, Temporary::for_backup(directory, data, manifest.node)?);
+        let ids = Vec::from_iter(listed.iter().map(|file| file.id));
+        manifest.envelope = Some(encrypt(&plain.path, &ids, key, &mut part).map_err(BackupError::write(directory))?);
+        finish(&mut part, &manifest).map_err(BackupError::write(directory))?;
+    }
+    Ok((part, manifest, files))
+}
+
+/// Appends the manifest, and checks the file.
+fn finish(part: &mut Temporary, manifest: &Manifest) -> io::Result<()> {
+    let mut text = serde_json::to_vec(manifest)?;
+    text.extend_from_slice(&Sha256::digest(&text));
+    text.extend_from_slice(&(text.len() as u64).to_be_bytes());
+    text.extend_from_slice(MAGIC);
+    part.file.write_all_at(&text, manifest.offset())?;
+    part.file.sync_all()?;
     // The check should read the medium, and not the page cache.
     crate::storage::uncache(&part.file);
-    verify(&part.path).map_err(BackupError::write(directory))?;
-    Ok((part, manifest, files))
+    verify(&part.path).map(drop).map_err(io::Error::other)
+}
+
+/// Writes the backup `plain` and the ids of its files to `part`, and checks that it decrypts.
+fn encrypt(plain: &Path, ids: &[u64], key: &Key, part: &mut Temporary) -> io::Result<Envelope> {
+    key.encrypt(&mut File::open(plain)?, &context(ids), &mut part.file)?;
+    key.decrypt(&mut File::open(&part.path)?, &context(ids), &mut |_| Ok(()))?;
+    let stream_bytes = part.file.stream_position()?;
+    part.file.write_all(&Vec::from_iter(ids.iter().flat_map(|id| id.to_be_bytes())))?;
+    let (bytes, sha256) = digest(&part.path, u64::MAX, |_| Ok(())).map_err(io::Error::other)?;
+    Ok(Envelope { key: key.id(), stream_bytes, bytes, sha256 })
+}
+
+/// The associated data of a backup with these attached files.
+pub(super) fn context(ids: &[u64]) -> [u8; 32] {
+    ids.iter().fold(Sha256::new(), |hash, id| hash.chain_update(id.to_be_bytes())).finalize().into()
+}
+
+/// Ids of the attached files that the backup `file` lists.
+pub(super) fn file_ids(file: &Path, manifest: &Manifest) -> Result<Vec<u64>, BackupError> {
+    let Some(Envelope { stream_bytes, bytes, .. }) = manifest.envelope else {
+        return Ok(Inspector::of_snapshot(file)?.files()?.iter().map(|file| file.id).collect());
+    };
+    let count = bytes.checked_sub(stream_bytes).filter(|count| *count <= IDS_BYTES_MAX && count.is_multiple_of(8));
+    let mut ids = vec![0; count.ok_or_else(|| BackupError::unusable(file, CHANGED))? as usize];
+    File::open(file).and_then(|open| open.read_exact_at(&mut ids, stream_bytes)).map_err(BackupError::file(file))?;
+    Ok(ids.as_chunks().0.iter().copied().map(u64::from_be_bytes).collect())
 }
 
 /// Checks that a backup of `source` up to the log `index` may take the name `file`. Even with `force` it replaces nothing
@@ -367,42 +454,6 @@ impl Keys {
     }
 }
 
-/// A backup to be read. One that comes from a pipe is kept in a temporary file, because its manifest is at the end.
-#[derive(Debug)]
-pub struct Input {
-    path: PathBuf,
-    spooled: Option<Temporary>,
-}
-
-impl Input {
-    /// Opens the backup at `path`, or on standard input for `-`.
-    ///
-    /// # Errors
-    /// The pipe cannot be read, or the directory for temporary files (`TMPDIR`) cannot be written.
-    pub fn open(path: &Path) -> Result<Input, BackupError> {
-        let mut pipe: Box<dyn Read> = if path == Path::new("-") {
-            Box::new(io::stdin())
-        } else if fs::metadata(path).is_ok_and(|found| found.file_type().is_fifo()) {
-            Box::new(File::open(path).map_err(BackupError::file(path))?)
-        } else {
-            return Ok(Input { path: path.to_owned(), spooled: None });
-        };
-        let directory = std::env::temp_dir();
-        let spooled = Temporary::new(&directory, "samira-piped-backup-")
-            .and_then(|mut spooled| io::copy(&mut pipe, &mut spooled.file).map(|_| spooled));
-        let spooled = spooled.map_err(|error| {
-            let why = format!("copying the piped backup there failed: {error}. TMPDIR chooses another directory");
-            BackupError::unusable(&directory, &why)
-        })?;
-        Ok(Input { path: path.to_owned(), spooled: Some(spooled) })
-    }
-
-    /// Path of a file with the backup, which exists as long as this value.
-    pub fn path(&self) -> &Path {
-        self.spooled.as_ref().map_or(&self.path, |spooled| &spooled.path)
-    }
-}
-
 /// Reads the manifest of a backup.
 ///
 /// # Errors
@@ -423,7 +474,7 @@ pub fn manifest(file: &Path) -> Result<Manifest, BackupError> {
         let mut text = Vec::new();
         (&mut backup).take(length).read_to_end(&mut text)?;
         let manifest = without_checksum(&text).and_then(|json| serde_json::from_slice::<Manifest>(json).ok());
-        Ok(manifest.filter(|manifest| manifest.bytes == tail_at - length && manifest.has_valid_names()))
+        Ok(manifest.filter(|manifest| manifest.offset() == tail_at - length && manifest.has_valid_names()))
     };
     let manifest = read().map_err(BackupError::file(file))?;
     manifest.ok_or_else(|| {
@@ -455,14 +506,18 @@ pub(super) fn extract(file: &Path, manifest: &Manifest, state: &Path) -> Result<
     check_state(file, manifest, &sha256, state)
 }
 
-/// Checks all of a backup in place. Nothing is written, so the medium may be read-only or full.
+/// Checks all of a backup in place, or the checksum of an encrypted one. The medium may be read-only or full.
 ///
 /// # Errors
 /// [`BackupError`] if the backup cannot be read or is damaged.
 pub fn verify(file: &Path) -> Result<Manifest, BackupError> {
     let manifest = manifest(file)?;
-    let (_, sha256) = digest(file, manifest.bytes, |_| Ok(()))?;
-    check_state(file, &manifest, &sha256, file)?;
+    let (_, sha256) = digest(file, manifest.offset(), |_| Ok(()))?;
+    match &manifest.envelope {
+        None => check_state(file, &manifest, &sha256, file)?,
+        Some(envelope) if envelope.sha256 == sha256 => {}
+        Some(_) => return Err(BackupError::unusable(file, CHANGED)),
+    }
     Ok(manifest)
 }
 
@@ -470,7 +525,7 @@ pub fn verify(file: &Path) -> Result<Manifest, BackupError> {
 fn check_state(file: &Path, manifest: &Manifest, sha256: &str, state: &Path) -> Result<(), BackupError> {
     let unusable = |why: &str| BackupError::unusable(file, why);
     if sha256 != manifest.sha256 {
-        return Err(unusable("its content has changed since it was made: use another backup"));
+        return Err(unusable(CHANGED));
     }
     let snapshot = Inspector::of_snapshot(state).and_then(|snapshot| snapshot.check());
     let snapshot = snapshot.map_err(|error| unusable(&without_advice(&error)))?;
@@ -512,28 +567,28 @@ fn digest(
 /// Only files of that backup are candidates. A backup that was moved away does not protect those that it shares with it.
 pub(super) fn release(file: &Path, remove: impl FnOnce() -> Result<(), BackupError>) -> Result<(), BackupError> {
     let listed = |file: &Path| {
-        let node = file.is_file().then(|| manifest(file).ok())??.node;
-        Some((node, Inspector::of_snapshot(file).and_then(|state| state.files())))
+        let manifest = file.is_file().then(|| manifest(file).ok())??;
+        Some((manifest.files_beside(file), file_ids(file, &manifest)))
     };
-    let Some((node, Ok(files))) = listed(file) else { return remove() };
+    let Some((shared, Ok(ids))) = listed(file) else { return remove() };
     remove()?;
-    let (mut unused, directory) = (BTreeSet::from_iter(files.iter().map(|file| file.id)), parent(file));
+    let (mut unused, directory) = (BTreeSet::from_iter(ids), parent(file));
     if unused.is_empty() {
         return Ok(());
     }
     // A backup that is being made may count on one of them, and is not listed yet.
-    let shared = files::beside(directory, node);
     let _lock = shared.path().is_dir().then(|| files::lock(&shared)).transpose()?;
     for entry in fs::read_dir(directory).map_err(BackupError::file(directory))? {
-        if let Some((_, files)) = listed(&entry.map_err(BackupError::file(directory))?.path()).filter(|it| it.0 == node)
+        if let Some((_, ids)) =
+            listed(&entry.map_err(BackupError::file(directory))?.path()).filter(|it| it.0.path() == shared.path())
         {
-            files?.iter().for_each(|file| _ = unused.remove(&file.id));
+            ids?.iter().for_each(|id| _ = unused.remove(id));
         }
     }
     let mut writer = Writer::beside(shared);
     unused.into_iter().try_for_each(|id| writer.remove(id)).map_err(BackupError::file(directory))
 }
 
-pub(super) fn parent(file: &Path) -> &Path {
+fn parent(file: &Path) -> &Path {
     file.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("."))
 }

@@ -154,25 +154,30 @@ impl Temporary {
         Temporary::new(directory, ".samira-probe-").map_err(BackupError::write(directory))
     }
 
-    /// Creates the file for a backup of `node`, and removes those that killed backups of this node have left.
+    /// Creates the file for a backup of `node`.
     ///
-    /// Each backup holds a shared lock on the data directory, because locks at the destination may not work. Files that
-    /// were listed before an exclusive lock succeeds belong to no running backup. No backup waits for another one, which
-    /// may hang on a network share.
+    /// Each backup holds a shared lock on the data directory, because locks at the destination may not work. No backup waits
+    /// for another one, which may hang on a network share.
     pub(super) fn for_backup(directory: &Path, data: &Path, node: u64) -> Result<Temporary, BackupError> {
-        let prefix = format!(".samira-backup-{node:016x}-");
-        let mut leftovers: Vec<_> = fs::read_dir(directory).into_iter().flatten().flatten().collect();
-        leftovers.retain(|entry| entry.file_name().to_string_lossy().starts_with(&prefix));
         let lock = File::open(data).map_err(BackupError::file(data))?;
-        let is_alone = lock.try_lock().is_ok();
         lock.lock_shared().map_err(BackupError::file(data))?;
-        if is_alone {
-            // The next backup tries again.
-            leftovers.iter().for_each(|entry| drop(fs::remove_file(entry.path())));
-        }
-        let mut temporary = Temporary::new(directory, &prefix).map_err(BackupError::write(directory))?;
+        let mut temporary = Temporary::new(directory, &prefix(node)).map_err(BackupError::write(directory))?;
         temporary._in_progress = Some(lock);
         Ok(temporary)
+    }
+}
+
+fn prefix(node: u64) -> String {
+    format!(".samira-backup-{node:016x}-")
+}
+
+/// Removes the temporary files that killed backups of `node` have left in these directories.
+pub(super) fn remove_leftovers(directories: [&Path; 2], data: &Path, node: u64) {
+    let mut leftovers: Vec<_> = directories.into_iter().flat_map(fs::read_dir).flatten().flatten().collect();
+    leftovers.retain(|entry| entry.file_name().to_string_lossy().starts_with(&prefix(node)));
+    // Files that were listed before an exclusive lock succeeds belong to no running backup.
+    if File::open(data).is_ok_and(|lock| lock.try_lock().is_ok()) {
+        leftovers.iter().for_each(|entry| drop(fs::remove_file(entry.path())));
     }
 }
 
@@ -223,6 +228,7 @@ mod tests {
         let (place, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let begin = || Temporary::for_backup(place.path(), data.path(), 7).unwrap();
         let (first, second) = (begin(), begin());
+        remove_leftovers([place.path(); 2], data.path(), 7);
         assert!(first.path != second.path && first.path.exists() && second.path.exists());
     }
 }

@@ -5,13 +5,16 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::{self, Read as _};
 use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::Path;
 
 use chat_state::file::File;
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
 
+use super::encryption::Key;
 use super::{BackupError, destination};
 use crate::cluster::export;
 use crate::storage::files::{Directory, WriteError, Writer};
@@ -44,9 +47,37 @@ impl Contents {
     }
 }
 
-/// The directory with the files of the backups that the server `node` has written into `directory`.
-pub fn beside(directory: &Path, node: u64) -> Directory {
-    Directory::at(directory.join(format!("samira-files-{node:016x}")))
+/// The directory with the files of the backups that the server `node` has written into `directory`, under this key or none.
+pub(super) fn beside(directory: &Path, node: u64, key: Option<u32>) -> Directory {
+    let key = key.map(|key| format!("-{key:08x}")).unwrap_or_default();
+    Directory::at(directory.join(format!("samira-files-{node:016x}{key}")))
+}
+
+/// Whether a backup's directory has an intact copy of a file, which is encrypted if there is a `key`.
+pub(super) fn verify(directory: &Directory, key: Option<&Key>, file: &File) -> bool {
+    let Some(key) = key else { return directory.verify(file) };
+    let mut hash = Sha256::new();
+    directory.uncache(file.id);
+    decrypt(key, file, directory.path(), |chunk| hash.update(chunk)) && hash.finalize()[..] == file.sha256
+}
+
+/// Passes the content of the encrypted copy in `directory` to `take`. Returns whether that was all of it.
+fn decrypt(key: &Key, file: &File, directory: &Path, mut take: impl FnMut(&[u8])) -> bool {
+    let mut take = |chunk: &[u8]| {
+        take(chunk);
+        Ok(())
+    };
+    let copy = fs::File::open(directory.join(file.id.to_string()));
+    copy.and_then(|mut copy| key.decrypt(&mut copy, &file.sha256, &mut take)).is_ok()
+}
+
+/// Writes an encrypted copy, if `from` has the file. One that a crash leaves incomplete fails [`verify`].
+fn encrypt(key: &Key, file: &File, from: &Directory, to: &Directory) -> io::Result<()> {
+    let Ok(plain) = fs::File::open(from.path_of(file.id)) else { return Ok(()) };
+    let mut copy = fs::File::create_new(to.path_of(file.id))?;
+    key.encrypt(&mut plain.take(file.size), &file.sha256, &mut copy)?;
+    copy.sync_all()?;
+    destination::sync_directory(to.path())
 }
 
 /// The files of the node in the directory `data`, and its own copies.
@@ -83,14 +114,19 @@ impl Drop for Transaction {
 /// Makes sure that the directory of `transaction` has a verified copy of each of `listed`, from the node on `disk`.
 ///
 /// Copies from earlier backups are read again, because a backup that says "checked" must be restorable.
-pub(super) fn copy(listed: &[File], disk: &DataDisk, transaction: &mut Transaction) -> Result<Contents, BackupError> {
+pub(super) fn copy(
+    listed: &[File],
+    disk: &DataDisk,
+    transaction: &mut Transaction,
+    key: Option<&Key>,
+) -> Result<Contents, BackupError> {
     let (data, Transaction { directory: to, added, .. }) = (disk.data(), transaction);
     let from = Directory::of_node(data, &export::identity(data)?.cluster_id);
     let (mut writer, mut uncopied) = (Writer::beside(to.clone()), Vec::new());
-    for file in listed.iter().filter(|file| !to.verify(file)) {
+    for file in listed.iter().filter(|file| !verify(to, key, file)) {
         added.extend((!to.has(file.id)).then_some(file.id));
         writer.mark_damaged(file.id).map_err(BackupError::write(to.path()))?;
-        if !writer.link(file, &from) {
+        if key.is_some() || !writer.link(file, &from) {
             uncopied.push(file);
         }
     }
@@ -99,8 +135,11 @@ pub(super) fn copy(listed: &[File], disk: &DataDisk, transaction: &mut Transacti
     for file in uncopied {
         // Uploads go on meanwhile.
         disk.check(to.path(), file.size)?;
-        writer.copy(file, &from.path_of(file.id)).map_err(BackupError::write(to.path()))?;
-        missing.extend((!to.verify(file)).then_some(file.id));
+        match key {
+            Some(key) => encrypt(key, file, &from, to).map_err(BackupError::write(to.path()))?,
+            None => _ = writer.copy(file, &from.path_of(file.id)).map_err(BackupError::write(to.path()))?,
+        }
+        missing.extend((!verify(to, key, file)).then_some(file.id));
     }
     let mut contents = Contents::default();
     listed.iter().filter(|file| !missing.contains(&file.id)).for_each(|file| contents.add(file));
@@ -124,14 +163,16 @@ pub(super) fn lock(directory: &Directory) -> Result<fs::File, BackupError> {
 ///
 /// # Errors
 /// There is no node, or its disk cannot be written.
-pub fn import(disk: &DataDisk, from: &Path) -> Result<Contents, BackupError> {
+pub fn import(disk: &DataDisk, from: &Path, passphrase: Option<&str>) -> Result<Contents, BackupError> {
     let data = disk.data();
     fs::read_dir(from).map_err(BackupError::file(from))?;
     let (mut listed, directory) = of_node(data)?;
     listed.retain(|file| !directory.has(file.id));
     // A data directory may be given instead of its directory of files.
     let inner = directory.path().strip_prefix(data).map(|inner| from.join(inner)).ok().filter(|inner| inner.is_dir());
-    let contents = copy_missing(&listed, inner.as_deref().unwrap_or(from), &directory, disk);
+    let cluster_id = export::identity(data)?.cluster_id;
+    let key = passphrase.map(|passphrase| Key::derive(passphrase, &cluster_id));
+    let contents = copy_missing(&listed, (inner.as_deref().unwrap_or(from), key.as_ref()), &directory, disk);
     chown_to_owner_of(data, &directory)?;
     contents
 }
@@ -139,13 +180,25 @@ pub fn import(disk: &DataDisk, from: &Path) -> Result<Contents, BackupError> {
 /// Copies each file that `from` has under its id, as nodes and backups do, or under its SHA-256, as exports do.
 pub(super) fn copy_missing(
     listed: &[File],
-    from: &Path,
+    (from, key): (&Path, Option<&Key>),
     to: &Directory,
     disk: &DataDisk,
 ) -> Result<Contents, BackupError> {
     let (mut writer, mut contents) = (Writer::beside(to.clone()), Contents::default());
     for file in listed {
         disk.check_temporary(file.size - writer.progress(file))?;
+        if let Some(key) = key {
+            let mut written = Ok(0);
+            decrypt(key, file, from, |chunk| {
+                if let Ok(offset) = written {
+                    written = writer.append(file, offset, chunk);
+                }
+            });
+            writer.discard(file.id);
+            if let Err(error @ (WriteError::Full | WriteError::Io(_))) = written {
+                return Err(full_or_failed(to, error));
+            }
+        }
         let mut copy = |name: String| writer.copy(file, &from.join(name)).map_err(|error| full_or_failed(to, error));
         match copy(file.id.to_string())?
             || copy(format!("{}.damaged", file.id))?
@@ -161,7 +214,7 @@ pub(super) fn copy_missing(
 fn full_or_failed(directory: &Directory, error: WriteError) -> BackupError {
     let source = match error {
         WriteError::Io(error) => error,
-        WriteError::Full | WriteError::WrongHash => std::io::ErrorKind::StorageFull.into(),
+        WriteError::Full | WriteError::WrongHash => io::ErrorKind::StorageFull.into(),
     };
     BackupError::file(directory.path())(source)
 }

@@ -5,6 +5,8 @@
 //! * [`schedule`]: scheduled backups and their retention.
 //! * [`destination`]: the backup directory, on a removable disk or a network share.
 //! * [`sealed`]: passphrase encryption of the keys in a backup.
+//! * [`encryption`]: encryption of a whole backup, and of its attachments.
+//! * [`input`]: opens a backup that is piped or encrypted.
 //! * [`restore`]: creates a new server from a backup.
 //! * [`recover`]: turns a surviving server into a single-node cluster.
 //! * [`takeover`]: the log entries that make a restored or recovered server the only member.
@@ -26,12 +28,17 @@ use crate::trust::ca::CaError;
 
 pub mod archive;
 pub mod destination;
+mod encryption;
 pub mod files;
+pub mod input;
 pub mod recover;
 pub mod restore;
 pub mod schedule;
 pub mod sealed;
 mod takeover;
+
+/// Fault of a backup that fails its checksum or its authentication.
+const CHANGED: &str = "its content has changed since it was made: use another backup";
 
 /// What an operator needs to decide whether one server may replace its whole cluster.
 #[derive(Debug, Clone)]
@@ -79,6 +86,14 @@ pub enum BackupError {
         /// Path of the file.
         path: PathBuf,
         /// Error of the system.
+        source: io::Error,
+    },
+    /// A piped or encrypted backup cannot be copied to a temporary file.
+    #[error("cannot unpack the backup in {directory} (TMPDIR): {source}")]
+    Unpack {
+        /// Directory for temporary files.
+        directory: PathBuf,
+        /// Error of the system, or of the decryption.
         source: io::Error,
     },
     /// The file is not a backup, or it is corrupt.

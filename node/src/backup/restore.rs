@@ -13,12 +13,14 @@ use wire::replication::entry::Member;
 
 use super::archive::{self, Manifest};
 use super::files::Contents;
+use super::input::Input;
 use super::takeover::{self, Successor};
 use super::{BackupError, Takeover, chown_to_directory_owner, files};
 use crate::cluster::addresses::own_address;
 use crate::cluster::identity::{DataDir, Identity, IdentityError, LOCK, Names};
 use crate::config::resolved::{PORT_DEFAULT, default_name};
 use crate::env::{Clock, Entropy};
+use crate::os::service;
 use crate::storage::fault::FaultLatch;
 use crate::storage::files::{Directory, Writer};
 use crate::storage::free_space::DataDisk;
@@ -50,14 +52,13 @@ pub struct Restored {
 
 /// Which CA a restored cluster gets.
 #[derive(Debug, Clone, Copy)]
-pub enum CaChoice<'p> {
-    /// The one in the backup, if there is one, with this passphrase.
-    Old(Option<&'p str>),
+pub enum CaChoice {
+    /// The one in the backup, if there is one.
+    Old,
     /// A new one, even if the backup has one.
     New,
-    /// A new one and a new cluster id, so that the result cannot affect the real cluster or its clients. A passphrase is
-    /// only checked.
-    Drill(Option<&'p str>),
+    /// A new one and a new cluster id, so that the result cannot affect the real cluster or its clients.
+    Drill,
 }
 
 /// Makes a server in an empty directory, with the state of a backup. Without a `name` it gets that of the server that made
@@ -67,35 +68,23 @@ pub enum CaChoice<'p> {
 /// [`BackupError`] if the backup cannot be used, the passphrase is wrong, the directory is not empty, or with the error of
 /// `approve`. The directory is empty again then.
 pub fn restore(
-    file: &Path,
+    input: Input,
     directory: &Path,
     name: Option<String>,
-    ca_choice: CaChoice<'_>,
+    ca_choice: CaChoice,
     with_files: bool,
     approve: impl FnOnce(&Takeover) -> Result<(), String>,
 ) -> Result<Restored, BackupError> {
-    let manifest = archive::manifest(file)?;
+    let Input { path: ref file, temporary, manifest, passphrase, files: (from, files_key) } = input;
     let name = name.or_else(|| manifest.name.clone()).unwrap_or_else(|| default_name(PORT_DEFAULT));
-    let old = match (&manifest.keys, ca_choice) {
-        (_, CaChoice::New) | (None, CaChoice::Old(None)) => None,
-        (_, CaChoice::Drill(passphrase)) => {
-            passphrase.map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
-            None
-        }
-        (None, CaChoice::Old(Some(_))) => {
-            return Err(BackupError::Passphrase(
-                "this backup does not hold the cluster's CA key: leave out --passphrase-file. The cluster then gets a new \
-                 CA, and all clients need a new link",
-            ));
-        }
-        (Some(_), CaChoice::Old(None)) => {
-            return Err(BackupError::Passphrase(
-                "this backup holds the cluster's CA key: give its passphrase with --passphrase-file, or make a new \
-                 CA with --new-ca; all clients then need a new link",
-            ));
-        }
-        (Some(_), CaChoice::Old(Some(passphrase))) => Some(unseal(file, &manifest, passphrase)?),
-    };
+    let keys = passphrase.as_ref().map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
+    if matches!(ca_choice, CaChoice::Old) && manifest.keys.is_some() && keys.is_none() {
+        return Err(BackupError::Passphrase(
+            "this backup holds the cluster's CA key: give its passphrase with --passphrase-file, or make a new CA with \
+             --new-ca; all clients then need a new link",
+        ));
+    }
+    let old = keys.filter(|_| matches!(ca_choice, CaChoice::Old));
     // The root of a fresh file system has `lost+found`, and an interrupted restore leaves the others.
     let attachments = if directory.join(STAGED).exists() { "files" } else { STAGED };
     let is_used = |entry: io::Result<fs::DirEntry>| {
@@ -112,6 +101,8 @@ pub fn restore(
     let disk = DataDisk::new(data.path(), None);
     disk.check_temporary(manifest.bytes)?;
     archive::extract(file, &manifest, &staged)?;
+    // Ctrl-C at the prompt would leave it behind.
+    drop(temporary);
     let Contents { files, files_missing, files_omitted, .. } = manifest.contents;
     let takeover = Takeover {
         cluster: manifest.cluster.clone(),
@@ -122,7 +113,7 @@ pub fn restore(
         complete_until_ms: Some(manifest.time_ms),
         files_missing: files_missing + files_omitted + if with_files { 0 } else { files },
     };
-    let drill = matches!(ca_choice, CaChoice::Drill(_));
+    let drill = matches!(ca_choice, CaChoice::Drill);
     let cluster_id = if drill {
         HEXLOWER.encode(&Entropy::system().bytes::<8>().map_err(IdentityError::from)?)
     } else {
@@ -131,14 +122,17 @@ pub fn restore(
     };
     let attachments = Directory::of_node(data.path(), &cluster_id);
     if with_files {
-        let (listed, from) =
-            (Inspector::of_snapshot(&staged)?.files()?, files::beside(archive::parent(file), manifest.node));
+        let listed = Inspector::of_snapshot(&staged)?.files()?;
         // A drill must not change the owner of a file that it shares with the real server.
-        if !drill {
+        if !drill && files_key.is_none() {
             let mut writer = Writer::beside(attachments.clone());
             listed.iter().for_each(|file| _ = writer.link(file, &from));
         }
-        check_count(&from, &manifest, files::copy_missing(&listed, from.path(), &attachments, &disk)?.files)?;
+        check_count(
+            &from,
+            &manifest,
+            files::copy_missing(&listed, (from.path(), files_key.as_ref()), &attachments, &disk)?.files,
+        )?;
     }
     // Without `node.json` beside it nothing starts with this state.
     fs::rename(&staged, &state_path).map_err(BackupError::file(&state_path))?;
@@ -172,6 +166,9 @@ pub fn restore(
     // The clock of a new machine may be wrong, and a restore is always later than its backup.
     let restored_ms = Some(Clock::system().unix_ms().max(manifest.time_ms.saturating_add(1)));
     data.keep(&Identity { bootstrapped: false, begun: true, restored_ms, former_pins, superseded, ..identity })?;
+    if let Some(passphrase) = passphrase.filter(|_| service::runs_in(directory)) {
+        data.save_passphrase(&passphrase)?;
+    }
     undo.0 = None;
     chown_to_directory_owner(data.path())?;
     files::chown_to_owner_of(data.path(), &attachments)?;
@@ -188,13 +185,19 @@ pub fn restore(
 ///
 /// # Errors
 /// [`BackupError`] if the backup is damaged, or the passphrase is wrong.
-pub fn check(file: &Path, passphrase: Option<&str>, with_files: bool) -> Result<Manifest, BackupError> {
-    let manifest = archive::verify(file)?;
+pub fn check(input: Input, with_files: bool) -> Result<Manifest, BackupError> {
+    let Input { path, manifest, passphrase, files: (directory, key), .. } = &input;
+    archive::verify(path)?;
     if with_files {
-        verify_files(file, &manifest)?;
+        let listed = Inspector::of_snapshot(path)?.files()?;
+        check_count(
+            directory,
+            manifest,
+            listed.iter().filter(|file| files::verify(directory, key.as_ref(), file)).count() as u64,
+        )?;
     }
-    passphrase.map(|passphrase| unseal(file, &manifest, passphrase)).transpose()?;
-    Ok(manifest)
+    passphrase.as_ref().map(|passphrase| unseal(path, manifest, passphrase)).transpose()?;
+    Ok(input.manifest)
 }
 
 /// Deletes the files of a failed restore.
@@ -207,13 +210,6 @@ impl Drop for Undo<'_> {
         // No other directory is ours.
         self.0.into_iter().for_each(|data| drop(fs::remove_dir_all(data.join("files"))));
     }
-}
-
-/// Checks the files of the backup `file` against their hashes.
-fn verify_files(file: &Path, manifest: &Manifest) -> Result<(), BackupError> {
-    let directory = files::beside(archive::parent(file), manifest.node);
-    let listed = Inspector::of_snapshot(file)?.files()?;
-    check_count(&directory, manifest, listed.iter().filter(|file| directory.verify(file)).count() as u64)
 }
 
 fn check_count(directory: &Directory, manifest: &Manifest, intact: u64) -> Result<(), BackupError> {
@@ -235,7 +231,8 @@ type Unsealed = (Ca, KeyPair, Option<Ca>);
 /// Decrypts the keys in a backup.
 fn unseal(file: &Path, manifest: &Manifest, passphrase: &str) -> Result<Unsealed, BackupError> {
     let sealed = manifest.keys.as_ref();
-    let sealed = sealed.ok_or(BackupError::Passphrase("this backup does not hold the cluster's CA key"))?;
+    let sealed = sealed.ok_or(BackupError::Passphrase("this backup is not encrypted and holds no keys. If you expect that, leave out --passphrase-file. The cluster then gets \
+         a new CA, and all clients need a new link"))?;
     let text = sealed.open(&manifest.sha256, passphrase);
     let text = text.ok_or(BackupError::Passphrase("the passphrase does not open this backup"))?;
     let damaged = |why: String| BackupError::Unusable { path: file.to_owned(), why };

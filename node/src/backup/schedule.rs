@@ -62,6 +62,9 @@ pub struct BackupStatus {
     /// Whether the newest backup is on the file system of the data directory.
     #[serde(default)]
     pub on_data_disk: bool,
+    /// Whether backups are encrypted, and hold the keys.
+    #[serde(default)]
+    pub has_passphrase: bool,
 }
 
 /// Warning for backups that would be lost together with the data.
@@ -114,7 +117,11 @@ impl Schedule {
     ) -> io::Result<Schedule> {
         // `node doctor` looks for the newest file, from another working directory.
         let directory = std::path::absolute(plan.directory.join(name))?;
-        let state = Mutex::new(BackupStatus { every_s: plan.every.as_secs(), ..BackupStatus::default() });
+        let state = Mutex::new(BackupStatus {
+            every_s: plan.every.as_secs(),
+            has_passphrase: plan.passphrase_file.is_some(),
+            ..BackupStatus::default()
+        });
         let schedule = Schedule(Arc::new(Inner { clock, plan, disk, directory, state }));
         let own = schedule.clone();
         thread::Builder::new().name("backup".into()).spawn(move || own.run(&barrier))?;
@@ -164,8 +171,8 @@ impl Schedule {
     fn record(&self, newest: CompletedBackup) {
         // Not under the lock, which `node status` needs: a network share may hang.
         let on_data_disk = is_on_data_disk(&newest.file, self.0.disk.data());
-        let every_s = self.0.plan.every.as_secs();
-        *self.lock() = BackupStatus { newest: Some(newest), failure: None, every_s, on_data_disk };
+        let mut status = self.lock();
+        *status = BackupStatus { newest: Some(newest), failure: None, on_data_disk, ..*status };
     }
 
     fn lock(&self) -> MutexGuard<'_, BackupStatus> {
@@ -195,7 +202,10 @@ impl Inner {
         destination::check(&self.plan.directory, self.disk.data())?;
         destination::make_private_directory(&self.directory)?;
         let passphrase = self.plan.passphrase_file.as_deref().map(sealed::passphrase).transpose()?;
-        let options = Options { passphrase: passphrase.as_deref().map(String::as_str), ..Options::default() };
+        // Encrypted copies beside the plain files would protect nothing, and halve the space for them.
+        let plain_files = is_on_data_disk(&self.directory, self.disk.data());
+        let options =
+            Options { passphrase: passphrase.as_deref().map(String::as_str), plain_files, ..Options::default() };
         let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
         let manifest = archive::make(&self.disk, &file, options)?;
         let made = CompletedBackup::new(file, &manifest);

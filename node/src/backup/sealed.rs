@@ -13,9 +13,9 @@ use zeroize::Zeroizing;
 use super::BackupError;
 use crate::env::Entropy;
 
-/// Argon2id cost: KiB of memory, passes, lanes. The key is derived only twice per backup, so a derivation may take a
-/// second.
-const COST: (u32, u32, u32) = (64 * 1024, 8, 1);
+/// Argon2id cost: KiB of memory, passes, lanes. A derivation may take a second. It is part of the format of
+/// encrypted backups.
+pub(super) const COST: (u32, u32, u32) = (64 * 1024, 8, 1);
 
 /// Bytes of the salt.
 const SALT_BYTES: usize = 16;
@@ -77,7 +77,16 @@ fn nonce() -> Nonce {
     Nonce::assume_unique_for_key([0; NONCE_LEN])
 }
 
-fn key(passphrase: &str, salt: &[u8], (memory, passes, lanes): (u32, u32, u32)) -> Option<LessSafeKey> {
+fn key(passphrase: &str, salt: &[u8], cost: (u32, u32, u32)) -> Option<LessSafeKey> {
+    Some(LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, derive(passphrase, salt, cost)?.as_ref()).ok()?))
+}
+
+/// Runs Argon2id. `None` if the cost is invalid or too high.
+pub(super) fn derive(
+    passphrase: &str,
+    salt: &[u8],
+    (memory, passes, lanes): (u32, u32, u32),
+) -> Option<Zeroizing<[u8; 32]>> {
     if memory > COST_MAX.0 || passes > COST_MAX.1 || lanes > COST_MAX.2 {
         return None;
     }
@@ -85,7 +94,7 @@ fn key(passphrase: &str, salt: &[u8], (memory, passes, lanes): (u32, u32, u32)) 
     let mut key = Zeroizing::new([0; 32]);
     let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
     argon2.hash_password_into(passphrase.as_bytes(), salt, key.as_mut()).ok()?;
-    Some(LessSafeKey::new(UnboundKey::new(&CHACHA20_POLY1305, key.as_ref()).ok()?))
+    Some(key)
 }
 
 #[cfg(test)]

@@ -348,7 +348,7 @@ pub(super) async fn join(
     responder.stop().await;
     let (reply, ca, known_peers) = asked?;
     match reply {
-        JoinReply::Admitted { cluster_id, cluster_name, certificate, address, members } => {
+        JoinReply::Admitted { cluster_id, cluster_name, certificate, address, members, passphrase } => {
             let me = Member { id: node, address: address.clone(), name: name.to_owned() };
             for old in members.into_iter().filter(|old| takes_place_of(&me, named, old)) {
                 report(Progress::Replaces { id: format!("{:016x}", old.id), name: old.name, address: old.address });
@@ -368,6 +368,7 @@ pub(super) async fn join(
                 ..Identity::default()
             };
             data.save_cross_signatures(known_peers.cross_signature.into_iter().collect())?;
+            passphrase.map(|passphrase| data.save_passphrase(&passphrase)).transpose()?;
             data.admitted(&identity, &ca, &CertificateDer::from(certificate))?;
             Ok(identity)
         }

@@ -17,6 +17,7 @@
 //! | `new/`, `lost-ID/` | a staged identity, and the files of a lost one, see [`super::rejoin`] |
 //! | `log.db`, `state.db` | the databases, see [`crate::storage`] |
 //! | `log.mark` | the end of the log, used to detect a rollback of `log.db` |
+//! | `recovery-passphrase` | see [`super::passphrase`], mode 0600 |
 //! | `lock` | held by the running process |
 //! | `admin.sock` | socket for `node status` and other administration, mode 0600 |
 //!

@@ -18,6 +18,7 @@ pub mod ca_rotation;
 pub mod export;
 pub mod fencing;
 pub mod identity;
+pub mod passphrase;
 pub mod permissions;
 pub mod rejoin;
 mod retention;

@@ -181,11 +181,12 @@ pub enum AdminCommand {
         /// Data directory of the node.
         #[command(flatten)]
         node: RunningNode,
-        /// Include the CA key, encrypted, so that client links stay valid after a restore
-        #[arg(long, alias = "with-authority", requires = "passphrase_file")]
+        /// Has no effect, because a passphrase implies it. Existing scripts give it.
+        #[arg(long, alias = "with-authority", requires = "passphrase_file", hide = true)]
         with_ca: bool,
-        /// File with the passphrase for that key; `-` reads it from standard input
-        #[arg(long, value_name = "FILE", requires = "with_ca")]
+        /// Encrypt the backup with the passphrase in this file (`-` for standard input), and include the keys, so that links and
+        /// certificates survive a restore [default: the recovery passphrase of `setup`, if there is one]
+        #[arg(long, value_name = "FILE")]
         passphrase_file: Option<PathBuf>,
         /// Replace FILE even if it is a backup of another cluster, or has data or keys that the new one lacks
         #[arg(long)]
@@ -211,13 +212,13 @@ pub enum AdminCommand {
         /// Name of the new server [default: that of the server that made the backup]
         #[arg(long, value_parser = server_name)]
         name: Option<String>,
-        /// File with the passphrase of the CA key, if the backup contains it; `-` reads it from standard input
-        #[arg(long, value_name = "FILE", conflicts_with = "new_ca")]
+        /// File with the passphrase of the backup; `-` reads it from standard input [default: ask at the terminal]
+        #[arg(long, value_name = "FILE")]
         passphrase_file: Option<PathBuf>,
         /// Create a new CA even if the backup contains the old one: all clients then need a new link
         #[arg(long, alias = "new-authority")]
         new_ca: bool,
-        /// Check the backup, and the passphrase if it is given, and restore nothing
+        /// Check the backup and its passphrase, and restore nothing
         #[arg(long, conflicts_with_all = ["name", "new_ca"])]
         check: bool,
         /// Practise: restore as a separate cluster, which cannot affect the real servers or their clients
@@ -305,6 +306,9 @@ pub enum FilesCommand {
         /// Directory to read. Only files with the right SHA-256 are taken
         #[arg(value_name = "DIR")]
         directory: PathBuf,
+        /// File with the passphrase of an encrypted backup [default: the recovery passphrase of `setup`, if there is one]
+        #[arg(long, value_name = "FILE")]
+        passphrase_file: Option<PathBuf>,
         /// Data directory of the node.
         #[command(flatten)]
         node: RunningNode,

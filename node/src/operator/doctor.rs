@@ -261,6 +261,13 @@ fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> 
     if age_s > backups.every_s.saturating_mul(2) {
         return Err(format!("{text}. Check the clock, and whether the backup disk hangs"));
     }
+    let text = match backups.has_passphrase {
+        true => text,
+        false => {
+            text + ". It is not encrypted and has no keys, so after a restore every device needs a new link or \
+            certificate. Set --backup-passphrase-file"
+        }
+    };
     // A network share that is gone blocks its reader for ever.
     let ((done, read), path) = (mpsc::sync_channel(1), newest.file.clone());
     thread::spawn(move || done.send(archive::manifest(&path).map_err(|error| causes(&error))).is_ok());

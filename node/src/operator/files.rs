@@ -47,8 +47,8 @@ pub fn checked(Checked { intact, damaged, missing }: &Checked) -> String {
 ///
 /// # Errors
 /// See [`files::import`].
-pub fn import(data: &Path, from: &Path) -> Result<Contents, BackupError> {
-    let imported = files::import(&admin::data_disk(data), from);
+pub fn import(data: &Path, from: &Path, passphrase: Option<&str>) -> Result<Contents, BackupError> {
+    let imported = files::import(&admin::data_disk(data), from, passphrase);
     rescan(data);
     imported
 }

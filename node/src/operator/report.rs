@@ -8,7 +8,7 @@ use wire::v2::file::Size;
 
 use crate::backup::BackupError;
 use crate::backup::archive::Manifest;
-use crate::backup::files::{self, Contents};
+use crate::backup::files::Contents;
 use crate::backup::recover::{Recovered, RecoveryPlan};
 use crate::backup::restore::Restored;
 use crate::backup::schedule::{BackupStatus, CompletedBackup, ON_DATA_DISK};
@@ -301,8 +301,14 @@ pub fn backup(manifest: &Manifest, file: &Path) -> String {
     let messages = messages.map(|count| format!("{count} messages, ")).unwrap_or_default();
     let stale = if *stale { " No majority confirmed that the server was up to date then." } else { "" };
     let ca_note = match keys {
+        Some(_) if manifest.envelope.is_some() => {
+            "It is encrypted and holds the keys. Without its passphrase it is useless."
+        }
         Some(_) => "It holds the CA key, encrypted: keep the passphrase elsewhere.",
-        None => "It holds no CA key: after a restore all clients need a new link.",
+        None => {
+            "It is not encrypted and holds no CA key: after a restore all clients need a new link, and all browsers a new \
+             certificate. --passphrase-file changes both."
+        }
     };
     format!(
         "{file} has cluster {cluster} ({}) up to entry {index}: {messages}{:.1} MB, copied on {}. It was checked.{stale}\n\
@@ -333,12 +339,13 @@ pub fn retention(Unconfirmed { days, before_ms }: Unconfirmed, old: u64, all: u6
 /// The lines about the attached files of the backup `file`.
 fn attached_files(manifest: &Manifest, file: &Path) -> String {
     let Contents { files, file_bytes, files_missing, files_omitted } = manifest.contents;
-    let directory = files::beside(file.parent().unwrap_or(file), manifest.node);
+    let directory = manifest.files_beside(file);
+    let plain = if manifest.envelope.is_some() && manifest.files_key.is_none() { ", NOT encrypted" } else { "" };
     let lines = [
         (
             files,
             format!(
-                "It has {} ({}) in {}: keep that directory beside it.",
+                "It has {} ({}{plain}) in {}: keep that directory beside it.",
                 counted(files),
                 Size(file_bytes),
                 directory.path().display()

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::error::Error;
 use std::fmt::Display;
+use std::io::Write as _;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -22,6 +23,7 @@ use crate::causes::causes;
 use crate::cluster::bootstrap::bootstrap_or_join;
 use crate::cluster::export::identity;
 use crate::cluster::identity::{DataDir, IDENTITY, Identity};
+use crate::cluster::passphrase;
 use crate::config::args::{RunArgs, SetupArgs};
 use crate::config::resolved::{CodeSource, Config};
 use crate::env::{Clock, Entropy, utc};
@@ -82,6 +84,10 @@ pub struct Ready {
     pub needs_administrator: bool,
     /// The link that creates the first one. A joining server makes none, because that would replace the first server's.
     pub admin_link: Option<String>,
+    /// The passphrase of the backups, if this run has created it.
+    pub recovery_passphrase: Option<String>,
+    /// The file with that passphrase.
+    pub passphrase_file: PathBuf,
 }
 
 /// Runs `node setup`, and prints its progress on standard error.
@@ -98,7 +104,11 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     };
     let identity = identity.map_err(|error| if error.is::<NoAnswer>() { error } else { unchanged(error).into() })?;
 
-    let has_changed = write_config(args, &config, &identity)?;
+    let configured = config.backups.as_ref().and_then(|plan| plan.passphrase_file.clone());
+    let passphrase_file = configured.unwrap_or_else(|| config.data_dir.join(passphrase::FILE));
+    let is_missing = passphrase_file.starts_with(DATA_DIR) && !passphrase_file.exists();
+    let recovery_passphrase = is_missing.then(|| create_passphrase(&passphrase_file)).transpose()?;
+    let has_changed = write_config(args, &config, &identity, &passphrase_file)? || is_missing;
     fs::DirBuilder::new().recursive(true).mode(0o700).create(BACKUP_DIR)?;
     service::install()?;
     service::start(has_changed)?;
@@ -112,6 +122,8 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
         admin_link: (status.needs_administrator && args.join.is_none()).then(set_up).transpose()?.map(|new| new.link.0),
         next: (status.quorum.voters < 3).then(join_code).transpose()?,
         web: admin::ask(ask, &Request::Web)?,
+        recovery_passphrase,
+        passphrase_file,
         name: status.name,
         address: status.address,
         cluster_id: status.cluster_id,
@@ -253,8 +265,15 @@ fn become_member(config: &Config, bound: Bound) -> Result<Identity, Failure> {
     Err(error)
 }
 
+fn create_passphrase(file: &Path) -> Result<String, Failure> {
+    let new = passphrase::generate(Entropy::system())?;
+    write_file(file, &format!("{new}\n"), 0o077)?;
+    chown_to_directory_owner(Path::new(DATA_DIR))?;
+    Ok(new)
+}
+
 /// Writes the configuration file, or changes the lines of an existing one. Returns whether it has changed.
-fn write_config(args: &SetupArgs, config: &Config, identity: &Identity) -> io::Result<bool> {
+fn write_config(args: &SetupArgs, config: &Config, identity: &Identity, passphrase_file: &Path) -> io::Result<bool> {
     let old = match fs::read_to_string(CONFIG) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         read => Some(read?),
@@ -263,6 +282,7 @@ fn write_config(args: &SetupArgs, config: &Config, identity: &Identity) -> io::R
     let settings = [
         ("expect_cluster", Some(&*identity.cluster_id)),
         ("backup_dir", backup_dir),
+        ("backup_passphrase_file", passphrase_file.to_str()),
         ("name", args.name.as_deref()),
         ("listen", args.listen.as_deref()),
         ("advertise", args.advertise.as_deref()),
@@ -273,16 +293,18 @@ fn write_config(args: &SetupArgs, config: &Config, identity: &Identity) -> io::R
     if old.as_ref() == Some(&new) {
         return Ok(false);
     }
-    write_readable(Path::new(CONFIG), &new).map(|()| true)
+    write_file(Path::new(CONFIG), &new, 0o022).map(|()| true)
 }
 
-/// Replaces a file atomically and durably. The service can read it, whatever root's umask.
-fn write_readable(path: &Path, text: &str) -> io::Result<()> {
-    let umask = rustix::process::umask(rustix::fs::Mode::from_raw_mode(0o022));
+/// Replaces a file atomically and durably. `umask` applies in place of root's.
+fn write_file(path: &Path, text: &str, umask: rustix::fs::RawMode) -> io::Result<()> {
+    let umask = rustix::process::umask(rustix::fs::Mode::from_raw_mode(umask));
     let (directory, temporary) = (path.parent().unwrap_or(path), path.with_added_extension("new"));
-    let written = fs::create_dir_all(directory).and_then(|()| fs::write(&temporary, text));
+    // `create_new` follows no link that the service's user may have put there.
+    let _ = fs::remove_file(&temporary);
+    let created = fs::create_dir_all(directory).and_then(|()| fs::File::create_new(&temporary));
     rustix::process::umask(umask);
-    written.and_then(|()| fs::File::open(&temporary)?.sync_all())?;
+    created.and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_all()))?;
     fs::rename(&temporary, path)?;
     fs::File::open(directory)?.sync_all()
 }
@@ -353,7 +375,18 @@ pub fn text(ready: &Ready) -> String {
         text += "\nBrowsers warn about the certificate until a device has installed the cluster's root:\n";
         trust.into_iter().for_each(|(what, value)| text += &format!("  {what:<14}{value}\n"));
     }
-    text + "\nThe server makes a backup every day. To put them on a second disk, mount it at " + BACKUP_DIR + "."
+    text += &format!(
+        "\nThe server makes an encrypted backup every day. To put them on a second disk, mount it at {BACKUP_DIR}.\n"
+    );
+    text + &match &ready.recovery_passphrase {
+        Some(new) => format!(
+            "WRITE DOWN THE RECOVERY PASSPHRASE, and keep it away from the servers. No backup can be restored without it:\n  {new}"
+        ),
+        None => format!(
+            "A restore needs the recovery passphrase. If you have not written it down, copy it from {} now.",
+            ready.passphrase_file.display()
+        ),
+    }
 }
 
 #[cfg(test)]

@@ -108,7 +108,7 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
 
 /// Gives the node in `directory` the attached files in `from`, and waits until a majority has them.
 fn copy_files(directory: &Path, from: &Path) -> Result<(), ImportError> {
-    let copied = from.is_dir().then(|| files::import(directory, from)).transpose();
+    let copied = from.is_dir().then(|| files::import(directory, from, None)).transpose();
     copied.map_err(|error| ImportError::Stopped(error.to_string()))?;
     match files::wait_for_majority(directory)?.files_unavailable {
         0 => {}

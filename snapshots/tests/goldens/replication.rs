@@ -510,6 +510,7 @@ fn join_messages_match_the_goldens() {
         certificate: vec![0x30, 0x82],
         address: "10.0.0.2:5555".into(),
         members: vec![member()],
+        passphrase: Some("abcd".into()),
     };
     owned("join_reply_admitted", &admitted);
     let keys = vec![(0x1122_3344_5566_7788, HASH)];

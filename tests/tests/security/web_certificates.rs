@@ -96,10 +96,10 @@ fn restore_keeps_the_root_only_with_the_cluster_ca() {
     fs::write(&passphrase, "correct horse").unwrap();
     cluster.nodes[0].cli_stdout(&["backup", &backup, "--with-ca", "--passphrase-file", &passphrase]);
     cluster.stop();
-    for (name, choice) in [("same", &["--passphrase-file", &passphrase][..]), ("new", &["--new-ca"])] {
+    for (name, choice) in [("same", &[][..]), ("new", &["--new-ca"])] {
         let mut node = cluster.new_node(name);
         node.args = WEB_CA.map(Into::into).into();
-        node.cli_stdout(&[&["restore", &backup, "--yes"], choice].concat());
+        node.cli_stdout(&[&["restore", &backup, "--passphrase-file", &passphrase, "--yes"], choice].concat());
         node.start(None);
         wait_until("a usable leaf", || root(&node).is_some_and(|root| accepted(&node, &root, "chat.test").is_some()));
         assert_eq!(root(&node).as_ref() == Some(&installed), name == "same");

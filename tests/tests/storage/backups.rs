@@ -112,10 +112,11 @@ fn a_backup_under_another_passphrase_is_replaced_only_with_force() {
         flags.extend(force.then_some("--force"));
         backup(&node.dir, &file, &flags)
     };
-    let good = with_passphrase("correct horse", false).unwrap();
+    with_passphrase("correct horse", false).unwrap();
+    let good = fs::read(&file).unwrap();
     let refused = with_passphrase("incorrect horse", false).unwrap_err();
     assert!(refused.contains("another passphrase") && refused.contains("--force"), "{refused}");
-    assert_eq!(check(&file).unwrap(), good);
+    assert!(fs::read(&file).unwrap() == good);
     with_passphrase("battery staple", true).unwrap();
     with_passphrase("battery staple", false).unwrap();
 }
@@ -131,7 +132,7 @@ fn a_backup_with_the_key_of_another_ca_is_replaced_only_with_force() {
     node.kill();
 
     let restored = cluster.new_node("restored");
-    let flags = ["--new-ca", "--yes", "--json", "--data-dir"];
+    let flags = ["--new-ca", "--passphrase-file", secret.to_str().unwrap(), "--yes", "--json", "--data-dir"];
     json_answer(&run_to_end(bare_command().arg("restore").arg(&file).args(flags).arg(&restored.dir))).unwrap();
     let restored = cluster.start_node(restored, None);
     let refused = backup(&restored.dir, &file, &with_keys).unwrap_err();

@@ -384,7 +384,7 @@ fn scheduled_backups_keep_only_the_newest() {
     node(&["restore", newest.to_str().unwrap()], &[("--data-dir", &restored.dir), ("--passphrase-file", &secret)])
         .unwrap();
     restored.start(None);
-    let manifest = node(&["restore", newest.to_str().unwrap(), "--check"], &[]).unwrap();
+    let manifest = node(&["restore", newest.to_str().unwrap(), "--check"], &[("--passphrase-file", &secret)]).unwrap();
     assert_eq!(restored.admin("status").unwrap()["cluster_id"], manifest["cluster_id"]);
     restored.stop();
 }

@@ -8,6 +8,7 @@ use harness::faults::disk::{SmallDisk, on_small_disks};
 use harness::files::{Upload, fetch, get, put};
 use harness::v2_client::Client;
 use harness::{wait_for, wait_until};
+use sha2::{Digest as _, Sha256};
 use wire::codec::Codec;
 use wire::v2::request::Delete;
 use wire::v2::{Code, Request};
@@ -180,9 +181,10 @@ fn backups_and_exports_on_a_data_disk_that_is_half_full_of_files_do_not_stop_cha
         let [file, ..] = send(&cluster.nodes[0], &upload);
         cluster.stop();
         let beside = |name| cluster.nodes[0].dir.with_file_name(name).display().to_string();
-        let [backups, export] = ["backups", "export"].map(beside);
+        let [backups, export, secret] = ["backups", "export", "secret"].map(beside);
+        fs::write(&secret, "correct horse").unwrap();
         fs::create_dir(&backups).unwrap();
-        cluster.nodes[0].args.extend(["--backup-dir".into(), backups]);
+        cluster.nodes[0].args.extend(["--backup-dir", &backups, "--backup-passphrase-file", &secret].map(String::from));
         let node = &cluster.nodes[0];
         node.start(None);
         let backup = wait_for("a backup", || {
@@ -192,6 +194,7 @@ fn backups_and_exports_on_a_data_disk_that_is_half_full_of_files_do_not_stop_cha
         });
         let is_refused = |words: &[&str]| json_answer(&node.cli(words)).unwrap_err().contains("too little free space");
         assert!(is_refused(&["export", &export]) && !fs::exists(&export).unwrap());
+        assert!(is_refused(&["backup", &export, "--passphrase-file", &secret]));
         assert!(disk.free() > 20 << 20);
         run(node, &["status"]);
 
@@ -200,7 +203,7 @@ fn backups_and_exports_on_a_data_disk_that_is_half_full_of_files_do_not_stop_cha
         drop(ballast);
         node.stop();
         fs::remove_dir_all(&node.dir).unwrap();
-        run(node, &["restore", &backup, "--yes"]);
+        run(node, &["restore", &backup, "--passphrase-file", &secret, "--yes"]);
         node.start(None);
         assert!(download(node, file) == upload.bytes);
     });
@@ -220,6 +223,46 @@ fn missing_file_is_reported_and_can_be_imported() {
     run(old, &["files", "import", away.to_str().unwrap()]);
     run(old, &["members", "remove", &old.name, "--wait", "--yes"]);
     assert!(copy(new, file).is_some());
+}
+
+#[test]
+fn backup_with_a_passphrase_is_encrypted_and_authenticated_as_a_whole() {
+    let (cluster, upload) = (Cluster::start(1), Upload::random(1, 100_000));
+    let (node, out) = (&cluster.nodes[0], cluster.profile("out"));
+    let [file, ..] = send(node, &upload);
+    fs::create_dir_all(&out).unwrap();
+    let [backup, secret] = [out.join("lab.backup"), cluster.profile("secret")].map(|path| path.display().to_string());
+    fs::write(&secret, "correct horse").unwrap();
+    let with_secret =
+        |words: &[&str]| json_answer(&node.cli(&[words, &["--json", "--passphrase-file", &secret]].concat()));
+    // The second one replaces the first, and shares its files.
+    (0..2).for_each(|_| drop(with_secret(&["backup", &backup, "--with-ca"]).unwrap()));
+    let files = fs::read_dir(&out).unwrap().map(|entry| entry.unwrap().path()).find(|path| path.is_dir()).unwrap();
+    let (whole, copy) = (fs::read(&backup).unwrap(), fs::read(files.join(file.to_string())).unwrap());
+    let contains = |bytes: &[u8], part: &[u8]| bytes.windows(part.len()).any(|window| window == part);
+    assert!(!contains(&whole, b"argon2") && !contains(&whole, b"a.bin") && !contains(&copy, &upload.bytes[..16]));
+
+    let (rest, magic) = whole.split_at(whole.len() - 16);
+    let (rest, length) = rest.split_last_chunk().unwrap();
+    let (body, manifest) = rest.split_at(rest.len() - u64::from_be_bytes(*length) as usize);
+    for (key, value, is_same) in
+        [("cluster_id", "0123456789abcdef", false), ("name", "n7", false), ("name", "n1", true)]
+    {
+        let mut forged: serde_json::Value = serde_json::from_slice(&manifest[..manifest.len() - 32]).unwrap();
+        forged[key] = value.into();
+        let forged = forged.to_string().into_bytes();
+        fs::write(&backup, [body, &forged, &Sha256::digest(&forged), length, magic].concat()).unwrap();
+        assert_eq!(with_secret(&["restore", &backup, "--check"]).is_ok(), is_same, "{key} {value}");
+    }
+    assert!(json_answer(&node.cli(&["restore", &backup, "--check"])).unwrap_err().contains("--passphrase-file"));
+
+    node.stop();
+    fs::remove_dir_all(&node.dir).unwrap();
+    with_secret(&["restore", &backup, "--yes"]).unwrap();
+    node.start(None);
+    assert!(download(node, file) == upload.bytes);
+    fs::remove_dir_all(node.dir.join("files")).unwrap();
+    assert_eq!(with_secret(&["files", "import", files.to_str().unwrap()]).unwrap()["files"], 1);
 }
 
 #[test]

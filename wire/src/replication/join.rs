@@ -52,6 +52,8 @@ pub enum JoinReply {
         address: String,
         /// Members at this moment.
         members: Vec<Member>,
+        /// The passphrase of the cluster's backups, if `node setup` has made one. Never logged.
+        passphrase: Option<String>,
     },
     /// The joining node may not join.
     Refused(JoinRefusal),

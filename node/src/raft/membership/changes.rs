@@ -148,6 +148,7 @@ impl MemberAdmission {
             certificate: certificate.to_vec(),
             address: member.address,
             members: listed,
+            passphrase: self.data.passphrase(),
         })
     }
 

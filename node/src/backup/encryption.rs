@@ -1,0 +1,109 @@
+//! Encryption of a whole backup and of its attachments: STREAM (Hoang et al., 2015) with XChaCha20-Poly1305.
+//!
+//! A stream is a random nonce and then chunks with their tags. Only the last chunk is short, and it may be empty.
+
+use std::io::{self, Read, Write};
+
+use aead_stream::{NewStream as _, StreamBE32, StreamPrimitive as _};
+use chacha20poly1305::XChaCha20Poly1305;
+use sha2::{Digest as _, Sha256};
+use zeroize::Zeroizing;
+
+use super::{CHANGED, sealed};
+use crate::env::Entropy;
+
+const CHUNK_BYTES: usize = 64 << 10;
+const TAG_BYTES: usize = 16;
+
+/// The cipher's 24 bytes, without the counter and the flag for the last chunk.
+const NONCE_BYTES: usize = 19;
+
+/// The key for the backups of one cluster under one passphrase.
+pub(super) struct Key(Zeroizing<[u8; 32]>);
+
+impl Key {
+    /// Runs Argon2id. The salt is the cluster's random id, so that backups can share their attachments.
+    pub(super) fn derive(passphrase: &str, cluster_id: &str) -> Key {
+        let salt = format!("samira backup {cluster_id}");
+        Key(sealed::derive(passphrase, salt.as_bytes(), sealed::COST).expect("the cost is valid"))
+    }
+
+    /// A public name for the key.
+    pub(super) fn id(&self) -> u32 {
+        u32::from_be_bytes(*Sha256::digest(self.0.as_slice()).first_chunk().expect("32 bytes"))
+    }
+
+    fn stream(&self, nonce: [u8; NONCE_BYTES]) -> StreamBE32<XChaCha20Poly1305> {
+        StreamBE32::new((&*self.0).into(), &nonce.into())
+    }
+
+    /// Encrypts `input`. Decryption needs the same associated data, `context`.
+    pub(super) fn encrypt(&self, input: &mut dyn Read, context: &[u8], output: &mut dyn Write) -> io::Result<()> {
+        let nonce = Entropy::system().bytes()?;
+        output.write_all(&nonce)?;
+        let stream = self.stream(nonce);
+        for_each_chunk(input, CHUNK_BYTES, |position, is_last, chunk| {
+            stream.encrypt_in_place(position, is_last, context, chunk).expect("a vector grows");
+            output.write_all(chunk)
+        })
+    }
+
+    /// Decrypts `input`, and passes each authentic chunk to `take`.
+    ///
+    /// # Errors
+    /// The error of `input` or `take`, or the key is wrong, or the stream was changed or cut.
+    pub(super) fn decrypt(
+        &self,
+        input: &mut dyn Read,
+        context: &[u8],
+        take: &mut dyn FnMut(&[u8]) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let mut nonce = [0; NONCE_BYTES];
+        input.read_exact(&mut nonce)?;
+        let stream = self.stream(nonce);
+        for_each_chunk(input, CHUNK_BYTES + TAG_BYTES, |position, is_last, chunk| {
+            let opened = stream.decrypt_in_place(position, is_last, context, chunk);
+            opened.map_err(|_| io::Error::other(CHANGED))?;
+            take(chunk)
+        })
+    }
+}
+
+fn for_each_chunk(
+    input: &mut dyn Read,
+    bytes: usize,
+    mut take: impl FnMut(u32, bool, &mut Vec<u8>) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut chunk = Vec::with_capacity(CHUNK_BYTES + TAG_BYTES);
+    for position in 0..u32::MAX {
+        chunk.clear();
+        let is_last = Read::take(&mut *input, bytes as u64).read_to_end(&mut chunk)? < bytes;
+        take(position, is_last, &mut chunk)?;
+        if is_last {
+            return Ok(());
+        }
+    }
+    Err(io::ErrorKind::FileTooLarge.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_whole_stream_decrypts() {
+        let key = Key(Zeroizing::new([7; 32]));
+        let decrypt = |mut stream: &[u8], context: &[u8]| {
+            let mut plain = Vec::new();
+            key.decrypt(&mut stream, context, &mut |chunk| plain.write_all(chunk)).ok().map(|()| plain)
+        };
+        for bytes in [0, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1] {
+            let (plain, mut stream) = (vec![1; bytes], Vec::new());
+            key.encrypt(&mut plain.as_slice(), b"a", &mut stream).unwrap();
+            assert!(decrypt(&stream, b"a") == Some(plain));
+            assert!(decrypt(&stream, b"b").is_none());
+            assert!(decrypt(&stream[..stream.len() - TAG_BYTES], b"a").is_none());
+            assert!(decrypt(&[&stream[..], &[0]].concat(), b"a").is_none());
+        }
+    }
+}
