@@ -518,6 +518,8 @@ async fn serve(
         leaving: AtomicBool::new(false),
     };
     let running = Arc::new(running);
+    let weak = Arc::downgrade(&running);
+    consensus.alerts.set_source(move || weak.upgrade().map(|running| running.alerts()).unwrap_or_default());
     if let Some(listener) = admin_http {
         monitoring::serve(listener, token, running.clone());
     }

@@ -18,7 +18,7 @@ use super::destination::{self, Temporary};
 use super::{BackupError, sealed};
 use crate::causes::causes;
 use crate::config::resolved::BackupPlan;
-use crate::env::{Clock, utc};
+use crate::env::{Clock, day, utc};
 use crate::files::census::counted;
 use crate::storage::free_space::{DataDisk, is_on_data_disk};
 use crate::storage::lower_thread_priority;
@@ -72,6 +72,16 @@ pub const ON_DATA_DISK: &str = "backups are on the same file system as the data 
     backup disk, or choose a directory on another disk";
 
 impl BackupStatus {
+    /// Why there is no recent and complete backup at the time `now_ms`, if that is not because the first is being made.
+    pub fn problem(&self, now_ms: u64) -> Option<String> {
+        let overdue =
+            self.newest.as_ref().filter(|it| now_ms.saturating_sub(it.time_ms) / 1000 > self.every_s.saturating_mul(2));
+        let advice = |it: &CompletedBackup| {
+            format!("the newest backup is from {}. Check the clock, and whether the backup disk hangs", day(it.time_ms))
+        };
+        self.warning().filter(|warning| warning != ON_DATA_DISK).or_else(|| overdue.map(advice))
+    }
+
     /// A warning for an operator if the last attempt has failed, or if the backups do not protect the data.
     pub fn warning(&self) -> Option<String> {
         if let (None, Some(CompletedBackup { files_missing: count @ 1.., .. })) = (&self.failure, &self.newest) {

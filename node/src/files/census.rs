@@ -128,6 +128,18 @@ impl Files {
         Ok(())
     }
 
+    /// Checks that this node can store files.
+    ///
+    /// # Errors
+    /// The reason, in words for an operator.
+    pub async fn check_writable(&self) -> Result<(), String> {
+        let probed = tokio::time::timeout(INVENTORY_TIMEOUT, self.reader.run(|directory| directory.probe())).await;
+        let path = self.parts.directory.path().display();
+        probed
+            .unwrap_or_else(|late| Err(late.into()))
+            .map_err(|error| format!("uploads fail, because {path} cannot be written: {error}"))
+    }
+
     /// Whether [`Files::check_caught_up`] has succeeded.
     pub fn has_caught_up(&self) -> bool {
         self.lock().has_caught_up

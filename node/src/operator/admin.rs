@@ -66,6 +66,8 @@ pub enum Request {
     },
     /// Members of the cluster. The answer is [`Members`].
     Members,
+    /// The checks of `node doctor` that only the node can make. The answer is an [`Examined`].
+    Examine,
     /// A test write, which every member must apply. The answer is a [`WriteChecked`].
     CheckWrite,
     /// Starts or finishes a CA rotation. The answer is a [`Rotated`].
@@ -385,6 +387,13 @@ pub struct Unconfirmed {
 pub struct Readiness {
     /// Reasons why the node is not ready; empty if it is.
     pub failures: Vec<String>,
+}
+
+/// Answer to [`Request::Examine`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Examined {
+    /// Faults of this node, and the alerts of the others.
+    pub faults: Vec<String>,
 }
 
 /// Answer to [`Request::Barrier`].

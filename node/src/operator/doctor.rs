@@ -13,7 +13,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
 
-use super::admin::{self, MemberStatus, Members, Request, Status, WriteChecked};
+use super::admin::{self, Examined, MemberStatus, Members, Request, Status, WriteChecked};
 use super::banner::no_administrator;
 use super::remote::{self, RemoteError};
 use super::web;
@@ -66,7 +66,12 @@ impl Examination {
 /// Checks the server in a data directory, its machine, and its connectivity to the other servers.
 pub fn examine(directory: &Path) -> Examination {
     let mut findings = Findings(Vec::new());
-    let status = admin::ask::<Status>(directory, &Request::Status);
+    let status = admin::ask(directory, &Request::Examine).and_then(|Examined { faults }| {
+        let status: Status = admin::ask(directory, &Request::Status)?;
+        let new = faults.into_iter().filter(|fault| !status.warnings.contains(fault));
+        new.for_each(|fault| findings.add("warning", Err(fault)));
+        Ok(status)
+    });
     let status = status.inspect_err(|error| findings.add("server", Err(causes(error)))).ok();
     if let Some(status) = &status {
         findings.of_cluster(status);
@@ -247,7 +252,7 @@ fn machine(address: &str) -> String {
 
 /// Describes the scheduled backups at the time `now_ms`. They are healthy if the newest is recent and intact.
 fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> {
-    if let Some(warning) = backups.warning() {
+    if let Some(warning) = backups.problem(now_ms).or_else(|| backups.warning()) {
         return Err(warning);
     }
     let newest = backups.newest.as_ref().ok_or("there is none yet")?;
@@ -258,9 +263,6 @@ fn backup_health(backups: &BackupStatus, now_ms: u64) -> Result<String, String> 
     let age_s = (now_ms - newest.time_ms) / 1000;
     let unit = [3600, 60, 1].into_iter().find(|unit| age_s >= 2 * unit).unwrap_or(1);
     let text = format!("the newest is {} old", Time(Duration::from_secs(age_s / unit * unit)));
-    if age_s > backups.every_s.saturating_mul(2) {
-        return Err(format!("{text}. Check the clock, and whether the backup disk hangs"));
-    }
     let text = match backups.has_passphrase {
         true => text,
         false => {

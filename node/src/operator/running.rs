@@ -1,5 +1,7 @@
 //! A running node's implementation of the admin and monitoring interfaces, and its start-up banner.
 
+mod health;
+
 use std::io::IsTerminal as _;
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicBool;
@@ -90,6 +92,7 @@ impl Administration for RunningNode {
             }
             Request::JoinCode { valid_s } => to_line(self.new_code(valid_s.map(Duration::from_secs)).await),
             Request::Members => to_line(Ok(self.members())),
+            Request::Examine => to_line(Ok(self.examine().await)),
             Request::CheckWrite => to_line(self.check_write().await),
             Request::RotateCa { finish, replaces } => to_line(self.rotate_ca(finish, replaces).await),
             Request::Web => to_line(Ok(self.web.status())),
@@ -349,6 +352,7 @@ impl RunningNode {
         let unchanged = |error: &dyn std::fmt::Display| format!("all settings stay as they are: {error}");
         let new = Config::read_again().map_err(|error| unchanged(&error))?;
         let web = web::Settings::load(&new.web).map_err(|error| unchanged(&error))?;
+        self.web.check(&web).map_err(|error| unchanged(&error))?;
         let (settings, days) = (&self.consensus.settings, new.message_days);
         // The number is compared, because the file may have changed since the operator was asked.
         let is_confirmed = confirmed_days == Some(days);

@@ -91,6 +91,7 @@ use membership::ca_rotation::{Rotation, Rotator};
 use membership::changes::MemberAdmission;
 use membership::keys::Keys;
 use membership::removal::{Removal, RemovedMember, Remover};
+use monitor::alerts::Alerts;
 use monitor::clocks::Clocks;
 use monitor::disk_space::Space;
 use monitor::divergence::ReceivedHashes;
@@ -185,6 +186,8 @@ pub struct Consensus {
     pub leadership: Leadership,
     /// Cluster time, and the clocks of the members.
     pub clocks: Clocks,
+    /// Problems that only this node knows of.
+    pub alerts: Alerts,
     /// Cluster-wide settings of this node and of the other members.
     pub settings: Settings,
     /// Queue of gossip for the other nodes.
@@ -494,7 +497,9 @@ impl Consensus {
             roster,
             in_progress: Arc::default(),
         };
+        let alerts = Alerts::default();
         server.fill(AnswerParts {
+            alerts: alerts.clone(),
             settings: settings.clone(),
             raft: raft.clone(),
             log: log.clone(),
@@ -522,6 +527,7 @@ impl Consensus {
             reads,
             leadership,
             clocks,
+            alerts,
             settings,
             gossip,
             rollback_guard,

@@ -34,6 +34,7 @@ use crate::limits::{CALL_TIMEOUT, HEARTBEAT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::fork_probe::{ForkProbe, Received};
 use crate::quic::incarnations::{KeyCheck, PeerRegistry as _};
+use crate::raft::monitor::alerts::Alerts;
 use crate::trace_hooks::{self, Step};
 use crate::trust::ca;
 use crate::trust::fingerprint::{Fingerprint, Pin};
@@ -48,6 +49,7 @@ pub(super) struct AnswerParts {
     pub(super) log: RaftLog,
     pub(super) leadership: Leadership,
     pub(super) settings: Settings,
+    pub(super) alerts: Alerts,
     pub(super) sequencer: Sequencer,
     pub(super) admission: MemberAdmission,
     pub(super) remover: Remover,
@@ -328,6 +330,7 @@ impl AnswerParts {
                 PeerReply::Done
             }
             PeerRequest::Reaches { node } => PeerReply::Reaches { linked: self.leadership.reaches(node) },
+            PeerRequest::Alerts => PeerReply::Alerts(self.alerts.own()),
             PeerRequest::Clock => PeerReply::Clock { time_ms: self.leadership.clock().unix_ms() },
             PeerRequest::Settings(theirs) => {
                 // A node that dials its own address must not overwrite its settings with an older copy.

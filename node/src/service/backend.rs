@@ -58,7 +58,7 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     fn nodes(&self) -> Vec<NodeAddress>;
 
     /// State of the members, for administrators.
-    fn health(&self) -> Health;
+    fn health(&self) -> impl Future<Output = Health> + Send;
 
     /// Days for which messages and unused devices are kept while the policy has no value; 0 for ever.
     fn days_by_flags(&self) -> (u32, u32);
@@ -92,7 +92,7 @@ pub(crate) struct NodeAddress {
 #[derive(Debug)]
 pub(crate) struct Health {
     pub(crate) members: Vec<MemberHealth>,
-    /// Problems that need an operator.
+    /// Problems that need an operator, the most urgent first.
     pub(crate) warnings: Vec<String>,
 }
 

@@ -41,6 +41,7 @@ pub(crate) mod v2;
 pub mod webhooks;
 mod work;
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::io;
 use std::mem;
@@ -75,6 +76,7 @@ use crate::raft::election::leader::Leadership;
 use crate::raft::io::gossip::Received;
 use crate::raft::io::propose::{Completion, ProposeError, Ticket};
 use crate::raft::io::read::Freshness;
+use crate::raft::monitor::alerts;
 use crate::storage::tables::usage::Quota;
 use crate::task;
 use crate::trust::chains::Chains;
@@ -250,11 +252,25 @@ impl Cluster for RealCluster {
         self.members().map(|member| member.node).collect()
     }
 
-    fn health(&self) -> Health {
-        let Consensus { leadership, space, .. } = &*self.consensus;
-        let warnings = leadership.quorum().warning().into_iter();
-        let warnings = warnings.chain(space.warnings(leadership)).chain(leadership.slow_disks());
-        let warnings = warnings.chain(leadership.slow_links());
+    async fn health(&self) -> Health {
+        let Consensus { leadership, space, alerts, forks, .. } = &*self.consensus;
+        let others = alerts::of_others(leadership).await;
+        let quorum = leadership.quorum();
+        let consequence = match quorum.reached.cmp(&quorum.needed) {
+            Ordering::Less => " Nobody can send.",
+            Ordering::Equal => " If another server fails, nobody can send.",
+            Ordering::Greater => "",
+        };
+        let down = self.members().filter(|member| !member.is_reached);
+        let down = down
+            .map(|member| format!("Server {} is down.{consequence} Start it again, or replace it", member.node.name));
+        let full = (!space.has_free_space()).then(|| "Nobody can send, because the disks are full".to_owned());
+        let warnings = (down.chain(full).chain(forks.forks().into_iter().map(|fork| fork.warning())))
+            .chain(alerts.own())
+            .chain(others)
+            .chain(quorum.warning().filter(|_| quorum.reached == quorum.voters))
+            .chain(leadership.slow_disks())
+            .chain(leadership.slow_links());
         Health {
             members: self.members().collect(),
             warnings: warnings.map(|text| program::in_commands(&text).into_owned()).collect(),

@@ -105,6 +105,18 @@ impl Web {
         self.site.subscribe()
     }
 
+    /// Checks that new settings do not replace a certificate that works by one of the operator's that does not.
+    ///
+    /// # Errors
+    /// Why browsers would refuse it.
+    pub fn check(&self, Settings { config, provided }: &Settings) -> Result<(), String> {
+        let old = self.view_without_keys();
+        if provided.is_none() || old.leaf_fault(0).is_some() {
+            return Ok(());
+        }
+        View { config: config.clone(), provided: provided.clone(), ..old }.leaf_fault(0).map_or(Ok(()), Err)
+    }
+
     /// Applies new settings. Returns whether the operator's certificate has changed.
     pub fn reload(&self, settings: Settings) -> bool {
         let chain = |settings: &Settings| settings.provided.as_ref().map(|provided| provided.cert.clone());

@@ -123,10 +123,15 @@ impl View {
         addresses.contains(&own).then(|| Announcement { name: self.local_name.clone(), addresses, own })
     }
 
-    /// Whether browsers get the web CA's certificate. A `--web-url` with another port is taken for that of a proxy.
-    fn needs_root(&self) -> bool {
+    /// Whether browsers get this node's certificate. A `--web-url` with another port is taken for that of a proxy.
+    fn is_direct(&self) -> bool {
         let url = self.url();
-        self.ca().is_some() && url.starts_with("https:") && url.ends_with(&format!(":{}", self.port()))
+        url.starts_with("https:") && url.ends_with(&format!(":{}", self.port()))
+    }
+
+    /// Whether browsers get the web CA's certificate.
+    fn needs_root(&self) -> bool {
+        self.ca().is_some() && self.is_direct()
     }
 
     /// Plain HTTP URL of the trust page. It avoids the mDNS name, which not every device resolves, and a proxy, which
@@ -148,22 +153,34 @@ impl View {
         provided.map(|leaf| leaf.as_ref()).or_else(|| Some(self.ca()?.leaf.as_slice()))
     }
 
-    /// Faults that an operator has to fix, each with its remedy.
-    pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::new();
-        let margin_ms = if self.provided.is_some() { EXPIRY_WARNING_MS } else { 0 };
-        if let Some(valid) = self.leaf().and_then(validity_ms)
-            && !(valid.start..valid.end.saturating_sub(margin_ms)).contains(&self.now_ms)
-        {
+    /// Why browsers refuse the leaf, now or within `margin_ms`.
+    pub(super) fn leaf_fault(&self, margin_ms: u64) -> Option<String> {
+        let (leaf, url) = (self.leaf()?, self.url());
+        let valid = validity_ms(leaf)?;
+        if !(valid.start..valid.end.saturating_sub(margin_ms)).contains(&self.now_ms) {
             let remedy = match self.provided {
                 Some(_) => "Check the clock. If it is right, renew --web-cert and run `node reload`",
                 None => "Set the clocks of all servers; the leader then renews it",
             };
             let [from, until, now] = [valid.start, valid.end, self.now_ms].map(day);
-            warnings.push(format!(
+            return Some(format!(
                 "browsers accept the web certificate only from {from} until {until}, and it is {now} here. {remedy}"
             ));
         }
+        // A proxy may know this node by any of its names.
+        let hosts = if self.is_direct() {
+            vec![url_host(&url)?.to_owned()]
+        } else {
+            self.provided.as_ref().map(|_| self.site().hosts)?
+        };
+        let remedy = if self.provided.is_some() { "--web-cert and --web-url" } else { "--web-name and --web-network" };
+        (!hosts.iter().any(|host| covers(leaf, host)))
+            .then(|| format!("the web certificate is not valid for {}. Check {remedy}", hosts.join(" or ")))
+    }
+
+    /// Faults that an operator has to fix, each with its remedy.
+    pub(super) fn warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::from_iter(self.leaf_fault(if self.provided.is_some() { EXPIRY_WARNING_MS } else { 0 }));
         let permitted = self.ca().map(|ca| ca.constraints.list());
         let mut missing = self.configured_constraints().list();
         missing.retain(|wanted| permitted.as_ref().is_some_and(|permitted| !permitted.contains(wanted)));

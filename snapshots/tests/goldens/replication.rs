@@ -454,6 +454,7 @@ fn peer_requests_match_the_goldens() {
         ("peer_request_cross_sign", PeerRequest::CrossSign { request: b"\x30\x82" }),
         ("peer_request_remove", PeerRequest::Remove { node: 0x1122_3344_5566_7788, by: "alpha" }),
         ("peer_request_remove_now", PeerRequest::RemoveNow { node: 0x1122_3344_5566_7788, by: "alpha" }),
+        ("peer_request_alerts", PeerRequest::Alerts),
         ("peer_request_file_append", PeerRequest::FileAppend { file: 300, offset: 4096, bytes: b"%PDF" }),
         ("peer_request_file_range", PeerRequest::FileRange { file: 300, offset: 4096, count: 65_536 }),
         ("peer_request_file_inventory", PeerRequest::FileInventory),
@@ -496,6 +497,7 @@ fn peer_replies_match_the_goldens() {
         ("peer_reply_files_full", PeerReply::FilesFull),
         ("peer_reply_file_range", PeerReply::FileRange(b"%PDF".to_vec())),
         ("peer_reply_file_inventory", PeerReply::FileInventory(Inventory { upto: 300, missing: vec![1, 128] })),
+        ("peer_reply_alerts", PeerReply::Alerts(vec!["full".into()])),
     ] {
         owned(name, &reply);
     }

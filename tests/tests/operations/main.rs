@@ -7,6 +7,7 @@ mod administration;
 mod bad_start;
 mod banner;
 mod commands;
+mod health;
 mod import;
 mod manual;
 mod monitoring;

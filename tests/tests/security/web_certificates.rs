@@ -111,8 +111,8 @@ fn restore_keeps_the_root_only_with_the_cluster_ca() {
 fn reload_replaces_the_operators_certificate_only_by_a_usable_one() {
     let mut cluster = Cluster::empty();
     let [chain, key] = ["chain.pem", "key.pem"].map(|name| cluster.profile(name).display().to_string());
-    let issue = |year| {
-        let mut params = rcgen::CertificateParams::new(["chat.test".to_owned()]).unwrap();
+    let issue = |name: &str, year| {
+        let mut params = rcgen::CertificateParams::new([name.to_owned()]).unwrap();
         params.not_after = rcgen::date_time_ymd(year, 1, 1);
         let pair = rcgen::KeyPair::generate().unwrap();
         let certificate = params.self_signed(&pair).unwrap();
@@ -120,7 +120,7 @@ fn reload_replaces_the_operators_certificate_only_by_a_usable_one() {
         fs::write(&key, pair.serialize_pem()).unwrap();
         certificate.der().clone()
     };
-    issue(2020);
+    issue("chat.test", 2020);
     let mut node = cluster.new_node("n1");
     node.args = ["--web-cert", &chain, "--web-key", &key, "--web-url", "https://chat.test"].map(Into::into).into();
     let node = cluster.start_node(node, None);
@@ -128,10 +128,14 @@ fn reload_replaces_the_operators_certificate_only_by_a_usable_one() {
     let doctor = node.cli(&["doctor"]);
     assert!(!doctor.status.success() && String::from_utf8_lossy(&doctor.stdout).contains("renew --web-cert"));
 
-    let renewed = issue(4000);
+    let renewed = issue("chat.test", 4000);
     assert!(node.cli_stdout(&["reload"]).contains("a new certificate"));
     assert!(accepted(node, &renewed, "chat.test").is_some() && !node.warnings().contains("--web-cert"));
 
+    for (name, year, reason) in [("other.test", 4000, "not valid for"), ("chat.test", 2020, "only from")] {
+        issue(name, year);
+        assert!(String::from_utf8_lossy(&node.cli(&["reload"]).stderr).contains(reason), "{reason}");
+    }
     fs::write(&key, rcgen::KeyPair::generate().unwrap().serialize_pem()).unwrap();
     assert!(String::from_utf8_lossy(&node.cli(&["reload"]).stderr).contains("not the key of the certificate"));
     assert!(accepted(node, &renewed, "chat.test").is_some());

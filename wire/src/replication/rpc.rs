@@ -206,6 +206,8 @@ pub enum PeerRequest<'a> {
         /// Name of the server on which an operator asked for the removal.
         by: &'a str,
     },
+    /// Asks for the problems that only the receiver knows of.
+    Alerts,
 }
 
 /// The files of a node: all with an id up to `upto`, except `missing`.
@@ -397,6 +399,8 @@ pub enum PeerReply {
     ),
     /// Answers [`PeerRequest::FileInventory`].
     FileInventory(Inventory),
+    /// Answers [`PeerRequest::Alerts`], in words for an administrator.
+    Alerts(Vec<String>),
 }
 
 /// Outcome of an append, in the terms of Raft.

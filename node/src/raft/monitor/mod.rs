@@ -1,6 +1,7 @@
 //! Checks on the running cluster: rollbacks, divergence, forks, clock skew, settings, disk space and the
 //! age of the log.
 
+pub mod alerts;
 pub mod clocks;
 pub mod disk_space;
 pub(super) mod divergence;

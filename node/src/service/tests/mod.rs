@@ -151,7 +151,7 @@ impl Cluster for FakeCluster {
         vec![NodeAddress { name: "alpha".into(), address: "127.0.0.1:5555".into(), leader: true }]
     }
 
-    fn health(&self) -> Health {
+    async fn health(&self) -> Health {
         let members = self.nodes().into_iter().map(|node| MemberHealth { node, is_voter: true, is_reached: true });
         let warnings = (!self.has_free_space()).then(|| "the disk of alpha is nearly full".to_owned());
         Health { members: members.collect(), warnings: warnings.into_iter().collect() }

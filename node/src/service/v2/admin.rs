@@ -59,7 +59,11 @@ pub(super) async fn run<C: Cluster>(
     job: AdminJob,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let (user, now_ms, cluster) = (requester.who.user, backend.cluster.now_ms(), backend.cluster.clone());
+    let (user, now_ms) = (requester.who.user, backend.cluster.now_ms());
+    // Only an administrator may make this node ask the others.
+    let asks_others = matches!(job, AdminJob::Health)
+        && backend.read(requester.who, move |reader, _| reader.is_admin(user)).await?.value;
+    let found = if asks_others { Some(backend.cluster.health().await) } else { None };
     let read = backend.read(requester.who, move |reader, stale| {
         if !reader.is_admin(user)? {
             return Ok(None);
@@ -90,7 +94,7 @@ pub(super) async fn run<C: Cluster>(
                 let (rooms, more) = reader.all_rooms(user, &pattern, skip, count)?;
                 requester.reply(Reply::Conversations(render::directory(&rooms, more, stale)))
             }
-            AdminJob::Health => health(requester, &cluster.health(), stale),
+            AdminJob::Health => return Ok(found.map(|found| health(requester, &found, stale))),
         }))
     });
     let Read { value: done, stale } = read.await?;

@@ -159,6 +159,15 @@ impl Directory {
         self.has(file.id) && hash.finish().as_ref() == file.sha256
     }
 
+    /// Creates and removes a file, as an upload would.
+    ///
+    /// # Errors
+    /// The error of the system.
+    pub fn probe(&self) -> io::Result<()> {
+        let path = self.0.join("probe");
+        self.create().and_then(|()| fs::write(&path, "x")).and_then(|()| fs::remove_file(path))
+    }
+
     /// Creates the directory, and its parent, durably.
     fn create(&self) -> io::Result<()> {
         if !self.0.is_dir() {

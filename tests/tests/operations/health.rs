@@ -1,0 +1,117 @@
+//! Whenever users cannot connect, send, upload or download, `node doctor` says so at its first run. Administrators are
+//! alerted to the problems of every server.
+
+use std::fs;
+
+use harness::cluster::{Cluster, Node};
+use harness::faults::clock::cluster_with_clocks;
+use harness::files::Upload;
+use harness::v2_client::Client;
+use harness::{expect_reply, wait_until};
+use serde_json::Value;
+use wire::codec::Codec;
+use wire::v2::Request;
+use wire::v2::request::Nothing;
+
+fn user(node: &Node) -> Client {
+    Client::logged_in(node.address(), Codec::Samira2, "ann").unwrap()
+}
+
+/// The texts of the failed checks.
+fn faults(node: &Node) -> String {
+    let output = node.cli(&["doctor", "--json"]);
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let failed = report["findings"].as_array().unwrap().iter().filter(|finding| finding["fine"] == false);
+    let faults: String = failed.map(|finding| finding["text"].to_string()).collect();
+    assert_eq!(output.status.success(), faults.is_empty());
+    faults
+}
+
+fn restart_with(node: &mut Node, args: &[&str]) {
+    node.stop();
+    node.args.extend(args.iter().map(|&arg| arg.to_owned()));
+    node.start(None);
+}
+
+/// Gives the node a certificate for `name` that expires in `year`, and the URL `https://chat.test`.
+fn certify(node: &mut Node, name: &str, year: i32) {
+    let (mut params, pair) =
+        (rcgen::CertificateParams::new([name.to_owned()]).unwrap(), rcgen::KeyPair::generate().unwrap());
+    params.not_after = rcgen::date_time_ymd(year, 1, 1);
+    let both = node.dir.with_extension("pem").display().to_string();
+    fs::write(&both, params.self_signed(&pair).unwrap().pem() + &pair.serialize_pem()).unwrap();
+    restart_with(node, &["--web-cert", &both, "--web-key", &both, "--web-url", "https://chat.test"]);
+}
+
+fn send_file(node: &Node) {
+    Upload::random(1, 1000).send(&mut user(node), node.address(), "ann", "a.bin", "").unwrap();
+}
+
+/// Breaks a cluster.
+type Harm = fn(&mut [Node]);
+
+#[test]
+fn doctor_reports_every_state_in_which_users_are_not_served() {
+    let cases: [(&str, usize, Harm); _] = [
+        ("no node is running", 1, |nodes| nodes[0].kill()),
+        ("nothing listens there", 2, |nodes| nodes[1].kill()),
+        ("certificate only from", 1, |nodes| certify(&mut nodes[0], "chat.test", 2020)),
+        ("certificate is not valid for", 1, |nodes| certify(&mut nodes[0], "other.test", 4000)),
+        ("browsers get no page", 1, |nodes| restart_with(&mut nodes[0], &["--web-files", "/usr"])),
+        ("messages and new accounts are refused", 1, |nodes| {
+            restart_with(&mut nodes[0], &["--disk-reserve", "999999G"])
+        }),
+        ("takes no more files", 1, |nodes| {
+            let disk = rustix::fs::statvfs(&nodes[0].dir).unwrap();
+            restart_with(
+                &mut nodes[0],
+                &["--disk-reserve", &format!("{}K", disk.f_bavail * disk.f_frsize / 1024 / 20 * 19)],
+            );
+        }),
+        ("uploads fail", 1, |nodes| fs::write(nodes[0].dir.join("files"), "").unwrap()),
+        ("no reachable server has 1 file", 1, |nodes| {
+            send_file(&nodes[0]);
+            fs::remove_dir_all(nodes[0].dir.join("files")).unwrap();
+        }),
+        ("connection", 1, |nodes| {
+            restart_with(&mut nodes[0], &["--max-clients", "1"]);
+            std::mem::forget(user(&nodes[0]));
+        }),
+    ];
+    let missed = cases.into_iter().filter_map(|(expected, nodes, harm)| {
+        let mut cluster = Cluster::start(nodes);
+        harm(&mut cluster.nodes);
+        Some((expected, faults(&cluster.nodes[0]))).filter(|(_, found)| !found.contains(expected))
+    });
+    assert_eq!(Vec::from_iter(missed), []);
+}
+
+#[test]
+fn doctor_reports_a_clock_jump_at_its_first_run() {
+    let (cluster, clocks) = cluster_with_clocks(2);
+    for clock in &clocks {
+        assert!(!faults(&cluster.nodes[0]).contains("its clock is"));
+        clock.move_by(40 * 24 * 60 * 60);
+        assert!(faults(&cluster.nodes[0]).contains("its clock is"));
+        clock.move_by(0);
+    }
+}
+
+#[test]
+fn administrator_is_alerted_to_the_problems_of_other_servers() {
+    let mut cluster = Cluster::start(3);
+    let mut ann = user(&cluster.nodes[0]);
+    cluster.nodes[0].cli(&["account", "promote", "ann"]);
+    let cases: [(&str, Harm); _] = [
+        ("Backups are failing on n2.", |nodes| restart_with(&mut nodes[1], &["--backup-dir", "/no/such/disk"])),
+        ("The web certificate of n2 needs attention.", |nodes| certify(&mut nodes[1], "chat.test", 2020)),
+        ("The disk of n2 is nearly full.", |nodes| restart_with(&mut nodes[1], &["--disk-reserve", "999999G"])),
+        ("Server n2 is down. If another server fails, nobody can send.", |nodes| nodes[1].kill()),
+    ];
+    for (expected, harm) in cases {
+        harm(&mut cluster.nodes);
+        wait_until(expected, || {
+            ann.ask(Request::Health(Nothing {}), expect_reply!(Health(it) => it.text.contains(expected))).unwrap()
+        });
+    }
+}
