@@ -236,3 +236,14 @@ function ignoreEpoch() {
     return key === "epoch" ? Object.defineProperty(request, "result", { value: 1 }) : request;
   };
 }
+
+test("an administrator sees a banner for a dead server", async (t) => {
+  const cluster = await startCluster(t, { nodes: 3 });
+  const { page } = await startDevice(t, cluster, "ann", await cluster.user("bob"));
+  await cluster.nodes[2].kill();
+  await waitFor("the loss to be noticed", async () => (await cluster.nodes[0].command("status")).reached === 2);
+  await cluster.nodes[0].command("account", "promote", "ann");
+  await page.getByText(/^Server \S+ is down\.$/).waitFor();
+  await page.getByRole("button", { name: "Details", exact: true }).click();
+  await page.getByText("If another server fails, nobody can send.").waitFor();
+});

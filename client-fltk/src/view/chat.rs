@@ -117,7 +117,7 @@ impl Chat {
             more.set_callback(move |_| show_menu(&ui, &menu));
         }
         let banner = canvas(ui, draw_banner);
-        AccessibleText::add(ui, &banner, Role::Status, true, |app| strings::banner(&app.model, app.now_ms));
+        AccessibleText::add(ui, &banner, Role::Status, true, App::banner);
         let reconnect =
             Button::with_state(ui, Style::Link, "Retry", |app| app.banner_action().map_or(Msg::Tick, |(_, msg)| msg));
         let timeline = Timeline::new(ui, frames);
@@ -281,7 +281,7 @@ impl Chat {
         bar(&mut self.copy, is_selecting, 60, least);
         self.head_right.set(right);
         let mut top = y + sizes::HEADER;
-        let banner = strings::banner(&app.model, app.now_ms);
+        let banner = app.banner();
         let offer = app.banner_action();
         if let Some((label, _)) = &offer {
             self.reconnect.set_text(label);
@@ -444,7 +444,7 @@ fn draw_banner(banner: &Widget, ui: &Ui) {
     let (app, palette) = (ui.app(), ui.palette());
     let rect = Rect::of(banner);
     paint::fill(rect, palette.warning);
-    if let Some(words) = strings::banner(&app.model, app.now_ms) {
+    if let Some(words) = app.banner() {
         let at = (rect.x + 20, rect.y + sizes::BANNER_EDGE);
         paint::lines(&words, at, banner_width(rect.w), SMALL, palette.warning_text);
     }

@@ -137,7 +137,7 @@ fn when(condition: impl Fn() -> bool + Send + Sync + 'static, view: impl Fn() ->
 
 fn connection(ui: Ui) -> AnyView {
     let state = ui.memo(|app| {
-        let text = strings::banner(&app.model, app.now_ms).filter(|_| app.page() == Page::Main)?;
+        let text = app.banner().filter(|_| app.page() == Page::Main)?;
         Some((text, app.banner_action().map(|(label, _)| label)))
     });
     let act = move || ui.with(App::banner_action).into_iter().for_each(|(_, msg)| ui.post(msg));

@@ -9,6 +9,7 @@
 //! administration, [`blocks`] the offers to block and report, [`ListEntry`] a row of the list, and [`strings`] the
 //! UI strings.
 
+mod alerts;
 mod avatar;
 pub mod blocks;
 pub mod chat;
@@ -94,6 +95,7 @@ pub struct App {
     pub policy: Option<Policy>,
     /// Number of open reports, if the user is an administrator.
     pub report_count: ReportCount,
+    alerts: alerts::Alerts,
     /// Texts that were typed and not sent.
     pub drafts: Drafts,
     /// Messages that wait until their files are read.
@@ -309,7 +311,12 @@ impl App {
         parts.into_iter().filter(|&is_open| is_open).count() + self.panel.depth()
     }
 
-    /// Label and input of the button beside [`strings::banner`]; `None` if nothing can be done.
+    /// Text of the banner above the messages, if something is wrong.
+    pub fn banner(&self) -> Option<String> {
+        strings::banner(&self.model, self.now_ms).or_else(|| self.alerts.banner(self.now_ms))
+    }
+
+    /// Label and input of the button beside [`App::banner`]; `None` if nothing can be done.
     pub fn banner_action(&self) -> Option<(&'static str, Msg)> {
         match () {
             () if self.is_logged_out() => Some((strings::LOG_IN, Msg::LogIn)),
@@ -317,7 +324,10 @@ impl App {
             () if strings::connection_warning(&self.model.link, self.now_ms).is_some() => None,
             // The banner needs no action, so the button only hides it.
             () if self.model.failed_logins > 0 => Some((strings::DISMISS, Msg::FailedLoginsSeen)),
-            () => unconfirmed(&self.model).next().map(|open| (strings::REVIEW_UNSENT, open)),
+            () => unconfirmed(&self.model).next().map(|open| (strings::REVIEW_UNSENT, open)).or_else(|| {
+                let details = Msg::Panel(panel::Input::Show(panel::AdminScreen::Health.into()));
+                self.alerts.banner(self.now_ms).map(|_| (strings::PROBLEM_DETAILS, details))
+            }),
         }
     }
 
@@ -536,7 +546,7 @@ impl App {
                 next = next.min(shown_at - self.now_ms);
             }
         }
-        if let Some(due_ms) = self.report_count.due_ms {
+        for due_ms in [self.report_count.due_ms, self.alerts.due_ms].into_iter().flatten() {
             next = next.min(due_ms.saturating_sub(self.now_ms));
         }
         for &id in self.model.conversations.keys() {

@@ -251,6 +251,8 @@ pub enum Purpose {
     Policy,
     /// Counts the open reports.
     ReportCount,
+    /// Fetches the problems of the servers.
+    Alerts,
     /// Opens a conversation with a person.
     Opening,
     /// Fetches older messages.

@@ -1,5 +1,6 @@
 //! Number of open reports, for the administrators' tab. Nodes do not push reports, so it is polled.
 
+use super::alerts::is_due;
 use super::{Cmd, Purpose, strings};
 use crate::admin::{Page, Query, Report};
 use crate::command::Command;
@@ -41,15 +42,7 @@ impl ReportCount {
 
     /// Returns the request, if an administrator has just connected or the interval has passed.
     pub(super) fn poll(&mut self, model: &Model, now_ms: u64) -> Option<Cmd> {
-        if !model.is_admin() || !model.link.has_majority() {
-            self.due_ms = None;
-            return None;
-        }
-        if self.due_ms.is_some_and(|due_ms| now_ms < due_ms) {
-            return None;
-        }
-        self.due_ms = Some(now_ms + POLL_MS);
         let query = Query::Reports { before: 0, limit: COUNT_MAX as u64 + 1 };
-        Some(Cmd::Ask(Command::Query(query), Purpose::ReportCount))
+        is_due(&mut self.due_ms, POLL_MS, model, now_ms).then(|| Cmd::Ask(Command::Query(query), Purpose::ReportCount))
     }
 }

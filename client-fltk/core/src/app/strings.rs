@@ -149,16 +149,20 @@ pub const HISTORY_ORPHANED: &str = "The servers were restored or have split, and
 /// Milliseconds that a connection may be gone before the banner appears. An election takes a fraction of that.
 pub const GRACE_MS: u64 = 1_500;
 
-/// Text under the user's own name, with the node and the state of the connection.
+/// Banner for administrators, with the most urgent problem and the number of the others.
+pub fn server_problems(first: &str, others: u64) -> String {
+    if others == 0 { first.to_owned() } else { format!("{first} And {}.", count(others, "other problem")) }
+}
+
+/// Button beside that banner.
+pub const PROBLEM_DETAILS: &str = "Details";
+
+/// Text under the user's own name, with the state of the connection.
 pub fn status(model: &Model) -> String {
     let link = &model.link;
-    let host = if link.node.is_empty() { link.address.as_str() } else { link.node.as_str() };
     match &link.state {
-        LinkState::Online if link.stale => format!("{host} · no majority"),
-        LinkState::Online => match model.nodes.len() {
-            0 | 1 => format!("connected to {host}"),
-            nodes => format!("{host} · {nodes} servers"),
-        },
+        LinkState::Online if link.stale => "cannot send".to_owned(),
+        LinkState::Online => "connected".to_owned(),
         LinkState::Connecting { .. } => "connecting…".to_owned(),
         LinkState::Offline { .. } | LinkState::Stopped { .. } => "no connection".to_owned(),
         LinkState::Idle | LinkState::LogInNeeded { .. } => "not logged in".to_owned(),

@@ -70,7 +70,7 @@ fn with_read_messages(count: u64) -> App {
 
 pub(super) fn commands(cmds: &[Cmd]) -> Vec<&Command> {
     let asked = cmds.iter().filter_map(|cmd| match cmd {
-        Cmd::Ask(Command::Watch(_), _) | Cmd::Ask(_, Purpose::Policy | Purpose::ReportCount) => None,
+        Cmd::Ask(Command::Watch(_), _) | Cmd::Ask(_, Purpose::Policy | Purpose::ReportCount | Purpose::Alerts) => None,
         Cmd::Ask(command, _) => Some(command),
         _ => None,
     });

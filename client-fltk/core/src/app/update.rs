@@ -260,6 +260,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     cmds.extend(files::release_unused(app));
     cmds.extend(app.drafts.save_due(now_ms));
     cmds.extend(app.report_count.poll(&app.model, now_ms));
+    cmds.extend(app.alerts.poll(&app.model, now_ms));
     let viewed = app.chat.as_ref().map(|chat| chat.id).filter(|&id| rooms::joined(&app.model, id).is_some());
     let is_other_view = std::mem::replace(&mut app.viewed, viewed) != viewed;
     if is_other_view {
@@ -667,7 +668,8 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::Invitation, outcome) => return login::looked_up(app, outcome),
         (Purpose::Policy, Ok(Answer::Policy(policy))) => app.policy = Some(policy),
         (Purpose::ReportCount, Ok(Answer::Reports(page))) => app.report_count.set(&page),
-        (Purpose::Policy | Purpose::ReportCount, _) => {}
+        (Purpose::Alerts, Ok(Answer::Health(health))) => app.alerts.set(&health),
+        (Purpose::Policy | Purpose::ReportCount | Purpose::Alerts, _) => {}
         (Purpose::Admin { page, action, secret }, outcome) => {
             return panel::admin::applied(app, page, &action, secret.as_ref(), outcome);
         }

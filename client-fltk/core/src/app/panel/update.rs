@@ -269,6 +269,9 @@ pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome:
             if let (Answer::Reports(reports), false) = (&answer, is_next) {
                 app.report_count.set(reports);
             }
+            if let Answer::Health(health) = &answer {
+                app.alerts.set_read(health, app.now_ms);
+            }
             // A button appears with a count, and must not take a click that was meant for something else.
             app.prompted_ms = app.now_ms;
             admin::store(listing, answer, is_next);

@@ -1,6 +1,7 @@
 //! Tests of administration, blocks and reports in the view model.
 
 use super::*;
+use crate::admin::Health;
 use crate::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, Page, Policy, Query, Report, Setting, SignupMode};
 use crate::app::panel::{AdminScreen, RowKind};
 use crate::app::tests::opened;
@@ -379,6 +380,35 @@ fn blocked_users_messages_in_a_room_are_hidden_until_they_are_expanded() {
     assert_eq!([is_shown(&app, 1), is_shown(&app, 2)], [true, false]);
     block(&mut app, false);
     assert!(is_shown(&app, 2));
+}
+
+#[test]
+fn administrator_sees_server_problems_until_they_have_read_them() {
+    let health = |problems: &[&str]| {
+        Ok(Answer::Health(Health {
+            problems: problems.iter().map(|&it| it.into()).collect(),
+            nodes: Vec::new(),
+            stale: false,
+        }))
+    };
+    let mut app = app();
+    app.model.account.as_mut().unwrap().admin = true;
+    assert!(update(&mut app, Msg::Tick, NOW).iter().any(|cmd| matches!(cmd, Cmd::Ask(_, Purpose::Alerts))));
+    let down = "Server n2 is down. Start it again";
+    update(&mut app, Msg::Answered(Purpose::Alerts, health(&[down])), NOW);
+    assert_eq!(app.banner().unwrap(), "Server n2 is down.");
+
+    let (_, details) = app.banner_action().unwrap();
+    for cmd in update(&mut app, details, NOW) {
+        if let Cmd::Ask(_, purpose) = cmd {
+            update(&mut app, Msg::Answered(purpose, health(&[down])), NOW);
+        }
+    }
+    assert_eq!(app.banner(), None);
+    update(&mut app, Msg::Answered(Purpose::Alerts, health(&[down, "A disk is full"])), NOW);
+    assert_eq!(app.banner().unwrap(), "Server n2 is down. And 1 other problem.");
+    update(&mut app, Msg::Answered(Purpose::Alerts, health(&["Server n3 is down"])), NOW);
+    assert_eq!(app.banner().unwrap(), "Server n3 is down.");
 }
 
 #[test]
