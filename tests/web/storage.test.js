@@ -1,6 +1,7 @@
 // What the browser client stores, and what it does when it cannot.
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { cp, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -119,6 +120,25 @@ test("storage", async (t) => {
   });
 });
 
+test("the service worker serves nothing that a script has planted in its cache", async (t) => {
+  const cluster = await startCluster(t);
+  const { page } = await startDevice(t, cluster, "ann", await cluster.user("bob"));
+  await installed(page);
+  await page.evaluate(async () => {
+    const cache = await caches.open((await caches.keys())[0]);
+    const script = document.querySelector("script[src$='main.js']").src;
+    const plant = async (url, text, type) => cache.put(url, new Response(text + (await (await fetch(url)).text()), { headers: { "content-type": type } }));
+    await plant(script, "window.isPlanted = true;", "text/javascript");
+    await plant("/", "", "text/html");
+  });
+  const served = (await page.reload()).headers();
+  await conversations(page).waitFor();
+  assert.equal(await page.evaluate(() => window.isPlanted), undefined);
+  for (const [name, value] of (await fetch(cluster.url)).headers) {
+    if (/policy|type/.test(name)) assert.equal(served[name], value, name);
+  }
+});
+
 test("the service worker installs only a whole build, and never an older one", async (t) => {
   const webFiles = await temporaryDirectory(t);
   await cp(WEB_FILES, webFiles, { recursive: true });
@@ -137,8 +157,11 @@ test("the service worker installs only a whole build, and never an older one", a
     const remove = (path) => Promise.all([path, `${path}.gz`].map((it) => rm(join(webFiles, it), { force: true })));
     await Promise.all(["sw.js", "index.html", `v/${hash}/main.js`].map(remove));
     const rebase = (text, hash) => text.replaceAll(base, `/v/${hash}`);
-    if (isWhole) await writeFile(join(webFiles, "v", hash, "main.js"), rebase(await read(`${base}/main.js`), hash));
-    await writeFile(join(webFiles, "sw.js"), rebase(worker, hash).replace(`"${built}"`, `"${built + age}"`));
+    const main = await read(`${base}/main.js`);
+    if (isWhole) await writeFile(join(webFiles, "v", hash, "main.js"), rebase(main, hash));
+    const sha256 = (text) => createHash("sha256").update(text).digest("hex");
+    const rehashed = [main, index].reduce((text, file) => text.replace(sha256(file), sha256(rebase(file, hash))), worker);
+    await writeFile(join(webFiles, "sw.js"), rebase(rehashed, hash).replace(`"${built}"`, `"${built + age}"`));
     await writeFile(join(webFiles, "index.html"), rebase(index, indexHash));
     await waitFor("the node to serve it", async () => (await (await fetch(`${cluster.url}/sw.js`)).text()).includes(hash));
     return page.evaluate(async () => {
@@ -150,13 +173,15 @@ test("the service worker installs only a whole build, and never an older one", a
     });
   }
 
+  // A cache that claims to be of a later build blocks no upgrade.
+  await page.evaluate(async () => (await caches.open("99999999999 /v/planted")).put("/", new Response()));
   assert.equal(await deploy("older", -1), "redundant");
   assert.equal(await deploy("partial", 1, { isWhole: false }), "redundant");
   assert.equal(await deploy("mixed", 1, { indexHash: "older" }), "redundant");
   assert.equal(await deploy("newer", 1), "activated");
   await page.getByRole("button", { name: "Reload" }).waitFor();
   // A rejected installation is an uncaught error in the service worker.
-  browser.errors = browser.errors.filter((error) => !/newer build|another build|addAll|Request failed/.test(error));
+  browser.errors = browser.errors.filter((error) => !/newer build|another build/.test(error));
 
   // The two builds have a worker each, and the one that started last has the profile.
   const newer = await browser.open(cluster.url);

@@ -1,39 +1,68 @@
 // Service worker: serves the page from the cache, so that it starts while every node is down.
 //
-// A cache holds one whole build, and is named "BUILT BASE". The page is stored last, and marks the cache as complete.
+// Any script of this origin can write to the cache, so nothing in it is trusted: no content, header or name.
 
 const BUILT = Number("{{built}}");
-const BASE = "{{base}}";
-const FILES = {{files}};
-const CACHE = `${BUILT} ${BASE}`;
+const CACHE = "{{base}}";
+/** SHA-256 of each file of this build, by URL. */
+const FILES = new Map(Object.entries({{files}}));
 const PAGE = "/";
 
-/** Names of the complete caches, in the order in which they were created. */
-async function builds() {
-  const complete = [];
-  for (const cacheName of await caches.keys()) {
-    if (await caches.match(PAGE, { cacheName })) complete.push(cacheName);
-  }
-  return complete;
+/** The headers of node/src/http. A test compares them. */
+const TYPES = {
+  "/": "text/html; charset=utf-8", css: "text/css; charset=utf-8", js: "text/javascript; charset=utf-8", wasm: "application/wasm",
+  webmanifest: "application/manifest+json", svg: "image/svg+xml", png: "image/png",
+};
+const HEADERS = {
+  "content-security-policy":
+    "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'; style-src 'self'; img-src 'self' blob:; " +
+    `manifest-src 'self'; connect-src 'self' wss: https:${location.protocol === "https:" ? "" : " ws: http:"}; ` +
+    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
+  "x-content-type-options": "nosniff",
+  "referrer-policy": "no-referrer",
+  "cross-origin-resource-policy": "same-origin",
+};
+
+/** How long the active service worker may take to name its build. */
+const ANSWER_MS = 5000;
+
+/** A new response with the content of `response`, if that is this build's file at `url`. */
+async function verified(url, response) {
+  const content = await response?.arrayBuffer().catch(() => {});
+  if (!content) return;
+  const hash = Array.from(new Uint8Array(await crypto.subtle.digest("SHA-256", content)), (it) => it.toString(16).padStart(2, "0"));
+  if (hash.join("") !== FILES.get(url)) return;
+  return new Response(content, { headers: { ...HEADERS, "content-type": TYPES[url.split(".").pop()] } });
+}
+
+/** Caches a response from the network. Returns false if it is not of this build. */
+async function store(url, response) {
+  const good = await verified(url, response);
+  if (good) await (await caches.open(CACHE)).put(url, good);
+  return Boolean(good);
+}
+
+function activeBuild() {
+  const [{ port1, port2 }, { active }] = [new MessageChannel(), self.registration];
+  active?.postMessage(["built"], [port2]);
+  return new Promise((resolve) => {
+    port1.onmessage = ({ data }) => resolve(data);
+    setTimeout(resolve, active ? ANSWER_MS : 0, 0);
+  });
 }
 
 // During a rolling upgrade one name serves several builds, and each request may reach another node. If this throws, the
 // browser keeps the present service worker, and tries again at a later navigation.
 async function install() {
-  if ((await builds()).some((name) => parseInt(name) > BUILT)) throw new Error("a newer build is installed");
-  const page = await fetch(PAGE, { cache: "no-cache" });
-  if (!page.ok || !(await page.clone().text()).includes(BASE)) throw new Error("the page is of another build");
-  const cache = await caches.open(CACHE);
-  await cache.addAll(FILES.filter((url) => url.startsWith(BASE) || url.endsWith(".webmanifest")));
-  await cache.put(PAGE, page);
+  if ((await activeBuild()) > BUILT) throw new Error("a newer build is installed");
+  const stored = await Promise.all([...FILES.keys()].map(async (url) => store(url, await fetch(url))));
+  if (stored.includes(false)) throw new Error("a file is of another build");
   await self.skipWaiting();
 }
 
-// The previous build stays, because its open tabs may have to start their worker again.
+// Open tabs of the previous build find its files in the HTTP cache.
 async function activate() {
-  const previous = (await builds()).findLast((name) => name !== CACHE);
-  const obsolete = (await caches.keys()).filter((name) => name !== CACHE && name !== previous);
-  await Promise.all(obsolete.map((name) => caches.delete(name)));
+  await Promise.all((await caches.keys()).filter((name) => name !== CACHE).map((name) => caches.delete(name)));
   await self.clients.claim();
 }
 
@@ -41,13 +70,16 @@ async function activate() {
 async function uninstall() {
   await self.registration.unregister();
   // Even a request that fails removes its entry from the HTTP cache.
-  await Promise.allSettled(FILES.map((url) => fetch(url, { cache: "reload" })));
+  await Promise.allSettled([...FILES.keys()].map((url) => fetch(url, { cache: "reload" })));
   await Promise.all((await caches.keys()).map((name) => caches.delete(name)));
 }
 
-async function respond(request, path) {
-  const cached = await caches.match(path, { ignoreVary: true, ...(path.startsWith("/v/") ? {} : { cacheName: CACHE }) });
-  return cached ?? fetch(request);
+async function respond(event, url) {
+  const cached = await verified(url, await caches.match(url, { cacheName: CACHE }));
+  if (cached) return cached;
+  const response = await fetch(event.request);
+  event.waitUntil(store(url, response.clone()));
+  return response;
 }
 
 /** Shows the conversation whose id is the notification's tag. */
@@ -64,15 +96,13 @@ self.addEventListener("message", (event) => {
   const [command, next] = event.data;
   // The navigation is reported as failed when it ends at the browser's warning.
   const leave = () => next && event.source.navigate(next).catch(() => {});
+  if (command === "built") event.ports[0].postMessage(BUILT);
   if (command === "uninstall") event.waitUntil(uninstall().finally(leave));
 });
 
 self.addEventListener("fetch", (event) => {
   const { origin, pathname } = new URL(event.request.url);
-  const isAsset = pathname === PAGE || pathname.startsWith("/v/") || pathname.endsWith(".webmanifest");
-  if (origin === self.origin && event.request.method === "GET" && isAsset) {
-    event.respondWith(respond(event.request, pathname));
-  }
+  if (origin === self.origin && event.request.method === "GET" && FILES.has(pathname)) event.respondWith(respond(event, pathname));
 });
 
 self.addEventListener("notificationclick", (event) => {

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | `{{base}}` | `/v/HASH` |
 //! | `{{built}}` | a number that orders builds: the time of the commit, in seconds since 1970 |
-//! | `{{files}}` | a JSON array of the URLs that the service worker caches: all but its own, with `/` for the page |
+//! | `{{files}}` | a JSON object with the SHA-256 of each URL that the service worker caches: all but its own, with `/` for the page |
 
 mod reorder;
 
@@ -19,6 +19,7 @@ use std::process::Command;
 use std::{env, fs};
 
 use anyhow::{Context, Result, bail};
+use sha2::{Digest as _, Sha256};
 use wasm_bindgen_cli_support::Bindgen;
 
 /// Written last and in this order, because a node may be serving the directory, and they refer to the other files.
@@ -106,14 +107,16 @@ fn lay_out(mut files: Files, version: &str, built: u64) -> Result<Vec<(String, V
     let versioned = files.into_iter().map(|(name, content)| Ok((format!("{version}/{name}"), content)));
     let mut placed = versioned.chain(entry_points).collect::<Result<Vec<_>>>()?;
 
-    let cached = placed.iter().map(|(path, _)| path).filter(|path| *path != "sw.js");
-    let urls: Vec<_> = cached.map(|path| format!("/{}", if path == "index.html" { "" } else { path })).collect();
-    let values =
-        [("{{base}}", format!("/{version}")), ("{{built}}", built.to_string()), ("{{files}}", format!("{urls:?}"))];
-    for (path, content) in placed.iter_mut().filter(|(path, _)| is_text(path)) {
-        let text = str::from_utf8(content).with_context(|| format!("{path} is not UTF-8"))?;
-        *content =
-            values.iter().fold(text.to_owned(), |text, (placeholder, value)| text.replace(placeholder, value)).into();
+    // The service worker is last, so it gets the hashes of all others.
+    let mut hashes = BTreeMap::<String, String>::new();
+    for (path, content) in &mut placed {
+        if is_text(path) {
+            let text = str::from_utf8(content).with_context(|| format!("{path} is not UTF-8"))?;
+            let text = text.replace("{{base}}", &format!("/{version}")).replace("{{built}}", &built.to_string());
+            *content = text.replace("{{files}}", &format!("{hashes:?}")).into();
+        }
+        let hash = Sha256::digest(&content).iter().map(|byte| format!("{byte:02x}")).collect();
+        hashes.insert(format!("/{}", if path == "index.html" { "" } else { path }), hash);
     }
     Ok(placed)
 }
