@@ -376,7 +376,7 @@ fn check_stalled_client<C: Read + Write>(connect: fn(&Server) -> C) {
     let error = (0..100).find_map(|_| slow.write_all(&requests).err()).expect("the server stops reading");
     assert!(matches!(error.kind(), ErrorKind::ConnectionReset | ErrorKind::BrokenPipe), "{error}");
     wait_until("only the other is left", || server.stats.clients() == 1);
-    assert_eq!(server.stats.buffered_bytes(), 0);
+    wait_until("buffers are freed", || server.stats.buffered_bytes() == 0);
     other.write_all(b"{}").unwrap();
     expect(&mut other, &[b'x'; wire::limits::LEGACY_REPLY_BYTES_MAX]);
 }

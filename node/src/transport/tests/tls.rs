@@ -163,7 +163,8 @@ fn truncated_client_hello_closes_cleanly() {
         }
     }
     wait_until("all have left", || server.stats.clients() == 0);
-    assert_eq!((server.stats.buffered_bytes(), server.stop()), (0, vec![]));
+    wait_until("buffers are freed", || server.stats.buffered_bytes() == 0);
+    assert_eq!(server.stop(), [""; 0]);
 }
 
 #[test]
@@ -205,7 +206,7 @@ fn invalid_tls_gets_an_alert() {
     }
     round_trip(&mut server.tls_client(), b"{}");
     wait_until("all have left", || server.stats.clients() == 0);
-    assert_eq!(server.stats.buffered_bytes(), 0);
+    wait_until("buffers are freed", || server.stats.buffered_bytes() == 0);
     assert_eq!(server.stop(), ["opened", "frame", "closed"]);
 }
 
@@ -325,7 +326,7 @@ fn truncated_record_closes_cleanly() {
     client.sock.shutdown(Shutdown::Write).unwrap();
     end(&mut client).unwrap();
     wait_until("it has left", || server.stats.clients() == 0);
-    assert_eq!(server.stats.buffered_bytes(), 0);
+    wait_until("buffers are freed", || server.stats.buffered_bytes() == 0);
     assert_eq!(server.stop(), ["opened", "frame", "closed"]);
 }
 
@@ -387,7 +388,7 @@ fn half_open_handshakes_time_out_without_blocking_others() {
     }
     round_trip(&mut served, b"{}");
     wait_until("only one is left", || server.stats.clients() == 1);
-    assert_eq!(server.stats.buffered_bytes(), 0);
+    wait_until("buffers are freed", || server.stats.buffered_bytes() == 0);
 }
 
 #[test]
