@@ -2,7 +2,8 @@
 //!
 //! A stream is a random nonce and then chunks with their tags. Only the last chunk is short, and it may be empty.
 
-use std::io::{self, Read, Write};
+use std::fs::File;
+use std::io::{self, Read, Write as _};
 
 use aead_stream::{NewStream as _, StreamBE32, StreamPrimitive as _};
 use chacha20poly1305::XChaCha20Poly1305;
@@ -14,6 +15,9 @@ use crate::env::Entropy;
 
 const CHUNK_BYTES: usize = 64 << 10;
 const TAG_BYTES: usize = 16;
+
+/// Chunks between two fsyncs. More dirty pages would delay the fsyncs of the Raft log.
+const FSYNC_CHUNKS: u32 = 16;
 
 /// The cipher's 24 bytes, without the counter and the flag for the last chunk.
 const NONCE_BYTES: usize = 19;
@@ -38,13 +42,14 @@ impl Key {
     }
 
     /// Encrypts `input`. Decryption needs the same associated data, `context`.
-    pub(super) fn encrypt(&self, input: &mut dyn Read, context: &[u8], output: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn encrypt(&self, input: &mut dyn Read, context: &[u8], output: &mut File) -> io::Result<()> {
         let nonce = Entropy::system().bytes()?;
         output.write_all(&nonce)?;
         let stream = self.stream(nonce);
         for_each_chunk(input, CHUNK_BYTES, |position, is_last, chunk| {
             stream.encrypt_in_place(position, is_last, context, chunk).expect("a vector grows");
-            output.write_all(chunk)
+            output.write_all(chunk)?;
+            if (position + 1).is_multiple_of(FSYNC_CHUNKS) { output.sync_data() } else { Ok(()) }
         })
     }
 
@@ -98,8 +103,9 @@ mod tests {
             key.decrypt(&mut stream, context, &mut |chunk| plain.write_all(chunk)).ok().map(|()| plain)
         };
         for bytes in [0, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1] {
-            let (plain, mut stream) = (vec![1; bytes], Vec::new());
-            key.encrypt(&mut plain.as_slice(), b"a", &mut stream).unwrap();
+            let (plain, mut file) = (vec![1; bytes], tempfile::NamedTempFile::new().unwrap());
+            key.encrypt(&mut plain.as_slice(), b"a", file.as_file_mut()).unwrap();
+            let stream = std::fs::read(file).unwrap();
             assert!(decrypt(&stream, b"a") == Some(plain));
             assert!(decrypt(&stream, b"b").is_none());
             assert!(decrypt(&stream[..stream.len() - TAG_BYTES], b"a").is_none());

@@ -166,7 +166,8 @@ pub fn restore(
     // The clock of a new machine may be wrong, and a restore is always later than its backup.
     let restored_ms = Some(Clock::system().unix_ms().max(manifest.time_ms.saturating_add(1)));
     data.keep(&Identity { bootstrapped: false, begun: true, restored_ms, former_pins, superseded, ..identity })?;
-    if let Some(passphrase) = passphrase.filter(|_| service::runs_in(directory)) {
+    // Whoever stole the old CA has the old passphrase too.
+    if let Some(passphrase) = passphrase.filter(|_| same_ca && service::runs_in(directory)) {
         data.save_passphrase(&passphrase)?;
     }
     undo.0 = None;

@@ -17,6 +17,7 @@ use super::archive::{self, Manifest, Options, Source};
 use super::destination::{self, Temporary};
 use super::{BackupError, sealed};
 use crate::causes::causes;
+use crate::cluster::passphrase;
 use crate::config::resolved::BackupPlan;
 use crate::env::{Clock, day, utc};
 use crate::files::census::counted;
@@ -120,13 +121,14 @@ impl Schedule {
     /// The system refused the thread.
     pub fn start(
         clock: Clock,
-        plan: BackupPlan,
+        mut plan: BackupPlan,
         disk: DataDisk,
         name: &str,
         barrier: impl Fn(bool) -> Result<(), BackupError> + Send + 'static,
     ) -> io::Result<Schedule> {
         // `node doctor` looks for the newest file, from another working directory.
         let directory = std::path::absolute(plan.directory.join(name))?;
+        plan.passphrase_file = plan.passphrase_file.or_else(|| passphrase::file(disk.data()));
         let state = Mutex::new(BackupStatus {
             every_s: plan.every.as_secs(),
             has_passphrase: plan.passphrase_file.is_some(),

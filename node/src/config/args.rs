@@ -181,9 +181,6 @@ pub enum AdminCommand {
         /// Data directory of the node.
         #[command(flatten)]
         node: RunningNode,
-        /// Has no effect, because a passphrase implies it. Existing scripts give it.
-        #[arg(long, alias = "with-authority", requires = "passphrase_file", hide = true)]
-        with_ca: bool,
         /// Encrypt the backup with the passphrase in this file (`-` for standard input), and include the keys, so that links and
         /// certificates survive a restore [default: the recovery passphrase of `setup`, if there is one]
         #[arg(long, value_name = "FILE")]

@@ -375,9 +375,8 @@ pub fn text(ready: &Ready) -> String {
         text += "\nBrowsers warn about the certificate until a device has installed the cluster's root:\n";
         trust.into_iter().for_each(|(what, value)| text += &format!("  {what:<14}{value}\n"));
     }
-    text += &format!(
-        "\nThe server makes an encrypted backup every day. To put them on a second disk, mount it at {BACKUP_DIR}.\n"
-    );
+    text +=
+        &format!("\nThe server makes a backup every day. To put them on a second disk, mount it at {BACKUP_DIR}.\n");
     text + &match &ready.recovery_passphrase {
         Some(new) => format!(
             "WRITE DOWN THE RECOVERY PASSPHRASE, and keep it away from the servers. No backup can be restored without it:\n  {new}"

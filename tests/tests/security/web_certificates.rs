@@ -94,7 +94,7 @@ fn restore_keeps_the_root_only_with_the_cluster_ca() {
     let installed = root(&cluster.nodes[0]).unwrap();
     let [backup, passphrase] = ["backup", "passphrase"].map(|name| cluster.profile(name).display().to_string());
     fs::write(&passphrase, "correct horse").unwrap();
-    cluster.nodes[0].cli_stdout(&["backup", &backup, "--with-ca", "--passphrase-file", &passphrase]);
+    cluster.nodes[0].cli_stdout(&["backup", &backup, "--passphrase-file", &passphrase]);
     cluster.stop();
     for (name, choice) in [("same", &[][..]), ("new", &["--new-ca"])] {
         let mut node = cluster.new_node(name);

@@ -97,7 +97,7 @@ fn a_backup_with_data_that_the_node_lacks_is_not_replaced() {
     assert_eq!(check(&file).unwrap(), good);
 
     fs::write(&secret, "correct horse").unwrap();
-    backup(&node.dir, &file, &["--force", "--with-ca", "--passphrase-file", secret.to_str().unwrap()]).unwrap();
+    backup(&node.dir, &file, &["--force", "--passphrase-file", secret.to_str().unwrap()]).unwrap();
     assert!(backup(&node.dir, &file, &[]).unwrap_err().contains("holds the CA key"));
 }
 
@@ -108,7 +108,7 @@ fn a_backup_under_another_passphrase_is_replaced_only_with_force() {
     let [file, secret] = ["backup", "secret"].map(|extension| node.dir.with_extension(extension));
     let with_passphrase = |passphrase: &str, force: bool| {
         fs::write(&secret, passphrase).unwrap();
-        let mut flags = vec!["--with-ca", "--passphrase-file", secret.to_str().unwrap()];
+        let mut flags = vec!["--passphrase-file", secret.to_str().unwrap()];
         flags.extend(force.then_some("--force"));
         backup(&node.dir, &file, &flags)
     };
@@ -127,7 +127,7 @@ fn a_backup_with_the_key_of_another_ca_is_replaced_only_with_force() {
     let node = cluster.nodes.remove(0);
     let [file, secret] = ["backup", "secret"].map(|extension| node.dir.with_extension(extension));
     fs::write(&secret, "correct horse").unwrap();
-    let with_keys = ["--with-ca", "--passphrase-file", secret.to_str().unwrap()];
+    let with_keys = ["--passphrase-file", secret.to_str().unwrap()];
     backup(&node.dir, &file, &with_keys).unwrap();
     node.kill();
 
@@ -260,7 +260,7 @@ fn a_backup_during_a_ca_rotation_restores_both_cas() {
     let (file, secret) = (directory.with_extension("backup"), directory.with_extension("secret"));
     fs::write(&secret, "correct horse").unwrap();
     let (name, secret) = (file.to_str().unwrap(), secret.to_str().unwrap());
-    backup(&directory, &file, &["--with-ca", "--passphrase-file", secret]).unwrap();
+    backup(&directory, &file, &["--passphrase-file", secret]).unwrap();
     cluster.nodes.remove(0).kill();
 
     let restored = cluster.new_node("restored");

@@ -79,7 +79,7 @@ fn lost_cluster_is_restored_from_a_backup() {
     fs::write(&secret, PASSPHRASE).unwrap();
     let file_name = file.to_str().unwrap();
     let from = [("--data-dir", cluster.nodes[1].dir.as_path()), ("--passphrase-file", &secret)];
-    let made = node(&["backup", file_name, "--with-ca"], &from).unwrap();
+    let made = node(&["backup", file_name], &from).unwrap();
     assert_eq!(made["members"].as_array().unwrap().len(), 3);
     assert!(!fs::read(&file).unwrap().windows(11).any(|bytes| bytes == b"PRIVATE KEY"));
     people.say("after the backup");
@@ -138,7 +138,7 @@ fn replace_by_backup(cluster: &mut Cluster, name: &str) -> Node {
     let (file, secret) = (restored.dir.with_extension("backup"), restored.dir.with_extension("secret"));
     fs::write(&secret, PASSPHRASE).unwrap();
     let (file, secret) = (file.to_str().unwrap(), ("--passphrase-file", secret.as_path()));
-    node(&["backup", file, "--with-ca"], &[("--data-dir", &cluster.nodes[0].dir), secret]).unwrap();
+    node(&["backup", file], &[("--data-dir", &cluster.nodes[0].dir), secret]).unwrap();
     cluster.nodes.iter().for_each(Node::kill);
     let mut old = cluster.nodes.drain(..).next().unwrap();
     node(&["restore", file], &[("--data-dir", &restored.dir), secret]).unwrap();
@@ -164,7 +164,7 @@ fn restore_revokes_links_and_keeps_devices_logged_in() {
     json_answer(&old.cli(&["invite", "create", "--json"])).unwrap();
     let [file, secret] = ["backup", "secret"].map(|name| cluster.profile(name).display().to_string());
     fs::write(&secret, PASSPHRASE).unwrap();
-    old.cli(&["backup", &file, "--with-ca", "--passphrase-file", &secret]);
+    old.cli(&["backup", &file, "--passphrase-file", &secret]);
     ["two", "three"].into_iter().for_each(reconnect);
     old.kill();
     fs::remove_dir_all(&old.dir).unwrap();

@@ -236,7 +236,7 @@ fn backup_with_a_passphrase_is_encrypted_and_authenticated_as_a_whole() {
     let with_secret =
         |words: &[&str]| json_answer(&node.cli(&[words, &["--json", "--passphrase-file", &secret]].concat()));
     // The second one replaces the first, and shares its files.
-    (0..2).for_each(|_| drop(with_secret(&["backup", &backup, "--with-ca"]).unwrap()));
+    (0..2).for_each(|_| drop(with_secret(&["backup", &backup]).unwrap()));
     let files = fs::read_dir(&out).unwrap().map(|entry| entry.unwrap().path()).find(|path| path.is_dir()).unwrap();
     let (whole, copy) = (fs::read(&backup).unwrap(), fs::read(files.join(file.to_string())).unwrap());
     let contains = |bytes: &[u8], part: &[u8]| bytes.windows(part.len()).any(|window| window == part);

@@ -28,7 +28,7 @@ fn refused(words: &[&str], node: &Node) -> String {
 fn back_up(node: &Node) -> [String; 2] {
     let [file, secret] = ["backup", "secret"].map(|end| node.dir.with_extension(end).to_str().unwrap().to_owned());
     fs::write(&secret, "correct horse").unwrap();
-    succeeds(&["backup", &file, "--with-ca", "--passphrase-file", &secret], node);
+    succeeds(&["backup", &file, "--passphrase-file", &secret], node);
     [file, secret]
 }
 
@@ -58,8 +58,9 @@ fn recover_and_restore_are_refused_while_a_majority_answers() {
     stopped.stop();
     assert!(refused(&["recover", "--yes"], stopped).contains("still has a majority"));
     let elsewhere = cluster.new_node("elsewhere");
-    for keys in [&["--passphrase-file", secret.as_str()][..], &["--new-ca"]] {
-        let error = refused(&[&["restore", file.as_str(), "--yes"][..], keys].concat(), &elsewhere);
+    for keys in [&[][..], &["--new-ca"]] {
+        let error =
+            refused(&[&["restore", &file, "--yes", "--passphrase-file", &secret][..], keys].concat(), &elsewhere);
         assert!(error.contains("still has a majority") && error.contains("--drill"), "{error}");
     }
     stopped.start(None);
