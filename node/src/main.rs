@@ -354,7 +354,9 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
             terminal::flush();
             std::process::exit(FAILED.into());
         });
-        let (_, attached) = transfer::export::write(&state, io::stdout().lock(), disk.watch())?;
+        let check_wal = disk.watch();
+        let (_, attached) =
+            transfer::export::write(&state, io::stdout().lock(), || disk.check_stdout(1).and(check_wal()))?;
         if !attached.is_empty() {
             terminal::complain("warning: a pipe cannot hold the attached files. Name a file to export them too");
         }

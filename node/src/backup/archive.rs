@@ -208,6 +208,8 @@ pub struct Options<'p> {
     pub without_files: bool,
     /// Whether the attached files stay unencrypted, so that they can be linked.
     pub plain_files: bool,
+    /// Whether the caller then deletes an older backup on the data disk, so that this one needs its space only for a while.
+    pub replaces: bool,
 }
 
 /// Makes a backup of the node on `disk`, and replaces `file` when it is complete and checked.
@@ -244,6 +246,7 @@ pub fn stream(disk: &DataDisk, mut output: File, options: Options<'_>) -> Result
     let mut backup = File::open(&part.path).map_err(BackupError::file(&part.path))?;
     // Unlinked first, so that nothing is left if the pipeline is killed.
     drop(part);
+    disk.check_stdout(manifest.bytes)?;
     let mut send = || -> io::Result<()> {
         io::copy(&mut backup, &mut output)?;
         if output.metadata()?.is_file() { output.sync_all() } else { Ok(()) }
@@ -265,11 +268,15 @@ fn write(
     let key = options.passphrase.map(|passphrase| Key::derive(passphrase, &identity.cluster_id));
     let check_space = |directory: &Path| {
         let bytes = free_space::of_copy(&state);
-        if directory == data { disk.check_temporary(bytes) } else { disk.check(directory, bytes) }
+        if directory == data || options.replaces { disk.check_temporary(bytes) } else { disk.check(directory, bytes) }
     };
-    destination::remove_leftovers([directory, data], data, identity.node);
+    let tmp = std::env::temp_dir();
+    destination::remove_leftovers(&[directory, data, &tmp], data, identity.node);
     // The plain text of an encrypted backup never reaches the destination.
-    let staging = if key.is_some() { data } else { directory };
+    let staging = match key {
+        Some(_) => [data, &tmp].into_iter().find(|it| check_space(it).is_ok()).unwrap_or(data),
+        None => directory,
+    };
     [directory, staging].into_iter().try_for_each(check_space)?;
     let mut part = Temporary::for_backup(staging, data, identity.node)?;
     write_snapshot_throttled(&state, &part.path, disk).map_err(|error| match error {

@@ -172,8 +172,8 @@ fn prefix(node: u64) -> String {
 }
 
 /// Removes the temporary files that killed backups of `node` have left in these directories.
-pub(super) fn remove_leftovers(directories: [&Path; 2], data: &Path, node: u64) {
-    let mut leftovers: Vec<_> = directories.into_iter().flat_map(fs::read_dir).flatten().flatten().collect();
+pub(super) fn remove_leftovers(directories: &[&Path], data: &Path, node: u64) {
+    let mut leftovers: Vec<_> = directories.iter().flat_map(fs::read_dir).flatten().flatten().collect();
     leftovers.retain(|entry| entry.file_name().to_string_lossy().starts_with(&prefix(node)));
     // Files that were listed before an exclusive lock succeeds belong to no running backup.
     if File::open(data).is_ok_and(|lock| lock.try_lock().is_ok()) {
@@ -228,7 +228,7 @@ mod tests {
         let (place, data) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
         let begin = || Temporary::for_backup(place.path(), data.path(), 7).unwrap();
         let (first, second) = (begin(), begin());
-        remove_leftovers([place.path(); 2], data.path(), 7);
+        remove_leftovers(&[place.path(); 2], data.path(), 7);
         assert!(first.path != second.path && first.path.exists() && second.path.exists());
     }
 }

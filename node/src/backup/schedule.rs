@@ -152,10 +152,12 @@ impl Schedule {
         if let Some(newest) = newest {
             self.record(newest);
         }
+        let started = self.0.clock.monotonic();
         loop {
             sleep(self.0.clock, wait);
-            let is_first = self.lock().newest.is_none();
-            wait = match barrier(is_first).and_then(|()| self.0.back_up()) {
+            let waits_for_files =
+                self.lock().newest.is_none() && self.0.clock.monotonic() - started < self.0.plan.every;
+            wait = match barrier(waits_for_files).and_then(|()| self.0.back_up()) {
                 Ok(backup) => {
                     tracing::info!(file = %backup.file.display(), bytes = backup.bytes, "backup made");
                     self.record(backup);
@@ -219,21 +221,33 @@ impl Inner {
         let options =
             Options { passphrase: passphrase.as_deref().map(String::as_str), plain_files, ..Options::default() };
         let file = self.directory.join(format!("{}{ENDING}", stamp(self.clock.unix_ms())));
-        let manifest = archive::make(&self.disk, &file, options)?;
+        let (manifest, keep) = match archive::make(&self.disk, &file, options) {
+            // Old backups hold the space of deleted files, so they must go on rotating when uploads have filled the disk.
+            Err(BackupError::NoSpace(_)) if plain_files && !self.superseded(None)?.is_empty() => {
+                (archive::make(&self.disk, &file, Options { replaces: true, ..options })?, 1)
+            }
+            made => (made?, self.plan.keep),
+        };
         let made = CompletedBackup::new(file, &manifest);
         if manifest.contents.files_missing > 0 {
             // It stays, but replaces no older backup, which may have those files.
             return Ok(made);
         }
-        if let Err(error) = self.prune(&made, manifest.index, options.passphrase) {
+        if let Err(error) = self.prune(&made, manifest.index, options.passphrase, keep) {
             tracing::warn!(error = causes(&error), "an old backup cannot be deleted");
         }
         Ok(made)
     }
 
-    /// Deletes one older backup if there are too many beside `new`, which ends at the log `index`. Backups
+    /// Deletes one older backup if there are more than `keep` with `new`, which ends at the log `index`. Backups
     /// under another passphrase stay, because the new one may have been set by mistake.
-    fn prune(&self, new: &CompletedBackup, index: u64, passphrase: Option<&str>) -> Result<(), BackupError> {
+    fn prune(
+        &self,
+        new: &CompletedBackup,
+        index: u64,
+        passphrase: Option<&str>,
+        keep: usize,
+    ) -> Result<(), BackupError> {
         let mut backups = self.superseded(Some(index))?;
         let opens =
             |file: &Path| archive::manifest(file).is_ok_and(|manifest| !manifest.has_other_passphrase(passphrase));
@@ -243,7 +257,8 @@ impl Inner {
         backups.extract_if(.., |backup| backup.files_missing > 0).try_for_each(|backup| remove(&backup.file))?;
         backups.push(new.clone());
         let times: Vec<u64> = backups.iter().map(|backup| backup.time_ms).collect();
-        surplus(&times, &self.plan).map_or(Ok(()), |surplus| remove(&backups[surplus].file))
+        surplus(&times, &BackupPlan { keep, ..self.plan.clone() })
+            .map_or(Ok(()), |surplus| remove(&backups[surplus].file))
     }
 
     /// Backups that have nothing that a backup up to the log `index` lacks, or one that is made now. The oldest is first.

@@ -330,6 +330,13 @@ fn wait_until_ready() -> Result<Status, Failure> {
         let Some(reason) = failures.first() else { return Ok(status) };
         // One large file can take any time on a slow link.
         if let Some(census @ Census { files_missing_here: 1.., .. }) = &status.files {
+            // A partial copy takes space already, so this is exact only at the beginning.
+            if printed.is_none() {
+                let fits = admin::data_disk(data).check(data, census.file_bytes_missing_here);
+                fits.map_err(|error| {
+                    format!("the service runs, but the files do not fit: {error}. Keep the other servers")
+                })?;
+            }
             progressed = now;
             if printed.is_none_or(|printed| now - printed >= PROGRESS_INTERVAL) {
                 if printed.replace(now).is_none() {

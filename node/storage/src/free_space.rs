@@ -172,6 +172,14 @@ impl DataDisk {
         require(directory, bytes, |disk| if is_here { disk.kept_from_files(self.reserve()) } else { 0 })
     }
 
+    /// Like [`DataDisk::check`], if standard output is redirected to this disk.
+    ///
+    /// # Errors
+    /// See [`NoSpace`].
+    pub fn check_stdout(&self, bytes: u64) -> Result<(), NoSpace> {
+        if is_on_data_disk(Path::new("/dev/stdout"), &self.data) { self.check(&self.data, bytes) } else { Ok(()) }
+    }
+
     /// Checks that `bytes` may be in the data directory for a while. They leave a quarter more than the reserve free.
     ///
     /// # Errors

@@ -185,23 +185,36 @@ fn backups_and_exports_on_a_data_disk_that_is_half_full_of_files_do_not_stop_cha
         fs::write(&secret, "correct horse").unwrap();
         fs::create_dir(&backups).unwrap();
         cluster.nodes[0].args.extend(["--backup-dir", &backups, "--backup-passphrase-file", &secret].map(String::from));
+        cluster.nodes[0].args.push("--backup-every=1s".into());
         let node = &cluster.nodes[0];
         node.start(None);
-        let backup = wait_for("a backup", || {
-            let backups = node.admin("status").unwrap()["backups"].take();
-            assert!(!backups["failure"].to_string().contains("space"), "{backups}");
-            backups["newest"]["file"].as_str().map(str::to_owned)
-        });
+        let backup_after = |previous: String| {
+            wait_for("a backup", || {
+                let backups = node.admin("status").unwrap()["backups"].take();
+                assert!(!backups["failure"].to_string().contains("space"), "{backups}");
+                backups["newest"]["file"].as_str().map(str::to_owned).filter(|file| *file != previous)
+            })
+        };
+        let backup = backup_after(String::new());
         let is_refused = |words: &[&str]| json_answer(&node.cli(words)).unwrap_err().contains("too little free space");
         assert!(is_refused(&["export", &export]) && !fs::exists(&export).unwrap());
         assert!(is_refused(&["backup", &export, "--passphrase-file", &secret]));
         assert!(disk.free() > 20 << 20);
         run(node, &["status"]);
 
+        // Too full for uploads. Backups go on rotating, because only that frees the space of deleted files.
+        let ballast = disk.fill_up_to(13 << 20);
+        backup_after(backup_after(backup_after(backup)));
+        drop(ballast);
+
         let ballast = disk.fill_up_to(6 << 20);
         wait_until("the status to fail", || node.cli(&["status"]).status.code() == Some(4));
-        drop(ballast);
+        let backup = wait_for("backups to stop", || {
+            let backups = node.admin("status").unwrap()["backups"].take();
+            backups["failure"].as_str().and(backups["newest"]["file"].as_str()).map(str::to_owned)
+        });
         node.stop();
+        drop(ballast);
         fs::remove_dir_all(&node.dir).unwrap();
         run(node, &["restore", &backup, "--passphrase-file", &secret, "--yes"]);
         node.start(None);

@@ -160,7 +160,10 @@ impl StateFiles {
     pub fn create(&self) -> Result<SnapshotFile, StateFileError> {
         self.try_create().inspect_err(|error| {
             let error = node_base::causes::causes(error);
-            tracing::error!(error, "cannot create a snapshot of state.db for a follower");
+            tracing::error!(
+                error,
+                "cannot create a snapshot of state.db for a follower. If space is short, lower disk-reserve"
+            );
         })
     }
 
