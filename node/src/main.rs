@@ -161,6 +161,12 @@ fn administer(command: AdminCommand) -> Outcome {
                 false if drill => CaChoice::Drill,
                 false => CaChoice::Old,
             };
+            if !input.has_keys() && !drill {
+                terminal::complain(
+                    "warning: this backup has no passphrase, so nothing shows whether somebody has changed it. It has no \
+                     keys either, so every device will need a new link or certificate",
+                );
+            }
             let directory = data_dir(node.data_dir);
             let restored =
                 restore::restore(input, &directory, name, ca, !without_files, |takeover| approve(takeover, yes))?;

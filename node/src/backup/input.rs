@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use zeroize::Zeroizing;
 
 use super::archive::{self, Envelope, Manifest};
-use super::destination::Temporary;
+use super::destination::{Temporary, remove_leftovers};
 use super::encryption::Key;
 use super::{BackupError, CHANGED};
 use crate::storage::files::Directory;
@@ -43,6 +43,11 @@ impl Input {
         }
         let files = (manifest.files_beside(given), files_key);
         Ok(Input { path: path(&temporary), temporary, manifest, passphrase, files })
+    }
+
+    /// Whether the backup has the cluster's keys.
+    pub fn has_keys(&self) -> bool {
+        self.manifest.keys.is_some()
     }
 }
 
@@ -83,9 +88,11 @@ fn spool(path: &Path) -> Result<Option<Temporary>, BackupError> {
 /// Creates a temporary file for at least `bytes`, and fills it.
 fn temporary(bytes: u64, fill: impl FnOnce(&mut File) -> io::Result<()>) -> Result<Temporary, BackupError> {
     let directory = std::env::temp_dir();
+    // A killed command leaves decrypted messages there.
+    remove_leftovers(&[&directory], &directory, 0);
     let write = || {
         DataDisk::new(&directory, None).check_temporary(bytes).map_err(io::Error::other)?;
-        let mut temporary = Temporary::new(&directory, "samira-backup-")?;
+        let mut temporary = Temporary::for_backup(&directory, &directory, 0).map_err(io::Error::other)?;
         fill(&mut temporary.file).map(|()| temporary)
     };
     write().map_err(|source| BackupError::Unpack { directory, source })

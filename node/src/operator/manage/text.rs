@@ -118,7 +118,8 @@ pub(super) fn revocation_warning(accounts: &[Account], keep_passwords: bool) -> 
     let passwords = match keep_passwords {
         true => "Passwords stay valid, including any that a thief has set.".to_owned(),
         false => format!(
-            "THE PASSWORDS OF {people} STOP WORKING. This command prints a reset link for each, so save its output."
+            "THE PASSWORDS OF {people} STOP WORKING. This command prints a reset link for each that is not \
+             suspended, so save its output."
         ),
     };
     format!(
