@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
-use std::net::ToSocketAddrs;
+use std::net::{TcpStream, ToSocketAddrs};
 use std::path::Path;
 use std::sync::mpsc;
 use std::thread;
@@ -84,6 +84,10 @@ pub fn examine(directory: &Path) -> Examination {
         // Its warnings, such as a clock outside of the certificate's validity, are among those of the status.
         match admin::ask::<WebStatus>(directory, &Request::Web) {
             Ok(web) if !web.warnings.is_empty() => {}
+            Ok(WebStatus { url, .. }) if is_closed(&url) => {
+                findings
+                    .add("browsers", Err(format!("nothing listens at {url}. Start the proxy, or correct --web-url")));
+            }
             web => findings.add("web certificate", web.map(|it| web::certificate(&it)).map_err(|error| causes(&error))),
         }
     }
@@ -92,6 +96,20 @@ pub fn examine(directory: &Path) -> Examination {
     let time = || Ok(format!("it is {} here", day(clock.unix_ms())));
     findings.add("clock", clock.warning().map_or_else(time, Err));
     Examination { version: env!("CARGO_PKG_VERSION").to_owned(), findings: findings.0, status }
+}
+
+/// Whether all addresses of an origin refuse connections. Other failures prove nothing, because a server may have other
+/// routes and name servers than its clients.
+fn is_closed(url: &str) -> bool {
+    let Some((scheme, authority)) = url.split_once("://").filter(|(_, it)| !it.contains(".local:")) else {
+        return false;
+    };
+    let with_port = |_| format!("{authority}:{}", if scheme == "https" { 443 } else { 80 }).to_socket_addrs();
+    let refuses = |address| {
+        TcpStream::connect_timeout(&address, REMOTE_TIMEOUT)
+            .is_err_and(|it| it.kind() == io::ErrorKind::ConnectionRefused)
+    };
+    authority.to_socket_addrs().or_else(with_port).is_ok_and(|mut addresses| addresses.all(refuses))
 }
 
 struct Findings(Vec<Finding>);

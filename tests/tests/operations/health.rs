@@ -57,6 +57,8 @@ fn doctor_reports_every_state_in_which_users_are_not_served() {
         ("nothing listens there", 2, |nodes| nodes[1].kill()),
         ("certificate only from", 1, |nodes| certify(&mut nodes[0], "chat.test", 2020)),
         ("certificate is not valid for", 1, |nodes| certify(&mut nodes[0], "other.test", 4000)),
+        ("nothing listens at", 1, |nodes| restart_with(&mut nodes[0], &["--web-url", "https://127.0.0.1:1"])),
+        ("refuses browsers", 1, |nodes| restart_with(&mut nodes[0], &["--plaintext", "off"])),
         ("browsers get no page", 1, |nodes| restart_with(&mut nodes[0], &["--web-files", "/usr"])),
         ("messages and new accounts are refused", 1, |nodes| {
             restart_with(&mut nodes[0], &["--disk-reserve", "999999G"])

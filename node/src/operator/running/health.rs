@@ -3,6 +3,8 @@
 use std::sync::PoisonError;
 
 use super::RunningNode;
+use crate::config::args::Plaintext;
+use crate::config::resolved::Config;
 use crate::operator::admin::Examined;
 use crate::raft::monitor::alerts;
 
@@ -51,13 +53,17 @@ impl RunningNode {
             consensus.files.census(None),
             alerts::of_others(&consensus.leadership)
         );
-        let page = self.config.lock().unwrap_or_else(PoisonError::into_inner).web_files.clone();
+        let Config { web_files: page, plaintext, .. } =
+            self.config.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let url = self.web.status().url;
         let page = page.filter(|directory| !directory.join("index.html").is_file());
         let faults = [
             census.and_then(|census| census.missing_here()),
             self.check_space_for_files().err(),
             consensus.files.check_writable().await.err(),
             page.map(|directory| format!("browsers get no page, because --web-files {} has none", directory.display())),
+            (plaintext == Plaintext::Off && url.starts_with("http:"))
+                .then(|| format!("--plaintext off refuses browsers at {url}. Set --web-name or --web-cert for HTTPS")),
         ];
         Examined { faults: faults.into_iter().flatten().chain(others).collect() }
     }
