@@ -245,5 +245,5 @@ test("an administrator sees a banner for a dead server", async (t) => {
   await cluster.nodes[0].command("account", "promote", "ann");
   await page.getByText(/^Server \S+ is down\.$/).waitFor();
   await page.getByRole("button", { name: "Details", exact: true }).click();
-  await page.getByText("If another server fails, nobody can send.").waitFor();
+  await page.getByText("If another server fails, nobody can send").waitFor();
 });

@@ -1,4 +1,4 @@
-//! The conversation view: header, banner, timeline and composer. A confirmation prompt replaces the composer, and so
+//! The conversation view: header, timeline and composer. A confirmation prompt replaces the composer, and so
 //! does the reason why the user cannot post in a room.
 
 use std::cell::{Cell, RefCell};
@@ -69,8 +69,6 @@ pub(super) struct Chat {
     cancel_selection: Button,
     more: Button,
     menu: MenuButton,
-    banner: Widget,
-    reconnect: Button,
     pub(super) timeline: Timeline,
     to_new: Button,
     to_newest: Button,
@@ -116,10 +114,6 @@ impl Chat {
             let (ui, menu) = (ui.clone(), menu.clone());
             more.set_callback(move |_| show_menu(&ui, &menu));
         }
-        let banner = canvas(ui, draw_banner);
-        AccessibleText::add(ui, &banner, Role::Status, true, App::banner);
-        let reconnect =
-            Button::with_state(ui, Style::Link, "Retry", |app| app.banner_action().map_or(Msg::Tick, |(_, msg)| msg));
         let timeline = Timeline::new(ui, frames);
         let to_new = Button::new(ui, Style::Plain, "↑ First new", || Msg::FirstNew);
         let to_newest = Button::new(ui, Style::Plain, "↓ Newest", || Msg::Newest);
@@ -203,8 +197,6 @@ impl Chat {
             cancel_selection,
             more,
             menu,
-            banner,
-            reconnect,
             timeline,
             to_new,
             to_newest,
@@ -231,7 +223,7 @@ impl Chat {
         self.composer.sync(ui);
         super::paint_menu(&mut self.menu, ui.palette());
         self.arrange(&ui.app());
-        for canvas in [&mut self.head, &mut self.banner, &mut self.typing, &mut self.above_composer, &mut self.foot] {
+        for canvas in [&mut self.head, &mut self.typing, &mut self.above_composer, &mut self.foot] {
             canvas.redraw();
         }
         let msgs = self.timeline.sync(ui);
@@ -280,20 +272,7 @@ impl Chat {
         bar(&mut self.delete, is_selecting, 76, least);
         bar(&mut self.copy, is_selecting, 60, least);
         self.head_right.set(right);
-        let mut top = y + sizes::HEADER;
-        let banner = app.banner();
-        let offer = app.banner_action();
-        if let Some((label, _)) = &offer {
-            self.reconnect.set_text(label);
-        }
-        if let Some(words) = &banner {
-            let height = paint::height_of_lines(words, banner_width(w), SMALL) + 2 * sizes::BANNER_EDGE;
-            self.banner.resize(x, top, w, height);
-            self.reconnect.resize(x + w - 96, top, 80, height);
-            top += height;
-        }
-        show(&mut self.banner, banner.is_some());
-        show(&mut *self.reconnect, banner.is_some() && offer.is_some());
+        let top = y + sizes::HEADER;
         let prompt = app.prompt.as_ref().filter(|prompt| prompt.is_of_chat());
         let has_prompt = prompt.is_some() && is_open;
         if let Some(prompt) = prompt {
@@ -433,21 +412,6 @@ fn draw_head(head: &Widget, right: i32, ui: &Ui) {
     let text = Rect::new(beside, rect.y + 10, right - 8 - beside, 20);
     paint::name(&title, avatar.is_bot(), text, BOLD, palette.text);
     paint::line(&subtitle(&app, chat.id), Rect { y: text.y + 20, ..text }, SMALL, palette.text_dim);
-}
-
-/// Width of the banner's text, leaving space for the button.
-fn banner_width(w: i32) -> i32 {
-    (w - 130).max(1)
-}
-
-fn draw_banner(banner: &Widget, ui: &Ui) {
-    let (app, palette) = (ui.app(), ui.palette());
-    let rect = Rect::of(banner);
-    paint::fill(rect, palette.warning);
-    if let Some(words) = app.banner() {
-        let at = (rect.x + 20, rect.y + sizes::BANNER_EDGE);
-        paint::lines(&words, at, banner_width(rect.w), SMALL, palette.warning_text);
-    }
 }
 
 fn draw_typing(line: &Widget, ui: &Ui) {

@@ -8,6 +8,7 @@
 mod above_composer;
 mod accessibility;
 mod attention;
+mod banner;
 mod button;
 mod chat;
 mod composer;

@@ -11,6 +11,7 @@ use fltk::window::Window;
 
 use super::accessibility::{Accessibility, AccessibleText};
 use super::attention::Attention;
+use super::banner::Banner;
 use super::chat::Chat;
 use super::composer::Composer;
 use super::keys::{self, InWindow};
@@ -48,6 +49,7 @@ pub(crate) struct Shell {
     chat: Chat,
     settings: Settings,
     blank: Widget,
+    banner: Banner,
     viewer: Viewer,
     /// The panel with the line at its left edge. They are created when it is first opened.
     panel: Option<(Panel, Widget)>,
@@ -83,6 +85,7 @@ impl Shell {
             paint::paragraph(words, rect.inset(BLANK_MARGIN), paint::PLAIN, palette.text_dim);
         });
         AccessibleText::add(ui, &blank, Role::Status, true, |app| app.notice.clone().or_else(|| app.why_login()));
+        let banner = Banner::new(ui);
         let viewer = Viewer::new(ui);
         window.end();
         window.make_resizable(true);
@@ -127,6 +130,7 @@ impl Shell {
             chat,
             settings,
             blank,
+            banner,
             viewer,
             panel: None,
             page: None,
@@ -300,23 +304,28 @@ impl Shell {
         show(&mut self.chat.group, chat);
         show(&mut self.settings.group, settings);
         show(&mut self.blank, blank);
+        let y = self.banner.sync(&self.ui.app(), w, is_main);
         match page {
             Page::Server | Page::Broken => self.server.place(&self.ui, 0, 0, w, h),
             Page::Login => self.login.place(&self.ui, paint::Rect::new(0, 0, w, h)),
             Page::Main => {
+                if self.divider.y() != y {
+                    self.window.redraw();
+                }
+                let h = h - y;
                 let left = if is_narrow { w } else { sizes::SIDEBAR };
-                self.sidebar.place(0, notice_height, left, h - notice_height, &self.ui.app());
-                self.divider.resize(left, 0, 1, h);
+                self.sidebar.place(0, y + notice_height, left, h - notice_height, &self.ui.app());
+                self.divider.resize(left, y, 1, h);
                 let x = if is_narrow { 0 } else { left + 1 };
                 let right = if is_beside { w - sizes::PANEL - 1 } else { w };
-                self.chat.place(x, 0, right - x, h, is_narrow);
+                self.chat.place(x, y, right - x, h, is_narrow);
                 if let Some((panel, divider)) = &mut self.panel {
                     let from = if is_beside { right + 1 } else { x };
-                    divider.resize(right, 0, 1, h);
-                    panel.group.widget_resize(from, 0, w - from, h);
+                    divider.resize(right, y, 1, h);
+                    panel.group.widget_resize(from, y, w - from, h);
                 }
-                self.settings.place(x, 0, w - x, h, is_narrow);
-                self.blank.resize(x, 0, w - x, if is_narrow { notice_height } else { h });
+                self.settings.place(x, y, w - x, h, is_narrow);
+                self.blank.resize(x, y, w - x, if is_narrow { notice_height } else { h });
                 self.blank.redraw();
             }
         }

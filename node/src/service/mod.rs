@@ -257,13 +257,13 @@ impl Cluster for RealCluster {
         let others = alerts::of_others(leadership).await;
         let quorum = leadership.quorum();
         let consequence = match quorum.reached.cmp(&quorum.needed) {
-            Ordering::Less => " Nobody can send.",
-            Ordering::Equal => " If another server fails, nobody can send.",
+            Ordering::Less => ". Nobody can send",
+            Ordering::Equal => ". If another server fails, nobody can send",
             Ordering::Greater => "",
         };
         let down = self.members().filter(|member| !member.is_reached);
         let down = down
-            .map(|member| format!("Server {} is down.{consequence} Start it again, or replace it", member.node.name));
+            .map(|member| format!("Server {} is down. Start it again, or replace it{consequence}", member.node.name));
         let full = (!space.has_free_space()).then(|| "Nobody can send, because the disks are full".to_owned());
         let warnings = (down.chain(full).chain(forks.forks().into_iter().map(|fork| fork.warning())))
             .chain(alerts.own())

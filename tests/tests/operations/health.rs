@@ -108,7 +108,7 @@ fn administrator_is_alerted_to_the_problems_of_other_servers() {
         ("Backups are failing on n2.", |nodes| restart_with(&mut nodes[1], &["--backup-dir", "/no/such/disk"])),
         ("The web certificate of n2 needs attention.", |nodes| certify(&mut nodes[1], "chat.test", 2020)),
         ("The disk of n2 is nearly full.", |nodes| restart_with(&mut nodes[1], &["--disk-reserve", "999999G"])),
-        ("Server n2 is down. If another server fails, nobody can send.", |nodes| nodes[1].kill()),
+        ("Server n2 is down. Start it again, or replace it. If another", |nodes| nodes[1].kill()),
     ];
     for (expected, harm) in cases {
         harm(&mut cluster.nodes);

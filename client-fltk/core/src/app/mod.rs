@@ -311,7 +311,7 @@ impl App {
         parts.into_iter().filter(|&is_open| is_open).count() + self.panel.depth()
     }
 
-    /// Text of the banner above the messages, if something is wrong.
+    /// Text of the banner at the top of the window, if something is wrong.
     pub fn banner(&self) -> Option<String> {
         strings::banner(&self.model, self.now_ms).or_else(|| self.alerts.banner(self.now_ms))
     }

@@ -109,7 +109,7 @@ pub fn delivery(delivery: Delivery) -> &'static str {
     }
 }
 
-/// Text of the banner above the messages, if something is wrong or logins have failed.
+/// Text of the banner at the top of the window, if something is wrong or logins have failed.
 pub fn banner(model: &Model, now_ms: u64) -> Option<String> {
     let failed = (model.failed_logins > 0).then(|| count(model.failed_logins, "failed login"));
     let failed = failed.map(|failed| {

@@ -668,7 +668,7 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::Invitation, outcome) => return login::looked_up(app, outcome),
         (Purpose::Policy, Ok(Answer::Policy(policy))) => app.policy = Some(policy),
         (Purpose::ReportCount, Ok(Answer::Reports(page))) => app.report_count.set(&page),
-        (Purpose::Alerts, Ok(Answer::Health(health))) => app.alerts.set(&health),
+        (Purpose::Alerts, Ok(Answer::Health(health))) => panel::admin::polled(app, health),
         (Purpose::Policy | Purpose::ReportCount | Purpose::Alerts, _) => {}
         (Purpose::Admin { page, action, secret }, outcome) => {
             return panel::admin::applied(app, page, &action, secret.as_ref(), outcome);

@@ -86,3 +86,22 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
     [ann, bob].into_iter().for_each(Window::quit);
     cluster.finish();
 }
+
+#[test]
+fn administrator_sees_a_dead_server_without_opening_a_conversation() {
+    let (reader, screen, cluster) = (Reader::start(), &Screen::start((1120, 800)), Cluster::start(3));
+    let first = json_answer(&cluster.nodes[0].cli(&["invite", "create", "--admin", "--json"])).unwrap();
+    cluster.nodes[2].stop();
+    let profile = cluster.profile("ann");
+    let mut client = command(screen, &profile, &[first["link"].as_str().unwrap()]);
+    let ann = Starting::new(screen, &profile, client.env("DBUS_SESSION_BUS_ADDRESS", &reader.address)).window();
+    ann.focus();
+    let hear = |start: &str| wait_until(start, || reader.elements().iter().any(|one| one.name.starts_with(start)));
+    hear("Samira. Create the administrator account");
+    say(&ann, "ann\tchalk");
+    hear("Server n3 is down.");
+    wait_until("the details", || reader.press("Details"));
+    ann.wait_title("Cluster health – Samira");
+    cluster.nodes[..2].iter().for_each(|node| node.kill());
+    hear("This list loads when the connection is back.");
+}

@@ -7,7 +7,7 @@ use crate::app::panel::admin::{Action, AdminScreen, Period, RoomAction, SecretKi
 use crate::app::panel::state::{Field, Input, Listing, Page};
 use crate::app::{App, Avatar, Msg, rooms, strings};
 use crate::command::ListedRoom;
-use crate::model::{Model, Role};
+use crate::model::{LinkState, Model, Role};
 
 /// Texts of a confirmation.
 pub(super) struct Question {
@@ -106,6 +106,7 @@ pub(super) fn describe(app: &App, page: &Page, screen: &AdminScreen) -> (Vec<For
         AdminScreen::Reports => reports::list(app, listing),
         AdminScreen::Report(report) => reports::one(app, report),
         AdminScreen::Audit => audit(app, listing),
+        AdminScreen::Health if model.link.state != LinkState::Online => vec![Row::text(strings::LIST_OFFLINE)],
         AdminScreen::Health => {
             let mut rows = with_state(listing.admin.health.as_ref().map(health).unwrap_or_default(), listing, "");
             rows.extend(listing.admin.health.is_some().then(|| Row::link(strings::CHECK_AGAIN, Input::Reload)));

@@ -7,7 +7,7 @@ use wire::limits::{
 use wire::v2::Code;
 
 use super::{PAGE, focus_and_load, load, push};
-use crate::admin::{self, AdminAct, Invitation, Query, Setting};
+use crate::admin::{self, AdminAct, Health, Invitation, Query, Setting};
 use crate::app::chat::RowId;
 use crate::app::panel::admin::{
     AccountAction, Action, AdminScreen, DAYS_DEFAULT, Period, QrCode, RoomAction, SecretKind, SecretView, USES_DEFAULT,
@@ -500,5 +500,13 @@ fn result(model: &Model, action: &Action) -> String {
         | Action::AddWebhook
         | Action::Invite
         | Action::Report(_) => strings::SAVED.to_owned(),
+    }
+}
+
+/// Takes the health that was polled for the banner, and keeps an open health page up to date.
+pub(in crate::app) fn polled(app: &mut App, health: Health) {
+    app.alerts.set(&health);
+    if let Some(shown) = app.panel.pages.last_mut().and_then(|page| page.listing.admin.health.as_mut()) {
+        *shown = health;
     }
 }

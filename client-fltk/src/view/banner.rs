@@ -1,0 +1,58 @@
+//! The banner at the top of the window, which says what is wrong with the connection or the servers.
+
+use accesskit::Role;
+use client_core::app::{App, Msg};
+use fltk::prelude::*;
+use fltk::widget::Widget;
+
+use super::accessibility::AccessibleText;
+use super::button::{Button, Style};
+use super::{Ui, canvas, show};
+use crate::look::paint::{self, Rect, SMALL};
+use crate::look::sizes;
+
+pub(super) struct Banner {
+    text: Widget,
+    button: Button,
+}
+
+impl Banner {
+    pub(super) fn new(ui: &Ui) -> Self {
+        let text = canvas(ui, draw);
+        AccessibleText::add(ui, &text, Role::Status, true, App::banner);
+        let button =
+            Button::with_state(ui, Style::Link, "", |app| app.banner_action().map_or(Msg::Tick, |(_, msg)| msg));
+        Self { text, button }
+    }
+
+    /// Places the banner in a window that is `w` wide. Returns its height, which is 0 if it is hidden.
+    pub(super) fn sync(&mut self, app: &App, w: i32, is_allowed: bool) -> i32 {
+        let words = app.banner().filter(|_| is_allowed);
+        let action = app.banner_action().filter(|_| words.is_some());
+        show(&mut self.text, words.is_some());
+        show(&mut *self.button, action.is_some());
+        let Some(words) = words else { return 0 };
+        let height = paint::height_of_lines(&words, text_width(w), SMALL) + 2 * sizes::BANNER_EDGE;
+        self.text.resize(0, 0, w, height);
+        self.text.redraw();
+        action.iter().for_each(|(label, _)| self.button.set_text(label));
+        self.button.resize(w - 96, 0, 80, height);
+        self.button.redraw();
+        height
+    }
+}
+
+/// Width of the banner's text, leaving space for the button.
+fn text_width(w: i32) -> i32 {
+    (w - 130).max(1)
+}
+
+fn draw(banner: &Widget, ui: &Ui) {
+    let (app, palette) = (ui.app(), ui.palette());
+    let rect = Rect::of(banner);
+    paint::fill(rect, palette.warning);
+    if let Some(words) = app.banner() {
+        let at = (rect.x + 20, rect.y + sizes::BANNER_EDGE);
+        paint::lines(&words, at, text_width(rect.w), SMALL, palette.warning_text);
+    }
+}
