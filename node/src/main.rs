@@ -17,7 +17,6 @@ use node::backup::input::Input;
 use node::backup::restore::CaChoice;
 use node::backup::{BackupError, Takeover, archive, recover, restore, schedule, sealed};
 use node::cluster::export::{export, identity};
-use node::cluster::passphrase;
 use node::config::args::{
     AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RunArgs, RunningNode, WebCommand,
 };
@@ -251,7 +250,7 @@ fn manage_files(command: FilesCommand) -> Outcome {
         }
         FilesCommand::Import { directory, passphrase_file, node } => {
             let data = usable_data_dir(node.data_dir)?;
-            let passphrase = secret(passphrase_file.or_else(|| passphrase::file(&data)))?;
+            let passphrase = secret(passphrase_file.or_else(|| admin::passphrase_file(&data)))?;
             show(
                 node.json,
                 &files::import(&data, &directory, passphrase.as_deref().map(String::as_str))?,
@@ -392,7 +391,7 @@ fn back_up(node: RunningNode, file: &Path, passphrase_file: Option<PathBuf>, opt
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
     let data = usable_data_dir(node.data_dir)?;
-    let passphrase = secret(passphrase_file.or_else(|| passphrase::file(&data)))?;
+    let passphrase = secret(passphrase_file.or_else(|| admin::passphrase_file(&data)))?;
     let ((doubt, code), disk) = (staleness(&data), admin::data_disk(&data));
     let options = Options { passphrase: passphrase.as_deref().map(String::as_str), stale: doubt.is_some(), ..options };
     let manifest = match is_dash(file) {

@@ -32,6 +32,11 @@ impl Input {
     /// It is no backup or was changed, the passphrase is missing or wrong, or the directory for temporary files (`TMPDIR`)
     /// cannot be written.
     pub fn open(given: &Path, mut passphrase: Option<Zeroizing<String>>) -> Result<Input, BackupError> {
+        if given.is_dir() {
+            let why = newest_in(given)
+                .map_or("there is no backup in it".into(), |it| format!("its newest backup is {}", it.display()));
+            return Err(BackupError::unusable(given, &format!("this is a directory, and {why}")));
+        }
         let mut temporary = spool(given)?;
         let path = |temporary: &Option<Temporary>| temporary.as_ref().map_or(given, |it| &it.path).to_owned();
         let (manifest, mut files_key) = (archive::manifest(&path(&temporary))?, None);
@@ -49,6 +54,14 @@ impl Input {
     pub fn has_keys(&self) -> bool {
         self.manifest.keys.is_some()
     }
+}
+
+/// The most recent backup in `directory`, or in the subdirectory of any server there.
+fn newest_in(directory: &Path) -> Option<PathBuf> {
+    let list = |directory: PathBuf| fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+    let paths = list(directory.to_owned()).flat_map(|path| list(path.clone()).chain([path]));
+    let backups = paths.filter(|path| path.extension().is_some_and(|it| it == "backup") && path.is_file());
+    backups.filter_map(|path| Some((archive::manifest(&path).ok()?.time_ms, path))).max().map(|(_, path)| path)
 }
 
 fn ask() -> Result<Zeroizing<String>, BackupError> {

@@ -145,6 +145,11 @@ impl Schedule {
         self.lock().clone()
     }
 
+    /// Absolute path of the file with the passphrase, if the backups have one.
+    pub fn passphrase_file(&self) -> Option<PathBuf> {
+        std::path::absolute(self.0.plan.passphrase_file.as_ref()?).ok()
+    }
+
     fn run(&self, barrier: &dyn Fn(bool) -> Result<(), BackupError>) {
         lower_thread_priority(BACKUP_NICE);
         let newest = self.0.superseded(None).ok().and_then(|mut backups| backups.pop());

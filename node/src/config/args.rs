@@ -182,7 +182,7 @@ pub enum AdminCommand {
         #[command(flatten)]
         node: RunningNode,
         /// Encrypt the backup with the passphrase in this file (`-` for standard input), and include the keys, so that links and
-        /// certificates survive a restore [default: the recovery passphrase of `setup`, if there is one]
+        /// certificates survive a restore [default: that of the scheduled backups, if they have one]
         #[arg(long, value_name = "FILE")]
         passphrase_file: Option<PathBuf>,
         /// Replace FILE even if it is a backup of another cluster, or has data or keys that the new one lacks
@@ -303,7 +303,7 @@ pub enum FilesCommand {
         /// Directory to read. Only files with the right SHA-256 are taken
         #[arg(value_name = "DIR")]
         directory: PathBuf,
-        /// File with the passphrase of an encrypted backup [default: the recovery passphrase of `setup`, if there is one]
+        /// File with the passphrase of an encrypted backup [default: that of the scheduled backups, if they have one]
         #[arg(long, value_name = "FILE")]
         passphrase_file: Option<PathBuf>,
         /// Data directory of the node.

@@ -24,6 +24,7 @@ use wire::replication::entry::Member;
 
 use crate::backup::schedule::BackupStatus;
 use crate::cluster::identity::{ADMIN_SOCKET, LOCK, remove_if_exists};
+use crate::cluster::passphrase;
 use crate::config::listed::Setting;
 use crate::files::census::Census;
 use crate::limits::{ADMIN_TIMEOUT, GONE_AFTER};
@@ -98,6 +99,8 @@ pub enum Request {
     Barrier,
     /// The setting `disk-reserve`. The answer is a number of bytes, or `null` for the default.
     DiskReserve,
+    /// The setting `backup-passphrase-file`. The answer is an absolute path, or `null`.
+    PassphraseFile,
     /// A request about accounts, invitations, policy or the audit log. [`Action`] names the answers.
     Manage(Action),
     /// A batch of an import. The answer is a [`BatchAnswer`](crate::service::admin::import::BatchAnswer).
@@ -607,6 +610,12 @@ pub fn ask<T: for<'a> Deserialize<'a>>(directory: &Path, request: &Request) -> R
 /// The disk of a data directory, with the reserve of its node if that answers.
 pub fn data_disk(directory: &Path) -> DataDisk {
     DataDisk::new(directory, ask_within(ADMIN_IDLE_TIMEOUT, directory, &Request::DiskReserve).ok().flatten())
+}
+
+/// The file with the passphrase for backups: the one that the running node uses, or else that of `node setup`.
+pub fn passphrase_file(directory: &Path) -> Option<PathBuf> {
+    let configured = ask_within(ADMIN_IDLE_TIMEOUT, directory, &Request::PassphraseFile).ok().flatten();
+    configured.or_else(|| passphrase::file(directory))
 }
 
 /// Process that has locked a data directory, from the system's list of locks. To try the lock could keep a

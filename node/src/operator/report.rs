@@ -68,6 +68,7 @@ pub fn status(status: &Status) -> String {
         format!("{} of cluster {} (id {}) at {}\n", status.name, status.cluster, status.cluster_id, status.address);
     let repeated = repeated(&status.members);
     let mut fact = |what: &str, value: String| writeln!(text, "  {what:<13}{value}").expect("text grows");
+    fact("server id", status.node_id.clone());
     fact("role", format!("{}, term {}", status.role, status.term));
     let leader = match (&status.leader, &status.leader_id) {
         (Some(name), Some(id)) if repeated(name) => format!("{name} (id {id})"),
@@ -241,7 +242,7 @@ pub fn removed(removed: &MemberRemoved, same_server: &str) -> String {
          If somebody else may have that disk, or a copy of it, rotate the CA{where_to}. Clients and servers stay connected:\n  \
          node ca rotate{same_server}\n\
          After that, follow the remaining steps under \"A stolen machine\" in \
-         docs/operations/disaster-recovery.md, which end with `node account revoke-all`."
+         docs/operations/disaster-recovery.md, which include `node account revoke-all`."
     )
     .expect("text grows");
     if *voters == 2 {

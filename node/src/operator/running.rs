@@ -101,6 +101,7 @@ impl Administration for RunningNode {
             Request::Reload { confirmed_days } => to_line(self.reload(confirmed_days).await),
             Request::Barrier => to_line(Ok(Barrier { is_current: self.consensus.is_current().await })),
             Request::DiskReserve => to_line(Ok(self.consensus.space.disk().reserve())),
+            Request::PassphraseFile => to_line(Ok(self.schedule.as_ref().and_then(Schedule::passphrase_file))),
             Request::Manage(action) => to_line(self.manage(action).await),
             Request::Import { batch } => to_line(accounts.import(&batch.0).await),
             Request::LogoutAll { confirm } => {

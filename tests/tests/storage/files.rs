@@ -213,8 +213,14 @@ fn backups_and_exports_on_a_data_disk_that_is_half_full_of_files_do_not_stop_cha
             let backups = node.admin("status").unwrap()["backups"].take();
             backups["failure"].as_str().and(backups["newest"]["file"].as_str()).map(str::to_owned)
         });
+        let manual = cluster.profile("manual").display().to_string();
+        assert!(
+            node.cli_stdout(&["backup", &manual, "--without-files", "--json"]).contains("stream_bytes"),
+            "it has the same passphrase"
+        );
         node.stop();
         drop(ballast);
+        assert!(json_answer(&node.cli(&["restore", &backups])).unwrap_err().contains(&backup));
         fs::remove_dir_all(&node.dir).unwrap();
         run(node, &["restore", &backup, "--passphrase-file", &secret, "--yes"]);
         node.start(None);

@@ -63,7 +63,9 @@ impl Rejection {
                      a new one"
                 )),
                 Revocation::Unused => "nobody had used this device for long: log in".into(),
-                Revocation::Operator => "an administrator has logged out all devices: log in again".into(),
+                Revocation::Operator => {
+                    "an administrator has logged out all devices: log in again, or ask for a reset link".into()
+                }
                 Revocation::Suspended => SUSPENDED.into(),
                 Revocation::PasswordReset => {
                     "the password was reset with a link: if you did not expect that, tell an administrator".into()
