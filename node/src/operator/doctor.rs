@@ -177,6 +177,7 @@ impl Findings {
                  majority of the servers is reached"
                     .to_owned(),
             ),
+            (Err(busy @ RemoteError::Busy(_)), None) => Err(busy.to_string()),
             (Ok(_), None) if !member.connected => {
                 Err(format!("it serves clients, and the server has no link to it: let UDP port {port} through there and here"))
             }

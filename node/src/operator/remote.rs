@@ -6,9 +6,10 @@ use std::net::{TcpStream, ToSocketAddrs};
 use serde::{Deserialize, Serialize};
 use wire::codec::Codec;
 use wire::limits::PROTOCOL_VERSION;
+use wire::v2::event::Event;
 use wire::v2::item::Node;
 use wire::v2::request::Hello;
-use wire::v2::{FromClient, FromNode, Reply, Request};
+use wire::v2::{Code, FromClient, FromNode, Reply, Request};
 
 use crate::env::Clock;
 use crate::host::{is_host_port, valid_name};
@@ -66,6 +67,9 @@ pub enum RemoteError {
         /// Whether the machine answers, and says that nothing listens at the port.
         is_closed: bool,
     },
+    /// The server has no free slot.
+    #[error("{0} has reached its connection limit. Raise max-clients there")]
+    Busy(String),
     /// The peer is not a Samira server, or the connection broke.
     #[error("no server of Samira answers at {address}: {reason}")]
     Unknown {
@@ -99,7 +103,10 @@ pub fn ask(address: &str) -> Result<PublicStatus, RemoteError> {
     let socket = socket.map_err(unreached)?;
     let unknown = |error: io::Error| RemoteError::Unknown { address: address.to_owned(), reason: error.to_string() };
     let mut tls = UnverifiedTls::new(socket, REMOTE_TIMEOUT)?;
-    let status = greet(tls.stream()).map_err(unknown)?;
+    let status = greet(tls.stream()).map_err(|error| match error.kind() {
+        io::ErrorKind::ResourceBusy => RemoteError::Busy(address.to_owned()),
+        _ => unknown(error),
+    })?;
     let pin = tls.pin().ok_or_else(|| unknown(io::Error::other("its certificate comes without a CA")))?;
     Ok(PublicStatus { pin: pin.to_string(), ..status })
 }
@@ -123,7 +130,13 @@ fn greet(mut stream: impl Read + Write) -> io::Result<PublicStatus> {
     }
     let end = answer.iter().position(|&byte| byte == b'\n').unwrap_or(answer.len());
     let message = Codec::Json2.decode::<FromNode<'_>>(&mut answer[..end]).map_err(|_| foreign())?;
-    let FromNode::Reply { reply: Some(Reply::Welcome(welcome)), .. } = message else { return Err(foreign()) };
+    let welcome = match message {
+        FromNode::Reply { reply: Some(Reply::Welcome(welcome)), .. } => welcome,
+        FromNode::Event(Some(Event::Bye(bye))) if bye.code == Code::Busy => {
+            return Err(io::ErrorKind::ResourceBusy.into());
+        }
+        _ => return Err(foreign()),
+    };
     let plausible = |node: &Node<'_>| valid_name(node.name) && is_host_port(node.address);
     if !valid_name(welcome.node) || welcome.cluster.len() > 64 || !welcome.nodes.iter().all(plausible) {
         return Err(foreign());

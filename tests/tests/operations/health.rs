@@ -75,7 +75,7 @@ fn doctor_reports_every_state_in_which_users_are_not_served() {
             send_file(&nodes[0]);
             fs::remove_dir_all(nodes[0].dir.join("files")).unwrap();
         }),
-        ("connection", 1, |nodes| {
+        ("connection limit", 1, |nodes| {
             restart_with(&mut nodes[0], &["--max-clients", "1"]);
             std::mem::forget(user(&nodes[0]));
         }),
