@@ -140,6 +140,9 @@ fn existing_nodes(data_dir: &Path) -> Result<Vec<u16>> {
 /// directory.
 fn remove_former(data_dir: &Path) -> Result<()> {
     let nodes = existing_nodes(data_dir)?.into_iter().map(|number| data_dir.join(format!("node{number}")));
+    if nodes.clone().any(|node| fs::File::open(node.join("lock")).is_ok_and(|lock| lock.try_lock().is_err())) {
+        bail!("a cluster is running in {}. Stop it before --fresh deletes its data", data_dir.display());
+    }
     let clients = data_dir.join(CLIENTS_DIR);
     for path in nodes.chain(clients.exists().then_some(clients)) {
         fs::remove_dir_all(&path).with_context(|| format!("cannot remove {}", path.display()))?;
