@@ -58,12 +58,13 @@ pub fn built(name: &str) -> PathBuf {
     program
 }
 
-/// Path of a library of this workspace that programs load with `LD_PRELOAD`.
+/// Environment in which a program preloads a library of this workspace. `LD_PRELOAD` cannot hold a path with a space.
 ///
 /// # Panics
 /// When the library has not been built.
-pub fn built_library(name: &str) -> PathBuf {
-    built(&format!("lib{name}.so"))
+pub fn preload(name: &str) -> [(String, OsString); 2] {
+    let file = format!("lib{name}.so");
+    [("LD_LIBRARY_PATH".into(), built(&file).with_file_name("").into()), ("LD_PRELOAD".into(), file.into())]
 }
 
 /// Settings that disable rate limits, so that tests and benchmarks can write as fast as the cluster allows.

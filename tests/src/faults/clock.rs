@@ -5,7 +5,7 @@ use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::cluster::{Cluster, Node, built_library};
+use crate::cluster::{Cluster, Node, preload};
 
 /// Starts a cluster like [`Cluster::start`], with a movable clock for each node, in the order of the nodes.
 pub fn cluster_with_clocks(count: usize) -> (Cluster, Vec<WrongClock>) {
@@ -29,7 +29,7 @@ impl WrongClock {
         fs::create_dir_all(&node.dir).expect("the test's directory can be written");
         let file = node.dir.canonicalize().expect("it was just made").with_extension("clock");
         fs::write(&file, [0; 8]).expect("the test's directory can be written");
-        node.env.push(("LD_PRELOAD".into(), built_library("clockfaults").into()));
+        node.env.extend(preload("clockfaults"));
         node.env.push(("CLOCKFAULTS_FILE".into(), file.clone().into()));
         WrongClock { file }
     }

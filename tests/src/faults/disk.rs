@@ -9,7 +9,7 @@ use std::process::Command;
 use rustix::fs::FallocateFlags;
 use tempfile::{NamedTempFile, TempDir};
 
-use crate::cluster::{Cluster, Node, built_library};
+use crate::cluster::{Cluster, Node, preload};
 use crate::{rerun_unshared, succeeds};
 
 /// Rule that never fires, but makes the library track unsynced writes from the start. A later power loss needs them.
@@ -40,8 +40,8 @@ impl BadDisk {
         fs::create_dir_all(&node.dir).expect("the test's directory can be written");
         let directory = node.dir.canonicalize().expect("it was just made");
         let rules = directory.with_extension("rules");
+        node.env.extend(preload("diskfaults"));
         let mut set = |key: &str, value: OsString| node.env.push((key.into(), value));
-        set("LD_PRELOAD", built_library("diskfaults").into());
         set("DISKFAULTS_DIR", directory.into());
         set("DISKFAULTS_RULES", rules.clone().into());
         let disk = BadDisk { rules };

@@ -8,7 +8,7 @@ use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::process::Command;
 
-use harness::cluster::{Cluster, Node, built_library};
+use harness::cluster::{Cluster, Node, preload};
 use harness::faults::disk::{BadDisk, cluster_on_bad_disks};
 use harness::load::Load;
 use harness::wait_until;
@@ -115,7 +115,7 @@ fn fault_injector_loses_exactly_the_unsynced_writes() {
         Command::new("/bin/sh")
             .args(["-c", "exec 3<>data/file; printf new >&3; printf ' and longer than before' >&3; exit 0"])
             .current_dir(&dir)
-            .env("LD_PRELOAD", built_library("diskfaults"))
+            .envs(preload("diskfaults"))
             .env("DISKFAULTS_DIR", dir.join("data"))
             .env("DISKFAULTS_RULES", dir.join("rules"))
             .status()
