@@ -119,7 +119,7 @@ impl Files {
     /// Later uploads do not count, because each is on a majority, and readiness would flap.
     ///
     /// # Errors
-    /// What is missing, in words for an operator.
+    /// A message for the operator that says what is missing.
     pub async fn check_caught_up(self: &Arc<Self>) -> Result<(), String> {
         if !self.has_caught_up() {
             self.census(None).await.ok_or(NOT_COUNTED)?.missing_here().map_or(Ok(()), Err)?;
@@ -131,7 +131,7 @@ impl Files {
     /// Checks that this node can store files.
     ///
     /// # Errors
-    /// The reason, in words for an operator.
+    /// A message for the operator with the reason.
     pub async fn check_writable(&self) -> Result<(), String> {
         let probed = tokio::time::timeout(INVENTORY_TIMEOUT, self.reader.run(|directory| directory.probe())).await;
         let path = self.parts.directory.path().display();

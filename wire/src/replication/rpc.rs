@@ -399,7 +399,7 @@ pub enum PeerReply {
     ),
     /// Answers [`PeerRequest::FileInventory`].
     FileInventory(Inventory),
-    /// Answers [`PeerRequest::Alerts`], in words for an administrator.
+    /// Answers [`PeerRequest::Alerts`] with messages for an administrator.
     Alerts(Vec<String>),
 }
 
