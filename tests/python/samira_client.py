@@ -107,7 +107,8 @@ class Page:
 
     def _key(self, key):
         if key in self._index:
-            return bytes([self._index[key]])
+            index = self._index[key]
+            return bytes([index]) if index < 0xD8 else (0xD800 + index - 216).to_bytes(2, "big")
         text = key.encode()
         return (bytes([0xE0 + len(text)]) if len(text) < 31 else b"\xff" + varint(len(text) - 31)) + text
 
@@ -163,7 +164,8 @@ class Page:
     def _read_key(self, reader):
         first = reader.byte()
         if first < 0xE0:
-            return self.keys[first] if first < len(self.keys) else UNKNOWN
+            index = first if first < 0xD8 else 216 + 256 * (first - 0xD8) + reader.byte()
+            return self.keys[index] if index < len(self.keys) else UNKNOWN
         return reader.text(first - 0xE0 if first < 0xFF else 31 + reader.varint())
 
     def _read_value(self, reader, depth):

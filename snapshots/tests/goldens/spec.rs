@@ -107,7 +107,7 @@ fn value<T: serde::Serialize + ?Sized>(value: &T) -> Vec<u8> {
 fn every_indexed_key_is_documented() {
     let rows = table(&["index", "+0", "+1"]);
     for (row, number) in rows.iter().zip((0..).step_by(8)) {
-        assert_eq!(byte(&row[0]), number);
+        assert_eq!(u16::from_str_radix(&row[0], 16), Ok(number));
     }
     let names: Vec<_> = rows.iter().flat_map(|row| &row[1..]).filter(|cell| !cell.is_empty()).collect();
     assert_eq!(names, keys::KEYS);

@@ -221,8 +221,8 @@ impl<'b> Device<'b> {
     pub fn mark(&mut self, conversation: u64, number: u64) -> Result<(), Refusal> {
         self.check_ready()?;
         // The session never uses the id 0, and so ignores the reply.
-        let fits = self.outgoing.request(0, const { keys::of("mark") }, &|out| {
-            out.bytes(&const { [tag::SHORT_DICTIONARY | 1, keys::of("marks"), tag::SHORT_ARRAY | 1] });
+        let fits = self.outgoing.request(0, const { keys::byte("mark") }, &|out| {
+            out.bytes(&const { [tag::SHORT_DICTIONARY | 1, keys::byte("marks"), tag::SHORT_ARRAY | 1] });
             Mark { conversation, read: number, ..Mark::default() }.write(out);
         });
         if fits { Ok(()) } else { Err(Refusal::Full) }
@@ -240,7 +240,7 @@ impl<'b> Device<'b> {
         }
         let id = self.client.request(FETCH, now).map_err(|_| Refusal::Full)?;
         let history = History { conversation, after: 0, before: number.wrapping_add(1), limit: 1, offset, time_ms: 0 };
-        self.is_fetching = self.outgoing.request(id, const { keys::of("history") }, &|out| history.write(out));
+        self.is_fetching = self.outgoing.request(id, const { keys::byte("history") }, &|out| history.write(out));
         Ok(())
     }
 
@@ -387,21 +387,21 @@ impl<'b> Device<'b> {
         let stored = &self.record.stored;
         if let Ok(id) = self.client.begin_login(now) {
             let resume = Resume { device: stored.device, token: Some(stored.token), life: self.random.into() };
-            self.outgoing.request(id, const { keys::of("resume") }, &|out| resume.write(out));
+            self.outgoing.request(id, const { keys::byte("resume") }, &|out| resume.write(out));
         } else if let Some(id) = self.client.poll_own(now) {
             if matches!(self.client.state(), State::Greeting) {
                 let frame_max = self.incoming.capacity();
                 self.outgoing.preface();
-                self.outgoing.request(id, const { keys::of("hello") }, &|out| requests::hello(frame_max, out));
+                self.outgoing.request(id, const { keys::byte("hello") }, &|out| requests::hello(frame_max, out));
             } else {
-                self.outgoing.request(id, const { keys::of("ping") }, &|out| out.byte(tag::SHORT_DICTIONARY));
+                self.outgoing.request(id, const { keys::byte("ping") }, &|out| out.byte(tag::SHORT_DICTIONARY));
             }
         } else if self.must_sync
             && let Ok(id) = self.client.request(SYNC, now)
         {
             self.must_sync = false;
-            let sync = |out: &mut SliceOutput<'_>| extended(&[], const { keys::of("cursor") }, stored.cursor, out);
-            self.outgoing.request(id, const { keys::of("sync") }, &sync);
+            let sync = |out: &mut SliceOutput<'_>| extended(&[], const { keys::byte("cursor") }, stored.cursor, out);
+            self.outgoing.request(id, const { keys::byte("sync") }, &sync);
         } else if self.client.available_requests() > 0
             && let Some(Due { seq, blank }) = self.writes.poll_send(now)
             && let Ok(id) = self.client.request(WRITE, now)
@@ -410,8 +410,8 @@ impl<'b> Device<'b> {
             // A message queued before a firmware update may not fit a smaller buffer. A blank then consumes its number.
             let blank = blank || send.len() + SEND_ENVELOPE_BYTES > self.outgoing.capacity();
             let (name, content) =
-                if blank { (const { keys::of("clear") }, &[][..]) } else { (requests::write_name(send), send) };
-            self.outgoing.request(id, name, &|out| extended(content, const { keys::of("seq") }, seq, out));
+                if blank { (const { keys::byte("clear") }, &[][..]) } else { (requests::write_name(send), send) };
+            self.outgoing.request(id, name, &|out| extended(content, const { keys::byte("seq") }, seq, out));
         }
     }
 

@@ -9,19 +9,19 @@ pub(super) fn hello(frame_max: usize, out: &mut SliceOutput<'_>) {
     const PAIRS: usize = if cfg!(feature = "rooms") { 4 } else { 3 };
     const FIXED: [u8; 1 + 2 * PAIRS] = [
         tag::SHORT_DICTIONARY | PAIRS as u8,
-        keys::of("samira"),
+        keys::byte("samira"),
         PROTOCOL_VERSION as u8,
-        keys::of("all"),
+        keys::byte("all"),
         tag::TRUE,
-        keys::of("lean"),
+        keys::byte("lean"),
         tag::TRUE,
         #[cfg(feature = "rooms")]
-        keys::of("rooms"),
+        keys::byte("rooms"),
         #[cfg(feature = "rooms")]
         tag::TRUE,
     ];
     const { assert!(PROTOCOL_VERSION < tag::INTEGER_12_BASE, "the version is its own tag") };
-    extended(&FIXED, const { keys::of("frame_max") }, frame_max as u64, out);
+    extended(&FIXED, const { keys::byte("frame_max") }, frame_max as u64, out);
 }
 
 /// Content of the `set_role` that joins a room. `role` comes first, because [`write_name`] recognises it by that.
@@ -39,10 +39,10 @@ crate::fields! { Join { role, conversation, } }
 ///
 /// Firmware without rooms that finds a join there sends it as a message without text, which the node refuses.
 pub(super) const fn write_name(stored: &[u8]) -> u8 {
-    const ROLE: u8 = keys::of("role");
+    const ROLE: u8 = keys::byte("role");
     match stored {
-        [_, ROLE, ..] if cfg!(feature = "rooms") => const { keys::of("set_role") },
-        _ => const { keys::of("send") },
+        [_, ROLE, ..] if cfg!(feature = "rooms") => const { keys::byte("set_role") },
+        _ => const { keys::byte("send") },
     }
 }
 

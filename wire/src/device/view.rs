@@ -7,15 +7,15 @@ use crate::v2::Code;
 use crate::v2::frame::RE;
 use crate::v2::item::Token;
 
-const WELCOME: u8 = keys::of("welcome");
-const SESSION: u8 = keys::of("session");
-const ERROR: u8 = keys::of("error");
-const BYE: u8 = keys::of("bye");
-const SENT: u8 = keys::of("sent");
-const MESSAGES: u8 = keys::of("messages");
-pub(super) const MESSAGE: u8 = keys::of("message");
-pub(super) const CHANGES: u8 = keys::of("changes");
-pub(super) const UPDATE: u8 = keys::of("update");
+const WELCOME: u16 = keys::of("welcome");
+const SESSION: u16 = keys::of("session");
+const ERROR: u16 = keys::of("error");
+const BYE: u16 = keys::of("bye");
+const SENT: u16 = keys::of("sent");
+const MESSAGES: u16 = keys::of("messages");
+pub(super) const MESSAGE: u16 = keys::of("message");
+pub(super) const CHANGES: u16 = keys::of("changes");
+pub(super) const UPDATE: u16 = keys::of("update");
 
 /// The fields of a [`crate::v2::item::Message`] without its notice, which a device never reports.
 #[derive(Clone, Default)]
@@ -72,7 +72,7 @@ crate::fields! {
 pub(super) struct View<'a> {
     pub(super) re: Option<u64>,
     /// Key of the reply or event; 0 for one that a device does not read.
-    pub(super) name: u8,
+    pub(super) name: u16,
     pub(super) content: Content<'a>,
     /// Bytes from the first message to the end of the frame, and the number of messages.
     pub(super) messages: (usize, usize),

@@ -20,7 +20,11 @@ pub(super) fn frame(rows: &mut Rows<'_>) -> Walked {
 
 fn pair(rows: &mut Rows<'_>, depth: usize) -> Walked {
     let (key, len, kind) = match rows.array(0)? {
-        [index @ ..0xe0] => (keys::name(index).to_string(), 1, "key"),
+        [index @ ..keys::WIDE] => (keys::name(index.into()).to_string(), 1, "key"),
+        [first @ keys::WIDE..0xe0] => {
+            let [second] = rows.array(1)?;
+            (keys::name(keys::join(first, second)).to_string(), 2, "key")
+        }
         [0xff] => {
             let (length, digits) = varint(rows, 1)?;
             let len = checked(rows, length, 31)?;

@@ -158,7 +158,8 @@ impl<'de> ReadKey<'de> for Deserializer<'de> {
     fn key<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<K::Value, DecodeError> {
         let start = self.at();
         let key = match self.byte()? {
-            index @ 0..keys::INLINE => keys::name(index),
+            index @ ..keys::WIDE => keys::name(index.into()),
+            first @ keys::WIDE..keys::INLINE => keys::name(keys::join(first, self.byte()?)),
             first => self.key_in_full(first)?,
         };
         seed.deserialize(BorrowedStrDeserializer::<DecodeError>::new(key)).map_err(|error| error.or_at(start))

@@ -1,8 +1,9 @@
-//! Encoding of dictionary keys. Keys that the protocol defines take one byte; all others are sent as text.
+//! Encoding of dictionary keys. Keys that the protocol defines take one or two bytes; all others are sent as text.
 //!
 //! | first byte | key |
 //! |---|---|
-//! | `00` to `df` | the name at this index of [`KEYS`] |
+//! | `00` to `d7` | the name at this index of [`KEYS`] |
+//! | `d8` to `df` | the name at index `216 + n`: `n` has its upper 3 bits in this byte, and the others in the next |
 //! | `e0` to `fe` | text of 0 to 30 bytes, which follow as UTF-8 |
 //! | `ff` | varint `n`, then `31 + n` bytes of UTF-8 |
 //!
@@ -234,25 +235,41 @@ pub const KEYS: &[&str] = &[
 /// Name for every index after the end of the table. No message has such a key.
 pub const UNKNOWN: &str = "?";
 
-/// A first byte below this one is an index.
+/// A first byte below this one is an index by itself.
+pub(crate) const WIDE: u8 = 0xd8;
+/// A first byte from this one on begins a text.
 pub(super) const INLINE: u8 = 0xe0;
 /// First byte of a key whose length follows as a varint.
 pub(super) const LONG: u8 = 0xff;
 /// Shortest length of a key that begins with [`LONG`].
 pub(super) const LONG_BASE: u64 = (LONG - INLINE) as u64;
 
-const _: () = assert!(KEYS.len() <= INLINE as usize, "an index is one byte below those of text");
+const _: () = assert!(KEYS.len() <= join(INLINE, 0) as usize, "an index has at most two bytes");
 
-/// Name at `index`, which has to be below [`INLINE`]; [`UNKNOWN`] if the table ends before it.
+/// The bytes of an index: the first, and a second from [`WIDE`] on.
+#[inline(always)]
+pub(crate) const fn split(index: u16) -> (u8, Option<u8>) {
+    match index.checked_sub(WIDE as u16) {
+        None => (index as u8, None),
+        Some(beyond) => (WIDE + (beyond >> 8) as u8, Some(beyond as u8)),
+    }
+}
+
+/// The index of two bytes, of which the first is at least [`WIDE`].
+pub(crate) const fn join(first: u8, second: u8) -> u16 {
+    WIDE as u16 + u16::from_be_bytes([first - WIDE, second])
+}
+
+/// Name at `index`; [`UNKNOWN`] if the table ends before it.
 #[inline]
-pub(crate) fn name(index: u8) -> &'static str {
+pub(crate) fn name(index: u16) -> &'static str {
     KEYS.get(usize::from(index)).copied().unwrap_or(UNKNOWN)
 }
 
 /// Index of `key`, if the table has that name. The lookup takes two multiplications, two loads and one comparison. For
 /// a literal `key` the compiler does them, if this function is inlined.
 #[inline(always)]
-pub(crate) fn index(key: &str) -> Option<u8> {
+pub(crate) fn index(key: &str) -> Option<u16> {
     let sample = sample(key.as_bytes())?;
     let index = TABLE.indices[slot(sample, TABLE.factors[bucket(sample)])];
     (*KEYS.get(usize::from(index))? == key).then_some(index)
@@ -263,7 +280,7 @@ pub(crate) fn index(key: &str) -> Option<u8> {
 /// # Panics
 /// If the table lacks the name, which in a constant fails the compilation.
 #[must_use]
-pub const fn of(name: &str) -> u8 {
+pub const fn of(name: &str) -> u16 {
     // A linear search would take the compiler seconds for all fields.
     let sample = sample(name.as_bytes()).expect("a key has a name");
     let index = TABLE.indices[slot(sample, TABLE.factors[bucket(sample)])];
@@ -272,18 +289,26 @@ pub const fn of(name: &str) -> u8 {
     index
 }
 
+/// As [`of`], for a key that must take one byte.
+#[must_use]
+pub const fn byte(name: &str) -> u8 {
+    let (first, None) = split(of(name)) else { panic!("the key takes two bytes") };
+    first
+}
+
 /// Table of a perfect hash. Keys fall into buckets, and the factor of a bucket sends each of its keys to a slot of its
 /// own.
 struct Table {
     factors: [u32; BUCKETS],
     /// For each slot the index of its key in [`KEYS`], or [`FREE`].
-    indices: [u8; SLOTS],
+    indices: [u16; SLOTS],
 }
 
-const BUCKETS: usize = 64;
-const SLOTS: usize = 256;
-/// Mark of an empty slot. It is no index, because indices end at [`INLINE`].
-const FREE: u8 = u8::MAX;
+const BUCKETS: usize = SLOTS / 4;
+/// With an eighth to spare, the last buckets still find free slots.
+const SLOTS: usize = (KEYS.len() + KEYS.len() / 8).next_power_of_two();
+/// Mark of an empty slot. It is no index.
+const FREE: u16 = u16::MAX;
 /// 2^32 divided by the golden ratio, whose multiples spread evenly.
 const SPREAD: u32 = 0x9e37_79b9;
 
@@ -307,12 +332,12 @@ const fn sample(key: &[u8]) -> Option<u32> {
 
 #[inline(always)]
 const fn bucket(sample: u32) -> usize {
-    (sample.wrapping_mul(SPREAD) >> 26) as usize
+    (sample.wrapping_mul(SPREAD) >> (u32::BITS - BUCKETS.ilog2())) as usize
 }
 
 #[inline(always)]
 const fn slot(sample: u32, factor: u32) -> usize {
-    (sample.wrapping_mul(factor) >> 24) as usize
+    (sample.wrapping_mul(factor) >> (u32::BITS - SLOTS.ilog2())) as usize
 }
 
 /// Builds the table from a factor for each bucket. Two names with the same [`sample`] fail the compilation.
@@ -355,7 +380,7 @@ const fn place(table: Table, number: usize, samples: &[u32], buckets: &[usize]) 
                 if indices[slot] != FREE {
                     continue 'attempts;
                 }
-                indices[slot] = index as u8;
+                indices[slot] = index as u16;
             }
             index += 1;
         }

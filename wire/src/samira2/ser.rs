@@ -135,8 +135,8 @@ impl<'s, S: Sink, B: Before> Serializer<'s, S, B> {
 
 #[inline(always)]
 fn key<S: Sink>(sink: &mut S, name: &str) -> Result<(), EncodeError> {
-    match keys::index(name) {
-        Some(index) => sink.write_both([index], &[]),
+    match keys::index(name).map(keys::split) {
+        Some((first, second)) => sink.write_both([first], second.as_slice()),
         None => key_in_full(sink, name),
     }
 }
@@ -201,10 +201,10 @@ impl<S: Sink> encode::Container for Container<'_, S> {
     #[inline(always)]
     fn pair<T: Serialize + ?Sized>(&mut self, name: &str, value: &T) -> Result<(), EncodeError> {
         self.count += 1;
-        match keys::index(name) {
-            Some(index) => value.serialize(Serde(Serializer { sink: self.sink, before: Index(index) })),
-            None => {
-                key_in_full(self.sink, name)?;
+        match keys::index(name).map(keys::split) {
+            Some((index, None)) => value.serialize(Serde(Serializer { sink: self.sink, before: Index(index) })),
+            _ => {
+                key(self.sink, name)?;
                 self.value(value)
             }
         }

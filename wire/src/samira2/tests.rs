@@ -130,10 +130,14 @@ fn each_key_has_one_encoding() {
     assert_eq!(map(&"k".repeat(31)), [&[0xff, 0][..], &[b'k'; 31], &[0xa6]].concat());
     assert_eq!(map(&"k".repeat(31 + 128)), [&[0xff, 0x80, 1][..], &[b'k'; 31 + 128], &[0xa6]].concat());
     assert_eq!(CODEC.encode_to_vec(&BTreeMap::from([(1, 1)]), &mut Vec::new()), Err(EncodeError::KeyNotText));
-    for (index, key) in (0_u8..).zip(keys::KEYS) {
+    for (index, key) in (0_u16..).zip(keys::KEYS) {
         assert_eq!(keys::index(key), Some(index), "{key}");
         assert_eq!(keys::name(index), *key);
+        assert_eq!(from_slice(&map(key)), Ok(BTreeMap::from([(*key, ())])));
         assert_eq!(keys::index(&[*key, "x"].concat()), None);
+    }
+    for (index, first, second) in [(216, 0xd8, 0), (471, 0xd8, 0xff), (472, 0xd9, 0), (2263, 0xdf, 0xff)] {
+        assert_eq!((keys::split(index), keys::join(first, second)), ((first, Some(second)), index));
     }
     let sorted: std::collections::BTreeSet<_> = keys::KEYS.iter().collect();
     assert_eq!(sorted.len(), keys::KEYS.len(), "no name twice");
@@ -150,7 +154,7 @@ fn keys_of_older_and_newer_peers_are_understood() {
     // An older peer has fewer names in its table, and writes the others in full.
     assert_eq!(from_slice(&unhex("e2 6964 01 e6 73656e646572 41 61")), Ok(expected));
     // A newer peer has more names. Their values are skipped, whatever they are.
-    let newer = unhex("df 92 e161 82 a5 a3 01 ff dd 00 00 01 de a7 0000000000000000 01 41 61");
+    let newer = unhex("dfff 92 e161 82 a5 a3 01 ff dd00 00 00 01 de01 a7 0000000000000000 01 41 61");
     let known: Result<Known, _> = from_slice(&newer);
     assert_eq!(known, Ok(Known { id: 1, sender: "a".to_string() }));
     let all: BTreeMap<String, IgnoredAny> = from_slice(&newer).expect("all keys have some name");

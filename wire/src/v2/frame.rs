@@ -53,7 +53,7 @@ macro_rules! bodies {
 
         impl<'a> $set<'a> {
             /// Reads the content of the message with this key into `body`. Returns false if the set has no such message.
-            pub(super) fn read(key: u8, input: &mut $crate::samira2::table::Input<'a>, body: &mut Option<Self>) -> bool {
+            pub(super) fn read(key: u16, input: &mut $crate::samira2::table::Input<'a>, body: &mut Option<Self>) -> bool {
                 $(if key == const { $crate::samira2::keys::of(stringify!($name)) } {
                     if let Self::$variant(content) = body.insert(Self::$variant(Default::default())) {
                         $crate::samira2::table::Value::read(content, input);
@@ -63,15 +63,14 @@ macro_rules! bodies {
                 false
             }
 
-            /// Writes the message under its key, and returns the number of pairs.
-            pub(super) fn write(&self, out: &mut impl $crate::samira2::table::Output) -> u8 {
+            /// Writes the message under its key.
+            pub(super) fn write(&self, out: &mut impl $crate::samira2::table::Output) {
                 match self {
                     $(Self::$variant(content) => {
-                        out.byte(const { $crate::samira2::keys::of(stringify!($name)) });
+                        out.key(const { $crate::samira2::keys::of(stringify!($name)) });
                         $crate::samira2::table::Value::write(content, out);
                     })+
                 }
-                1
             }
         }
 
@@ -118,9 +117,9 @@ pub enum FromNode<'a> {
 }
 
 /// Key of a request's id.
-pub(crate) const ID: u8 = keys::of("id");
+pub(crate) const ID: u16 = keys::of("id");
 /// Key under which a reply repeats that id.
-pub(crate) const RE: u8 = keys::of("re");
+pub(crate) const RE: u16 = keys::of("re");
 
 impl<'a> Whole<'a> for FromClient<'a> {
     fn read_pairs(input: &mut Input<'a>) -> Self {
@@ -129,8 +128,9 @@ impl<'a> Whole<'a> for FromClient<'a> {
         Self { id: id.unwrap_or_default(), request }
     }
 
-    fn write_pairs(&self, out: &mut impl Output) -> u8 {
-        Some(self.id).write_pair(ID, out) + self.request.as_ref().map_or(0, |request| request.write(out))
+    fn write_pairs(&self, out: &mut impl Output) {
+        Some(self.id).write_pair(ID, out);
+        self.request.iter().for_each(|request| request.write(out));
     }
 }
 
@@ -145,12 +145,13 @@ impl<'a> Whole<'a> for FromNode<'a> {
         }
     }
 
-    fn write_pairs(&self, out: &mut impl Output) -> u8 {
+    fn write_pairs(&self, out: &mut impl Output) {
         match self {
             Self::Reply { re, reply } => {
-                Some(*re).write_pair(RE, out) + reply.as_ref().map_or(0, |reply| reply.write(out))
+                Some(*re).write_pair(RE, out);
+                reply.iter().for_each(|reply| reply.write(out));
             }
-            Self::Event(event) => event.as_ref().map_or(0, |event| event.write(out)),
+            Self::Event(event) => event.iter().for_each(|event| event.write(out)),
         }
     }
 }

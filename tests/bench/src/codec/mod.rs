@@ -189,7 +189,7 @@ macro_rules! bench_message {
                 "samira2",
                 sparse,
                 sparse::$kind<'_>,
-                |value, out| _ = value.write_pairs(out),
+                |value, out| value.write_pairs(out),
                 bytes => table::read(bytes).expect("we wrote it")
             ),
             ours!(Codec::Samira2, "samira2_serde", sparse, sparse::$kind<'_>),

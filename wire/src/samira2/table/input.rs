@@ -8,10 +8,10 @@ use crate::samira2::{keys, tag};
 use crate::varint::Varint;
 
 /// Lookup of the index of a key that came as text.
-pub(super) type Spelling = fn(&str) -> Option<u8>;
+pub(super) type Spelling = fn(&str) -> Option<u16>;
 
 /// Index that stands for every key outside the table.
-const NO_INDEX: u8 = u8::MAX;
+const NO_INDEX: u16 = u16::MAX;
 
 /// Compact decoding error, without the texts that a [`DecodeError`] would bring into flash.
 #[derive(Debug, Clone, Copy)]
@@ -24,7 +24,7 @@ enum Fault {
     Invalid,
     TooDeep,
     Tag(u8),
-    Repeated(u8),
+    Repeated(u16),
     SecondId,
     SecondMessage,
 }
@@ -48,7 +48,7 @@ pub struct Pairs {
     /// Number of bytes from the dictionary's tag to the end of the message.
     start: usize,
     /// One bit for each field that was read.
-    seen: u32,
+    seen: u64,
 }
 
 impl<'a> Input<'a> {
@@ -302,15 +302,18 @@ impl<'a> Input<'a> {
     }
 
     #[cfg_attr(not(target_os = "none"), inline(always))]
-    fn key(&mut self) -> u8 {
+    fn key(&mut self) -> u16 {
         match self.byte() {
-            index @ ..keys::INLINE => index,
-            first => self.key_in_full(first),
+            index @ ..keys::WIDE => index.into(),
+            first => self.long_key(first),
         }
     }
 
     #[cold]
-    fn key_in_full(&mut self, first: u8) -> u8 {
+    fn long_key(&mut self, first: u8) -> u16 {
+        if first < keys::INLINE {
+            return keys::join(first, self.byte());
+        }
         let len = if first == keys::LONG { self.length(keys::LONG_BASE) } else { usize::from(first - keys::INLINE) };
         (self.spelling)(self.utf8(len)).unwrap_or(NO_INDEX)
     }
@@ -318,7 +321,7 @@ impl<'a> Input<'a> {
     /// Finds the next pair with one of `keys`, and returns the place of its key there. The caller then reads the value.
     /// Other pairs are skipped. Returns `None` at the end of the dictionary.
     #[cfg_attr(not(target_os = "none"), inline(always))]
-    pub fn field(&mut self, pairs: &mut Pairs, keys: &[u8]) -> Option<usize> {
+    pub fn field(&mut self, pairs: &mut Pairs, keys: &[u16]) -> Option<usize> {
         loop {
             let goes_on = match &mut pairs.left {
                 Some(left) => self.another(left),
@@ -341,7 +344,7 @@ impl<'a> Input<'a> {
 
     /// Reads an envelope, and returns the number under `id_key`. `body` reads the value of any other key that it knows,
     /// and returns whether it did.
-    pub(crate) fn envelope(&mut self, id_key: u8, mut body: impl FnMut(u8, &mut Self) -> bool) -> Option<u64> {
+    pub(crate) fn envelope(&mut self, id_key: u16, mut body: impl FnMut(u16, &mut Self) -> bool) -> Option<u64> {
         let (start, mut id, mut has_body) = (self.rest.len(), None, false);
         while !self.rest.is_empty() {
             let key = self.key();

@@ -1,6 +1,6 @@
 //! Output sinks for the encoder. Individual writes return no error.
 
-use crate::samira2::tag;
+use crate::samira2::{keys, tag};
 
 /// Destination of bytes.
 pub trait Output {
@@ -10,11 +10,15 @@ pub trait Output {
     /// Appends several bytes.
     fn bytes(&mut self, bytes: &[u8]);
 
-    /// Place of the next byte.
-    fn position(&self) -> usize;
-
-    /// Overwrites the byte at an earlier position.
-    fn set(&mut self, at: usize, byte: u8);
+    /// Appends a key, given its index in [`keys::KEYS`].
+    #[cfg_attr(not(target_os = "none"), inline(always))]
+    fn key(&mut self, index: u16) {
+        let (first, second) = keys::split(index);
+        self.byte(first);
+        if let Some(second) = second {
+            self.byte(second);
+        }
+    }
 
     /// Appends a number as a varint.
     fn varint(&mut self, mut number: u64) {
@@ -25,7 +29,7 @@ pub trait Output {
         self.byte(number as u8);
     }
 
-    /// Appends the head of a text or an array. Counts below `base` stand in the tag `short`.
+    /// Appends the head of a text, an array or a dictionary. Counts below `base` stand in the tag `short`.
     #[inline]
     fn head(&mut self, short: u8, long: u8, base: u64, count: usize) {
         match count.checked_sub(base as usize) {
@@ -75,6 +79,19 @@ impl<'a> SliceOutput<'a> {
         Self { dest, position }
     }
 
+    /// Place of the next byte.
+    #[must_use]
+    pub const fn position(&self) -> usize {
+        self.position
+    }
+
+    /// Overwrites the byte at a position, if the slice is that long.
+    pub fn set(&mut self, at: usize, byte: u8) {
+        if let Some(place) = self.dest.get_mut(at) {
+            *place = byte;
+        }
+    }
+
     /// Position after the last byte; `None` if some bytes did not fit.
     #[must_use]
     pub const fn end(&self) -> Option<usize> {
@@ -99,16 +116,6 @@ impl Output for SliceOutput<'_> {
     fn bytes(&mut self, bytes: &[u8]) {
         bytes.iter().for_each(|byte| self.byte(*byte));
     }
-
-    fn position(&self) -> usize {
-        self.position
-    }
-
-    fn set(&mut self, at: usize, byte: u8) {
-        if let Some(place) = self.dest.get_mut(at) {
-            *place = byte;
-        }
-    }
 }
 
 #[cfg(feature = "alloc")]
@@ -121,17 +128,5 @@ impl Output for alloc::vec::Vec<u8> {
     #[inline(always)]
     fn bytes(&mut self, bytes: &[u8]) {
         self.extend_from_slice(bytes);
-    }
-
-    #[inline]
-    fn position(&self) -> usize {
-        self.len()
-    }
-
-    #[inline]
-    fn set(&mut self, at: usize, byte: u8) {
-        if let Some(place) = self.get_mut(at) {
-            *place = byte;
-        }
     }
 }

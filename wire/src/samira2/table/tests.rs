@@ -54,7 +54,7 @@ fn errors_and_offsets_match_serde() {
         }
     }
     for depth in DEPTH_MAX - 1..=DEPTH_MAX {
-        let nested = [&[0xdf][..], &[tag::SHORT_ARRAY | 1].repeat(depth), &[0]].concat();
+        let nested = [&[0xdf, 0xff][..], &[tag::SHORT_ARRAY | 1].repeat(depth), &[0]].concat();
         same_as_serde(&nested);
         assert_eq!(read_indexed::<FromNode<'_>>(&nested).is_some(), depth < DEPTH_MAX);
     }
@@ -74,4 +74,30 @@ fn split_frame_enforces_the_size_limit() {
     assert_eq!(split(&[2, 7], 3), Ok(None));
     assert_eq!(split(&[3], 3), Err(DecodeErrorKind::LimitExceeded { what: "message size", max: 3 }));
     assert_eq!(split(&[0x80, 0], 3), Err(DecodeErrorKind::Malformed("frame length")));
+}
+
+#[test]
+fn struct_with_many_fields_matches_serde() {
+    macro_rules! check {
+        ($($field:ident)+) => {
+            #[derive(Debug, Clone, Default, PartialEq, serde::Serialize, serde::Deserialize)]
+            #[serde(default)]
+            struct Wide { $(#[serde(skip_serializing_if = "Option::is_none")] $field: Option<u64>,)+ }
+            crate::fields! { Wide { $($field,)+ } }
+            #[derive(Debug, Clone, Default, PartialEq, serde::Serialize, serde::Deserialize)]
+            struct Outer { message: Wide }
+            crate::fields! { Outer { message, } }
+
+            let mut outer = Outer::default();
+            $(
+                outer.message.$field = Some(7);
+                let bytes = pairs(&outer);
+                assert_eq!([read(&bytes), from_slice(&bytes)], [Ok(outer.clone()), Ok(outer.clone())]);
+            )+
+        };
+    }
+    check! {
+        id sender content read page limit number text seq device token cursor skip after before upto on code node user
+        count total unread own name address leader online life pin all length offset seen key value webhook
+    }
 }

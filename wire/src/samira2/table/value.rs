@@ -16,15 +16,13 @@ pub trait Value<'a>: Default {
     /// Whether a dictionary leaves this value out.
     fn is_left_out(&self) -> bool;
 
-    /// Writes the value under a key, unless it is left out. Returns the number of pairs written.
+    /// Writes the value under a key, unless it is left out.
     #[cfg_attr(not(target_os = "none"), inline(always))]
-    fn write_pair(&self, key: u8, out: &mut impl Output) -> u8 {
-        if self.is_left_out() {
-            return 0;
+    fn write_pair(&self, key: u16, out: &mut impl Output) {
+        if !self.is_left_out() {
+            out.key(key);
+            self.write(out);
         }
-        out.byte(key);
-        self.write(out);
-        1
     }
 }
 
@@ -33,8 +31,8 @@ pub trait Whole<'a> {
     /// Reads all pairs of the input.
     fn read_pairs(input: &mut Input<'a>) -> Self;
 
-    /// Writes the pairs, and returns their number.
-    fn write_pairs(&self, out: &mut impl Output) -> u8;
+    /// Writes the pairs.
+    fn write_pairs(&self, out: &mut impl Output);
 }
 
 /// Implements [`Value`] and [`Whole`] for a struct whose fields are named like keys of [`keys::KEYS`]. The struct is
@@ -48,8 +46,8 @@ macro_rules! fields {
             use $crate::samira2::table::{Input, Output, Pairs, Value, Whole};
             use $crate::samira2::{keys, tag};
 
-            const KEYS: &[u8] = &[$(keys::of(stringify!($field)),)*];
-            assert!(KEYS.len() < tag::COUNT_BASE as usize, "the count of pairs stands in the tag");
+            const KEYS: &[u16] = &[$(keys::of(stringify!($field)),)*];
+            assert!(KEYS.len() <= u64::BITS as usize, "`Pairs` has one bit for each field");
 
             impl $(<$lt>)? $name $(<$lt>)? {
                 #[inline(always)]
@@ -72,10 +70,9 @@ macro_rules! fields {
 
                 #[inline]
                 fn write(&self, out: &mut impl Output) {
-                    let head = out.position();
-                    out.byte(tag::SHORT_DICTIONARY);
-                    let count = self.write_pairs(out);
-                    out.set(head, tag::SHORT_DICTIONARY | count);
+                    let count = 0 $(+ $crate::fields!(@count $($always)?; self.$field))*;
+                    out.head(tag::SHORT_DICTIONARY, tag::DICTIONARY, tag::COUNT_BASE, count);
+                    self.write_pairs(out);
                 }
 
                 fn is_left_out(&self) -> bool {
@@ -92,14 +89,16 @@ macro_rules! fields {
                 }
 
                 #[inline]
-                fn write_pairs(&self, out: &mut impl Output) -> u8 {
-                    0 $(+ $crate::fields!(@pair $($always)?; self.$field, const { keys::of(stringify!($field)) }, out))*
+                fn write_pairs(&self, out: &mut impl Output) {
+                    $($crate::fields!(@pair $($always)?; self.$field, const { keys::of(stringify!($field)) }, out);)*
                 }
             }
         };
     };
     (@input) => { Input<'_> };
     (@input $lt:lifetime) => { Input<$lt> };
+    (@count; $value:expr) => { usize::from(!$value.is_left_out()) };
+    (@count always; $value:expr) => { 1 };
     (@pair; $value:expr, $key:expr, $out:ident) => { $value.write_pair($key, $out) };
     (@pair always; $value:expr, $key:expr, $out:ident) => { Some($value).write_pair($key, $out) };
 }
@@ -130,7 +129,7 @@ pub fn read_indexed<'a, T: Whole<'a>>(bytes: &'a [u8]) -> Option<T> {
 /// [`EncodeError::BufferFull`] if `dest` is too small.
 pub fn write_frame<'a>(message: &impl Whole<'a>, dest: &mut [u8]) -> Result<usize, EncodeError> {
     let mut out = SliceOutput::new(dest, 0);
-    out.frame(&|out| _ = message.write_pairs(out));
+    out.frame(&|out| message.write_pairs(out));
     out.end().ok_or(EncodeError::BufferFull)
 }
 
@@ -163,16 +162,15 @@ impl Value<'_> for u64 {
     /// Writes key and tag at once, which is faster and takes more code.
     #[cfg(not(target_os = "none"))]
     #[inline(always)]
-    fn write_pair(&self, key: u8, out: &mut impl Output) -> u8 {
-        match *self {
-            0 => return 0,
-            small @ 1..tag::INTEGER_12_BASE => out.bytes(&[key, small as u8]),
-            large => {
-                out.byte(key);
-                out.unsigned(large);
+    fn write_pair(&self, key: u16, out: &mut impl Output) {
+        match (*self, keys::split(key)) {
+            (0, _) => {}
+            (small @ ..tag::INTEGER_12_BASE, (key, None)) => out.bytes(&[key, small as u8]),
+            _ => {
+                out.key(key);
+                self.write(out);
             }
         }
-        1
     }
 }
 
@@ -209,17 +207,18 @@ impl<'a> Value<'a> for &'a str {
     /// Writes key and tag at once, as for numbers.
     #[cfg(not(target_os = "none"))]
     #[inline(always)]
-    fn write_pair(&self, key: u8, out: &mut impl Output) -> u8 {
-        match self.len() as u64 {
-            0 => return 0,
-            short @ 1..tag::TEXT_BASE => out.bytes(&[key, tag::SHORT_TEXT | short as u8]),
-            long => {
-                out.bytes(&[key, tag::TEXT]);
-                out.varint(long - tag::TEXT_BASE);
+    fn write_pair(&self, key: u16, out: &mut impl Output) {
+        match (self.len() as u64, keys::split(key)) {
+            (0, _) => {}
+            (short @ ..tag::TEXT_BASE, (key, None)) => {
+                out.bytes(&[key, tag::SHORT_TEXT | short as u8]);
+                out.bytes(self.as_bytes());
+            }
+            _ => {
+                out.key(key);
+                self.write(out);
             }
         }
-        out.bytes(self.as_bytes());
-        1
     }
 }
 
