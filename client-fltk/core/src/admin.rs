@@ -124,10 +124,10 @@ impl From<&reply::Policy> for Policy {
     fn from(policy: &reply::Policy) -> Self {
         let values = Setting::ALL.map(|setting| match setting {
             Setting::Signup => policy.signup,
-            Setting::RoomCreation => policy.create,
+            Setting::RoomCreation => policy.room_creation,
             Setting::MessageDays => policy.days,
             Setting::DeviceDays => policy.device_days,
-            Setting::DefaultRoom => policy.conversation,
+            Setting::DefaultRoom => policy.default_room,
             Setting::FileMaxMb => policy.file_mb,
             Setting::FileQuotaMb => policy.quota_mb,
         });
@@ -224,9 +224,9 @@ pub struct Report {
 
 impl From<&admin::Report<'_>> for Report {
     fn from(report: &admin::Report<'_>) -> Self {
-        let admin::Report { id, time_ms, ref by, ref person, conversation, name, number, content, text } = *report;
+        let admin::Report { id, time_ms, ref by, ref person, conversation, name, number, text, reason } = *report;
         let (by, sender, room) = (by.into(), person.into(), name.to_owned());
-        Self { id, time_ms, by, sender, conversation, room, number, text: content.into(), reason: text.into() }
+        Self { id, time_ms, by, sender, conversation, room, number, text: text.into(), reason: reason.into() }
     }
 }
 
@@ -304,6 +304,10 @@ impl From<&reply::Health<'_>> for Health {
             voter,
             online,
         });
-        Self { nodes: nodes.collect(), problems: health.text.lines().map(str::to_owned).collect(), stale: health.stale }
+        Self {
+            nodes: nodes.collect(),
+            problems: health.problems.iter().copied().map(str::to_owned).collect(),
+            stale: health.stale,
+        }
     }
 }

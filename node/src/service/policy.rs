@@ -22,10 +22,10 @@ impl<C: Cluster> Backend<C> {
             let value = |setting, unset| reader.policy(setting).map(|set| set.unwrap_or(unset));
             Ok(reply::Policy {
                 signup: value(Setting::Signup, signup.number())?,
-                create: value(Setting::RoomCreation, 0)?,
+                room_creation: value(Setting::RoomCreation, 0)?,
                 days: value(Setting::MessageDays, message_days.into())?,
                 device_days: value(Setting::DeviceDays, device_days.into())?,
-                conversation: value(Setting::DefaultRoom, 0)?,
+                default_room: value(Setting::DefaultRoom, 0)?,
                 file_mb: value(Setting::FileMaxMb, FILE_MAX_MB_DEFAULT)?,
                 quota_mb: value(Setting::FileQuotaMb, FILE_QUOTA_MB_DEFAULT)?,
                 count: 0,

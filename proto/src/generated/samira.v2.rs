@@ -570,7 +570,7 @@ pub struct Edited {
     #[prost(uint64, repeated, tag = "7")]
     pub mentions: ::prost::alloc::vec::Vec<u64>,
     #[prost(uint64, repeated, tag = "8")]
-    pub users: ::prost::alloc::vec::Vec<u64>,
+    pub new_mentions: ::prost::alloc::vec::Vec<u64>,
     #[prost(uint64, tag = "9")]
     pub edited_ms: u64,
 }
@@ -942,7 +942,7 @@ pub struct ReportRequest {
     #[prost(uint64, tag = "2")]
     pub number: u64,
     #[prost(string, tag = "3")]
-    pub text: ::prost::alloc::string::String,
+    pub reason: ::prost::alloc::string::String,
     #[prost(uint64, tag = "4")]
     pub seq: u64,
 }
@@ -988,9 +988,9 @@ pub struct Report {
     #[prost(uint64, tag = "7")]
     pub number: u64,
     #[prost(string, tag = "8")]
-    pub content: ::prost::alloc::string::String,
-    #[prost(string, tag = "9")]
     pub text: ::prost::alloc::string::String,
+    #[prost(string, tag = "9")]
+    pub reason: ::prost::alloc::string::String,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1010,13 +1010,13 @@ pub struct Policy {
     #[prost(enumeration = "SignupMode", tag = "1")]
     pub signup: i32,
     #[prost(uint64, tag = "2")]
-    pub create: u64,
+    pub room_creation: u64,
     #[prost(uint64, tag = "3")]
     pub days: u64,
     #[prost(uint64, tag = "4")]
     pub device_days: u64,
     #[prost(uint64, tag = "5")]
-    pub conversation: u64,
+    pub default_room: u64,
     #[prost(uint64, tag = "6")]
     pub count: u64,
     #[prost(bool, tag = "7")]
@@ -1186,8 +1186,8 @@ pub struct GetHealthRequest {}
 pub struct Health {
     #[prost(message, repeated, tag = "1")]
     pub nodes: ::prost::alloc::vec::Vec<NodeHealth>,
-    #[prost(string, tag = "2")]
-    pub text: ::prost::alloc::string::String,
+    #[prost(string, repeated, tag = "2")]
+    pub problems: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
     #[prost(bool, tag = "3")]
     pub stale: bool,
 }

@@ -223,7 +223,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Invitation(request::Invitation { invitation: CODE }),
         Request::Reset(request::Reset { invitation: CODE, new_password: NEW_PASSWORD, device_name: "laptop" }),
         Request::Block(request::Block { user: 77, on: true, seq: 79 }),
-        Request::Report(request::Report { conversation: 8, number: 9, text: "spam", seq: 80 }),
+        Request::Report(request::Report { conversation: 8, number: 9, reason: "spam", seq: 80 }),
         Request::Policy(request::Policy { days: 365, conversation: 8 }),
         Request::SetPolicy(request::SetPolicy {
             key: Setting::MessageDays.number(),
@@ -380,18 +380,18 @@ fn admin_replies() -> Vec<Reply<'static>> {
         conversation: 8,
         name: "lab",
         number: 9,
-        content: "Buy now!",
-        text: "spam",
+        text: "Buy now!",
+        reason: "spam",
     };
     let entry = AuditEntry { time_ms: NOON_MS, ..AuditEntry::default() };
     let (act, key) = (AdminAct::SetPolicy.number(), Setting::MessageDays.number());
     vec![
         Reply::Policy(reply::Policy {
             signup: SignupMode::Invitation.number(),
-            create: 1,
+            room_creation: 1,
             days: 365,
             device_days: 90,
-            conversation: 8,
+            default_room: 8,
             count: 5000,
             file_mb: 1024,
             quota_mb: 4096,
@@ -426,7 +426,7 @@ fn admin_replies() -> Vec<Reply<'static>> {
                 NodeHealth { name: "node1", address: "192.0.2.1:5555", leader: true, voter: true, online: true },
                 NodeHealth { name: "node2", address: "192.0.2.2:5555", ..NodeHealth::default() },
             ]),
-            text: "node2 is unreachable",
+            problems: list(["node2 is unreachable"]),
             stale: true,
         }),
     ]
@@ -457,7 +457,7 @@ fn events() -> Vec<Event<'static>> {
             text: "Hello, @alice and @all!",
             length: 0,
             mentions: list([0, 1]),
-            users: list([1]),
+            new_mentions: list([1]),
             edited_ms: NOON_MS,
         }),
         Event::Reacted(event::Reacted {

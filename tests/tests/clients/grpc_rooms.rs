@@ -234,7 +234,8 @@ fn edits_and_reactions_reach_streams_revisions_and_search() {
         call!(bob, react, pb::ReactRequest { conversation, number, emoji: "👍".into(), on: true, seq: bob.seq() })
             .unwrap();
         call!(bob, set_notify, pb::SetNotifyRequest { conversation, notify: 1, until_ms: 0, seq: bob.seq() }).unwrap();
-        bobs.until(|event| matches!(event, Event::Edited(it) if it.text == "bar test" && it.users == [bob.id])).await;
+        bobs.until(|event| matches!(event, Event::Edited(it) if it.text == "bar test" && it.new_mentions == [bob.id]))
+            .await;
         bobs.until(|event| matches!(event, Event::Reacted(it) if it.count == 1)).await;
 
         assert_eq!(bob.summary(conversation, true).await.unwrap().mentions, [number]);

@@ -113,7 +113,8 @@ fn administrator_is_alerted_to_the_problems_of_other_servers() {
     for (expected, harm) in cases {
         harm(&mut cluster.nodes);
         wait_until(expected, || {
-            ann.ask(Request::Health(Nothing {}), expect_reply!(Health(it) => it.text.contains(expected))).unwrap()
+            ann.ask(Request::Health(Nothing {}), expect_reply!(Health(it) => it.problems.concat().contains(expected)))
+                .unwrap()
         });
     }
 }

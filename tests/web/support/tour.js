@@ -38,7 +38,7 @@ export async function seed(cluster) {
   await mucyo.send("mira", "The failover demo works 🎉");
   const lunch = await jonas.createRoom("Lunch", [mira, sam, aya, mucyo]);
   const spam = await talk(lunch, [aya, "Anyone hungry?"], [mucyo, "Always."], [jonas, "Noodles at noon?"]);
-  await aya.write("report", { conversation: lunch, number: spam.number, text: "Noodles, for the third day running" });
+  await aya.write("report", { conversation: lunch, number: spam.number, reason: "Noodles, for the third day running" });
   await aya.send("mira", "Can I borrow the spare probe?");
   const lab = await mira.createRoom("Sensor lab", [sam, aya, jonas, mucyo], { topic: "Boards and the cold room" });
   await talk(

@@ -230,6 +230,11 @@ pub const KEYS: &[&str] = &[
     "file_mb",
     "quota_mb",
     "webhook",
+    "reason",
+    "new_mentions",
+    "default_room",
+    "room_creation",
+    "problems",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

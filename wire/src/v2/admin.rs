@@ -61,9 +61,9 @@ messages! {
         /// Number of the message in its conversation.
         number: u64,
         /// Copy of the message's text, cut to [`crate::limits::REPORT_TEXT_BYTES_MAX`] bytes.
-        content: &'a str,
-        /// The reason that the reporter gave; may be empty.
         text: &'a str,
+        /// The reason that the reporter gave; may be empty.
+        reason: &'a str,
     }
 
     /// A row of the audit log. Its [`Display`](fmt::Display) is an English sentence without the time.

@@ -76,7 +76,7 @@ messages! {
         /// The new mentions.
         mentions: List<'a, u64>,
         /// Those of `mentions` that the message did not have before.
-        users: List<'a, u64>,
+        new_mentions: List<'a, u64>,
         /// Time of the edit, in milliseconds since 1970, UTC.
         edited_ms: u64,
     }

@@ -320,8 +320,8 @@ mod tests {
             format!("{:?}", Invitation { invitation: secret }),
             format!("{:?}", Reset { invitation: secret, new_password: secret, device_name: "" }),
             format!("{:?}", Bot { digest: secret, ..Bot::default() }),
-            format!("{:?}", Report { text: secret, ..Report::default() }),
-            format!("{:?}", admin::Report { content: secret, text: secret, ..admin::Report::default() }),
+            format!("{:?}", Report { reason: secret, ..Report::default() }),
+            format!("{:?}", admin::Report { reason: secret, text: secret, ..admin::Report::default() }),
             format!("{:?}", Token([0xab; TOKEN_BYTES])),
         ];
         for shown in shown {

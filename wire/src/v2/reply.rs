@@ -321,13 +321,13 @@ messages! {
         /// Number of the [`SignupMode`](super::admin::SignupMode).
         signup: u64,
         /// Who may create rooms: 0 for everybody, 1 for administrators only.
-        create: u64,
+        room_creation: u64,
         /// Days after which messages are deleted; 0 if they are kept.
         days: u64,
         /// Days after which an unused device is logged out; 0 for never.
         device_days: u64,
         /// Id of the room that new accounts join; 0 for none.
-        conversation: u64,
+        default_room: u64,
         /// Size of the largest file in MiB; 0 if files are turned off.
         file_mb: u64,
         /// Quota of each account for files, in MiB; 0 for none.
@@ -384,8 +384,8 @@ messages! {
     Health<'a> {
         /// All members of the cluster.
         nodes: List<'a, NodeHealth<'a>>,
-        /// Problems that need an operator, one per line, such as a full disk; empty for none.
-        text: &'a str,
+        /// Problems that need an operator, such as a full disk.
+        problems: List<'a, &'a str>,
         /// Whether no majority answers.
         stale: bool,
     }

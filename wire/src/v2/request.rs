@@ -619,7 +619,7 @@ messages! {
         /// Number of the message.
         number: u64,
         /// Reason for the report, at most [`crate::limits::REPORT_REASON_BYTES_MAX`] bytes; may be empty.
-        text: &'a str,
+        reason: &'a str,
         /// Sequence number of the write.
         seq: u64,
     }

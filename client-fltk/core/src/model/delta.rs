@@ -303,10 +303,10 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
             text,
             length,
             ref mentions,
-            ref users,
+            ref new_mentions,
             edited_ms,
         }) => {
-            let (text, mentions, added) = (text.into(), mentions.clone(), users.clone());
+            let (text, mentions, added) = (text.into(), mentions.clone(), new_mentions.clone());
             let revision = Revision::Edited { id, number, sender, text, length, mentions, added, edited_ms };
             vec![Delta::Revised { conversation, revision }, cursor(id)]
         }

@@ -46,10 +46,10 @@ impl Operator<'_> {
         for setting in Setting::ALL {
             let value = match setting {
                 Setting::Signup => now.signup,
-                Setting::RoomCreation => now.create,
+                Setting::RoomCreation => now.room_creation,
                 Setting::MessageDays => now.days,
                 Setting::DeviceDays => now.device_days,
-                Setting::DefaultRoom => now.conversation,
+                Setting::DefaultRoom => now.default_room,
                 Setting::FileMaxMb => now.file_mb,
                 Setting::FileQuotaMb => now.quota_mb,
             };

@@ -109,7 +109,8 @@ fn health(requester: Requester, Health { members, warnings }: &Health, stale: bo
         voter: member.is_voter,
         online: member.is_reached,
     });
-    requester.reply(Reply::Health(reply::Health { nodes: nodes.collect(), text: &warnings.join("\n"), stale }))
+    let problems = warnings.iter().map(String::as_str).collect();
+    requester.reply(Reply::Health(reply::Health { nodes: nodes.collect(), problems, stale }))
 }
 
 /// Refusal for a user who is no administrator. After a `stale` read the promotion may be missing here.

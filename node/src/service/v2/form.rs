@@ -79,7 +79,7 @@ impl Form {
         if !self.fits(&cut(&message, max / TEXT_SHARE)) {
             leave_out_names(&mut message);
         }
-        // The nodes of `health` cannot be asked for again, so its text is cut first.
+        // The nodes of `health` cannot be asked for again, so its problems are cut first.
         while !self.fits(&cut(&message, 0))
             && let reply!(Reply::Health(health)) = &mut message
             && health.nodes.pop().is_some()
@@ -141,6 +141,7 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
             found.before = found.messages.last().filter(|_| is_halved).map_or(found.before, |last| last.id);
             is_halved
         }
+        reply!(Reply::Health(health)) => halve(&mut health.problems, 1, &mut false),
         reply!(Reply::Users(page)) => halve(&mut page.people, 1, &mut false),
         reply!(Reply::Welcome(Welcome { nodes, url, .. })) => {
             !std::mem::take(url).is_empty() || halve(nodes, 0, &mut false)
@@ -176,7 +177,7 @@ fn leave_out_reactions_and_mentions(message: &mut FromNode<'_>) {
     messages(message).iter_mut().for_each(|one| (one.reactions, one.mentions) = Default::default());
     summaries(message).iter_mut().for_each(|summary| summary.mentions.clear());
     if let FromNode::Event(Some(Event::Edited(edited))) = message {
-        (edited.mentions, edited.users) = Default::default();
+        (edited.mentions, edited.new_mentions) = Default::default();
     }
 }
 
@@ -246,9 +247,9 @@ fn cut<'a>(message: &FromNode<'a>, bytes_max: usize) -> FromNode<'a> {
     match &mut message {
         FromNode::Event(Some(Event::Edited(edited))) => with_length(&mut edited.text, &mut edited.length),
         reply!(Reply::Reports(page)) => {
-            page.reports.iter_mut().flat_map(|report| [&mut report.content, &mut report.text]).for_each(text);
+            page.reports.iter_mut().flat_map(|report| [&mut report.reason, &mut report.text]).for_each(text);
         }
-        reply!(Reply::Health(health)) => text(&mut health.text),
+        reply!(Reply::Health(health)) => health.problems.iter_mut().for_each(text),
         reply!(Reply::Error(error)) => text(&mut error.text),
         FromNode::Event(Some(Event::Bye(bye))) => text(&mut bye.text),
         _ => {}
@@ -337,7 +338,7 @@ mod tests {
         let (digest, conversations) = (&*"f".repeat(64), vec![big; wire::limits::INVITATION_ROOMS_MAX]);
         let link = Invitation { digest, by, person: by, admin: true, uses: 5000, expires_ms: time_ms, conversations };
         let report =
-            Report { id: big, time_ms, by: person, person, conversation: big, name, number: big, content: text, text };
+            Report { id: big, time_ms, by: person, person, conversation: big, name, number: big, text, reason: text };
         let entry =
             AuditEntry { id: big, time_ms, act: 23, by, person: by, conversation: big, name, key: 5, value: big };
         let node = NodeHealth { name, address: name, leader: true, voter: true, online: true };
@@ -361,7 +362,7 @@ mod tests {
             Reply::Invitations(Invitations { invitations: vec![link; 3], more, stale }),
             Reply::Reports(Reports { reports: vec![report; 3], more, stale }),
             Reply::Audit(Audit { audit: vec![entry; 3], more, stale }),
-            Reply::Health(Health { nodes: vec![node; 9], text, stale }),
+            Reply::Health(Health { nodes: vec![node; 9], problems: vec![text; 99], stale }),
             Reply::Welcome(Welcome {
                 nodes: vec![Node { name, address: name, leader: true }; 9],
                 ..Welcome::default()

@@ -256,8 +256,19 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
         }
         EffectKind::Revised { conversation, number, ref revision } => match **revision {
             Revision::Edit { sender, ref text, ref mentions, ref added, time_ms: edited_ms } => {
-                let ((text, length), mentions, users) = (pushed_text(text, is_whole), mentions.clone(), added.clone());
-                Event::Edited(Edited { id, conversation, number, sender, text, length, mentions, users, edited_ms })
+                let ((text, length), mentions, new_mentions) =
+                    (pushed_text(text, is_whole), mentions.clone(), added.clone());
+                Event::Edited(Edited {
+                    id,
+                    conversation,
+                    number,
+                    sender,
+                    text,
+                    length,
+                    mentions,
+                    new_mentions,
+                    edited_ms,
+                })
             }
             Revision::Reaction { user, ref emoji, on, count } => {
                 Event::Reacted(Reacted { id, conversation, number, user, emoji, on, count })

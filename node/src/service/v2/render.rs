@@ -190,8 +190,8 @@ pub(crate) fn report(row: &ListedReport) -> Report<'_> {
         conversation: row.report.conversation,
         name: &row.room_name,
         number: row.report.number,
-        content: &row.report.text,
-        text: &row.report.reason,
+        text: &row.report.text,
+        reason: &row.report.reason,
     }
 }
 

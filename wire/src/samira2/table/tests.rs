@@ -98,6 +98,6 @@ fn struct_with_many_fields_matches_serde() {
     }
     check! {
         id sender content read page limit number text seq device token cursor skip after before upto on code node user
-        count total unread own name address leader online life pin all length offset seen key value webhook
+        count total unread own name address leader online life pin all length offset seen key value problems
     }
 }

@@ -26,7 +26,7 @@ pub struct ReportMessage<'a> {
 
 impl Prepare for request::Report<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        let op = ReportMessage { conversation: self.conversation, number: self.number, reason: self.text };
+        let op = ReportMessage { conversation: self.conversation, number: self.number, reason: self.reason };
         if !op.validate() {
             return Err(Invalid::new(Code::Malformed, format!("a reason has at most {REPORT_REASON_BYTES_MAX} bytes")));
         }

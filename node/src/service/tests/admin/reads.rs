@@ -51,7 +51,7 @@ async fn lists_show_flags_private_rooms_and_warnings() {
 
     node.server.with(|inner| inner.has_free_space = false);
     let health = node.get(ann, "health", json!({})).await;
-    assert!(health["text"].as_str().unwrap().contains("nearly full") && health["nodes"][0]["online"] == true);
+    assert!(health["problems"][0].as_str().unwrap().contains("nearly full") && health["nodes"][0]["online"] == true);
 }
 
 #[tokio::test]
@@ -59,16 +59,11 @@ async fn report_keeps_its_copy_and_the_audit_log_has_no_text() {
     let (mut node, [ann, bob, cai]) = Node::with_admin(Rates::OFF, ["ann", "bob", "cai"]).await;
     let room = node.create(bob, json!({"name": "yard"}), &[cai]).await;
     let number = node.post(bob, room, "insult").await;
-    node.write(cai, "report", json!({"conversation": room, "number": number, "text": "rude"})).await;
+    node.write(cai, "report", json!({"conversation": room, "number": number, "reason": "rude"})).await;
     node.delete(bob, room, &[number]).await;
     let report = node.get(ann, "reports", json!({})).await["reports"][0].take();
-    let shown = [
-        &report["by"]["username"],
-        &report["person"]["username"],
-        &report["name"],
-        &report["content"],
-        &report["text"],
-    ];
+    let shown =
+        [&report["by"]["username"], &report["person"]["username"], &report["name"], &report["text"], &report["reason"]];
     assert_eq!(shown, ["cai", "bob", "yard", "insult", "rude"]);
 
     node.write(ann, "administer", json!({"act": AdminAct::DismissReport.number(), "report": report["id"]})).await;
