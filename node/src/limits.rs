@@ -23,7 +23,7 @@ pub const APPEND_BYTES_MAX: usize = 512 << 10;
 pub const ROUND_TRIP_MAX: Duration = Duration::from_millis(1500);
 
 const _: () = assert!(
-    APPEND_BYTES_MAX + wire::limits::BATCH_BYTES_MAX + wire::limits::RUN_BYTES_MAX < wire::limits::PEER_FRAME_BYTES_MAX,
+    APPEND_BYTES_MAX + wire::limits::RUN_BYTES_MAX < wire::limits::PEER_FRAME_BYTES_MAX,
     "an append with its largest last entry must fit one frame"
 );
 

@@ -13,7 +13,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use rustls::{ClientConfig, ConfigBuilder, DigitallySignedStruct, SignatureScheme};
 use wire::replication::command::{CLUSTER_VERSION, Command, Outcome, Run, Writer};
 use wire::replication::join::CrossSignature;
-use wire::replication::rpc::{CrossSignatures, Datagram, Hello, Incarnation, PeerReply, PeerRequest, Vote};
+use wire::replication::rpc::{CrossSignatures, Heartbeat, Hello, Incarnation, PeerReply, PeerRequest, Vote};
 use wire::replication::{decode, encode};
 
 use crate::cluster::Node;
@@ -185,7 +185,7 @@ pub fn say(to: SocketAddr, alpn: &[u8], impostor: Option<&Impostor>, frame: &[u8
 /// # Panics
 /// When the node neither answers nor closes the connection in time.
 pub fn ask_as_node(to: SocketAddr, impostor: &Impostor, hello: &[u8], requests: &[PeerRequest<'_>]) -> Vec<String> {
-    let config = quic(b"samira-peer/3", Some(impostor));
+    let config = quic(b"samira-peer/4", Some(impostor));
     runtime().block_on(async {
         let endpoint = Endpoint::client((Ipv4Addr::LOCALHOST, 0).into()).expect("a port");
         let connecting = endpoint.connect_with(config, to, "join.samira").expect("an address");
@@ -203,8 +203,7 @@ pub fn ask_as_node(to: SocketAddr, impostor: &Impostor, hello: &[u8], requests: 
                 answered.push(what);
             }
         }
-        let heartbeat =
-            Datagram::Heartbeat { vote: Vote { term: u64::MAX / 2, node: 7, committed: true }, leader_commit: None };
+        let heartbeat = Heartbeat { vote: Vote { term: u64::MAX / 2, node: 7, committed: true } };
         if connection.send_datagram(encode(&heartbeat).into()).is_ok() && connection.read_datagram().await.is_ok() {
             answered.push("heartbeat".into());
         }
@@ -237,7 +236,7 @@ impl PeerLink {
         let runtime = runtime();
         let connection = runtime.block_on(async {
             let endpoint = Endpoint::client((Ipv4Addr::LOCALHOST, 0).into()).expect("a port");
-            let config = quic(b"samira-peer/3", Some(impostor));
+            let config = quic(b"samira-peer/4", Some(impostor));
             endpoint.connect_with(config, to, "join.samira").expect("an address").await.ok()
         })?;
         let incarnation = Incarnation { number: 999, id: [9; 16] };
@@ -271,8 +270,8 @@ impl PeerLink {
     pub fn forward(&self, writer: Writer, command: &Command<'_>) -> Option<Outcome> {
         let commands = postcard::to_allocvec(command).expect("commands have a form");
         let run = Run { writer, first_seq: 1, count: 1, commands: &commands };
-        match self.ask(&PeerRequest::Forward { runs: vec![run] })? {
-            PeerReply::Forwarded { mut outcomes } => outcomes.pop()?.pop(),
+        match self.ask(&PeerRequest::Forward(run))? {
+            PeerReply::Forwarded(mut outcomes) => outcomes.pop(),
             _ => None,
         }
     }
@@ -349,12 +348,12 @@ impl StolenKeys {
         let commands = postcard::to_allocvec(&command).expect("commands have a form");
         let run = Run { writer: Writer { device: 7, epoch: 1 }, first_seq: 1, count: 1, commands: &commands };
         let requests = [
-            PeerRequest::Forward { runs: vec![run] },
+            PeerRequest::Forward(run),
             PeerRequest::ReadIndex,
             PeerRequest::CaKey { pin: None },
-            PeerRequest::PreVote { last_log_id: None, dead: None },
+            PeerRequest::PreVote { last_log_id: None },
             PeerRequest::Reaches { node: 7 },
-            PeerRequest::Remove { node: claimed, by: "thief" },
+            PeerRequest::Remove { node: claimed, by: "thief", now: false },
         ];
         let hello =
             Hello { node: claimed, cluster_version: 1, incarnation, end: None, last_known: None, trusted: true };

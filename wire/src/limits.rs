@@ -120,9 +120,6 @@ pub const DEVICES_PER_COMMAND_MAX: usize = 512;
 /// Messages that one retention command deletes. Their ids take 4 KiB at most.
 pub const EXPIRED_MESSAGES_PER_COMMAND_MAX: usize = 512;
 
-/// Shortest retention period: one day, in milliseconds. It limits the damage of a wrong setting.
-pub const MESSAGE_AGE_MS_MIN: u64 = 24 * 60 * 60 * 1000;
-
 /// Milliseconds after which a device's last use is stored again: one day. Storing it more often would cost writes and
 /// tell users nothing.
 pub const DEVICE_SEEN_MS: u64 = 24 * 60 * 60 * 1000;
@@ -338,11 +335,8 @@ pub const RUN_BYTES_MAX: usize = 512 << 10;
 /// Outcomes that the state keeps for each writer, so that a retried write receives its original outcome.
 pub const OUTCOMES_KEPT: usize = 512;
 
-/// Bytes of encoded commands that the previous release packs into one entry. This one logs each run by itself.
-pub const BATCH_BYTES_MAX: usize = 1 << 20;
-
 /// Bytes of one frame between nodes, except snapshot content. One append holds several entries, each of at most
-/// [`BATCH_BYTES_MAX`] plus one run of [`RUN_BYTES_MAX`].
+/// one run of [`RUN_BYTES_MAX`].
 pub const PEER_FRAME_BYTES_MAX: usize = 8 << 20;
 
 /// Bytes of one frame of a node that has no certificate yet: a join request with its certificate request.
@@ -371,7 +365,7 @@ pub const SERVER_NAME_BYTES_MAX: usize = 64;
 pub const SNAPSHOT_CHUNK_BYTES: usize = 256 << 10;
 
 const _: () = assert!(OUTCOMES_KEPT >= RUN_COMMANDS_MAX, "a whole run must be retryable");
-const _: () = assert!(PEER_FRAME_BYTES_MAX >= 4 * BATCH_BYTES_MAX, "an append must hold several entries");
+const _: () = assert!(PEER_FRAME_BYTES_MAX >= 4 * RUN_BYTES_MAX, "an append must hold several entries");
 const _: () =
     assert!(REQUEST_BYTES_MAX >= 6 * MESSAGE_TEXT_BYTES_MAX + 4096, "every legal message text must fit escaped");
 const _: () = assert!(PEER_FRAME_BYTES_MAX >= RUN_COMMANDS_MAX * 128, "a run of short writes must fit one frame");

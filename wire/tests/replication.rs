@@ -59,12 +59,7 @@ fn outcome() -> impl Strategy<Value = Outcome> {
 }
 
 fn append_outcome() -> impl Strategy<Value = AppendOutcome> {
-    prop_oneof![
-        Just(AppendOutcome::Success),
-        option::of(log_id()).prop_map(AppendOutcome::Partial),
-        Just(AppendOutcome::Conflict),
-        vote().prop_map(AppendOutcome::HigherVote),
-    ]
+    prop_oneof![Just(AppendOutcome::Success), Just(AppendOutcome::Conflict), vote().prop_map(AppendOutcome::HigherVote),]
 }
 
 fn reply() -> impl Strategy<Value = PeerReply> {
@@ -76,7 +71,7 @@ fn reply() -> impl Strategy<Value = PeerReply> {
         }),
         append_outcome().prop_map(PeerReply::Append),
         vote().prop_map(|vote| PeerReply::Snapshot { vote }),
-        vec(vec(outcome(), 0..3), 0..3).prop_map(|outcomes| PeerReply::Forwarded { outcomes }),
+        vec(outcome(), 0..3).prop_map(PeerReply::Forwarded),
         vec(any::<u8>(), 0..40).prop_map(|reply| PeerReply::Join { reply }),
         option::of(any::<u64>()).prop_map(|leader| PeerReply::NotLeader { leader }),
         ".{0,8}".prop_map(|reason| PeerReply::Failed { reason }),
@@ -91,9 +86,8 @@ fn reply() -> impl Strategy<Value = PeerReply> {
 
 fn header() -> impl Strategy<Value = SnapshotHeader> {
     let log_ids = (option::of(log_id()), option::of(log_id()));
-    (".{0,8}", log_ids, membership(), any::<u64>(), any::<[u8; 32]>()).prop_map(
-        |(id, (last_log_id, membership_log_id), membership, bytes, sha256)| SnapshotHeader {
-            id,
+    (log_ids, membership(), any::<u64>(), any::<[u8; 32]>()).prop_map(
+        |((last_log_id, membership_log_id), membership, bytes, sha256)| SnapshotHeader {
             last_log_id,
             membership_log_id,
             membership,
@@ -199,8 +193,8 @@ proptest! {
             PeerRequest<'_>
         );
         check!(PeerRequest::Vote { vote, last_log_id: ids[1] }, PeerRequest<'_>);
-        check!(PeerRequest::PreVote { last_log_id: ids[1], dead: ids[0].map(|id| id.node) }, PeerRequest<'_>);
-        check!(PeerRequest::Forward { runs: vec![parts.run()] }, PeerRequest<'_>);
+        check!(PeerRequest::PreVote { last_log_id: ids[1] }, PeerRequest<'_>);
+        check!(PeerRequest::Forward(parts.run()), PeerRequest<'_>);
         let known = vec![KnownAddress { node: parts.number, address: parts.text.clone() }];
         check!(PeerRequest::Addresses { known }, PeerRequest<'_>);
         check!(PeerRequest::Snapshot { vote, header }, PeerRequest<'_>);
@@ -208,7 +202,7 @@ proptest! {
         check!(PeerRequest::CrossSign { request: &parts.bytes }, PeerRequest<'_>);
         check!(PeerRequest::Reaches { node: parts.number }, PeerRequest<'_>);
         check!(PeerRequest::Clock, PeerRequest<'_>);
-        check!(PeerRequest::Remove { node: parts.number, by: &parts.text }, PeerRequest<'_>);
+        check!(PeerRequest::Remove { node: parts.number, by: &parts.text, now: false }, PeerRequest<'_>);
     }
 
     #[test]

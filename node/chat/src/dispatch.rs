@@ -9,7 +9,7 @@ use wire::replication::op::{Auth, RawOp};
 
 use crate::dedup::{self, SeqCheck};
 use crate::features::accounts::{self, password_digest};
-use crate::features::{AnyOp, admin, audit, credentials, files, gaps, join_codes, nodes, retention, rooms, sessions};
+use crate::features::{AnyOp, admin, credentials, files, gaps, join_codes, nodes, retention, rooms, sessions};
 use crate::rule::{Context, Rejection, RuleResult, live, refuse};
 use crate::state::{Change, Rows, State};
 
@@ -32,12 +32,9 @@ pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>)
         Command::ExpireDevices { ref devices, unused_ms } => sessions::end_unused(state, at, devices, unused_ms),
         Command::SkipNumbers { ref gap_id } => gaps::skip_numbers(state, gap_id),
         Command::SetCaStage { certificate, stage } => nodes::set_ca_stage(state, certificate, stage),
-        Command::ExpireMessages { ref messages, age_ms } => {
-            retention::expire_with_tombstones(state, at, messages, age_ms)
-        }
         Command::LogOutAll => accounts::log_out_all(state, at),
         Command::RevokeAll { keep_passwords } => credentials::revoke_all(state, at, keep_passwords),
-        Command::Restored => credentials::restored(state, at),
+        Command::Restored => credentials::restored(state),
         Command::PurgeRoom { room } => rooms::settings::purge(state, room),
         Command::Expire { conversation, now_ms, default_days } => {
             retention::expire(state, conversation, now_ms.min(at.time_ms), default_days)
@@ -59,23 +56,18 @@ fn into_outcome<E>(result: Result<Outcome, Rejection<E>>) -> Result<Outcome, E> 
 }
 
 fn write<S: State>(state: &mut S, at: Context, auth: Auth, raw: RawOp<'_>) -> RuleResult<S> {
-    // Earlier ops act for the account that the operator names, and so must refuse one that does not exist.
-    let is_for_nobody = auth == audit::OPERATOR && (audit::SINCE..=at.cluster_version).contains(&raw.since());
-    let at = Context { user: if is_for_nobody { 0 } else { authenticate(state, auth)? }, ..at };
+    let at = Context { user: authenticate(state, auth)?, ..at };
     // An op above the entry's cluster version counts as unknown, as it is to builds of that version.
-    let op =
-        AnyOp::decode(raw).filter(|op| raw.since().max(op.fields_since()) <= at.cluster_version && op.authorize(auth));
+    let op = AnyOp::decode(raw).filter(|op| raw.since() <= at.cluster_version && op.authorize(auth));
     match auth {
         Auth::Sequenced { device, seq } => {
             apply_once(state, Context { writer: Writer { device, epoch: EPOCH }, seq, ..at }, op)
         }
-        Auth::Device { .. } | Auth::Password { .. } | Auth::Operator { .. } | Auth::Anonymous => {
-            apply_op(state, at, op)
-        }
+        Auth::Device { .. } | Auth::Password { .. } | Auth::Operator | Auth::Anonymous => apply_op(state, at, op),
     }
 }
 
-/// Checks a credential, and returns the id of the live account that it acts for; 0 for [`Auth::Anonymous`].
+/// Checks a credential, and returns the id of the live account that it acts for; 0 for none.
 fn authenticate<S: State>(state: &S, auth: Auth) -> Result<u64, Rejection<S::Error>> {
     match auth {
         Auth::Sequenced { device, .. } | Auth::Device { device } => match state.device(device)? {
@@ -94,8 +86,7 @@ fn authenticate<S: State>(state: &S, auth: Auth) -> Result<u64, Rejection<S::Err
             Some(_) => Err(Rejection::Refused(Refusal::PasswordChanged)),
             None => Err(Rejection::Refused(Refusal::NoSuchUser)),
         },
-        Auth::Operator { user } => live(state, user).map(|_| user),
-        Auth::Anonymous => Ok(0),
+        Auth::Operator | Auth::Anonymous => Ok(0),
     }
 }
 

@@ -39,7 +39,7 @@ pub enum Stage {
 /// A reference to a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Blob {
-    /// Id of the file. In [`SendFiles`](crate::features::SendFiles) it is the key of the upload.
+    /// Id of the file. In [`SendMessage`](crate::features::SendMessage) it is the key of the upload.
     pub file: u64,
     /// Size of the file in bytes.
     pub size: u64,

@@ -35,11 +35,6 @@ pub trait Op: Tagged + Serialize {
     /// Whether all fields are within their bounds. The proposing node has checked more, but it may be faulty.
     fn validate(&self) -> bool;
 
-    /// Cluster version of the newest variant in its fields, if that is later than the op. Older builds cannot decode it.
-    fn fields_since(&self) -> u16 {
-        0
-    }
-
     /// Changes the state for `at.user`, after the write was authorized and validated.
     ///
     /// # Errors
@@ -198,7 +193,7 @@ macro_rules! ops {
             $(missing[tag_of(stringify!($name)) as usize] = None;)+
             while tag < missing.len() {
                 if let Some(op) = missing[tag] {
-                    panic!("{}", op.name);
+                    panic!("{}", op);
                 }
                 tag += 1;
             }
@@ -222,9 +217,6 @@ macro_rules! ops {
                 match self { $(AnyOp::$op(op) => $crate::op::Op::authorize(op, auth),)+ }
             }
 
-            pub(crate) fn fields_since(&self) -> u16 {
-                match self { $(AnyOp::$op(op) => $crate::op::Op::fields_since(op),)+ }
-            }
 
             pub(crate) fn validate(&self) -> bool {
                 match self { $(AnyOp::$op(op) => $crate::op::Op::validate(op),)+ }

@@ -24,8 +24,7 @@ pub struct Room {
     pub size: u64,
     /// Number of the last change of the settings, which do not include the size.
     pub changed: u64,
-    /// Retention of the room's messages. Cluster version 3 had none, so the default stays out of the state hash.
-    #[serde(skip_serializing_if = "Retention::is_none")]
+    /// Retention of the room's messages.
     pub retention: Retention,
 }
 
@@ -36,12 +35,6 @@ pub struct Retention {
     pub days: u64,
     /// Messages up to this number have expired. No member's floor is lower.
     pub floor: u64,
-}
-
-impl Retention {
-    fn is_none(&self) -> bool {
-        *self == Retention::default()
-    }
 }
 
 /// Stage in the life of a room.

@@ -309,8 +309,7 @@ pub enum Change<'a> {
         writer: Writer,
         /// Sequence number of the write.
         seq: u64,
-        /// Reply, mentions and attachments, whose files become sent. Cluster version 5 had none, so the default stays out of the state hash.
-        #[serde(skip_serializing_if = "References::is_empty")]
+        /// Reply, mentions and attachments, whose files become sent.
         references: &'a References,
     },
     /// A message is deleted. Its row stays as a tombstone, without the text, the details and the files.

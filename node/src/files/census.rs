@@ -165,7 +165,7 @@ impl Files {
         // The status must not wait for a disk that hangs, but a removal must see every file.
         let queries =
             if leaving.is_some() { self.parts.queries.clone() } else { self.parts.queries.without_commit_wait() };
-        // Members of an older release, in whose cluster no file can exist, would not know the request.
+        // Without files there is no need to wait for the other members.
         if queries.run(|reader| reader.stored_files(0, 1)).await.ok()?.is_empty() {
             return Some(Census::default());
         }

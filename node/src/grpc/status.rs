@@ -63,12 +63,9 @@ fn grpc_code(code: Code) -> Grpc {
         | Code::NoSuchMessage
         | Code::NoSuchFile
         | Code::BadInvitation => Grpc::NotFound,
-        Code::SignupClosed
-        | Code::NotYours
-        | Code::NotAllowed
-        | Code::WrongPassword
-        | Code::TooManyFailedLogins
-        | Code::Suspended => Grpc::PermissionDenied,
+        Code::SignupClosed | Code::NotYours | Code::NotAllowed | Code::WrongPassword | Code::Suspended => {
+            Grpc::PermissionDenied
+        }
         // RESOURCE_EXHAUSTED and ABORTED would ask for a retry, which gets the same refusal under the same number.
         Code::RoomFull | Code::Outdated | Code::LimitReached | Code::LastAdmin => Grpc::FailedPrecondition,
         code => match code.remedy() {

@@ -9,12 +9,13 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use chat_state::features::{ForgetFiles, audit};
+use chat_state::features::ForgetFiles;
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
 use wire::limits::LINK_ADDRESSES_MAX;
 use wire::replication::command::{CaStage, Command, Outcome};
 use wire::replication::entry::Member;
+use wire::replication::op::Auth;
 use wire::v2::admin::Setting;
 
 use super::admin::{
@@ -223,16 +224,16 @@ impl RunningNode {
         }
         files.retain(|file| census.unavailable_file_ids.contains(file));
         let (count, op) = (files.len(), EncodedOp::new(&ForgetFiles { files }));
-        self.consensus.proposer.propose(&op.command(audit::OPERATOR)).await.map_err(|error| error.to_string())?;
+        self.consensus.proposer.propose(&op.command(Auth::Operator)).await.map_err(|error| error.to_string())?;
         tracing::warn!(count, "an operator has given up files that no server has");
         self.consensus.is_current().await;
         self.census(None).await
     }
 
-    /// Whether the cluster could have an administrator, and has none. It answers without a majority and while the disk hangs.
+    /// Whether the cluster has no administrator. It answers without a majority and while the disk hangs.
     async fn needs_administrator(&self) -> bool {
         let admins = self.queries.without_commit_wait().run(|reader| reader.admins()).await;
-        self.consensus.leadership.cluster_version() >= audit::SINCE && admins.is_ok_and(|admins| admins.is_empty())
+        admins.is_ok_and(|admins| admins.is_empty())
     }
 
     /// Whether the policy has this setting, so that the flag of the same name has no effect.

@@ -14,9 +14,9 @@ use rustls::pki_types::CertificateDer;
 use sha2::{Digest, Sha256};
 use tokio::sync::{Semaphore, watch};
 use wire::limits::{JOIN_FRAME_BYTES_MAX, PEER_FRAME_BYTES_MAX};
+use wire::replication::decode;
 use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers};
-use wire::replication::rpc::{CrossSignatures, Datagram, Hello, KnownAddress, PeerReply};
-use wire::replication::{decode, encode};
+use wire::replication::rpc::{CrossSignatures, Heartbeat, Hello, KnownAddress, PeerReply};
 
 use super::address_book::Arrivals;
 use super::connection::{STARTING, certificate_of, client_config, close, transport};
@@ -102,8 +102,8 @@ pub trait Handler: Send + Sync + 'static {
     fn handle(&self, from: u64, request: &[u8], content: Content<'_>)
     -> impl Future<Output = Option<PeerReply>> + Send;
 
-    /// Answers a datagram of an admitted node. A datagram that needs no answer gets `None`.
-    fn datagram(&self, from: u64, datagram: Datagram) -> impl Future<Output = Option<Datagram>> + Send;
+    /// Handles a datagram of an admitted node.
+    fn heartbeat(&self, from: u64, heartbeat: Heartbeat);
 
     /// Answers a probe for a fork; `None` while this node has no leader.
     fn fork_probe(&self, received: Received) -> Option<ForkProbe>;
@@ -484,10 +484,8 @@ fn reject(connection: &Connection, admission: &Admission) {
 /// Answers datagrams one after the other until the connection ends. Where they come too fast, the oldest are dropped.
 async fn answer_datagrams<H: Handler>(handler: Arc<H>, connection: Connection, from: u64) {
     while let Ok(bytes) = connection.read_datagram().await {
-        let Ok(datagram) = decode(&bytes) else { continue };
-        if let Some(answer) = handler.datagram(from, datagram).await {
-            // Fails only on a connection that is ending.
-            let _ = connection.send_datagram(encode(&answer).into());
+        if let Ok(heartbeat) = decode(&bytes) {
+            handler.heartbeat(from, heartbeat);
         }
     }
 }

@@ -15,7 +15,7 @@ use tokio::sync::{Notify, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::Instant;
 use wire::limits::{PEER_FRAME_BYTES_MAX, SNAPSHOT_CHUNK_BYTES};
-use wire::replication::rpc::{Datagram, Hello, PeerReply, PeerRequest};
+use wire::replication::rpc::{Heartbeat, Hello, PeerReply, PeerRequest};
 use wire::replication::{decode, encode};
 
 use super::address_book::AddressBook;
@@ -199,7 +199,7 @@ impl Peer {
     }
 
     /// Sends a datagram ahead of all stream data. A lost one is not repeated.
-    pub fn send_datagram(&self, datagram: &Datagram) {
+    pub fn send_datagram(&self, datagram: &Heartbeat) {
         if let Some(connection) = &*self.connection.borrow() {
             // Fails only on a connection that is ending.
             let _ = connection.send_datagram(encode(datagram).into());

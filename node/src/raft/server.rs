@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use wire::limits::ADDRESSES_MAX;
 use wire::replication::entry::Member;
 use wire::replication::join::{CaCertificates, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
-use wire::replication::rpc::{AppendOutcome, CrossSignatures, Datagram, PeerReply, PeerRequest, Vote};
+use wire::replication::rpc::{AppendOutcome, CrossSignatures, Heartbeat, PeerReply, PeerRequest, Vote};
 use wire::replication::{decode, encode};
 
 use super::adapter::Raft;
@@ -30,7 +30,7 @@ use super::monitor::forks::ForkDetector;
 use super::monitor::settings::Settings;
 use crate::files::Files;
 use crate::host::is_host_port;
-use crate::limits::{CALL_TIMEOUT, HEARTBEAT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
+use crate::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
 use crate::quic::endpoint::{Admission, Content, Handler};
 use crate::quic::fork_probe::{ForkProbe, Received};
 use crate::quic::incarnations::{KeyCheck, PeerRegistry as _};
@@ -167,19 +167,12 @@ impl Handler for PeerServer {
         (!parts.leadership.rollback_guard().self_fence().is_tripped()).then_some(reply)
     }
 
-    async fn datagram(&self, from: u64, datagram: Datagram) -> Option<Datagram> {
-        let (parts, Datagram::Heartbeat { vote, leader_commit }) = (self.parts.get()?, datagram) else { return None };
+    fn heartbeat(&self, from: u64, Heartbeat { vote }: Heartbeat) {
+        let Some(parts) = self.parts.get() else { return };
         let guard = parts.leadership.rollback_guard();
-        if vote.node != from || guard.is_deposed(vote) || guard.self_fence().is_tripped() {
-            return None;
+        if vote.node == from && !guard.is_deposed(vote) && !guard.self_fence().is_tripped() {
+            parts.note_leader(vote);
         }
-        parts.note_leader(vote);
-        // The rest is for leaders of the previous release, which report commits this way and need the answer.
-        if leader_commit.is_some() && !guard.is_contradicted(vote, None, leader_commit) {
-            let append = incoming::append(&parts.raft, vote, None, leader_commit, Vec::new());
-            let _ = tokio::time::timeout(HEARTBEAT / 4, append).await;
-        }
-        (!parts.log.knows_later_than(vote)).then_some(Datagram::Acknowledged { vote })
     }
 
     fn fork_probe(&self, received: Received) -> Option<ForkProbe> {
@@ -234,11 +227,10 @@ impl AnswerParts {
         match request {
             // A link proves no membership, because a cross-signature opens one too. The leader knows all members, and
             // leads nobody else.
-            PeerRequest::Forward { .. }
+            PeerRequest::Forward(_)
             | PeerRequest::ReadIndex
             | PeerRequest::Join { .. }
             | PeerRequest::Remove { .. }
-            | PeerRequest::RemoveNow { .. }
                 if !self.leads().await || !self.is_member(from) =>
             {
                 self.not_leader()
@@ -286,15 +278,12 @@ impl AnswerParts {
                 let rollback_guard = self.leadership.rollback_guard();
                 incoming::snapshot(&self.raft, &self.snapshots, rollback_guard, vote, header, content).await
             }
-            PeerRequest::Forward { runs } => {
-                let [run] = &runs[..] else {
-                    return PeerReply::Failed { reason: "a node forwards one run at a time".into() };
-                };
-                let Some(run) = authorize(from, run) else {
+            PeerRequest::Forward(run) => {
+                let Some(run) = authorize(from, &run) else {
                     return PeerReply::Failed { reason: "a node may forward only its own writes".into() };
                 };
                 match self.sequencer.submit(Arc::new(run)).await {
-                    Ok(outcomes) => PeerReply::Forwarded { outcomes: vec![outcomes] },
+                    Ok(outcomes) => PeerReply::Forwarded(outcomes),
                     Err(SequencerError::Refused) => PeerReply::Overloaded,
                     Err(SequencerError::Unknown) => PeerReply::Failed { reason: "the outcome is not known".into() },
                 }
@@ -356,8 +345,8 @@ impl AnswerParts {
                     Err(error) => PeerReply::Failed { reason: error.to_string() },
                 }
             }
-            PeerRequest::Remove { node, by } => self.answer_remove(node, by, Removal::Safe).await,
-            PeerRequest::RemoveNow { node, by } => self.answer_remove(node, by, Removal::Now).await,
+            PeerRequest::Remove { node, by, now: false } => self.answer_remove(node, by, Removal::Safe).await,
+            PeerRequest::Remove { node, by, now: true } => self.answer_remove(node, by, Removal::Now).await,
             PeerRequest::FileAppend { .. } | PeerRequest::FileRange { .. } | PeerRequest::FileInventory
                 if !self.is_member(from) =>
             {

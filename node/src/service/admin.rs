@@ -11,7 +11,6 @@ mod policy;
 pub mod protocol;
 
 use chat_state::features::admin::Administer;
-use chat_state::features::audit::OPERATOR;
 use chat_state::op::EncodedOp;
 use data_encoding::BASE32_NOPAD;
 use serde::Serialize;
@@ -19,6 +18,7 @@ use serde_json::Value;
 use wire::limits::INVITATIONS_MAX;
 use wire::names::{Pattern, search_key};
 use wire::replication::command::{AdminRefusal, Command, Outcome, Refusal, RoomRefusal};
+use wire::replication::op::Auth;
 
 use self::protocol::{Account, Action, AuditLog, AuditRow, Secret};
 use super::backend::{Backend, Cluster};
@@ -189,7 +189,7 @@ impl Operator<'_> {
 
     /// Applies an op, and waits until queries see it. A follower learns the outcome before it has applied the entry.
     async fn write(&self, op: EncodedOp) -> Result<(), String> {
-        self.backend.manage(&op.command(OPERATOR)).await?;
+        self.backend.manage(&op.command(Auth::Operator)).await?;
         // The write has succeeded even if the majority is gone by now.
         self.backend.cluster.barrier().await;
         Ok(())

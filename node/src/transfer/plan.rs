@@ -212,7 +212,7 @@ mod tests {
             let keys = DatasetKeys::of(&data);
             let plan = Plan::new(&data, &keys);
             let op = EncodedOp::new(&Import { digest: [1; 32], position: 0, items: plan.batch(0) });
-            assert_eq!(machine.apply(as_operator(0, op)), Outcome::Done);
+            assert_eq!(machine.apply(as_operator(op)), Outcome::Done);
             assert_eq!(reader.import(&[1; 32]).unwrap().unwrap().position, plan.len());
         }
     }

@@ -14,10 +14,10 @@ use super::chains::{Chains, Credentials, TlsError, provider, provider_for_client
 use super::fingerprint::Pin;
 use super::verifier::Expected;
 
-/// ALPN of links between admitted nodes. Earlier versions are those of pre-release builds, whose log format is incompatible.
-pub const ALPN_PEER: &[u8] = b"samira-peer/3";
-/// ALPN of a join request. Earlier versions are those of pre-release builds.
-pub const ALPN_JOIN: &[u8] = b"samira-join/4";
+/// ALPN of links between admitted nodes. A build with an incompatible log format has another number.
+pub const ALPN_PEER: &[u8] = b"samira-peer/4";
+/// ALPN of a join request. Its number changes with that of [`ALPN_PEER`].
+pub const ALPN_JOIN: &[u8] = b"samira-join/5";
 /// ALPN of the leader's reachability check of a joining node; see [`crate::quic::probe`].
 pub const ALPN_PROBE: &[u8] = b"samira-probe/1";
 /// ALPN of the probe for a fork; see [`crate::quic::fork_probe`].

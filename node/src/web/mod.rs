@@ -128,7 +128,7 @@ impl Web {
 
     /// Waits for the web CA of a new cluster, at most [`CALL_TIMEOUT`], so that the first links have the shared name.
     pub async fn wait_for_ca(&self) {
-        if self.is_supported() && self.view_without_keys().wants_ca() {
+        if self.view_without_keys().wants_ca() {
             let mut site = self.site();
             // Without the CA, links have this node's address, which works too.
             let _ = tokio::time::timeout(CALL_TIMEOUT, site.wait_for(|site| site.root.is_some())).await;
@@ -179,9 +179,6 @@ impl Web {
     /// The text explains to an operator why the root is not replaced, or why that is unknown.
     pub async fn rotate(&self) -> Result<WebStatus, String> {
         let consensus = &self.parts.consensus;
-        if !self.is_supported() {
-            return Err("nothing was changed: some server runs an older release. Upgrade it first".into());
-        }
         if !consensus.is_current().await {
             return Err(format!("nothing was changed: {}", consensus.leadership.missing()));
         }
@@ -195,8 +192,7 @@ impl Web {
     async fn maintain(self: Arc<Self>) {
         let consensus = &self.parts.consensus;
         let (mut leadership, mut roster) = (consensus.leadership.clone(), consensus.watch_roster());
-        // A new link may raise the cluster version.
-        let (mut links, mut settings) = (leadership.peers().links(), self.settings.subscribe());
+        let mut settings = self.settings.subscribe();
         // Dropping the set stops the responder.
         let (mut announced, mut _responder) = (None, JoinSet::new());
         loop {
@@ -212,7 +208,6 @@ impl Web {
             tokio::select! {
                 biased;
                 changed = roster.changed() => if changed.is_err() { return },
-                changed = links.changed() => if changed.is_err() { return },
                 _ = settings.changed() => {}
                 () = leadership.changed() => {}
                 () = tokio::time::sleep(interval) => {}
@@ -222,7 +217,7 @@ impl Web {
 
     /// Writes the record, if this node wants it changed.
     async fn update(&self, view: &View) -> Result<(), String> {
-        if !self.is_supported() || self.parts.consensus.leadership.leader().is_none() {
+        if self.parts.consensus.leadership.leader().is_none() {
             return Ok(());
         }
         self.parts.consensus.clocks.known().ok_or("the cluster time is not known")?;
@@ -255,11 +250,6 @@ impl Web {
         Ok(())
     }
 
-    /// Whether all voters can apply the record.
-    fn is_supported(&self) -> bool {
-        self.parts.consensus.leadership.cluster_version() >= Command::SetWeb { replaces: 0, value: &[] }.since()
-    }
-
     /// Publishes the site of a new view, and returns that view.
     fn refresh(&self) -> View {
         let view = self.view();
@@ -273,7 +263,7 @@ impl Web {
     fn view(&self) -> View {
         let (mut view, data) = (self.view_without_keys(), &self.parts.data);
         view.keys = view.record.ca.as_ref().and_then(|ca| self.open(ca));
-        if self.is_supported() && (view.wants_ca() || view.record.ca.is_some()) {
+        if view.wants_ca() || view.record.ca.is_some() {
             let pin = active_pin(&self.parts.consensus.roster().known_cas).or_else(|| data.pin().ok());
             view.cluster_ca = pin.and_then(|pin| Some((pin, data.ca_with_pin(pin).ok()??)));
         }

@@ -70,7 +70,7 @@ fn main() {
         let password = Auth::Password { user, digest: password_digest("hash") };
         bench.apply(&[Signup::with_keys(&name, &name, "hash").command(Auth::Anonymous), add.command(password)]);
     }
-    let send = |chat: Chat<'_>| EncodedOp::new(&SendMessage { to: Recipient::Chat(chat), text: TEXT });
+    let send = |chat: Chat<'_>| EncodedOp::new(&SendMessage::plain(Recipient::Chat(chat), TEXT));
     // Each user of the first half writes to one of the second half, first as a legacy client and then as a v2 client.
     let legacy: Vec<_> =
         (1..=PAIRS).map(|user| send(Chat::Legacy(&format!("user{user}_user{}", user + PAIRS)))).collect();

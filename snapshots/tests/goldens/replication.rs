@@ -8,7 +8,7 @@ use chat_state::file::{Attachment, Blob};
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 use chat_state::room::Notice;
-use chat_state::state::NameKeys;
+use chat_state::state::{NameKeys, References};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::dump;
@@ -20,7 +20,7 @@ use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use wire::replication::op::{Auth, OPS, RawOp};
 use wire::replication::rpc::{
-    AppendOutcome, ClusterSettings, CrossSignatures, Datagram, GossipEvent, Hello, Incarnation, Inventory, LastKnown,
+    AppendOutcome, ClusterSettings, CrossSignatures, GossipEvent, Heartbeat, Hello, Incarnation, Inventory, LastKnown,
     PeerReply, PeerRequest, SnapshotHeader, Vote,
 };
 use wire::replication::{VERSION, decode, decode_prefix, encode};
@@ -63,11 +63,10 @@ fn membership() -> Membership {
     Membership { configs: vec![vec![1, 2, 3], vec![1, 2]], nodes: vec![member()] }
 }
 
-/// An op with its row in the table of ops.
+/// An op with its tag.
 #[derive(PartialEq, Serialize, Deserialize)]
 struct Declared<O> {
     tag: u16,
-    since: u16,
     op: O,
 }
 
@@ -77,9 +76,8 @@ fn ops_match_the_goldens() {
     macro_rules! goldens {
         ($($name:ident: $op:expr,)+) => {$(
             let (op, mut bytes) = ($op, Vec::new());
-            let encoded = EncodedOp::new(&op);
-            let (tag, since) = (encoded.raw().tag, encoded.raw().since());
-            golden(concat!("op_", stringify!($name)), &Declared { tag, since, op }, &mut bytes);
+            let tag = EncodedOp::new(&op).raw().tag;
+            golden(concat!("op_", stringify!($name)), &Declared { tag, op }, &mut bytes);
             covered.push(tag);
         )+};
     }
@@ -104,76 +102,70 @@ fn ops_match_the_goldens() {
         width: 4000,
         height: 3000,
     };
-    let message = SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "[file: a.jpg, 2.1 MB]" };
-    let captioned = PostMessage { message, reply_to: 0, mentions: Vec::new() };
+    let references = References { reply_to: 300, mentions: vec![0, 2], files: vec![picture.clone()] };
     let files = encode(&vec![files::ImportedFile { attachment: picture.clone(), hashes: vec![HASH; 2] }]);
     let with_files =
         Item::MessageWithFiles { conversation: 9, person: 2, time_ms: 300, text: "hello", files: &files[1..] };
     goldens! {
-        signup: signup,
-        password: SetPassword { password_hash },
-        delete_account: DeleteAccount,
-        bind_address: BindAddress { address: ADDRESS, for_ms: 86_400_000 },
-        open: OpenConversation { other: "bob" },
-        add_device: AddDevice { device: DEVICE, name: "desk", token_hash: Some(HASH) },
-        login: LoginDevice { device: DEVICE, name: "desk", token_hash: None },
-        resume: ResumeDevice {
-            device: DEVICE,
-            old_hash: HASH,
-            new_hash: [0xcd; 32],
-            incarnation_hash: Some([0x12; 32]),
-            family_hash: [0xef; 32],
-        },
-        revoke: RevokeDevice { device: DEVICE },
-        send: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "hello" },
-        send_legacy: SendMessage { to: Recipient::Chat(Chat::Legacy("alice_bob")), text: "ü 🔥" },
-        send_to_account: SendMessage { to: Recipient::Account(300), text: "hello" },
-        send_to_name: SendMessage { to: Recipient::Name { name: "Tom", fold: "tom", skeleton: "torn" }, text: "hello" },
-        delete: DeleteMessages { chat: Chat::Id(9), numbers: vec![1, 128] },
-        mark: AdvanceReceipts { updates: vec![ReceiptUpdate { conversation: 9, delivered: 300, read: 0 }] },
-        clear: ClearView { conversation: 9, upto: 300 },
-        pin: SetPinned { conversation: 9, pinned: true },
-        create: CreateRoom { settings, users: vec![2, 300] },
-        configure: ConfigureRoom { room: 9, seen: 300, settings: Some(settings) },
-        configure_delete: ConfigureRoom { room: 9, seen: 300, settings: None },
-        set_role: SetRole { room: 9, users: vec![2, 300], role: Role::Member, demote: true },
-        login_legacy: LoginLegacy { device: DEVICE, name: "legacy client at 192.0.2.7" },
-        nickname: SetNickname { nickname: "Älice", search: "alice" },
-        view_limit: SetViewLimit { limit: 300 },
-        void: Void,
-        register: Register { signup, invitation: Some(HASH) },
-        register_operator: Register { signup, invitation: None },
-        set_up: SetUp { digest: HASH, valid_ms: 86_400_000, room: settings },
-        reset: ResetPassword { digest: HASH, password_hash },
-        block: SetBlocked { user: 300, blocked: true },
-        report: ReportMessage { conversation: 9, number: 300, reason: "spam" },
-        set_policy: SetPolicy { setting: Setting::MessageDays, value: 365, room: 9 },
-        administer_set_admin: Administer::SetAdmin { user: 300, admin: true },
-        administer_set_suspended: Administer::SetSuspended { user: 300, suspended: true },
-        administer_delete: Administer::Delete { user: 300, with_messages: true },
-        administer_resolve: Administer::Resolve { report: 300, delete: true },
-        invite: Invite { digest: HASH, uses: 25, valid_ms: 86_400_000, rooms: vec![9, 300], user: 0 },
-        invite_reset: Invite { digest: HASH, uses: 1, valid_ms: 3_600_000, rooms: Vec::new(), user: 300 },
-        bot_add: SetBot::Add(Signup { password_hash: "$sha256$abab", ..signup }),
-        bot_set_token: SetBot::SetToken { user: 300, password_hash: "$sha256$abab" },
-        post: PostMessage {
-            message: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "hello" },
-            reply_to: 300,
-            mentions: vec![0, 2],
-        },
-        edit: EditMessage { conversation: 9, number: 300, text: "hello", mentions: vec![0, 2] },
-        react: React { conversation: 9, number: 300, emoji: "👍", on: true },
-        notify: SetNotify { conversation: 9, value: 301 },
-        import: Import { digest: HASH, position: 300, items: import_items(signup, settings) },
-        upload: BeginFile { key: DEVICE, size: 2_100_000, sha256: HASH },
-        discard: DiscardFile { key: DEVICE },
-        send_files: SendFiles { post: captioned, files: vec![picture.clone()] },
-        forget_files: ForgetFiles { files: vec![1, 128] },
-        webhook: AddWebhook { room: 9, digest: HASH, signup: Signup { password_hash: "$sha256$", ..signup } },
-        rehash: Rehash { password_hash: "$argon2id$" },
-        post_webhook: PostWebhook { digest: HASH, key: Some(HASH), text: "hello", mentions_all: true },
-        import_files: Import { digest: HASH, position: 300, items: vec![with_files] },
-    }
+            signup: signup,
+            password: SetPassword { password_hash },
+            delete_account: DeleteAccount,
+            bind_address: BindAddress { address: ADDRESS, for_ms: 86_400_000 },
+            open: OpenConversation { other: "bob" },
+            add_device: AddDevice { device: DEVICE, name: "desk", token_hash: Some(HASH) },
+            login: LoginDevice { device: DEVICE, name: "desk", token_hash: None },
+            resume: ResumeDevice {
+                device: DEVICE,
+                old_hash: HASH,
+                new_hash: [0xcd; 32],
+                incarnation_hash: Some([0x12; 32]),
+                family_hash: [0xef; 32],
+            },
+            revoke: RevokeDevice { device: DEVICE },
+            send: SendMessage::plain(Recipient::Chat(Chat::Id(9)), "hello"),
+            send_legacy: SendMessage::plain(Recipient::Chat(Chat::Legacy("alice_bob")), "ü 🔥"),
+            send_to_account: SendMessage::plain(Recipient::Account(300), "hello"),
+            send_to_name: SendMessage::plain(Recipient::Name { name: "Tom", fold: "tom", skeleton: "torn" }, "hello"),
+            delete: DeleteMessages { chat: Chat::Id(9), numbers: vec![1, 128] },
+            mark: AdvanceReceipts { updates: vec![ReceiptUpdate { conversation: 9, delivered: 300, read: 0 }] },
+            clear: ClearView { conversation: 9, upto: 300 },
+            pin: SetPinned { conversation: 9, pinned: true },
+            create: CreateRoom { settings, users: vec![2, 300] },
+            configure: ConfigureRoom { room: 9, seen: 300, settings: Some(settings) },
+            configure_delete: ConfigureRoom { room: 9, seen: 300, settings: None },
+            set_role: SetRole { room: 9, users: vec![2, 300], role: Role::Member, demote: true },
+            login_legacy: LoginLegacy { device: DEVICE, name: "legacy client at 192.0.2.7" },
+            nickname: SetNickname { nickname: "Älice", search: "alice" },
+            view_limit: SetViewLimit { limit: 300 },
+            void: Void,
+            register: Register { signup, invitation: Some(HASH) },
+            register_operator: Register { signup, invitation: None },
+            set_up: SetUp { digest: HASH, valid_ms: 86_400_000, room: settings },
+            reset: ResetPassword { digest: HASH, password_hash },
+            block: SetBlocked { user: 300, blocked: true },
+            report: ReportMessage { conversation: 9, number: 300, reason: "spam" },
+            set_policy: SetPolicy { setting: Setting::MessageDays, value: 365, room: 9 },
+            administer_set_admin: Administer::SetAdmin { user: 300, admin: true },
+            administer_set_suspended: Administer::SetSuspended { user: 300, suspended: true },
+            administer_delete: Administer::Delete { user: 300, with_messages: true },
+            administer_resolve: Administer::Resolve { report: 300, delete: true },
+            invite: Invite { digest: HASH, uses: 25, valid_ms: 86_400_000, rooms: vec![9, 300], user: 0 },
+            invite_reset: Invite { digest: HASH, uses: 1, valid_ms: 3_600_000, rooms: Vec::new(), user: 300 },
+            bot_add: SetBot::Add(Signup { password_hash: "$sha256$abab", ..signup }),
+            bot_set_token: SetBot::SetToken { user: 300, password_hash: "$sha256$abab" },
+    send_references: SendMessage { to: Recipient::Chat(Chat::Id(9)), text: "[file: a.jpg, 2.1 MB]", references },
+            edit: EditMessage { conversation: 9, number: 300, text: "hello", mentions: vec![0, 2] },
+            react: React { conversation: 9, number: 300, emoji: "👍", on: true },
+            notify: SetNotify { conversation: 9, value: 301 },
+            import: Import { digest: HASH, position: 300, items: import_items(signup, settings) },
+            upload: BeginFile { key: DEVICE, size: 2_100_000, sha256: HASH },
+            discard: DiscardFile { key: DEVICE },
+            forget_files: ForgetFiles { files: vec![1, 128] },
+            webhook: AddWebhook { room: 9, digest: HASH, signup: Signup { password_hash: "$sha256$", ..signup } },
+            rehash: Rehash { password_hash: "$argon2id$" },
+            post_webhook: PostWebhook { digest: HASH, key: Some(HASH), text: "hello", mentions_all: true },
+            import_files: Import { digest: HASH, position: 300, items: vec![with_files] },
+        }
     for (tag, op) in (0..).zip(OPS) {
         assert!(op.is_none() || covered.contains(&tag), "{op:?} has no golden");
     }
@@ -205,7 +197,7 @@ fn commands_match_the_goldens() {
         ("write_sequenced", write(Auth::Sequenced { device: DEVICE, seq: 300 })),
         ("write_device", write(Auth::Device { device: DEVICE })),
         ("write_password", write(Auth::Password { user: 1, digest: HASH })),
-        ("write_operator", write(Auth::Operator { user: 1 })),
+        ("write_operator", write(Auth::Operator)),
         ("write_anonymous", write(Auth::Anonymous)),
         ("void", Command::Void),
         ("add_join_code", Command::AddJoinCode { hash: HASH, expires_ms: 1_795_348_800_000 }),
@@ -216,7 +208,6 @@ fn commands_match_the_goldens() {
         ("expire_devices", Command::ExpireDevices { devices: vec![DEVICE], unused_ms: 7_776_000_000 }),
         ("skip_numbers", Command::SkipNumbers { gap_id: [0xcd; 16] }),
         ("set_ca_stage", Command::SetCaStage { certificate: b"\x30\x82", stage: CaStage::Adopted }),
-        ("expire_messages", Command::ExpireMessages { messages: vec![1, 128], age_ms: 86_400_000 }),
         ("log_out_all", Command::LogOutAll),
         ("purge_room", Command::PurgeRoom { room: 9 }),
         ("expire", Command::Expire { conversation: 9, now_ms: 1_795_348_800_000, default_days: 365 }),
@@ -391,8 +382,7 @@ fn entries_match_the_goldens() {
 
 #[test]
 fn peer_handshake_matches_the_goldens() {
-    owned("peer_datagram_heartbeat", &Datagram::Heartbeat { vote: VOTE, leader_commit: Some(LOG_ID) });
-    owned("peer_datagram_acknowledged", &Datagram::Acknowledged { vote: VOTE });
+    owned("peer_datagram_heartbeat", &Heartbeat { vote: VOTE });
     let hello = Hello {
         node: 0x1122_3344_5566_7788,
         cluster_version: 1,
@@ -414,7 +404,6 @@ fn peer_requests_match_the_goldens() {
         Entry { log_id: LogId { index: 301, ..LOG_ID }, payload: Payload::Batch(b"\x01\x01") },
     ];
     let header = SnapshotHeader {
-        id: "3-300".into(),
         last_log_id: Some(LOG_ID),
         membership_log_id: None,
         membership: membership(),
@@ -436,7 +425,7 @@ fn peer_requests_match_the_goldens() {
             PeerRequest::Append { vote: VOTE, prev_log_id: None, leader_commit: Some(LOG_ID), entries },
         ),
         ("peer_request_snapshot", PeerRequest::Snapshot { vote: VOTE, header }),
-        ("peer_request_forward", PeerRequest::Forward { runs: vec![run] }),
+        ("peer_request_forward", PeerRequest::Forward(run)),
         ("peer_request_state_hashes", PeerRequest::StateHashes { hashes: vec![(256, HASH), (300, HASH)] }),
         ("peer_request_gossip", PeerRequest::Gossip { events }),
         ("peer_request_gossip_room_typing", PeerRequest::Gossip { events: room_typing }),
@@ -444,7 +433,7 @@ fn peer_requests_match_the_goldens() {
         ("peer_request_ca_key", PeerRequest::CaKey { pin: Some(ADDRESS) }),
         ("peer_request_announce", PeerRequest::Announce { member: member() }),
         ("peer_request_join", PeerRequest::Join { request: b"\x01\x02" }),
-        ("peer_request_pre_vote", PeerRequest::PreVote { last_log_id: Some(LOG_ID), dead: Some(LOG_ID.node) }),
+        ("peer_request_pre_vote", PeerRequest::PreVote { last_log_id: Some(LOG_ID) }),
         ("peer_request_reaches", PeerRequest::Reaches { node: LOG_ID.node }),
         ("peer_request_clock", PeerRequest::Clock),
         ("peer_request_resign", PeerRequest::Resign),
@@ -452,8 +441,7 @@ fn peer_requests_match_the_goldens() {
         ("peer_request_settings", PeerRequest::Settings(settings())),
         ("peer_request_disk", PeerRequest::Disk { low: true, fsync_ms: Some(250) }),
         ("peer_request_cross_sign", PeerRequest::CrossSign { request: b"\x30\x82" }),
-        ("peer_request_remove", PeerRequest::Remove { node: 0x1122_3344_5566_7788, by: "alpha" }),
-        ("peer_request_remove_now", PeerRequest::RemoveNow { node: 0x1122_3344_5566_7788, by: "alpha" }),
+        ("peer_request_remove", PeerRequest::Remove { node: 0x1122_3344_5566_7788, by: "alpha", now: false }),
         ("peer_request_alerts", PeerRequest::Alerts),
         ("peer_request_file_append", PeerRequest::FileAppend { file: 300, offset: 4096, bytes: b"%PDF" }),
         ("peer_request_file_range", PeerRequest::FileRange { file: 300, offset: 4096, count: 65_536 }),
@@ -470,15 +458,14 @@ fn settings() -> ClusterSettings {
 
 #[test]
 fn peer_replies_match_the_goldens() {
-    let outcomes = vec![vec![Outcome::Done, Outcome::Refused(Refusal::NotYours)], vec![]];
+    let outcomes = vec![Outcome::Done, Outcome::Refused(Refusal::NotYours)];
     for (name, reply) in [
         ("peer_reply_vote", PeerReply::Vote { vote: VOTE, granted: true, last_log_id: None }),
         ("peer_reply_append_success", PeerReply::Append(AppendOutcome::Success)),
-        ("peer_reply_append_partial", PeerReply::Append(AppendOutcome::Partial(Some(LOG_ID)))),
         ("peer_reply_append_conflict", PeerReply::Append(AppendOutcome::Conflict)),
         ("peer_reply_append_higher_vote", PeerReply::Append(AppendOutcome::HigherVote(VOTE))),
         ("peer_reply_snapshot", PeerReply::Snapshot { vote: VOTE }),
-        ("peer_reply_forwarded", PeerReply::Forwarded { outcomes }),
+        ("peer_reply_forwarded", PeerReply::Forwarded(outcomes)),
         ("peer_reply_read_index", PeerReply::ReadIndex { index: 301 }),
         ("peer_reply_ca_key", PeerReply::CaKey { pem: "-----BEGIN PRIVATE KEY-----".into() }),
         ("peer_reply_done", PeerReply::Done),

@@ -16,7 +16,7 @@ use harness::cluster::Cluster;
 use harness::device::Device;
 use harness::usage::milliseconds;
 use harness::v2_client::{password, signup};
-use harness::{SetOnDrop, expect_reply, now, rooms, wait_for};
+use harness::{SetOnDrop, expect_reply, now, rooms};
 use serde::Serialize;
 use wire::v2::request::{Edit, History};
 use wire::v2::{Event, Request};
@@ -97,9 +97,6 @@ pub fn run(cluster: &Cluster, rounds: usize) -> Rolled {
 ///
 /// # Errors
 /// When a connection fails, or a node refuses.
-///
-/// # Panics
-/// When no room can be created in time.
 pub fn use_room(cluster: &Cluster) -> Result<()> {
     let (mut members, mut users) = (Vec::new(), Vec::new());
     for node in &cluster.nodes {
@@ -109,18 +106,14 @@ pub fn use_room(cluster: &Cluster) -> Result<()> {
         members.push(member);
     }
     let mut owner = rooms::greet(Ipv4Addr::LOCALHOST, cluster.nodes[0].address())?.into_user("owner")?;
-    // Rooms are refused until the leader has raised the cluster version.
-    let room = wait_for("a room to be created", || rooms::create(&mut owner, "upgraded").ok());
+    let room = rooms::create(&mut owner, "upgraded")?;
     rooms::add(&mut owner, room, &users)?;
     for member in &mut members {
         member.wait_event(|event| matches!(event, Event::Update(_)).then_some(()))?;
     }
     let number = owner.send_text(room, "it works")?;
-    wait_for("an edit to be accepted", || {
-        let edit =
-            Edit { conversation: room, number, text: "it still works", seq: owner.take_seq(), ..Edit::default() };
-        owner.ask(Request::Edit(edit), expect_reply!(Done(_) => ())).ok()
-    });
+    let edit = Edit { conversation: room, number, text: "it still works", seq: owner.take_seq(), ..Edit::default() };
+    owner.ask(Request::Edit(edit), expect_reply!(Done(_) => ()))?;
     members.iter_mut().try_for_each(|member| {
         let history = Request::History(History { conversation: room, limit: 1, ..History::default() });
         let is_edited = member.ask(history, expect_reply!(Messages(page) => page.messages[0].edited_ms != 0))?;

@@ -204,7 +204,7 @@ impl Summary {
     /// Fails if there is a kind of write that no run has logged, so that a new one cannot bypass the simulator.
     fn check_write_coverage(&self) -> Result<()> {
         // Only a legacy gRPC login causes `bind_address`, and the simulator has no HTTP/2 client.
-        let ops = OPS.iter().flatten().map(|op| op.name).chain(watch::REMOVALS).filter(|&op| op != "bind_address");
+        let ops = OPS.iter().flatten().copied().chain(watch::REMOVALS).filter(|&op| op != "bind_address");
         let missing: Vec<_> = ops.filter(|op| !self.counts.contains_key(&watch::write_counter(op))).collect();
         ensure!(missing.is_empty(), "no client sends {missing:?}: add each to tests/sim/src/users, with an invariant");
         Ok(())

@@ -5,7 +5,6 @@
 
 use std::fmt;
 
-use chat_state::features::audit;
 use fastrand::Rng;
 use node::tunables::Tunables;
 use serde::{Deserialize, Serialize};
@@ -246,7 +245,7 @@ impl fmt::Display for Plan {
 impl Cluster {
     /// Whether the servers have a web CA. Few do, because each certificate costs signatures.
     pub(crate) fn has_web_ca(self) -> bool {
-        self.cluster_version == CLUSTER_VERSION && self.seed % 8 == 1
+        self.seed % 8 == 1
     }
 
     fn draw(seed: u64, nodes: Option<usize>) -> Cluster {
@@ -254,13 +253,10 @@ impl Cluster {
         let nodes = nodes.unwrap_or(pick(rng, &[1, 2, 3, 3, 3, 3, 3, 3, 4, 5]));
         // Any 100 seeds must include every write, so every fourth cluster has administration from its start.
         let has_everything = seed.is_multiple_of(4);
-        // Likewise for webhooks, which an old release would refuse for most of a run.
-        let is_old = rng.u8(..8) == 0 && !has_everything && seed % 4 != 3;
+        let is_old = rng.u8(..8) == 0 && !has_everything;
         // Races need a dense workload, so half of the clusters have all of it. Alternating puts some into any 100 seeds.
         let rooms = seed.is_multiple_of(2);
-        // The administrators' workload begins with their upgrade, so it needs a release without them.
-        let old_version = if rooms { audit::SINCE } else { CLUSTER_VERSION } - 1;
-        let cluster_version = if is_old { old_version } else { CLUSTER_VERSION };
+        let cluster_version = CLUSTER_VERSION - u16::from(is_old);
         let admin = has_everything || (rooms && is_old);
         // In the other half, a run has time for files. The scrub then reads all of them every second or two.
         let (files, scale) = (!rooms, small_tunables(rng, admin));

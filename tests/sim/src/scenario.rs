@@ -55,7 +55,7 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
         form(cluster);
         let web_root = cluster.has_web_ca().then(|| compare_web(None));
         if cluster.admin {
-            require(admin::before_accounts(cluster).context("an operator can set a cluster up"));
+            require(admin::before_accounts().context("an operator can set a cluster up"));
         }
         let devices = require(create_accounts(&mut Rng::with_seed(cluster.seed).fork()).context("people can sign up"));
         if cluster.rooms {

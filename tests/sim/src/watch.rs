@@ -205,7 +205,7 @@ fn check_rows(rows: &[Row], commands: &Commands<'_>) -> Result<()> {
 fn count_writes(commands: &Commands<'_>) {
     for command in &commands.all {
         let name = match command {
-            Command::Write { op, .. } => OPS[usize::from(op.tag)].expect("nodes log known ops").name,
+            Command::Write { op, .. } => OPS[usize::from(op.tag)].expect("nodes log known ops"),
             Command::Expire { .. } => REMOVALS[0],
             Command::EraseMessages { .. } => REMOVALS[1],
             _ => continue,

@@ -9,7 +9,6 @@ use harness::load::Load;
 use harness::{v2_client, wait_until};
 use wire::codec::Codec;
 use wire::replication::command::CLUSTER_VERSION;
-use wire::replication::op::{RawOp, tag_of};
 use wire::v2::request::{Block, Nothing, Send};
 use wire::v2::{Code, Reply, Request};
 
@@ -37,20 +36,18 @@ fn send_newest_write(node: &Node) -> Option<Code> {
     let (conversation, seq) = (client.open("pat").expect("notes are opened"), client.take_seq());
     let code = |reply: Reply<'_>| Ok(if let Reply::Error(error) = reply { Some(error.code) } else { None });
     let refusal = client.ask(Request::Block(Block { user, on: true, seq }), code).expect("the node answers");
-    let next = Send { conversation, text: "@sam", mentions: vec![user], seq: client.take_seq(), ..Send::default() };
+    let next = Send { conversation, text: "next", seq: client.take_seq(), ..Send::default() };
     let next = client.ask(Request::Send(next), code).expect("the node answers");
-    assert_eq!(next, None, "the first write has consumed its sequence number, and a mention needs no new version");
+    assert_eq!(next, None, "the first write has consumed its sequence number");
     refusal
 }
 
 #[test]
 fn rolling_upgrade_under_load() {
-    let before = RawOp { tag: tag_of("block"), bytes: &[] }.since() - 1;
+    let before = CLUSTER_VERSION - 1;
     let mut cluster = Cluster::start_prepared(3, |node| {
         node.env.push((KNOWN.into(), before.to_string().into()));
-        node.args.extend(["--web-name".into(), "chat.test".into()]);
     });
-    let has_web_root = |node: &Node| node.admin("web").unwrap()["root_sha256"].is_string();
     let load = Load::start(&cluster, 4);
     // The leader is upgraded first, then downgraded once. A downgrade works until all nodes run the new release.
     let first = cluster.leader();
@@ -68,13 +65,11 @@ fn rolling_upgrade_under_load() {
         load.wait_for_more(50);
     }
     assert_eq!(version(&cluster.nodes[cluster.leader()]), Some(before.into()));
-    assert!(!cluster.nodes.iter().any(has_web_root));
     restart_with_version(&mut cluster, 2, CLUSTER_VERSION);
     wait_until("the cluster version to rise", || {
         cluster.nodes.iter().all(|node| version(node) == Some(CLUSTER_VERSION.into()))
     });
     assert_eq!(send_newest_write(&cluster.nodes[first]), None);
-    wait_until("the web CA", || cluster.nodes.iter().all(has_web_root));
     load.wait_for_more(100);
     load.end(&cluster);
 }

@@ -199,28 +199,3 @@ fn shorter_retention_shows_what_it_deletes_and_asks() {
     });
     assert_eq!(run(node, "policy set message-days 30")["value"], "30");
 }
-
-#[test]
-fn closed_cluster_stays_closed_across_the_upgrade() {
-    let mut cluster =
-        Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_TEST_CLUSTER_VERSION".into(), "3".into())));
-    let node = &mut cluster.nodes[0];
-    assert_eq!(sign_up(node, "ann", ""), None);
-    check_refused(node, "account promote ann", "older release");
-    node.stop();
-    node.env = vec![(FIRST_RUN.into(), "true".into())];
-    node.args = ["--signup".into(), "closed".into()].into();
-    node.start(None);
-    node.wait_printed("invite create --admin");
-    run(node, "account promote ann");
-    assert_eq!(sign_up(node, "eve", ""), Some(Code::SignupClosed));
-    assert!(legacy_client::Client::connect(node.address(), Codec::Json).unwrap().signup("eve").is_err());
-    assert_eq!(
-        column(&run(node, "policy get")["settings"], "value"),
-        json!(["closed", "everybody", "0", "90", "0", "1024", "4096"])
-    );
-    assert!(!node.printed().contains("Welcome"), "{}", node.printed());
-
-    run(node, "policy set signup open");
-    assert_eq!(sign_up(node, "eve", ""), None);
-}

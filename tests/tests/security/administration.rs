@@ -377,20 +377,3 @@ fn each_use_of_an_invitation_counts_once_while_the_leader_is_killed() {
     cluster.restart(&[leader]);
     cluster.finish();
 }
-
-#[test]
-fn closed_cluster_stays_closed_across_the_upgrade() {
-    let mut cluster =
-        Cluster::start_prepared(1, |node| node.env.push(("SAMIRA_TEST_CLUSTER_VERSION".into(), "3".into())));
-    Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, ADMIN).unwrap();
-    cluster.stop();
-    cluster.nodes[0].args.push("--signup=closed".into());
-    cluster.nodes[0].env = vec![("SAMIRA_TEST_FIRST_RUN".into(), "true".into())];
-    cluster.restart(&[0]);
-    let node = &cluster.nodes[0];
-    wait_until("the new cluster version", || node.cli(&["account", "promote", ADMIN]).status.success());
-    for dialect in DIALECTS {
-        check(harness::grpc::run(dialect.sign_up(node, "eve")), Some("accounts"), &format!("{dialect:?}"));
-    }
-    cluster.finish();
-}

@@ -248,10 +248,10 @@ fn forged_node_id_cannot_write_and_is_dropped_with_its_cross_signer() {
 
     // The link is accepted, because a node that was away must listen to a leader that it does not know.
     let link = PeerLink::open(leader.address(), &invented, INVENTED).unwrap();
-    let op = RawOp { tag: tag_of("delete_account"), bytes: &[] };
-    let write = Write::Write { auth: Auth::Operator { user: 1 }, op };
+    let op = RawOp { tag: tag_of("forget_files"), bytes: &[0] };
+    let write = Write::Write { auth: Auth::Operator, op };
     assert_eq!(link.forward(Writer { device: INVENTED, epoch: 1 }, &write), None);
-    let remove = PeerRequest::Remove { node: u64::from_str_radix(&leader.id(), 16).unwrap(), by: "thief" };
+    let remove = PeerRequest::Remove { node: u64::from_str_radix(&leader.id(), 16).unwrap(), by: "thief", now: false };
     for request in [PeerRequest::ReadIndex, remove] {
         assert!(matches!(link.ask(&request), Some(PeerReply::NotLeader { .. })), "{request:?}");
     }

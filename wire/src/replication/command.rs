@@ -121,13 +121,6 @@ pub enum Command<'a> {
         /// Stage that the CA reaches.
         stage: CaStage,
     },
-    /// Retention up to cluster version 3, which left tombstones. Newer or already deleted messages are skipped.
-    ExpireMessages {
-        /// Ids of the messages, at most [`crate::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX`].
-        messages: Vec<u64>,
-        /// Milliseconds before the entry's time at which a message must have been sent.
-        age_ms: u64,
-    },
     /// Logs out every device of every account, and ends all logins that are bound to an address.
     LogOutAll,
     /// Removes a batch of the messages of a deleted room. It does nothing to any other room.
@@ -203,14 +196,14 @@ impl Command<'_> {
             | Command::ExpireDevices { .. }
             | Command::SkipNumbers { .. }
             | Command::SetCaStage { .. }
-            | Command::ExpireMessages { .. }
             | Command::RevokeAll { .. }
             | Command::Restored
-            | Command::LogOutAll => 1,
-            Command::PurgeRoom { .. } => 3,
-            Command::Expire { .. } | Command::EraseMessages { .. } => 4,
-            Command::SetWeb { .. } => 5,
-            Command::FileStored { .. } => 7,
+            | Command::LogOutAll
+            | Command::PurgeRoom { .. }
+            | Command::Expire { .. }
+            | Command::EraseMessages { .. }
+            | Command::SetWeb { .. }
+            | Command::FileStored { .. } => 0,
         }
     }
 }

@@ -5,50 +5,39 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::v2::request::{LogTag, REQUESTS};
+use crate::v2::request::REQUESTS;
 
-/// Ops without a v2 request of their own, each with its name. All others are declared in [`REQUESTS`].
-const OTHER_OPS: &[(&str, LogTag)] = &[
-    ("void", LogTag { tag: 100, since: 1 }),
-    ("add_device", LogTag { tag: 101, since: 1 }),
-    ("login_legacy", LogTag { tag: 102, since: 1 }),
-    ("bind_address", LogTag { tag: 103, since: 1 }),
-    ("register", LogTag { tag: 104, since: 4 }),
-    ("set_up", LogTag { tag: 105, since: 4 }),
-    ("import", LogTag { tag: 106, since: 4 }),
-    ("post", LogTag { tag: 107, since: 6 }),
-    ("send_files", LogTag { tag: 108, since: 7 }),
-    ("forget_files", LogTag { tag: 109, since: 7 }),
-    ("post_webhook", LogTag { tag: 110, since: 8 }),
-    ("rehash", LogTag { tag: 111, since: 1 }),
+/// Ops without a v2 request of their own, each with its name and tag. All others are declared in [`REQUESTS`].
+const OTHER_OPS: &[(&str, u16)] = &[
+    ("void", 100),
+    ("add_device", 101),
+    ("login_legacy", 102),
+    ("bind_address", 103),
+    ("register", 104),
+    ("set_up", 105),
+    ("import", 106),
+    ("forget_files", 109),
+    ("post_webhook", 110),
+    ("rehash", 111),
 ];
 
-/// Newest cluster version that changed anything other than the set of ops: a cluster command, [`Auth`], or a rule.
-const RULES_VERSION: u16 = 5;
-
 /// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could
-/// otherwise diverge. A new op raises it by its `since`. docs/wire.md lists what each version added.
-pub const CLUSTER_VERSION: u16 = {
-    let (mut newest, mut tag) = (RULES_VERSION, 0);
-    while tag < OPS.len() {
-        if let Some(op) = OPS[tag]
-            && op.since > newest
-        {
-            newest = op.since;
-        }
-        tag += 1;
-    }
-    newest
-};
+/// otherwise diverge. A release raises it if it adds an op or a command, or changes a rule (docs/adr/0033).
+pub const CLUSTER_VERSION: u16 = 1;
+
+/// Tags of the ops that not every cluster version has, each with the version that added it.
+///
+/// Version 0 is synthetic. No release has it, and tests upgrade from it.
+const ADDED: &[(u16, u16)] = &[(tag_of("pin"), 1), (tag_of("block"), 1)];
 
 /// Length of [`OPS`]. It may grow, because a tag is a varint in the log.
 const TAGS_MAX: usize = 128;
 
-/// All ops, indexed by tag. A tag that is declared twice is a compile error.
-pub const OPS: &[Option<OpRow>; TAGS_MAX] = &{
-    const fn insert(ops: &mut [Option<OpRow>], name: &'static str, LogTag { tag, since }: LogTag) {
+/// Names of all ops, indexed by tag. A tag that is declared twice is a compile error.
+pub const OPS: &[Option<&str>; TAGS_MAX] = &{
+    const fn insert(ops: &mut [Option<&'static str>], name: &'static str, tag: u16) {
         assert!(ops[tag as usize].is_none(), "two ops have the same log tag");
-        ops[tag as usize] = Some(OpRow { name, since });
+        ops[tag as usize] = Some(name);
     }
     let (mut ops, mut row) = ([None; TAGS_MAX], 0);
     while row < REQUESTS.len() {
@@ -65,15 +54,6 @@ pub const OPS: &[Option<OpRow>; TAGS_MAX] = &{
     ops
 };
 
-/// One row of [`OPS`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct OpRow {
-    /// Name of the op, which is that of its request if it has one.
-    pub name: &'static str,
-    /// Cluster version that introduced the op.
-    pub since: u16,
-}
-
 /// Tag of the op with this name.
 ///
 /// # Panics
@@ -84,7 +64,7 @@ pub const fn tag_of(name: &str) -> u16 {
     loop {
         assert!(tag < OPS.len(), "no op has this name: give its request a log tag");
         if let Some(op) = OPS[tag]
-            && op.name.as_bytes().eq_ignore_ascii_case(name.as_bytes())
+            && op.eq_ignore_ascii_case(name)
         {
             return tag as u16;
         }
@@ -106,7 +86,10 @@ impl RawOp<'_> {
     /// Cluster version that introduced the op; `u16::MAX` if this build does not know the tag.
     #[must_use]
     pub fn since(&self) -> u16 {
-        OPS.get(usize::from(self.tag)).and_then(Option::as_ref).map_or(u16::MAX, |op| op.since)
+        match OPS.get(usize::from(self.tag)) {
+            Some(Some(_)) => ADDED.iter().find(|(tag, _)| *tag == self.tag).map_or(0, |&(_, since)| since),
+            _ => u16::MAX,
+        }
     }
 }
 
@@ -136,11 +119,8 @@ pub enum Auth {
         /// SHA-256 of the stored hash against which the password was verified.
         digest: [u8; 32],
     },
-    /// An operator at the admin socket of the proposing node.
-    Operator {
-        /// Id of the account that the operator changes; 0 for the ops of administration, which name it themselves.
-        user: u64,
-    },
+    /// An operator at the admin socket of the proposing node, who acts for no user.
+    Operator,
     /// No credential and no user. The op either needs none (sign-up) or checks its own (a token).
     Anonymous,
 }

@@ -96,11 +96,7 @@ pub enum PeerRequest<'a> {
         header: SnapshotHeader,
     },
     /// Forwards writes to the leader, which proposes them.
-    Forward {
-        /// Exactly one run. The leader refuses any other number.
-        #[serde(borrow)]
-        runs: Vec<Run<'a>>,
-    },
+    Forward(#[serde(borrow)] Run<'a>),
     /// Asks for the log index that a replica must have applied before it answers a read that begins now.
     ReadIndex,
     /// Asks for the private key of a CA. Only voters receive it. The reply is [`PeerReply::CaKey`].
@@ -126,13 +122,13 @@ pub enum PeerRequest<'a> {
         node: u64,
         /// Name of the server on which an operator asked for the removal.
         by: &'a str,
+        /// Whether to go on although the member has files that a majority of the remaining voters lacks.
+        now: bool,
     },
     /// Pre-vote: asks whether the receiver would vote for the sender, before the sender increments its term.
     PreVote {
         /// End of the sender's log.
         last_log_id: Option<LogId>,
-        /// Leader whose process is known to have died; only older releases send or read it.
-        dead: Option<u64>,
     },
     /// Gossips presence, typing and failed logins. Delivery is best-effort, and nothing is stored.
     Gossip {
@@ -199,13 +195,6 @@ pub enum PeerRequest<'a> {
     },
     /// Asks which files the receiver lacks. The reply is [`PeerReply::FileInventory`].
     FileInventory,
-    /// As [`PeerRequest::Remove`], even if the member has files that a majority of the remaining voters lacks.
-    RemoveNow {
-        /// Id of the member.
-        node: u64,
-        /// Name of the server on which an operator asked for the removal.
-        by: &'a str,
-    },
     /// Asks for the problems that only the receiver knows of.
     Alerts,
 }
@@ -297,7 +286,7 @@ pub enum GossipEvent {
         /// Number of the account, as in [`GossipEvent::LoginFailed`].
         account: u64,
     },
-    /// A member of a room has begun or stopped typing. Rooms exist only once every node can decode this.
+    /// A member of a room has begun or stopped typing.
     RoomTyping {
         /// Id of the room.
         room: u64,
@@ -328,10 +317,7 @@ pub enum PeerReply {
         vote: Vote,
     },
     /// Answers [`PeerRequest::Forward`] with the outcomes of the writes.
-    Forwarded {
-        /// Outcomes of the commands, one list for each run.
-        outcomes: Vec<Vec<Outcome>>,
-    },
+    Forwarded(Vec<Outcome>),
     /// Answers [`PeerRequest::ReadIndex`] with a log index.
     ReadIndex {
         /// Log index up to which entries must be applied.
@@ -408,8 +394,6 @@ pub enum PeerReply {
 pub enum AppendOutcome {
     /// All entries are fsynced.
     Success,
-    /// The entries up to this one are fsynced. No release sends it.
-    Partial(Option<LogId>),
     /// The receiver has another entry before the first one sent.
     Conflict,
     /// A newer leader or candidate exists, and has this vote.
@@ -419,8 +403,6 @@ pub enum AppendOutcome {
 /// Description of a snapshot, sent before its content.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotHeader {
-    /// Name of the snapshot in the logs of older releases; now empty.
-    pub id: String,
     /// Last entry whose effects the snapshot includes.
     pub last_log_id: Option<LogId>,
     /// Entry that set the membership below.
@@ -433,20 +415,10 @@ pub struct SnapshotHeader {
     pub sha256: [u8; 32],
 }
 
-/// A datagram between members: a heartbeat or its acknowledgement. Datagrams bypass data queued on the link's streams.
-/// A lost one is not retransmitted, because the next one follows soon.
+/// The datagram with which a leader asserts its leadership while the answer to a heartbeat on a stream is late.
+/// Datagrams bypass data queued on the link's streams. A lost one is not retransmitted, because the next one follows soon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Datagram {
-    /// Asserts leadership while the answer to a heartbeat on a stream is late.
-    Heartbeat {
-        /// Vote of the leader.
-        vote: Vote,
-        /// Last entry that a quorum has.
-        leader_commit: Option<LogId>,
-    },
-    /// Acknowledges a heartbeat. Only older releases read it.
-    Acknowledged {
-        /// Vote that the answering node holds now: the leader's, or a newer one.
-        vote: Vote,
-    },
+pub struct Heartbeat {
+    /// Vote of the leader.
+    pub vote: Vote,
 }

@@ -118,8 +118,6 @@ codes! {
     WrongPassword = 214 GiveUp,
     /// The request does not fit the state of the connection, like a second hello.
     OutOfPlace = 215 GiveUp,
-    /// Too many passwords were wrong, so this one was not checked. Only earlier releases send this.
-    TooManyFailedLogins = 216 GiveUp,
     /// No majority of the servers has free disk space. Requests that need space are refused until there is more; all
     /// others still work.
     DiskFull = 217 GiveUp,

@@ -15,7 +15,7 @@ macro_rules! requests {
     ($(
         $(#[$doc:meta])+
         $name:ident: $variant:ident($type:ty) => $reply:ident, $stage:ident $secret:ident $effect:ident
-        $(, $call:tt $(, log $tag:literal since $since:literal)?)?;
+        $(, $call:tt $(, log $tag:literal)?)?;
     )+) => {
         super::frame::bodies! {
             /// A request of a client.
@@ -29,7 +29,7 @@ macro_rules! requests {
             name: stringify!($name),
             reply: stringify!($reply),
             call: requests!(call $($call)?),
-            log: requests!(log $($($tag $since)?)?),
+            log: requests!(log $($($tag)?)?),
             rule: Rule { stage: Stage::$stage, secret: requests!($secret), effect: Effect::$effect },
         },)+];
 
@@ -75,7 +75,7 @@ macro_rules! requests {
     (call $(_)?) => { None };
     (call $call:ident) => { Some(stringify!($call)) };
     (log) => { None };
-    (log $tag:literal $since:literal) => { Some(LogTag { tag: $tag, since: $since }) };
+    (log $tag:literal) => { Some($tag) };
     // Collects the rows of idempotent writes, one row per step.
     (idempotent [$($found:tt)*] [IdempotentWrite $name:ident $variant:ident $call:ident] $($rows:tt)*) => {
         requests! { idempotent [$($found)* $name: $variant => $call,] $($rows)* }
@@ -109,21 +109,21 @@ macro_rules! requests {
 }
 
 // A row has the name, the content, the reply, the stage, `secret` or `open`, the effect, and the equivalent call of
-// `samira.v2` (`_` for none). A write then has the tag of its op in the Raft log, and the cluster version that
-// introduced it; neither ever changes. Tags from 100 on are in `replication::op`.
+// `samira.v2` (`_` for none). A write then has the tag of its op in the Raft log, which never changes.
+// Tags from 100 on are in `replication::op`.
 //
 // The name and keys of a new request also get numbers, at the end of the list in `samira2::keys`.
 requests! {
     /// Introduces the client and the version it wants; the first request of a connection.
     hello: Hello(Hello<'a>) => welcome, First open None;
     /// Creates an account and logs in.
-    signup: Signup(Signup<'a>) => session, Login secret Write, SignUp, log 1 since 1;
+    signup: Signup(Signup<'a>) => session, Login secret Write, SignUp, log 1;
     /// Logs in with a password.
     // Without a majority a login still succeeds, for reading alone, so it counts as no write.
-    login: Login(Login<'a>) => session, Login secret None, LogIn, log 2 since 1;
+    login: Login(Login<'a>) => session, Login secret None, LogIn, log 2;
     /// Logs in with a token, as a device that was logged in before.
     // Without a majority a resumption still succeeds, for reading alone, so it counts as no write.
-    resume: Resume(Resume) => session, Login secret None, _, log 3 since 1;
+    resume: Resume(Resume) => session, Login secret None, _, log 3;
     /// Permanently logs out this device.
     logout: Logout(Nothing) => done, LoggedIn open Write, LogOut;
     /// Keepalive; both sides close an idle connection.
@@ -134,19 +134,19 @@ requests! {
     conversations: Conversations(Page) => conversations, LoggedIn open None, ListConversations;
     /// Finds or creates the direct conversation with somebody. It needs no sequence number, because a retry changes
     /// nothing.
-    open: Open(Open<'a>) => opened, LoggedIn open Write, OpenConversation, log 4 since 1;
+    open: Open(Open<'a>) => opened, LoggedIn open Write, OpenConversation, log 4;
     /// Fetches messages after a number, read or not. This is how a client works through a conversation's backlog.
     next: Next(Next) => messages, LoggedIn open None, NextUnread;
     /// Fetches messages by number, in either direction.
     history: History(History) => messages, LoggedIn open None, GetHistory;
     /// Sends a message to a conversation or a user.
-    send: Send(Send<'a>) => sent, LoggedIn open IdempotentWrite, Send, log 5 since 1;
+    send: Send(Send<'a>) => sent, LoggedIn open IdempotentWrite, Send, log 5;
     /// Deletes messages for everybody: the user's own, or as a moderator of a room those of lower roles.
-    delete: Delete(listing!(Delete, 'a)) => removed, LoggedIn open IdempotentWrite, DeleteMessages, log 6 since 1;
+    delete: Delete(listing!(Delete, 'a)) => removed, LoggedIn open IdempotentWrite, DeleteMessages, log 6;
     /// Empties the user's own view of a conversation. Messages that disappear count as read.
-    clear: Clear(Clear) => done, LoggedIn open IdempotentWrite, ClearView, log 7 since 1;
+    clear: Clear(Clear) => done, LoggedIn open IdempotentWrite, ClearView, log 7;
     /// Advances the user's own receipts. It needs no sequence number, because receipts never decrease.
-    mark: Mark(listing!(Receipts, 'a)) => done, LoggedIn open Write, SetMarks, log 8 since 1;
+    mark: Mark(listing!(Receipts, 'a)) => done, LoggedIn open Write, SetMarks, log 8;
     /// Shows the other members that the user has begun or stopped typing. Never stored.
     typing: Typing(Typing) => done, LoggedIn open None, SetTyping;
     /// Chooses the people whose presence the client receives, instead of those chosen before. Never stored.
@@ -156,27 +156,27 @@ requests! {
     /// Reads the user's own account.
     account: Account(Nothing) => profile, LoggedIn open None, GetAccount;
     /// Changes the user's nickname.
-    nickname: Nickname(Nickname<'a>) => done, LoggedIn open IdempotentWrite, SetNickname, log 9 since 1;
+    nickname: Nickname(Nickname<'a>) => done, LoggedIn open IdempotentWrite, SetNickname, log 9;
     /// Changes how many unread messages one request delivers.
-    view_limit: ViewLimit(ViewLimit) => done, LoggedIn open IdempotentWrite, SetViewLimit, log 10 since 1;
+    view_limit: ViewLimit(ViewLimit) => done, LoggedIn open IdempotentWrite, SetViewLimit, log 10;
     /// Changes the password. All devices are logged out, this one too, because its token may have been copied.
-    password: Password(Password<'a>) => done, LoggedIn secret Write, ChangePassword, log 11 since 1;
+    password: Password(Password<'a>) => done, LoggedIn secret Write, ChangePassword, log 11;
     /// Lists the devices that are logged in.
     devices: Devices(Skip) => devices, LoggedIn open None, ListDevices;
     /// Logs out one of the user's devices.
-    revoke: Revoke(Revoke) => done, LoggedIn open Write, RevokeDevice, log 12 since 1;
+    revoke: Revoke(Revoke) => done, LoggedIn open Write, RevokeDevice, log 12;
     /// Deletes the account, or only counts the unread messages that would be lost.
-    delete_account: DeleteAccount(DeleteAccount<'a>) => lost, LoggedIn secret Write, DeleteAccount, log 13 since 1;
+    delete_account: DeleteAccount(DeleteAccount<'a>) => lost, LoggedIn secret Write, DeleteAccount, log 13;
     /// Counts the user's unread messages in all conversations.
     unread: Unread(Nothing) => unread, LoggedIn open None;
     /// Pins or unpins a conversation. The user's devices receive the result as a record of [`Pin::TABLE`].
-    pin: Pin(Pin) => done, LoggedIn open IdempotentWrite, SetPinned, log 14 since 2;
+    pin: Pin(Pin) => done, LoggedIn open IdempotentWrite, SetPinned, log 14;
     /// Creates a room, with the user as its owner.
-    create: Create(Create<'a>) => sent, LoggedIn open IdempotentWrite, CreateRoom, log 15 since 3;
+    create: Create(Create<'a>) => sent, LoggedIn open IdempotentWrite, CreateRoom, log 15;
     /// Replaces the settings of a room, which also archives or deletes it.
-    configure: Configure(Configure<'a>) => done, LoggedIn open IdempotentWrite, ConfigureRoom, log 16 since 3;
+    configure: Configure(Configure<'a>) => done, LoggedIn open IdempotentWrite, ConfigureRoom, log 16;
     /// Sets roles in a room. This is how users join, leave, and are added, removed, banned, unbanned or promoted.
-    set_role: SetRole(listing!(SetRole, 'a)) => done, LoggedIn open IdempotentWrite, SetRole, log 17 since 3;
+    set_role: SetRole(listing!(SetRole, 'a)) => done, LoggedIn open IdempotentWrite, SetRole, log 17;
     /// Searches the directory of public rooms by name.
     rooms: Rooms(Rooms<'a>) => conversations, LoggedIn open None, FindRooms;
     /// Lists the members of one of the user's rooms.
@@ -188,21 +188,21 @@ requests! {
     /// Looks up an invitation or a password reset link by its code, without using it.
     invitation: Invitation(Invitation<'a>) => invitations, Greeted secret None, GetInvitation;
     /// Sets a new password with a reset link, and logs in. All other devices are logged out.
-    reset: Reset(Reset<'a>) => session, Login secret Write, ResetPassword, log 18 since 4;
+    reset: Reset(Reset<'a>) => session, Login secret Write, ResetPassword, log 18;
     /// Blocks or unblocks a user. The user's devices receive the result as a record of [`Block::TABLE`].
-    block: Block(Block) => done, LoggedIn open IdempotentWrite, Block, log 19 since 4;
+    block: Block(Block) => done, LoggedIn open IdempotentWrite, Block, log 19;
     /// Sends a copy of somebody else's message to the administrators.
-    report: Report(Report<'a>) => done, LoggedIn open IdempotentWrite, Report, log 20 since 4;
+    report: Report(Report<'a>) => done, LoggedIn open IdempotentWrite, Report, log 20;
     /// Reads the policy of the cluster, and counts the messages that another retention period would delete.
     policy: Policy(Policy) => policy, LoggedIn open None, GetPolicy;
     /// Changes a setting of the cluster (administrators), or the retention period of a room (its owners).
-    set_policy: SetPolicy(SetPolicy) => done, LoggedIn open IdempotentWrite, SetPolicy, log 21 since 4;
+    set_policy: SetPolicy(SetPolicy) => done, LoggedIn open IdempotentWrite, SetPolicy, log 21;
     /// For administrators: promotes, suspends or deletes an account, or resolves a report.
-    administer: Administer(Administer) => done, LoggedIn open IdempotentWrite, Administer, log 22 since 4;
+    administer: Administer(Administer) => done, LoggedIn open IdempotentWrite, Administer, log 22;
     /// For administrators: creates or revokes an invitation or a password reset link.
-    invite: Invite(Invite<'a>) => done, LoggedIn open IdempotentWrite, Invite, log 23 since 4;
+    invite: Invite(Invite<'a>) => done, LoggedIn open IdempotentWrite, Invite, log 23;
     /// For administrators: creates a bot account, or replaces or revokes its token.
-    bot: Bot(Bot<'a>) => done, LoggedIn open IdempotentWrite, SetBot, log 24 since 4;
+    bot: Bot(Bot<'a>) => done, LoggedIn open IdempotentWrite, SetBot, log 24;
     /// For administrators: lists accounts in the order of their user names.
     accounts: Accounts(Users<'a>) => accounts, LoggedIn open None, ListAccounts;
     /// For administrators: lists the invitations and reset links that can still be used, the newest first.
@@ -214,22 +214,22 @@ requests! {
     /// For administrators: reports the state of the servers.
     health: Health(Nothing) => health, LoggedIn open None, GetHealth;
     /// Replaces the text and the mentions of one of the user's own messages. No earlier text is kept.
-    edit: Edit(Edit<'a>) => done, LoggedIn open IdempotentWrite, EditMessage, log 25 since 6;
+    edit: Edit(Edit<'a>) => done, LoggedIn open IdempotentWrite, EditMessage, log 25;
     /// Adds or removes a reaction.
-    react: React(React<'a>) => done, LoggedIn open IdempotentWrite, React, log 26 since 6;
+    react: React(React<'a>) => done, LoggedIn open IdempotentWrite, React, log 26;
     /// Chooses when a conversation notifies. The user's devices receive the result as a record of [`Notify::TABLE`].
-    notify: Notify(Notify) => done, LoggedIn open IdempotentWrite, SetNotify, log 27 since 6;
+    notify: Notify(Notify) => done, LoggedIn open IdempotentWrite, SetNotify, log 27;
     /// Searches the messages that the user may see.
     search: Search(Search<'a>) => found, LoggedIn open None, SearchMessages;
     /// Begins or resumes the upload of a file, or waits until a majority has it. It needs no sequence number, because
     /// the key identifies the upload.
-    upload: Upload(Blob<'a>) => transfer, LoggedIn open Write, Upload, log 28 since 7;
+    upload: Upload(Blob<'a>) => transfer, LoggedIn open Write, Upload, log 28;
     /// Cancels the upload with this key, unless the file was sent.
-    discard: Discard(Discard) => done, LoggedIn open Write, Discard, log 29 since 7;
+    discard: Discard(Discard) => done, LoggedIn open Write, Discard, log 29;
     /// Asks for the URL from which a file can be downloaded.
     fetch: Fetch(Fetch) => transfer, LoggedIn open None, Fetch;
     /// For owners of a room: adds an incoming webhook to it. Removing the webhook from the room revokes it.
-    webhook: Webhook(Webhook<'a>) => done, LoggedIn open IdempotentWrite, AddWebhook, log 30 since 8;
+    webhook: Webhook(Webhook<'a>) => done, LoggedIn open IdempotentWrite, AddWebhook, log 30;
 }
 
 /// One row of the table of requests.
@@ -243,17 +243,8 @@ pub struct RequestRow {
     pub call: Option<&'static str>,
     /// Conditions under which the request is executed.
     pub rule: Rule,
-    /// Identity of the request's op in the Raft log; `None` if it has no op of its own.
-    pub log: Option<LogTag>,
-}
-
-/// Identity of an op, the replicated form of a write.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LogTag {
-    /// Number that stands for the op in the Raft log. It is never reused.
-    pub tag: u16,
-    /// Cluster version that introduced the op.
-    pub since: u16,
+    /// Tag of the request's op in the Raft log; `None` if it has no op of its own.
+    pub log: Option<u16>,
 }
 
 messages! {

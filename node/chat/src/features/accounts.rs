@@ -29,7 +29,7 @@ impl Op for SetPassword<'_> {
     }
 
     fn authorize(&self, auth: Auth) -> bool {
-        matches!(auth, Auth::Password { .. } | Auth::Operator { .. })
+        matches!(auth, Auth::Password { .. })
     }
 
     fn validate(&self) -> bool {
@@ -89,7 +89,7 @@ impl Op for DeleteAccount {
     }
 
     fn authorize(&self, auth: Auth) -> bool {
-        matches!(auth, Auth::Password { .. } | Auth::Operator { .. } | Auth::Device { .. })
+        matches!(auth, Auth::Password { .. } | Auth::Device { .. })
     }
 
     fn validate(&self) -> bool {
@@ -117,7 +117,7 @@ pub(crate) fn set_password<S: State>(
 ) -> Result<(), Rejection<S::Error>> {
     state.write(&Change::PasswordSet { id: user, password_hash })?;
     log_out_everywhere(state, at, user, why)?;
-    drop_invitations(state, at, InvitationFilter::ResetOf(user))?;
+    state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
     let reset_ms = if why == Revocation::PasswordReset { at.time_ms } else { 0 };
     Ok(change_flags(state, user, |flags| flags.reset_ms = reset_ms)?)
 }
@@ -125,8 +125,8 @@ pub(crate) fn set_password<S: State>(
 /// Deletes a live account, and the webhooks that it has created.
 pub(crate) fn delete<S: State>(state: &mut S, at: Context, user: u64) -> Result<(), S::Error> {
     log_out_everywhere(state, at, user, Revocation::AccountDeleted)?;
-    drop_invitations(state, at, InvitationFilter::ResetOf(user))?;
-    drop_invitations(state, at, InvitationFilter::MadeBy(user))?;
+    state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
+    state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
     state.webhooks(WebhookFilter::MadeBy(user))?.into_iter().try_for_each(|webhook| delete(state, at, webhook))?;
     rooms::roles::leave_all(state, user)?;
     let unsent = state.unsent_files(user)?;
@@ -184,15 +184,6 @@ pub(crate) fn change_flags<S: State>(state: &mut S, id: u64, change: impl FnOnce
     }
     let changed = change_number(state);
     state.write(&Change::FlagsSet { id, flags, changed })
-}
-
-/// Removes invitations. Earlier cluster versions have none, and their state hash must not see this change.
-pub(crate) fn drop_invitations<S: State>(
-    state: &mut S,
-    at: Context,
-    which: InvitationFilter<'_>,
-) -> Result<(), S::Error> {
-    if at.cluster_version < audit::SINCE { Ok(()) } else { state.write(&Change::InvitationsDropped(which)) }
 }
 
 pub(crate) fn log_out_all<S: State>(state: &mut S, at: Context) -> RuleResult<S> {

@@ -8,15 +8,9 @@ use crate::admin::{AuditClass, AuditRow, Subject};
 use crate::rule::{Context, Rejection, require};
 use crate::state::{Change, Lookup, Rows, State};
 
-/// Cluster version that introduced administration.
-pub const SINCE: u16 = 4;
-
-/// Credential of an operator for the ops of administration. They run with user 0.
-pub const OPERATOR: Auth = Auth::Operator { user: 0 };
-
 /// Whether a credential is of a kind that may administer. [`require_admin`] checks its user.
 pub(crate) fn may_administer(auth: Auth) -> bool {
-    auth == OPERATOR || matches!(auth, Auth::Sequenced { .. })
+    auth == Auth::Operator || matches!(auth, Auth::Sequenced { .. })
 }
 
 /// Whether `user` is an administrator, or 0 for an operator.
@@ -29,11 +23,8 @@ pub(crate) fn require_admin<S: State>(state: &S, at: Context) -> Result<(), Reje
     require(is_admin(state, at.user)?, AdminRefusal::NeedsAdmin)
 }
 
-/// Adds a row to the audit log, unless the cluster version has none yet.
+/// Adds a row to the audit log.
 pub(crate) fn record<S: State>(state: &mut S, at: Context, act: AdminAct, subject: Subject) -> Result<(), S::Error> {
-    if at.cluster_version < SINCE {
-        return Ok(());
-    }
     let class = match (act == AdminAct::UseResetLink, is_admin(state, at.user)?) {
         (true, _) => AuditClass::Reset,
         (false, true) => AuditClass::Admin,

@@ -6,7 +6,7 @@
 use wire::replication::command::Outcome;
 use wire::v2::admin::AdminAct;
 
-use super::accounts::{delete, drop_invitations, log_out_everywhere, set_password};
+use super::accounts::{delete, log_out_everywhere, set_password};
 use super::admin::bots::TOKEN_PREFIX;
 use super::audit;
 use crate::admin::{InvitationFilter, Subject};
@@ -15,7 +15,7 @@ use crate::rule::{Context, RuleResult, live};
 use crate::state::{Change, Revocation, Rows, State, TokenRole};
 
 pub(crate) fn revoke_all<S: State>(state: &mut S, at: Context, keep_passwords: bool) -> RuleResult<S> {
-    revoke_links(state, at)?;
+    revoke_links(state)?;
     for user in state.live_users()? {
         if !state.webhooks(WebhookFilter::User(user))?.is_empty() {
             delete(state, at, user)?;
@@ -30,8 +30,8 @@ pub(crate) fn revoke_all<S: State>(state: &mut S, at: Context, keep_passwords: b
 }
 
 /// The lost entries may have used or revoked any link, and have rotated the token of any device.
-pub(crate) fn restored<S: State>(state: &mut S, at: Context) -> RuleResult<S> {
-    revoke_links(state, at)?;
+pub(crate) fn restored<S: State>(state: &mut S) -> RuleResult<S> {
+    revoke_links(state)?;
     for user in state.logged_in_users()? {
         for device in state.live_devices(user)? {
             for family in state.tokens(device)?.iter().filter(|token| token.role == TokenRole::Family) {
@@ -48,7 +48,7 @@ pub(crate) fn restored<S: State>(state: &mut S, at: Context) -> RuleResult<S> {
 }
 
 /// Revokes all invitations, reset links and join codes.
-fn revoke_links<S: State>(state: &mut S, at: Context) -> Result<(), S::Error> {
-    drop_invitations(state, at, InvitationFilter::Expired(u64::MAX))?;
+fn revoke_links<S: State>(state: &mut S) -> Result<(), S::Error> {
+    state.write(&Change::InvitationsDropped(InvitationFilter::Expired(u64::MAX)))?;
     state.write(&Change::JoinCodesCleared)
 }

@@ -12,15 +12,10 @@ use wire::replication::op::Auth;
 use wire::v2::admin::Setting;
 use wire::v2::{Code, file};
 
-use super::audit;
 use crate::file::{Attachment, Blob, File, Stage, is_majority};
 use crate::op::{Cost, Invalid, Op};
 use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
 use crate::state::{Change, Lookup, Rows, State};
-
-/// Cluster version that introduced files. An older op that mentions them is malformed in an entry below it, as it is to
-/// the releases that cannot decode it.
-pub const SINCE: u16 = 7;
 
 /// Value of [`Setting::FileMaxMb`] until it is set. Tied to the cluster version.
 pub const FILE_MAX_MB_DEFAULT: u64 = 1 << 10;
@@ -30,11 +25,6 @@ pub const FILE_QUOTA_MB_DEFAULT: u64 = 4 << 10;
 
 /// Abandoned uploads that each new one drops. Tied to the cluster version.
 const ABANDONED_DROPPED_MAX: u32 = 16;
-
-/// Whether a setting came with files.
-pub(crate) fn is_setting(setting: Setting) -> bool {
-    matches!(setting, Setting::FileMaxMb | Setting::FileQuotaMb)
-}
 
 /// Begins an upload. It changes nothing if the same upload exists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -163,7 +153,7 @@ impl Op for ForgetFiles {
     }
 
     fn authorize(&self, auth: Auth) -> bool {
-        auth == audit::OPERATOR
+        auth == Auth::Operator
     }
 
     fn validate(&self) -> bool {

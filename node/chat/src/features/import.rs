@@ -23,9 +23,9 @@ use wire::v2::room::Role;
 
 use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
 use super::admin::bots::TOKEN_PREFIX;
-use super::audit::{self, OPERATOR};
+use super::audit;
 use super::blocks::BLOCKS;
-use super::files::{self, ImportedFile};
+use super::files::ImportedFile;
 use super::pins::PINS;
 use super::rooms::settings::Settings;
 use super::signup::Signup;
@@ -204,15 +204,11 @@ impl Op for Import<'_> {
     }
 
     fn authorize(&self, auth: Auth) -> bool {
-        auth == OPERATOR
+        auth == Auth::Operator
     }
 
     fn validate(&self) -> bool {
         self.items.len() <= ITEMS_MAX && self.items.iter().all(Item::validate)
-    }
-
-    fn fields_since(&self) -> u16 {
-        if self.items.iter().any(Item::mentions_files) { files::SINCE } else { 0 }
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
@@ -258,11 +254,6 @@ impl Op for Import<'_> {
 }
 
 impl Item<'_> {
-    fn mentions_files(&self) -> bool {
-        matches!(self, Item::MessageWithFiles { .. })
-            || matches!(*self, Item::Policy { setting, .. } if files::is_setting(setting))
-    }
-
     /// Whether all fields are within their bounds. References are checked against the state.
     pub fn validate(&self) -> bool {
         match *self {

@@ -46,8 +46,10 @@ pub struct SendMessage<'a> {
     /// Destination of the message.
     #[serde(borrow)]
     pub to: Recipient<'a>,
-    /// Text, from 1 to [`MESSAGE_TEXT_BYTES_MAX`] bytes.
+    /// Text, from 1 to [`MESSAGE_TEXT_BYTES_MAX`] bytes. It begins with the fallback lines of the attachments.
     pub text: &'a str,
+    /// Reply, mentions and attachments. A reply needs [`Chat::Id`], and attachments name distinct uploads of the user.
+    pub references: References,
 }
 
 impl Prepare for request::Send<'_> {
@@ -74,14 +76,8 @@ impl Prepare for request::Send<'_> {
             (0, account, _) => Recipient::Account(account),
             (conversation, _, _) => Recipient::Chat(Chat::Id(conversation)),
         };
-        let post = PostMessage { message: SendMessage { to, text }, reply_to: self.reply_to, mentions };
-        Ok(if !files.is_empty() {
-            EncodedOp::new(&SendFiles { post, files })
-        } else if post.reply_to != 0 || !post.mentions.is_empty() {
-            EncodedOp::new(&post)
-        } else {
-            EncodedOp::new(&post.message)
-        })
+        let references = References { reply_to: self.reply_to, mentions, files };
+        Ok(EncodedOp::new(&SendMessage { to, text, references }))
     }
 }
 
@@ -102,27 +98,20 @@ impl Op for SendMessage<'_> {
     }
 
     fn validate(&self) -> bool {
-        (1..=MESSAGE_TEXT_BYTES_MAX).contains(&self.text.len())
+        let (References { reply_to, mentions, files }, mut keys) = (&self.references, BTreeSet::new());
+        // Other recipients may create the conversation, after which the reply could no longer be refused.
+        (*reply_to == 0 || matches!(self.to, Recipient::Chat(Chat::Id(_))))
+            && (1..=MESSAGE_TEXT_BYTES_MAX).contains(&self.text.len())
+            && revisions::are_valid_mentions(mentions)
+            && files.len() <= ATTACHMENTS_MAX
+            && files.iter().all(|one| one.is_bounded() && one.blobs().all(|blob| keys.insert(blob.file)))
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        self.store(state, at, &References::default())
-    }
-
-    fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
-        let (Outcome::Sent { conversation, id, .. } | Outcome::Posted { conversation, id, .. }) = *first else {
-            return Ok(false);
-        };
-        // The creation of a room has the same kind of outcome, for its notice.
-        if matches!(first, Outcome::Posted { number: 1, .. }) && rows.sender(conversation, 1)? != Some(user) {
-            return Ok(false);
+        let references = &mut self.references.clone();
+        for blob in references.files.iter_mut().flat_map(Attachment::blobs_mut) {
+            blob.file = files::stored_upload(state, at.user, *blob)?;
         }
-        Ok(!rows.has_other_text(id, self.text)? && self.to.may_have_meant(rows, user, conversation)?)
-    }
-}
-
-impl SendMessage<'_> {
-    pub(super) fn store<S: State>(&self, state: &mut S, at: Context, references: &References) -> RuleResult<S> {
         let (conversation, reach) = match self.to {
             Recipient::Chat(Chat::Id(id)) if state.conversation(id)?.is_none() => {
                 (id, Some(timeline::check_post(state, id, at.user)?))
@@ -150,55 +139,29 @@ impl SendMessage<'_> {
             None => Outcome::Sent { conversation, number, id },
         })
     }
-}
-
-/// Stores a message that is a reply or has mentions. Others remain a [`SendMessage`], which older releases know.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PostMessage<'a> {
-    /// Destination and text.
-    #[serde(borrow)]
-    pub message: SendMessage<'a>,
-    /// See [`References::reply_to`]. A reply needs [`Recipient::Chat`].
-    pub reply_to: u64,
-    /// See [`References::mentions`].
-    pub mentions: Vec<u64>,
-}
-
-impl PostMessage<'_> {
-    /// For a message that has mentions and is no reply, the op that stores only its text.
-    pub fn without_mentions(op: &EncodedOp) -> Option<EncodedOp> {
-        let post = op.decode::<PostMessage<'_>>().filter(|post| post.reply_to == 0)?;
-        Some(EncodedOp::new(&post.message))
-    }
-
-    pub(super) fn references(&self) -> References {
-        References { reply_to: self.reply_to, mentions: self.mentions.clone(), files: Vec::new() }
-    }
-}
-
-impl Op for PostMessage<'_> {
-    fn cost(&self) -> Cost {
-        self.message.cost()
-    }
-
-    fn authorize(&self, auth: Auth) -> bool {
-        matches!(auth, Auth::Sequenced { .. })
-    }
-
-    fn validate(&self) -> bool {
-        // Other recipients may create the conversation, after which the reply could no longer be refused.
-        let has_conversation = matches!(self.message.to, Recipient::Chat(Chat::Id(_)));
-        self.message.validate()
-            && revisions::are_valid_mentions(&self.mentions)
-            && (has_conversation || self.reply_to == 0)
-    }
-
-    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        self.message.store(state, at, &self.references())
-    }
 
     fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
-        self.message.is_retry_of(rows, user, first)
+        let (Outcome::Sent { conversation, id, .. } | Outcome::Posted { conversation, id, .. }) = *first else {
+            return Ok(false);
+        };
+        // The creation of a room has the same kind of outcome, for its notice.
+        if matches!(first, Outcome::Posted { number: 1, .. }) && rows.sender(conversation, 1)? != Some(user) {
+            return Ok(false);
+        }
+        for attachment in &self.references.files {
+            // The upload is gone if the message was deleted, and otherwise it is sent.
+            if rows.upload(user, attachment.content.file)?.is_some_and(|file| file.stage == Stage::Stored) {
+                return Ok(false);
+            }
+        }
+        Ok(!rows.has_other_text(id, self.text)? && self.to.may_have_meant(rows, user, conversation)?)
+    }
+}
+
+impl<'a> SendMessage<'a> {
+    /// A message that has only a text.
+    pub fn plain(to: Recipient<'a>, text: &'a str) -> Self {
+        SendMessage { to, text, references: References::default() }
     }
 }
 
@@ -258,51 +221,6 @@ fn has_deleted_member<R: Rows>(rows: &R, conversation: u64) -> Result<bool, R::E
     Ok(false)
 }
 
-/// Stores a message with attachments. Its text already begins with their fallback lines.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SendFiles<'a> {
-    /// Destination, text, reply and mentions.
-    #[serde(borrow)]
-    pub post: PostMessage<'a>,
-    /// From 1 to [`ATTACHMENTS_MAX`] attachments, which name distinct uploads of the user by their keys.
-    pub files: Vec<Attachment>,
-}
-
-impl Op for SendFiles<'_> {
-    fn cost(&self) -> Cost {
-        self.post.cost()
-    }
-
-    fn authorize(&self, auth: Auth) -> bool {
-        self.post.authorize(auth)
-    }
-
-    fn validate(&self) -> bool {
-        let mut keys = BTreeSet::new();
-        self.post.validate()
-            && (1..=ATTACHMENTS_MAX).contains(&self.files.len())
-            && self.files.iter().all(|one| one.is_bounded() && one.blobs().all(|blob| keys.insert(blob.file)))
-    }
-
-    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let mut files = self.files.clone();
-        for blob in files.iter_mut().flat_map(Attachment::blobs_mut) {
-            blob.file = files::stored_upload(state, at.user, *blob)?;
-        }
-        self.post.message.store(state, at, &References { files, ..self.post.references() })
-    }
-
-    fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
-        for attachment in &self.files {
-            // The upload is gone if the message was deleted, and otherwise it is sent.
-            if rows.upload(user, attachment.content.file)?.is_some_and(|file| file.stage == Stage::Stored) {
-                return Ok(false);
-            }
-        }
-        self.post.is_retry_of(rows, user, first)
-    }
-}
-
 /// Deletes messages, either all of them or none: those that the user has sent, or moderates in a room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteMessages<'a> {
@@ -353,7 +271,7 @@ impl Op for DeleteMessages<'_> {
                 _ if sender == at.user => {}
                 // The answer must not reveal whether a hidden message exists.
                 Some(own) if number <= own.floor => continue,
-                Some(_) if sender == 0 && is_permanent_notice(state, at, conversation, number)? => {
+                Some(_) if sender == 0 && is_permanent_notice(state, conversation, number)? => {
                     return Err(Rejection::Refused(Refusal::NotYours));
                 }
                 Some(own) if timeline::may_moderate(state, conversation, own, sender)? => {
@@ -393,6 +311,6 @@ impl Op for DeleteMessages<'_> {
 
 /// Whether a notice cannot be deleted, because it may be all that tells the members who can read the room. Only notices
 /// with a text, such as an offensive topic, need moderation.
-fn is_permanent_notice<S: State>(state: &S, at: Context, room: u64, number: u64) -> Result<bool, S::Error> {
-    Ok(at.cluster_version >= audit::SINCE && state.text(room, number)?.is_none_or(|text| text.is_empty()))
+fn is_permanent_notice<S: State>(state: &S, room: u64, number: u64) -> Result<bool, S::Error> {
+    Ok(state.text(room, number)?.is_none_or(|text| text.is_empty()))
 }

@@ -52,8 +52,6 @@ crate::op::ops! {
     forget_files: files::ForgetFiles,
     import: import::Import<'a>,
     send: messages::SendMessage<'a>,
-    post: messages::PostMessage<'a>,
-    send_files: messages::SendFiles<'a>,
     delete: messages::DeleteMessages<'a>,
     notify: notifications::SetNotify,
     pin: pins::SetPinned,

@@ -1,11 +1,10 @@
 //! Retention: messages expire by a floor for each conversation, so their rows can be removed (docs/adr/0049).
 
-use wire::limits::{EXPIRED_MESSAGES_PER_COMMAND_MAX, MESSAGE_AGE_MS_MIN};
 use wire::replication::command::{Outcome, Refusal};
 use wire::v2::admin::Setting;
 
-use crate::rule::{Context, Rejection, RuleResult, change_number};
-use crate::state::{Change, Lookup, MessageLocation, Rows, State};
+use crate::rule::{Rejection, RuleResult, change_number};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// Messages, and tombstones, that one command removes. Tied to the cluster version.
 pub const EXPIRED_ROWS_MAX: u32 = 2048;
@@ -42,26 +41,4 @@ pub(crate) fn expire<S: State>(state: &mut S, conversation: u64, now_ms: u64, de
         }
     }
     Ok(Outcome::Done)
-}
-
-/// Retention up to cluster version 3: deletes messages that are at least `age_ms` old at the time of the entry.
-pub(crate) fn expire_with_tombstones<S: State>(
-    state: &mut S,
-    at: Context,
-    messages: &[u64],
-    age_ms: u64,
-) -> RuleResult<S> {
-    if messages.len() > EXPIRED_MESSAGES_PER_COMMAND_MAX || age_ms < MESSAGE_AGE_MS_MIN {
-        return Err(Rejection::Refused(Refusal::Malformed));
-    }
-    let mut count = 0;
-    for &id in messages {
-        let Some(MessageLocation { conversation, number, time_ms, .. }) = state.locate_message(id)? else { continue };
-        if time_ms.saturating_add(age_ms) <= at.time_ms {
-            let changed = change_number(state);
-            state.write(&Change::MessageDeleted { conversation, number, changed })?;
-            count += 1;
-        }
-    }
-    Ok(Outcome::Deleted { count })
 }

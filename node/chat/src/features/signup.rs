@@ -9,7 +9,7 @@ use wire::v2::admin::{AdminAct, Setting, SignupMode};
 use wire::v2::room::Role;
 
 use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
-use super::audit::{self, OPERATOR};
+use super::audit;
 use super::rooms::roles::admit;
 use crate::admin::{Invitation, InvitationFilter, Subject};
 use crate::op::{Cost, EncodedOp, Op};
@@ -126,7 +126,7 @@ impl Op for Register<'_> {
     }
 
     fn authorize(&self, auth: Auth) -> bool {
-        auth == if self.invitation.is_some() { Auth::Anonymous } else { OPERATOR }
+        auth == if self.invitation.is_some() { Auth::Anonymous } else { Auth::Operator }
     }
 
     fn validate(&self) -> bool {

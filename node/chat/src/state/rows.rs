@@ -69,14 +69,13 @@ pub struct MessageLocation {
 }
 
 /// What a message refers to beside its text.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct References {
     /// Number of the message that it replies to; 0 for none.
     pub reply_to: u64,
     /// Ids of the users whom it mentions, ascending, and [`wire::v2::item::MENTION_ALL`].
     pub mentions: Vec<u64>,
-    /// Attachments. Cluster version 6 had none, so an empty list stays out of the state hash.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    /// Attachments.
     pub files: Vec<Attachment>,
 }
 

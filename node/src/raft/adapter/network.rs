@@ -17,7 +17,7 @@ use openraft::raft::{AppendEntriesRequest, AppendError, AppendResult, SnapshotRe
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::timeout;
 use wire::replication::entry::LogId as WireLogId;
-use wire::replication::rpc::{AppendOutcome, Datagram, PeerReply, PeerRequest};
+use wire::replication::rpc::{AppendOutcome, Heartbeat, PeerReply, PeerRequest};
 
 use super::commit_notification::CommitNotifications;
 use super::log_storage::RaftLog;
@@ -281,9 +281,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
         loop {
             match timeout(HEARTBEAT, &mut call).await {
                 Ok(reply) => return self.answer(&InFlight::new(&heartbeat, &[]), reply.map_err(failed)?),
-                Err(_) => self
-                    .peer
-                    .send_datagram(&Datagram::Heartbeat { vote: vote_out(&heartbeat.vote), leader_commit: None }),
+                Err(_) => self.peer.send_datagram(&Heartbeat { vote: vote_out(&heartbeat.vote) }),
             }
         }
     }
@@ -307,7 +305,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
         request: VoteRequest<TypeConfig>,
         _: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RPCError<TypeConfig>> {
-        let pre_vote = PeerRequest::PreVote { last_log_id: request.last_log_id.as_ref().map(log_id_out), dead: None };
+        let pre_vote = PeerRequest::PreVote { last_log_id: request.last_log_id.as_ref().map(log_id_out) };
         match self.peer.call(Lane::Vote, &pre_vote, PROBE_TIMEOUT + 2 * self.peer.round_trip()).await.map_err(failed)? {
             PeerReply::PreVote { granted: true } => Ok(VoteResponse::new(request.vote, None, true)),
             // A refusal would have to name the voter's vote, which the reply lacks.

@@ -54,7 +54,7 @@ pub fn meta(last: Option<LogId>, membership: (Option<LogId>, Membership)) -> Met
 pub fn header_of(file: &SnapshotFile) -> SnapshotHeader {
     let (last_log_id, (membership_log_id, membership)) = (file.applied(), file.membership());
     let (bytes, sha256) = (file.bytes(), file.sha256());
-    SnapshotHeader { id: String::new(), last_log_id, membership_log_id, membership, bytes, sha256 }
+    SnapshotHeader { last_log_id, membership_log_id, membership, bytes, sha256 }
 }
 
 /// Builds snapshots for openraft, on another thread. Clones share everything.

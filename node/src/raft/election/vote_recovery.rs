@@ -24,9 +24,7 @@ pub(in crate::raft) async fn recover(candidate: Candidate) {
             let Some(peer) = leadership.peers().find(voter).filter(|peer| peer.is_connected()) else { continue };
             match peer.call(Lane::Control, &PeerRequest::CurrentVote, CALL_TIMEOUT).await {
                 Ok(PeerReply::CurrentVote(vote)) => guard.record_vote(voter, vote),
-                // An older release cannot decode the request. Waiting for it would block every election.
-                Ok(_) => guard.record_vote(voter, None),
-                Err(error) => tracing::debug!(%error, "a voter has not reported its vote"),
+                other => tracing::debug!(error = ?other.err(), "a voter has not reported its vote"),
             }
         }
         if let Some(vote) = guard.missing_vote() {

@@ -43,7 +43,6 @@ fn is_leader_only(command: &Command<'_>) -> bool {
         | Command::DevicesSeen { .. }
         | Command::ExpireDevices { .. }
         | Command::SkipNumbers { .. }
-        | Command::ExpireMessages { .. }
         | Command::PurgeRoom { .. }
         | Command::Expire { .. }
         | Command::EraseMessages { .. }

@@ -534,7 +534,7 @@ impl Route {
             *handed_over = before;
             return None;
         };
-        let request = PeerRequest::Forward { runs: vec![run.as_wire()] };
+        let request = PeerRequest::Forward(run.as_wire());
         let answer = tokio::select! {
             answer = peer.call(Lane::Forward, &request, WRITE_HOLD) => answer,
             // The old leader may have received the run. The next one is asked under the same numbers, and its answer
@@ -542,9 +542,7 @@ impl Route {
             () = self.leadership.not_any_more(leader) => return None,
         };
         match answer {
-            Ok(PeerReply::Forwarded { mut outcomes }) if outcomes.len() == 1 => {
-                outcomes.pop().filter(|outcomes| outcomes.len() == run.count as usize)
-            }
+            Ok(PeerReply::Forwarded(outcomes)) if outcomes.len() == run.count as usize => Some(outcomes),
             Ok(PeerReply::NotLeader { .. } | PeerReply::Overloaded) | Err(CallError::Unreachable) => {
                 *handed_over = before;
                 None

@@ -126,13 +126,7 @@ impl Remover {
         if leader == self.leadership.node() {
             return self.remove_as_leader(node, by, how).await;
         }
-        let request = match how {
-            // An older leader does not know this request, and its cluster has no files.
-            Removal::Now if self.leadership.cluster_version() >= chat_state::features::files::SINCE => {
-                PeerRequest::RemoveNow { node, by }
-            }
-            Removal::Now | Removal::Safe => PeerRequest::Remove { node, by },
-        };
+        let request = PeerRequest::Remove { node, by, now: how == Removal::Now };
         match self.leadership.ask(leader, &request, REMOVAL_TIMEOUT).await? {
             PeerReply::Removed { voters } => Some(Ok(voters)),
             PeerReply::Failed { reason } => Some(Err(reason)),

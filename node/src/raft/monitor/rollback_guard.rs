@@ -199,7 +199,7 @@ impl RollbackGuard {
     pub fn active_cluster_version(&self) -> u16 {
         match self.0.keys.applied_cluster_version() {
             // The leader may know that the unmet voter runs an older release, and then accepts nothing newer.
-            applied @ 1.. if self.0.has_unmet_voter.load(Ordering::Relaxed) => applied,
+            applied if self.0.has_unmet_voter.load(Ordering::Relaxed) => applied,
             applied => self.0.active_cluster_version.load(Ordering::Relaxed).max(applied),
         }
     }

@@ -1,11 +1,11 @@
 //! Proposes the batches that `node import` sends.
 
 use chat_state::features::Import;
-use chat_state::features::audit::OPERATOR;
 use chat_state::op::EncodedOp;
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{Outcome, Refusal};
+use wire::replication::op::Auth;
 
 use crate::raft::io::propose::ProposeError;
 use crate::service::backend::{Backend, Cluster};
@@ -30,7 +30,7 @@ impl<C: Cluster> Backend<C> {
         let Some(op) = bytes.as_deref().and_then(|bytes| postcard::from_bytes::<Import<'_>>(bytes).ok()) else {
             return Ok(BatchAnswer { refused: Some("the batch is malformed or too large".to_owned()) });
         };
-        let refused = match self.propose(&EncodedOp::new(&op).command(OPERATOR)).await {
+        let refused = match self.propose(&EncodedOp::new(&op).command(Auth::Operator)).await {
             Ok(Outcome::Refused(Refusal::NameTaken)) => Some("somebody has taken one of the user names".to_owned()),
             Ok(Outcome::Refused(refusal)) => Some(format!("the cluster refused a batch ({refusal:?})")),
             Ok(_) => None,

@@ -147,7 +147,7 @@ pub(super) fn plan(who: Option<&LegacyLogin>, pages: &Pages, request: &Request<'
                 TextError::Control(found) => format!("{} It is {found}.", text::MESSAGE_CONTROL).into(),
             })?;
             let to = Recipient::Chat(Chat::Legacy(chat_id_of(chat)?));
-            Ok(LegacyPlan::Write(EncodedOp::new(&SendMessage { to, text })))
+            Ok(LegacyPlan::Write(EncodedOp::new(&SendMessage::plain(to, text))))
         }
         Request::DeleteMessages { chat_id, message_indices, current_user } => {
             let chat = chat_id.text();

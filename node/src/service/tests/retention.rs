@@ -1,7 +1,6 @@
 //! Tests of the background tasks that delete messages.
 
 use chat_state::features::Administer;
-use chat_state::features::audit::OPERATOR;
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
@@ -10,7 +9,7 @@ use wire::v2::room::Room;
 use super::{START_MS, Server, as_device, backend, ops};
 use crate::env::{Clock, Entropy};
 use crate::service::maintenance::{purge, retention};
-use crate::storage::testing::command;
+use crate::storage::testing::as_operator;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -58,7 +57,7 @@ async fn purge_removes_more_than_one_batch_of_a_deleted_room_and_account() {
         }
         machine.apply(as_device(bob, ops::send_to("alice", "stays")));
         machine.write(bob, ops::configure(room, Room { gone: true, changed: 1, ..settings }));
-        machine.apply(command(OPERATOR, EncodedOp::new(&Administer::Delete { user: alice, with_messages: true })));
+        machine.apply(as_operator(EncodedOp::new(&Administer::Delete { user: alice, with_messages: true })));
         (room, room + 1)
     });
     assert!(!server.texts(room).is_empty());

@@ -1,11 +1,12 @@
 //! Tests of legacy sessions: each belongs to a device and ends with it.
 
 use wire::replication::command::Refusal;
+use wire::replication::op::Auth;
 
 use chat_state::features::accounts::password_digest;
 
 use super::*;
-use crate::storage::testing::as_operator;
+use crate::storage::testing::command;
 
 const ENDED: &str = "You were logged out, from another device or by a new password. Please log in again.";
 
@@ -31,7 +32,7 @@ async fn a_new_password_ends_every_session_with_its_next_request() {
     }
     let devices: Vec<_> = server.reader().devices(1).unwrap().into_iter().map(|device| device.name).collect();
     assert_eq!(devices, ["legacy client at 127.0.0.1"], "one device for all that are here");
-    server.elsewhere(&as_operator(1, ops::set_password("other")));
+    server.elsewhere(&password_change(&server));
     let requests = [
         chats("alice"),
         say("alice", "alice_alice", "x"),
@@ -77,10 +78,16 @@ async fn login_checked_against_an_old_password_fails() {
     while server.with(|inner| inner.held.as_ref().is_some_and(VecDeque::is_empty)) {
         tokio::time::sleep(std::time::Duration::from_millis(1)).await;
     }
-    server.elsewhere(&as_operator(1, ops::set_password("other")));
+    server.elsewhere(&password_change(&server));
     server.release();
     assert_eq!(server.reply(client).await["error_message"], "Invalid username or password.");
     let late = command(Auth::Password { user: 1, digest: old }, ops::login_legacy(5, "x"));
     assert_eq!(server.elsewhere(&late), Outcome::Refused(Refusal::PasswordChanged));
     assert!(server.reader().devices(1).unwrap().is_empty());
+}
+
+/// The write with which alice changes her password.
+fn password_change(server: &Server) -> Command<'static> {
+    let digest = password_digest(&server.reader().account("alice").unwrap().unwrap().password_hash);
+    command(Auth::Password { user: 1, digest }, ops::set_password("other"))
 }

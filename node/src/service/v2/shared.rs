@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 
 use chat_state::effect::Audience;
 use chat_state::features::AdvanceReceipts;
-use chat_state::features::PostMessage;
 use chat_state::op::{Cost, EncodedOp};
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, PIPELINE_MAX, PROTOCOL_VERSION};
 use wire::replication::op::Auth;
@@ -237,10 +236,6 @@ impl<C: Cluster> V2<C> {
             self.work.submit(&op.command(Auth::Sequenced { device, seq }), waiting)
         };
         Ok(match admitted.and_then(|()| submit(&write.op, write.wrong)) {
-            // A name in a text must not keep it from being sent during a rolling upgrade.
-            Err(ProposeError::NotYet) if let Some(plain) = PostMessage::without_mentions(&write.op) => {
-                submit(&plain, None)
-            }
             // A retry would not help, and later writes, such as a deletion that frees space, must not wait behind it.
             Err(error @ (ProposeError::DiskFull | ProposeError::QuotaReached | ProposeError::NotYet)) => {
                 let void = IdempotentWrite::refused(seq, error.into());

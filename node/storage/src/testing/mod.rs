@@ -11,8 +11,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use chat_state::features::accounts::password_digest;
-use chat_state::features::{PostMessage, SendFiles};
-use chat_state::op::{EncodedOp, Tagged as _};
+use chat_state::op::EncodedOp;
 use node_base::env::{Clock, Entropy};
 use wire::limits::{ITEMS_PER_REQUEST_MAX, RUN_COMMANDS_MAX};
 use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Run, Writer};
@@ -57,8 +56,9 @@ pub fn with_password(user: u64, op: EncodedOp) -> Command<'static> {
     command(Auth::Password { user, digest: password_digest(PASSWORD_HASH) }, op)
 }
 
-pub fn as_operator(user: u64, op: EncodedOp) -> Command<'static> {
-    command(Auth::Operator { user }, op)
+/// A write of an operator.
+pub fn as_operator(op: EncodedOp) -> Command<'static> {
+    command(Auth::Operator, op)
 }
 
 pub fn anonymous(op: EncodedOp) -> Command<'static> {
@@ -177,10 +177,8 @@ impl Machine {
     /// Applies a write from the device of `user` as a v2 client makes it: with the next sequence number if it is an
     /// idempotent write.
     pub fn write(&mut self, user: u64, op: EncodedOp) -> Outcome {
-        let row = REQUESTS.iter().find(|row| row.log.is_some_and(|log| log.tag == op.raw().tag));
-        if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite)
-            && ![PostMessage::TAG, SendFiles::TAG].contains(&op.raw().tag)
-        {
+        let row = REQUESTS.iter().find(|row| row.log == Some(op.raw().tag));
+        if row.is_none_or(|row| row.rule.effect != Effect::IdempotentWrite) {
             return self.apply(as_device(user, op));
         }
         let seq = *self.last_seqs.entry(user).and_modify(|seq| *seq += 1).or_insert(1);

@@ -35,16 +35,16 @@ pub fn open(other: &str) -> EncodedOp {
 }
 
 pub fn send(chat: Chat<'_>, text: &str) -> EncodedOp {
-    EncodedOp::new(&SendMessage { to: Recipient::Chat(chat), text })
+    EncodedOp::new(&SendMessage::plain(Recipient::Chat(chat), text))
 }
 
 pub fn send_to(name: &str, text: &str) -> EncodedOp {
     let Keys { fold, skeleton, .. } = &Keys::of(name);
-    EncodedOp::new(&SendMessage { to: Recipient::Name { name, fold, skeleton }, text })
+    EncodedOp::new(&SendMessage::plain(Recipient::Name { name, fold, skeleton }, text))
 }
 
 pub fn send_to_account(account: u64, text: &str) -> EncodedOp {
-    EncodedOp::new(&SendMessage { to: Recipient::Account(account), text })
+    EncodedOp::new(&SendMessage::plain(Recipient::Account(account), text))
 }
 
 pub fn post(conversation: u64, text: &str, reply_to: u64, mentions: &[u64]) -> EncodedOp {

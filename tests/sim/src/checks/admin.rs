@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, Result, ensure};
 use chat_state::admin::{Flags, Invitation};
 use chat_state::features::accounts::Rehash;
-use chat_state::features::audit::OPERATOR;
 use chat_state::features::{
     AddWebhook, DeleteAccount, DeleteMessages, Register, ResetPassword, SetPassword, SetRole, Signup,
 };
@@ -87,7 +86,7 @@ impl Group<'_> {
         let fits = |audit: &Audit| acts.contains(&audit.act) && (user == 0 || audit.subject.user == user);
         let named: Vec<u64> = audits(self.rows).filter(fits).map(|audit| audit.by).collect();
         ensure!(!named.is_empty(), "an administrative change is audited: no row for {acts:?} of user {user}");
-        let is_operator = |command: &Command<'_>| matches!(command, Command::Write { auth: OPERATOR, .. });
+        let is_operator = |command: &Command<'_>| matches!(command, Command::Write { auth: Auth::Operator, .. });
         let is_permitted = |by: &u64| match by {
             0 => self.commands.all.iter().any(is_operator),
             _ => self.author == Some(*by) && permitted.contains(by),
@@ -307,7 +306,7 @@ impl Administration {
         match auth {
             Auth::Password { user: owner, .. } => owner == user,
             Auth::Device { device } | Auth::Sequenced { device, .. } => self.devices.get(&device) == Some(&user),
-            Auth::Operator { .. } | Auth::Anonymous => false,
+            Auth::Operator | Auth::Anonymous => false,
         }
     }
 

@@ -38,10 +38,9 @@ impl Version {
             self.reactions.get(emoji).is_some_and(|all| all.len() as u64 == *count && all.contains(&user) == *own)
         };
         // A former member keeps the outbox's copy of a message, which has no id. Its mentions are in the order in which
-        // they were written, and are there even if the cluster's version was too old to store them.
-        let has_mentions = BTreeSet::from_iter(&self.references.mentions)
-            == BTreeSet::from_iter(&details.references.mentions)
-            || (message.id == 0 && self.references.mentions.is_empty());
+        // they were written.
+        let has_mentions =
+            BTreeSet::from_iter(&self.references.mentions) == BTreeSet::from_iter(&details.references.mentions);
         (self.sender, self.text.len(), self.is_edited) == (message.sender, length, details.edited_ms != 0)
             && self.begins_with(&message.text)
             && self.references.reply_to == details.references.reply_to

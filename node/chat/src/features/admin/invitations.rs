@@ -16,7 +16,7 @@ use wire::v2::{Code, request};
 use super::accounts::target;
 use crate::admin::{Invitation, InvitationFilter, Subject};
 use crate::features::accounts::{PASSWORD_HASH_BYTES_MAX, set_password};
-use crate::features::audit::{self, OPERATOR, may_administer, require_admin};
+use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::rooms::settings::Settings;
 use crate::features::signup::may_invite;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
@@ -189,7 +189,7 @@ impl Op for SetUp<'_> {
     }
 
     fn authorize(&self, auth: Auth) -> bool {
-        auth == OPERATOR
+        auth == Auth::Operator
     }
 
     fn validate(&self) -> bool {

@@ -8,7 +8,6 @@ use wire::v2::{Code, request};
 
 use crate::admin::Subject;
 use crate::features::audit::{self, may_administer, require_admin};
-use crate::features::files;
 use crate::features::rooms::settings::set_retention;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::RoomState;
@@ -50,10 +49,6 @@ impl Op for SetPolicy {
 
     fn validate(&self) -> bool {
         self.setting.accepts(self.value) && (self.room == 0 || self.setting == Setting::MessageDays)
-    }
-
-    fn fields_since(&self) -> u16 {
-        if files::is_setting(self.setting) { files::SINCE } else { 0 }
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {

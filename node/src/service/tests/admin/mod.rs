@@ -6,7 +6,6 @@ mod invitations;
 mod reads;
 
 use chat_state::features::admin::Administer;
-use chat_state::features::audit::OPERATOR;
 use chat_state::op::EncodedOp;
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
@@ -15,6 +14,7 @@ use wire::v2::admin::{AdminAct, Setting, SignupMode};
 use super::rooms::{Node, User, int, kinds, list};
 use super::v2::code;
 use super::*;
+use crate::storage::testing::as_operator;
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
@@ -35,7 +35,7 @@ impl Node {
 
     /// Applies a write of an operator.
     async fn operate(&mut self, op: EncodedOp) {
-        assert_eq!(self.apply(|machine| machine.apply(command(OPERATOR, op))).await, Outcome::Done);
+        assert_eq!(self.apply(|machine| machine.apply(as_operator(op))).await, Outcome::Done);
     }
 
     async fn administer(&mut self, admin: User, act: AdminAct, user: User) {

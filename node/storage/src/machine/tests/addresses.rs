@@ -3,7 +3,7 @@
 use wire::limits::ADDRESSES_PER_USER_MAX;
 use wire::replication::command::{Outcome, Refusal};
 
-use super::{ALICE, BOB, Machine, as_operator, ops, two_accounts, with_password};
+use super::{ALICE, BOB, Machine, ops, two_accounts, with_password};
 
 const HERE: [u8; 16] = [1; 16];
 const THERE: [u8; 16] = [2; 16];
@@ -46,8 +46,8 @@ fn password_change_and_account_deletion_unbind_addresses() {
     let (_directory, mut m, reader) = two_accounts();
     bind(&mut m, ALICE, HERE, 9000);
     bind(&mut m, BOB, HERE, 9000);
-    m.apply(as_operator(ALICE, ops::set_password("new")));
-    m.apply(as_operator(BOB, ops::delete_account()));
+    m.apply(with_password(ALICE, ops::set_password("new")));
+    m.apply(with_password(BOB, ops::delete_account()));
     assert_eq!(reader.bound_until(ALICE, &HERE).unwrap(), None);
     assert_eq!(reader.bound_until(BOB, &HERE).unwrap(), None);
     assert_eq!(bind(&mut m, BOB, HERE, 9000), Outcome::Refused(Refusal::NoSuchUser));

@@ -1,5 +1,6 @@
 //! Tests of devices: idempotent writes, token rotation and logout.
 
+use chat_state::features::SetPinned;
 use chat_state::features::devices::{PENDING_TOKENS_MAX, RETIRED_TOKENS_MAX, REVOKED_DEVICES_KEPT};
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
@@ -10,8 +11,7 @@ use wire::replication::entry::Payload;
 use wire::replication::op::{Auth, RawOp};
 
 use super::{
-    ALICE, BOB, Machine, anonymous, as_operator, command, encode_batch, encode_run, ops, refused, two_accounts,
-    with_password,
+    ALICE, BOB, Machine, anonymous, command, encode_batch, encode_run, ops, refused, two_accounts, with_password,
 };
 use crate::machine::state::StateDb;
 use crate::query::StateReader;
@@ -59,7 +59,7 @@ fn different_write_with_a_used_number_is_refused() {
         }
     }
     by(&mut m, PHONE, 6, &delete(1));
-    m.apply(as_operator(BOB, ops::delete_account()));
+    m.apply(with_password(BOB, ops::delete_account()));
     assert_eq!([by(&mut m, PHONE, 1, &writes[0]), by(&mut m, PHONE, 2, &writes[1])], [sent(1), sent(2)]);
 }
 
@@ -146,14 +146,14 @@ fn forbidden_write_consumes_its_sequence_number() {
 /// Builds of the entry's version do not know the tag, and every build must reach the same state.
 #[test]
 fn op_above_the_cluster_version_of_its_entry_is_treated_as_unknown() {
-    let op = to_bob("a");
+    let op = EncodedOp::new(&SetPinned { conversation: 1, pinned: true });
     let hashes = [op.raw(), RawOp { tag: u16::MAX, ..op.raw() }].map(|raw| {
         let (_directory, mut m, _reader) = with_phone();
         let writes = [1, 2].map(|seq| Command::Write { auth: Auth::Sequenced { device: PHONE, seq }, op: raw });
         let batch = encode_run(op.raw().since() - 1, m.time_ms(), Writer { device: 77, epoch: 1 }, &writes);
         let outcomes = m.payload(Payload::Batch(&batch)).unwrap().outcomes.remove(0);
         assert_eq!(outcomes, [refused(Refusal::Malformed), refused(Refusal::Malformed)]);
-        assert_eq!(by(&mut m, PHONE, 3, &op), sent(1), "both numbers are consumed");
+        assert_eq!(by(&mut m, PHONE, 3, &to_bob("a")), sent(1), "both numbers are consumed");
         m.db.state_hash()
     });
     assert_eq!(hashes[0], hashes[1]);
@@ -373,17 +373,17 @@ fn devices_are_logged_out_by_their_owner_and_by_a_new_password() {
     let live = |reader: &StateReader| -> Vec<u64> {
         reader.devices(ALICE).unwrap().iter().map(|device| device.device).collect()
     };
-    let set = |user, password_hash| as_operator(user, ops::set_password(password_hash));
+    let set = |user, password_hash| with_password(user, ops::set_password(password_hash));
     assert_eq!(m.apply(set(9, "x")), refused(Refusal::NoSuchUser));
     let long = "x".repeat(257);
-    assert_eq!(m.apply(as_operator(ALICE, ops::set_password(&long))), refused(Refusal::Malformed));
+    assert_eq!(m.apply(with_password(ALICE, ops::set_password(&long))), refused(Refusal::Malformed));
     assert_eq!(live(&reader), [PHONE, 11, 12]);
     assert_eq!(m.apply(set(ALICE, "new")), Outcome::Done);
     assert_eq!(reader.account("alice").unwrap().unwrap().password_hash, "new");
     assert!(live(&reader).is_empty());
     assert!(reader.valid_token_hashes(PHONE).unwrap().is_empty());
     assert_eq!(by(&mut m, 11, 1, &to_bob("x")), refused(Refusal::DeviceGone));
-    m.apply(as_operator(BOB, ops::delete_account()));
+    m.apply(with_password(BOB, ops::delete_account()));
     assert!(reader.devices(BOB).unwrap().is_empty());
     assert_eq!(by(&mut m, 20, 1, &to_bob("x")), refused(Refusal::DeviceGone));
 }

@@ -6,7 +6,7 @@ use wire::replication::command::{Batch, CLUSTER_VERSION, Command, Outcome, Refus
 use wire::replication::encode;
 use wire::replication::entry::Payload;
 
-use super::{Machine, WRITER, as_device, as_operator, encode_commands, ops};
+use super::{Machine, WRITER, as_device, encode_commands, ops, with_password};
 
 const PHONE: Writer = Writer { device: u64::MAX, epoch: 3 };
 
@@ -45,7 +45,7 @@ fn retried_run_is_answered_but_not_applied_again() {
 #[test]
 fn retry_returns_the_cached_refusal() {
     let (mut m, _) = Machine::with_users(["alice", "bob"]);
-    let run = [as_operator(99, ops::delete_account()), as_operator(2, ops::delete_account())];
+    let run = [with_password(99, ops::delete_account()), with_password(2, ops::delete_account())];
     let first = m.run(PHONE, 1, &run);
     assert_eq!(first, [Outcome::Refused(Refusal::NoSuchUser), Outcome::Done]);
     assert_eq!(m.run(PHONE, 1, &run), first);

@@ -4,10 +4,9 @@ use chat_state::features::{BeginFile, DiscardFile, SetPolicy};
 use chat_state::op::{EncodedOp, Prepare as _};
 use chat_state::resolve::Chat;
 use wire::limits::{UNSENT_FILE_MS_MAX, UNSENT_FILES_MAX};
+use wire::replication::command::Command;
 use wire::replication::command::FileRefusal::*;
-use wire::replication::command::{Command, Writer};
 use wire::replication::entry::{Member, Membership, Payload};
-use wire::replication::op::Auth;
 use wire::v2::admin::Setting;
 use wire::v2::file::{Attachment, Blob};
 use wire::v2::request;
@@ -51,7 +50,7 @@ impl Uploads {
 
     fn set_policy(&mut self, setting: Setting, value: u64) {
         let op = EncodedOp::new(&SetPolicy { setting, value, room: 0 });
-        assert_eq!(self.machine.apply(as_operator(0, op)), Outcome::Done);
+        assert_eq!(self.machine.apply(as_operator(op)), Outcome::Done);
     }
 
     /// Applies a write of ann.
@@ -149,15 +148,4 @@ fn unsent_files_are_bounded_in_number_and_age() {
     assert_eq!(ids(&uploads).len(), 1 + 4);
     uploads.machine.apply(with_password(uploads.users[1], ops::delete_account()));
     assert!(ids(&uploads).iter().eq(&[sent]));
-}
-
-#[test]
-fn setting_for_files_is_unknown_below_their_cluster_version_even_in_a_retry() {
-    let mut uploads = Uploads::new();
-    let sent = uploads.write(ops::send_to("bob", "hello"));
-    let op = EncodedOp::new(&SetPolicy { setting: Setting::FileMaxMb, value: 1, room: 0 });
-    let command = op.command(Auth::Sequenced { device: device_of(uploads.users[0]), seq: 1 });
-    let batch = encode_run(6, uploads.machine.time_ms(), Writer { device: 99, epoch: 1 }, &[command]);
-    // This is what a build answers that cannot decode the op.
-    assert_eq!(uploads.machine.payload(Payload::Batch(&batch)).unwrap().outcomes, [[sent]]);
 }

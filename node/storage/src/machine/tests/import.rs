@@ -66,7 +66,7 @@ fn op(position: usize, items: &[Item<'_>]) -> EncodedOp {
 }
 
 fn import(machine: &mut Machine, position: usize, items: &[Item<'_>]) -> Outcome {
-    machine.apply(as_operator(0, op(position, items)))
+    machine.apply(as_operator(op(position, items)))
 }
 
 fn position(reader: &StateReader) -> u64 {
@@ -107,7 +107,7 @@ const EXPORTED: [&str; 7] = [
 #[test]
 fn import_replaces_the_default_room_and_the_first_administrator_link() {
     let (_directory, mut m, reader) = Machine::on_disk();
-    m.apply(as_operator(0, EncodedOp::new(&SetUp { digest: [1; 32], valid_ms: 1 << 30, room: LAB })));
+    m.apply(as_operator(EncodedOp::new(&SetUp { digest: [1; 32], valid_ms: 1 << 30, room: LAB })));
     assert!(exported(&reader).is_empty() && reader.invitation(&[1; 32]).unwrap().is_some());
     assert_eq!(import(&mut m, 0, &items()), Outcome::Done);
     assert_eq!(exported(&reader), EXPORTED);
@@ -189,7 +189,7 @@ fn import_finishes_although_an_administrator_has_deleted_its_room_and_an_account
     import(&mut m, 0, &items[..6]);
     let ann = m.signup("ann");
     for op in [Administer::SetAdmin { user: ann, admin: true }, Administer::Delete { user: 1, with_messages: false }] {
-        assert_eq!(m.apply(as_operator(0, EncodedOp::new(&op))), Outcome::Done);
+        assert_eq!(m.apply(as_operator(EncodedOp::new(&op))), Outcome::Done);
     }
     let db = rusqlite::Connection::open(directory.path().join("state.db")).unwrap();
     let changed: u32 = db.query_row("SELECT changed FROM rooms", [], |row| row.get(0)).unwrap();
@@ -205,7 +205,7 @@ fn account_is_erased_only_after_the_import_of_its_messages() {
     let items = items();
     import(&mut m, 0, &items[..6]);
     let erase = Administer::Delete { user: 1, with_messages: true };
-    assert_eq!(m.apply(as_operator(0, EncodedOp::new(&erase))), Outcome::Done);
+    assert_eq!(m.apply(as_operator(EncodedOp::new(&erase))), Outcome::Done);
     assert_eq!(reader.account_to_erase().unwrap(), None);
     import(&mut m, 6, &items[6..]);
     assert_eq!(reader.account_to_erase().unwrap(), Some(1));
@@ -237,13 +237,12 @@ fn only_operators_import_and_only_within_the_bounds() {
     let long = "x".repeat(wire::limits::MESSAGE_TEXT_BYTES_MAX + 1);
     for command in [
         as_device(ann, op(0, &[begin(1)])),
-        as_operator(ann, op(0, &[begin(1)])),
         anonymous(op(0, &[begin(1)])),
-        as_operator(0, op(0, &vec![begin(1); ITEMS_MAX + 1])),
-        as_operator(0, op(0, &[Item::Begin { people: u64::MAX, conversations: 0, items: 1 }])),
-        as_operator(0, op(0, &[begin(2), message(1, 1, 0, &long)])),
-        as_operator(0, op(0, &[begin(2), message(1, 1, 0, "")])),
-        as_operator(0, op(0, &[begin(2), message(1, 1, TIME_MS_MAX + 1, "x")])),
+        as_operator(op(0, &vec![begin(1); ITEMS_MAX + 1])),
+        as_operator(op(0, &[Item::Begin { people: u64::MAX, conversations: 0, items: 1 }])),
+        as_operator(op(0, &[begin(2), message(1, 1, 0, &long)])),
+        as_operator(op(0, &[begin(2), message(1, 1, 0, "")])),
+        as_operator(op(0, &[begin(2), message(1, 1, TIME_MS_MAX + 1, "x")])),
     ] {
         assert_eq!((m.apply(command), position(&reader)), (refused(Refusal::Malformed), 0));
     }

@@ -8,7 +8,7 @@ use wire::limits::{NAME_KEY_BYTES_MAX, NAME_RESERVATION_MS};
 use wire::names::collide;
 use wire::replication::command::{Outcome, Refusal};
 
-use super::{Machine, anonymous, as_operator, ops};
+use super::{Machine, anonymous, ops, with_password};
 
 fn register(m: &mut Machine, name: &str) -> Outcome {
     m.apply(anonymous(ops::signup(name)))
@@ -54,7 +54,7 @@ fn name_of_a_deleted_account_stays_reserved_by_log_time() {
     let (mut m, _) = Machine::with_users(["alice"]);
     register(&mut m, "bob");
     m.write(1, ops::send_to("bob", "to the first bob"));
-    m.apply(as_operator(2, ops::delete_account()));
+    m.apply(with_password(2, ops::delete_account()));
     let deleted_at = m.time_ms() - 1000;
     for like in ["bob", "BOB"] {
         assert_eq!(register(&mut m, like), TAKEN);
@@ -73,7 +73,7 @@ fn a_message_for_an_account_never_reaches_the_next_owner_of_its_name() {
     register(&mut m, "bob");
     let to = |id| ops::send_to_account(id, "x");
     assert_eq!(m.write(1, to(2)), Outcome::Sent { conversation: 1, number: 1, id: 2 });
-    m.apply(as_operator(2, ops::delete_account()));
+    m.apply(with_password(2, ops::delete_account()));
     m.later_than(m.time_ms() + NAME_RESERVATION_MS);
     assert_eq!(register(&mut m, "bob"), made(3));
     let gone = Outcome::Refused(Refusal::PeerGone { name: "bob".into() });
@@ -114,7 +114,7 @@ fn ambiguous_name_resolves_to_no_account() {
     let mut m = Machine::new();
     assert_eq!((m.signup("Ian"), m.signup("Lan")), (1, 2));
     let to = Recipient::Name { name: "1an", fold: "1an", skeleton: "lan" };
-    assert_eq!(m.write(1, EncodedOp::new(&SendMessage { to, text: "x" })), unknown("1an"));
+    assert_eq!(m.write(1, EncodedOp::new(&SendMessage::plain(to, "x"))), unknown("1an"));
 }
 
 #[test]

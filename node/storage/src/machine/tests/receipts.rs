@@ -6,7 +6,7 @@ use chat_state::op::EncodedOp;
 use wire::limits::{ITEMS_PER_REQUEST_MAX, NAME_CHARS_MAX, NAME_RESERVATION_MS};
 use wire::replication::command::{Outcome, Refusal};
 
-use super::{ALICE, BOB, Machine, as_device, as_operator, ops};
+use super::{ALICE, BOB, Machine, as_device, ops, with_password};
 use crate::query::StateReader;
 
 /// Alice has sent bob three messages. Carol is in no conversation.
@@ -98,7 +98,7 @@ fn send_to_creates_the_conversation_if_the_recipient_exists() {
     assert_eq!(m.apply(to(ALICE, "nobody")), unknown("nobody"));
     let long = "x".repeat(500);
     assert_eq!(m.apply(to(ALICE, &long)), Outcome::Refused(Refusal::Malformed));
-    m.apply(as_operator(BOB, ops::delete_account()));
+    m.apply(with_password(BOB, ops::delete_account()));
     assert_eq!(m.apply(to(ALICE, "bob")), unknown("bob"));
     // A new account with that name is another person.
     m.later_than(m.time_ms() + NAME_RESERVATION_MS);

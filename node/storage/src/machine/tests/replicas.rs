@@ -9,7 +9,7 @@ use wire::replication::op::{Auth, RawOp};
 use wire::replication::{decode, encode};
 use wire::v2::room::{Role, Room};
 
-use super::{Machine, anonymous, as_device, as_operator, command, device_of, encode_batch, log_id, ops, with_password};
+use super::{Machine, anonymous, as_device, command, device_of, encode_batch, log_id, ops, with_password};
 use crate::machine::state::{AppliedEntry, ApplyError, StateDb};
 
 fn names() -> impl Strategy<Value = String> {
@@ -306,9 +306,9 @@ fn invalid_entry_fails_and_changes_nothing() {
     machine.add_account("alice");
     let (hash, applied) = (machine.db.state_hash(), machine.db.applied());
     let newer = encode(&Batch { cluster_version: CLUSTER_VERSION + 1, time_ms: 0, runs: Vec::new() });
-    let mut damaged = encode_batch(0, &[(super::WRITER, 2, &[as_operator(1, ops::delete_account())])]);
+    let mut damaged = encode_batch(0, &[(super::WRITER, 2, &[with_password(1, ops::delete_account())])]);
     damaged.pop();
-    let good = encode_batch(0, &[(super::WRITER, 2, &[as_operator(1, ops::delete_account())])]);
+    let good = encode_batch(0, &[(super::WRITER, 2, &[with_password(1, ops::delete_account())])]);
     let entry = |index, bytes| Entry { log_id: log_id(index), payload: Payload::Batch(bytes) };
 
     let error = machine.db.apply([entry(1, &good), entry(2, &newer)]).unwrap_err();
@@ -339,8 +339,8 @@ fn cluster_version_1_entries_keep_their_hash() {
         sequenced(4, ops::nickname("Alice")),
         anonymous(ops::resume(device_of(1), 1, 4, Some(5), 6)),
         as_device(2, ops::bind([1; 16], 10)),
-        as_operator(2, ops::set_password("new")),
-        as_operator(3, ops::delete_account()),
+        with_password(2, ops::set_password("new")),
+        with_password(3, ops::delete_account()),
         Command::AddJoinCode { hash: [1; 32], expires_ms: 10 },
         Command::ConsumeJoinCode { hash: [1; 32], node: 7 },
         Command::RemoveNode { node: 9, name: "gamma", by: "alpha" },

@@ -5,7 +5,7 @@ use chat_state::resolve::Chat;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_MAX};
 use wire::replication::command::{CaStage, Command, Outcome, Refusal};
 
-use super::{Machine, anonymous, as_device, as_operator, ops, refused};
+use super::{Machine, anonymous, as_device, ops, refused, with_password};
 
 fn gone(name: &str) -> Outcome {
     refused(Refusal::PeerGone { name: name.into() })
@@ -93,7 +93,7 @@ fn send_to_a_missing_account_is_refused() {
     assert_eq!(send(&mut m, alice, &long, "x"), refused(Refusal::Malformed));
 
     send(&mut m, alice, "alice_bob", "x");
-    m.apply(as_operator(bob, ops::delete_account()));
+    m.apply(with_password(bob, ops::delete_account()));
     assert_eq!(send(&mut m, alice, "alice_bob", "x"), gone("bob"));
     assert_eq!(send(&mut m, bob, "alice_bob", "x"), refused(Refusal::NoSuchUser));
 }
@@ -102,7 +102,7 @@ fn send_to_a_missing_account_is_refused() {
 fn reused_name_is_a_different_account() {
     let (mut m, [alice, bob]) = Machine::with_users(["alice", "bob"]);
     send(&mut m, alice, "alice_bob", "to the first bob");
-    m.apply(as_operator(bob, ops::delete_account()));
+    m.apply(with_password(bob, ops::delete_account()));
     m.later_than(m.time_ms() + NAME_RESERVATION_MS);
     let second = m.signup("bob");
     // Alice has the old id, and for her it stays that of the old conversation. The new bob has never had that id.

@@ -6,7 +6,7 @@ use wire::limits::DEVICE_SEEN_MS;
 use wire::replication::command::{Command, Outcome, Refusal};
 use wire::replication::op::Auth;
 
-use super::{ALICE, BOB, Machine, PASSWORD_HASH, anonymous, as_operator, command, ops, two_accounts, with_password};
+use super::{ALICE, BOB, Machine, PASSWORD_HASH, anonymous, command, ops, two_accounts, with_password};
 use crate::query::StateReader;
 
 const HERE: &str = "legacy client at 192.0.2.1";
@@ -26,7 +26,7 @@ fn a_session_writes_until_its_device_is_logged_out() {
     let gone = Outcome::Refused(Refusal::DeviceGone);
     assert_eq!(say(&mut m, 7), gone);
     for end in
-        [command(Auth::Device { device: 7 }, ops::revoke(7)), as_operator(ALICE, ops::set_password(PASSWORD_HASH))]
+        [command(Auth::Device { device: 7 }, ops::revoke(7)), with_password(ALICE, ops::set_password(PASSWORD_HASH))]
     {
         assert_eq!(enter(&mut m, ALICE, 7, HERE), Outcome::DeviceAdded { device: 7 });
         assert!(matches!(say(&mut m, 7), Outcome::Sent { .. }));
@@ -37,14 +37,14 @@ fn a_session_writes_until_its_device_is_logged_out() {
         m = two_accounts().1;
     }
     enter(&mut m, ALICE, 7, HERE);
-    m.apply(as_operator(ALICE, ops::delete_account()));
+    m.apply(with_password(ALICE, ops::delete_account()));
     assert_eq!(say(&mut m, 7), Outcome::Refused(Refusal::NoSuchUser));
 }
 
 #[test]
 fn each_op_accepts_only_its_credentials() {
     let sequenced = Auth::Sequenced { device: 7, seq: 1 };
-    let (device, operator) = (Auth::Device { device: 7 }, Auth::Operator { user: ALICE });
+    let (device, operator) = (Auth::Device { device: 7 }, Auth::Operator);
     let password = Auth::Password { user: ALICE, digest: password_digest(PASSWORD_HASH) };
     let table: [(_, &[Auth]); _] = [
         (ops::signup("carol"), &[Auth::Anonymous]),
@@ -52,8 +52,8 @@ fn each_op_accepts_only_its_credentials() {
         (ops::add_device(8, "d", None), &[password]),
         (ops::login_device(7, "d", None), &[password]),
         (ops::login_legacy(8, HERE), &[password]),
-        (ops::set_password("new"), &[password, operator]),
-        (ops::delete_account(), &[device, password, operator]),
+        (ops::set_password("new"), &[password]),
+        (ops::delete_account(), &[device, password]),
         (ops::bind([1; 16], 1), &[device, password]),
         (ops::revoke(7), &[device]),
         (ops::open("bob"), &[device]),
@@ -79,7 +79,7 @@ fn each_op_accepts_only_its_credentials() {
 fn password_change_invalidates_writes_authorized_by_the_old_one() {
     let (_directory, mut m, _) = two_accounts();
     let delete = |user, hash| command(Auth::Password { user, digest: password_digest(hash) }, ops::delete_account());
-    m.apply(as_operator(ALICE, ops::set_password("new")));
+    m.apply(with_password(ALICE, ops::set_password("new")));
     assert_eq!(m.apply(delete(ALICE, PASSWORD_HASH)), Outcome::Refused(Refusal::PasswordChanged));
     assert_eq!(m.apply(delete(BOB, "new")), Outcome::Refused(Refusal::PasswordChanged));
     assert_eq!(m.apply(delete(ALICE, "new")), Outcome::Done);

@@ -2,7 +2,6 @@
 
 use chat_state::features::admin::SetBot;
 use chat_state::features::admin::invitations::code_digest;
-use chat_state::features::audit::OPERATOR;
 use chat_state::features::{Administer, PostWebhook};
 use chat_state::op::{EncodedOp, Prepare as _};
 use wire::limits::WEBHOOKS_PER_USER_MAX;
@@ -65,13 +64,13 @@ fn webhook_gets_no_other_room_and_no_token() {
     assert!(is_webhook(m.write(ann, ops::set_role(other, &[webhook], Role::Member))));
     assert!(is_webhook(m.write(ann, ops::create(PRIVATE, &[webhook]))));
     let token = EncodedOp::new(&SetBot::SetToken { user: webhook, password_hash: "$sha256$00" });
-    assert!(is_webhook(m.apply(command(OPERATOR, token))));
+    assert!(is_webhook(m.apply(as_operator(token))));
 }
 
 #[test]
 fn suspension_pauses_a_webhook_and_removal_revokes_it_for_good() {
     let (mut m, [ann, _, room, user]) = with_webhook(PRIVATE);
-    m.apply(command(OPERATOR, EncodedOp::new(&Administer::SetSuspended { user, suspended: true })));
+    m.apply(as_operator(EncodedOp::new(&Administer::SetSuspended { user, suspended: true })));
     assert_eq!(post(&mut m, "code", None, "a"), refused(AdminRefusal::Suspended.into()));
     m.accept(ann, ops::set_role(room, &[user], Role::Out));
     m.refuse(ann, ops::set_role(room, &[user], Role::Member), RoomRefusal::UnknownUser(user));
@@ -82,7 +81,7 @@ fn suspension_pauses_a_webhook_and_removal_revokes_it_for_good() {
 fn webhook_depends_on_its_creator() {
     let (mut m, [ann, bob, room, _]) = with_webhook(PRIVATE);
     m.assign(ann, room, &[(bob, Role::Owner)]);
-    let suspend = |suspended| command(OPERATOR, EncodedOp::new(&Administer::SetSuspended { user: bob, suspended }));
+    let suspend = |suspended| as_operator(EncodedOp::new(&Administer::SetSuspended { user: bob, suspended }));
     m.accept(bob, add(room, "bob's"));
     m.accept(ann, ops::set_role(room, &[], Role::Out));
     assert_eq!(post(&mut m, "code", None, "a"), refused(Refusal::NoSuchUser));

@@ -19,7 +19,6 @@ use client_core::command::Command;
 use contract::client::password;
 use fastrand::Rng;
 use sim_os::{Machine, Process};
-use wire::replication::command::CLUSTER_VERSION;
 use wire::v2::admin::AdminAct;
 use wire::v2::room::Role;
 
@@ -31,11 +30,8 @@ use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::{servers, watch};
 
 /// Creates the default room, which needs a cluster without accounts. Then imports the first accounts.
-pub(crate) fn before_accounts(cluster: Cluster) -> Result<()> {
+pub(crate) fn before_accounts() -> Result<()> {
     let server = &servers::all()[0];
-    if cluster.cluster_version < CLUSTER_VERSION {
-        return (0..4).try_for_each(|_| greet(server.address())?.sign_up(&accounts::new_name()).map(drop));
-    }
     retry_until(sim_os::now() + STAGE_TIMEOUT, "an operator can set a cluster up", || operator::set_up(server));
     import::first(server)
 }
@@ -43,7 +39,7 @@ pub(crate) fn before_accounts(cluster: Cluster) -> Result<()> {
 /// Gives the cluster two administrators, and fills the imported room. Half of the clusters leave the first
 /// administrator to the time of the faults, and with that the owner of the default room.
 pub(crate) fn set_up(cluster: Cluster) -> Result<()> {
-    if cluster.cluster_version < CLUSTER_VERSION || !cluster.seed.is_multiple_of(8) {
+    if !cluster.seed.is_multiple_of(8) {
         return Ok(());
     }
     let (address, name) = (servers::all()[0].address(), &accounts::new_name());

@@ -28,9 +28,8 @@ const PROFILE: &str = "/profile";
 /// Sizes around the bounds of chunks and ranges.
 const SIZES: [usize; 5] = [40, 4096, 32 << 10, 40_000, 100_000];
 
-/// Refusals that faults explain: full disks, older releases, and a logout by a wrong clock.
-const REFUSALS: [Code; 6] =
-    [Code::FilesFull, Code::DiskFull, Code::NotYet, Code::Malformed, Code::Undecided, Code::Revoked];
+/// Refusals that faults explain: full disks, and a logout by a wrong clock.
+const REFUSALS: [Code; 5] = [Code::FilesFull, Code::DiskFull, Code::Malformed, Code::Undecided, Code::Revoked];
 
 #[derive(Default)]
 struct Sender {

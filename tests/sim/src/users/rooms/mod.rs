@@ -43,7 +43,7 @@ fn is_enabled() -> bool {
     watch::rooms().users.contains_key(FOLLOWER)
 }
 
-/// Signs the raw clients up. If the cluster version permits, creates one room with open and one with closed history.
+/// Signs the raw clients up, and creates one room with open and one with closed history.
 /// Both have old messages, because a run is too short to write them.
 pub(crate) fn set_up(address: SocketAddr) -> Result<()> {
     MEMBERS.into_iter().chain([FOLLOWER]).try_for_each(|name| greet(address)?.sign_up(name).map(drop))?;
@@ -54,7 +54,7 @@ pub(crate) fn set_up(address: SocketAddr) -> Result<()> {
     for (name, is_open) in [("lobby", true), ("staff", false)] {
         let settings = RoomSettings { name: name.into(), public: is_open, history: is_open, ..RoomSettings::default() };
         session.write(Command::create_room(&settings, Vec::new()))?;
-        let Some(&id) = watch::rooms().all.keys().next_back() else { break };
+        let id = *watch::rooms().all.keys().next_back().expect("the room was created");
         (0..8).try_for_each(|_| session.write(owner.post(id, 0)))?;
         session.write(Command::set_role(id, ids(&ACCOUNTS), Role::Member))?;
         session.write(Command::set_role(id, ids(&[MEMBERS[1], PEOPLE[0]]), Role::Moderator))?;

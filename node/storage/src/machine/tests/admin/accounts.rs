@@ -2,8 +2,7 @@
 
 use chat_state::features::{DeleteAccount, Invite, SetPassword};
 use chat_state::op::Prepare;
-use wire::replication::command::{Command, Writer};
-use wire::replication::entry::Payload;
+use wire::replication::command::Command;
 use wire::v2::request;
 
 use super::*;
@@ -116,14 +115,4 @@ fn bot_has_no_password_of_its_own_and_no_role() {
     assert_eq!(f.last_audited(), (AdminAct::RevokeBotToken, ann, bot));
     assert_eq!(f.write(bot, ops::send_to("ann", "hello")), refused(Refusal::DeviceGone));
     assert_eq!(f.apply(command(auth, ops::add_device(9, "bot", None))), refused(Refusal::PasswordChanged));
-}
-
-#[test]
-fn cluster_version_3_refuses_the_operator_as_its_builds_do() {
-    let (mut f, [ann]) = Fixture::with_users(["ann"]);
-    let commands = [command(OPERATOR, op(Administer::SetAdmin { user: ann, admin: true })), Command::LogOutAll];
-    let batch = encode_run(3, START_MS, Writer { device: 77, epoch: 1 }, &commands);
-    assert_eq!(f.payload(Payload::Batch(&batch)).unwrap().outcomes, [[refused(Refusal::NoSuchUser), Outcome::Done]]);
-    assert_eq!(f.number("SELECT count(*) FROM audit"), 0);
-    assert_eq!(f.operate(op(DeleteAccount)), refused(Refusal::NoSuchUser));
 }

@@ -70,7 +70,7 @@ fn invitations_are_bounded_and_open_no_foreign_private_room() {
     let numbered = |index: u64| {
         let mut one = invite(0, 1);
         one.digest[..8].copy_from_slice(&index.to_le_bytes());
-        command(OPERATOR, op(one))
+        as_operator(op(one))
     };
     let outcomes = f.apply_all(&(0..=INVITATIONS_MAX).map(numbered).collect::<Vec<_>>());
     assert_eq!(outcomes[INVITATIONS_MAX as usize - 1..], [Outcome::Done, no(AdminRefusal::TooManyInvitations)]);

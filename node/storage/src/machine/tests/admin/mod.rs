@@ -6,7 +6,6 @@ mod invitations;
 mod moderation;
 mod retention;
 
-use chat_state::features::audit::OPERATOR;
 use chat_state::features::{Administer, SetPolicy};
 use chat_state::op::{EncodedOp, Op};
 use wire::replication::command::AdminRefusal;
@@ -36,7 +35,7 @@ impl Fixture {
     }
 
     fn operate(&mut self, op: EncodedOp) -> Outcome {
-        self.apply(command(OPERATOR, op))
+        self.apply(as_operator(op))
     }
 
     /// Act, actor and affected user of the newest row of the audit log.

@@ -5,7 +5,6 @@ use chat_state::features::{ConfigureRoom, CreateRoom, SetRole};
 use wire::limits::{
     ITEMS_PER_REQUEST_MAX, NAME_CHARS_MAX, NAME_KEY_BYTES_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, TOPIC_BYTES_MAX,
 };
-use wire::replication::entry::Payload;
 use wire::replication::op::Auth;
 
 use super::*;
@@ -65,16 +64,6 @@ fn replicas_check_the_bounds_again() {
         assert_eq!(m.attempt(ann, EncodedOp::new(&CreateRoom { settings: base, users: users.clone() })), expected);
         assert_eq!(m.attempt(ann, EncodedOp::new(&SetRole { room, users, role: Member, demote: false })), expected);
     }
-}
-
-#[test]
-fn rooms_need_cluster_version_3() {
-    let (mut m, [ann]) = Fixture::with_users(["ann"]);
-    let create = command(Auth::Sequenced { device: device_of(ann), seq: 1 }, ops::create(PRIVATE, &[]));
-    let writer = wire::replication::command::Writer { device: 77, epoch: 1 };
-    let batch = encode_run(2, START_MS, writer, &[create]);
-    assert_eq!(m.payload(Payload::Batch(&batch)).unwrap().outcomes, [[refused(Refusal::Malformed)]]);
-    assert_eq!(m.number("SELECT count(*) FROM rooms"), 0);
 }
 
 #[test]
