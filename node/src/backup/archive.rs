@@ -43,9 +43,9 @@ use crate::host::valid_name;
 use crate::storage::fault::{self, DAMAGED};
 use crate::storage::files::{Directory, Writer};
 use crate::storage::free_space::{self, DataDisk};
-use crate::storage::import;
 use crate::storage::inspect::{Inspector, MessageStamp};
 use crate::storage::machine::state::{OpenError, StateFileError, write_snapshot_throttled};
+use crate::storage::old_backup;
 use crate::trust::ca::CaError;
 use crate::trust::fingerprint::Pin;
 
@@ -80,7 +80,6 @@ pub struct Manifest {
     #[serde(default)]
     pub former_pins: Vec<String>,
     /// [`Identity::superseded`](crate::cluster::identity::Identity::superseded) of the server that made the backup.
-    /// Pre-release backups lack it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub superseded: BTreeSet<u64>,
     /// Index of the last entry in the state.
@@ -91,8 +90,8 @@ pub struct Manifest {
     pub state_hash: String,
     /// Names of the members.
     pub members: Vec<String>,
-    /// Number of messages. Pre-release backups lack it.
-    pub messages: Option<u64>,
+    /// Number of messages.
+    pub messages: u64,
     /// The message that was stored last, by which another history with the same log indexes is recognised.
     pub last_message: Option<MessageStamp>,
     /// The attached files, which are in a directory beside the backup.
@@ -157,7 +156,7 @@ impl Manifest {
             Some("is newer than this server's data")
         } else if !self.last_message.map_or(Ok(true), |last| source.state.has_message(last))? {
             Some("has messages that this server lacks, as after a restore or a rollback")
-        } else if self.messages.unwrap_or(0) > 2 * source.state.messages()? {
+        } else if self.messages > 2 * source.state.messages()? {
             Some("has more than twice as many messages as this server. Check that they were deleted on purpose")
         } else if self.keys.is_some() && !source.with_keys {
             Some("holds the CA key, and the new backup would not (--passphrase-file)")
@@ -317,7 +316,7 @@ fn write(
         term: applied.term,
         state_hash: HEXLOWER.encode(&progress.state_hash()),
         members: names(&progress.membership().nodes),
-        messages: Some(snapshot.messages().map_err(unreadable)?),
+        messages: snapshot.messages().map_err(unreadable)?,
         last_message: snapshot.last_message().map_err(unreadable)?,
         contents,
         stale: options.stale,
@@ -405,8 +404,10 @@ fn check_replaceable(file: &Path, source: &Source, index: u64, options: Options<
     };
     let Some(why) = existing.loss(source, index)?.or_else(other_passphrase) else { return Ok(()) };
     let Manifest { cluster, cluster_id, time_ms, index, messages, .. } = existing;
-    let messages = messages.map(|count| format!(", with {count} messages")).unwrap_or_default();
-    let existing = format!("cluster {cluster} (id {cluster_id}) from {}, up to entry {index}{messages}", day(time_ms));
+    let existing = format!(
+        "cluster {cluster} (id {cluster_id}) from {}, up to entry {index}, with {messages} messages",
+        day(time_ms)
+    );
     Err(BackupError::WouldLose { path: file.to_owned(), why, existing })
 }
 
@@ -496,14 +497,14 @@ fn without_checksum(bytes: &[u8]) -> Option<&[u8]> {
 }
 
 /// Writes the state in a backup to the empty or new file `state`, and checks all of it. A pre-release state is
-/// imported.
+/// converted.
 ///
 /// # Errors
 /// [`BackupError`] if the backup is damaged, or if the file cannot be written.
 pub(super) fn extract(file: &Path, manifest: &Manifest, state: &Path) -> Result<(), BackupError> {
-    if import::is_needed(file) {
+    if old_backup::is_old(file) {
         verify(file)?;
-        return Ok(import::import(file, state)?);
+        return Ok(old_backup::convert(file, state)?);
     }
     let mut options = OpenOptions::new();
     let opened = options.write(true).create(true).truncate(true).mode(0o600).open(state);

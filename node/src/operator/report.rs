@@ -299,7 +299,6 @@ pub fn backup(manifest: &Manifest, file: &Path) -> String {
     let Manifest { cluster, index, bytes, keys, members, messages, stale, .. } = manifest;
     let files = attached_files(manifest, file);
     let file = if file == Path::new("-") { "The piped backup".to_owned() } else { file.display().to_string() };
-    let messages = messages.map(|count| format!("{count} messages, ")).unwrap_or_default();
     let stale = if *stale { " No majority confirmed that the server was up to date then." } else { "" };
     let ca_note = match keys {
         Some(_) if manifest.envelope.is_some() => {
@@ -312,7 +311,7 @@ pub fn backup(manifest: &Manifest, file: &Path) -> String {
         }
     };
     format!(
-        "{file} has cluster {cluster} ({}) up to entry {index}: {messages}{:.1} MB, copied on {}. It was checked.{stale}\n\
+        "{file} has cluster {cluster} ({}) up to entry {index}: {messages} messages, {:.1} MB, copied on {}. It was checked.{stale}\n\
          {files}{ca_note}",
         members.join(", "),
         *bytes as f64 / 1e6,

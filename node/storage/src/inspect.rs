@@ -8,9 +8,9 @@ use chat_state::state::KnownCa;
 use rusqlite::{Connection, OptionalExtension as _};
 use serde::{Deserialize, Serialize};
 
-use super::import;
 use super::machine::progress::Progress;
 use super::machine::state_snapshot;
+use super::old_backup;
 use super::schema::{self, OpenError};
 use super::tables::{files, roster};
 
@@ -37,13 +37,11 @@ impl Inspector {
     }
 
     /// Opens an immutable backup or snapshot. This takes no locks and writes nothing, so it works on read-only media
-    /// and on network file systems without locking. A pre-release state is accepted if it can be imported.
+    /// and on network file systems without locking. A pre-release state is accepted if it can be converted.
     pub fn of_snapshot(path: &Path) -> Result<Inspector, OpenError> {
         let connection = schema::open_any_version(path, Path::new(&schema::uri(path, "immutable=1")))?;
         match schema::check_version(path, &connection) {
-            Err(OpenError::PreRelease { found: import::IMPORTED_VERSION, .. }) => {
-                import::preview(&connection).map_err(|error| OpenError::from_sqlite(path, error))?;
-            }
+            Err(OpenError::PreRelease { found, .. }) if old_backup::FORMATS.contains(&found) => {}
             Err(error) => return Err(error),
             Ok(_) => {}
         }
@@ -90,10 +88,6 @@ impl Inspector {
         if let Some(time_ms) = self.result(stored)? {
             return Ok(time_ms == stamp.time_ms);
         }
-        // The state of a stopped node may not have been migrated yet.
-        if !self.result(self.connection.table_exists(None, "rooms"))? {
-            return Ok(false);
-        }
         let query = "SELECT EXISTS (SELECT 1 FROM rooms WHERE state = 2 AND changed > ?1)
                      AND NOT EXISTS (SELECT 1 FROM skipped_numbers WHERE after < ?1 AND next > ?1)";
         self.result(self.connection.query_row(query, [stamp.id], |row| row.get(0)))
@@ -101,10 +95,6 @@ impl Inspector {
 
     /// All stored or sent files, by ascending id.
     pub fn files(&self) -> Result<Vec<File>, OpenError> {
-        // An older format has no such table.
-        if !self.result(self.connection.table_exists(None, "files"))? {
-            return Ok(Vec::new());
-        }
         self.result(files::select(&self.connection, "stored ORDER BY id", []))
     }
 

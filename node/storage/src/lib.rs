@@ -20,7 +20,7 @@
 //! * [`raft_log`]: the Raft log in `log.db`.
 //! * [`machine`], [`tables`], [`schema`]: the apply thread, and the rows and migrations of `state.db`.
 //! * [`files`]: the bytes of attachments, each in a plain file.
-//! * [`import`]: conversion of a pre-release backup.
+//! * [`old_backup`]: conversion of a pre-release backup.
 //! * [`original`]: reader of a database of the original system.
 //! * [`query`], [`inspect`]: read-only queries.
 //! * [`search`]: message search, with its index in a third, disposable file.
@@ -34,9 +34,9 @@
 pub mod fault;
 pub mod files;
 pub mod free_space;
-pub mod import;
 pub mod inspect;
 pub mod machine;
+pub mod old_backup;
 pub mod original;
 pub mod query;
 pub mod raft_log;

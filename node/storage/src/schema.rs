@@ -19,19 +19,10 @@ const APPLICATION_ID: i32 = 0x536d_7261;
 
 /// Format version (`PRAGMA user_version`) of the baseline schema. Lower ones belong to pre-release builds. The numbers
 /// continue theirs, so that such a build refuses a newer file instead of treating it as damaged.
-pub(super) const BASELINE_VERSION: u32 = 14;
+pub(super) const BASELINE_VERSION: u32 = 22;
 
 /// The baseline schema, followed by one migration per later format version. Released steps never change.
-pub(super) const MIGRATIONS: &[&str] = &[
-    include_str!("schema/baseline.sql"),
-    include_str!("schema/rooms.sql"),
-    include_str!("schema/admin.sql"),
-    include_str!("schema/web.sql"),
-    include_str!("schema/revisions.sql"),
-    include_str!("schema/files.sql"),
-    include_str!("schema/webhooks.sql"),
-    include_str!("schema/payers.sql"),
-];
+pub(super) const MIGRATIONS: &[&str] = &[include_str!("schema.sql")];
 
 /// Newest format that this build knows.
 pub(super) const VERSION: u32 = BASELINE_VERSION + MIGRATIONS.len() as u32 - 1;
@@ -100,8 +91,8 @@ pub enum OpenError {
     /// A pre-release build wrote the file.
     #[error(
         "{path} has format {found} of a pre-release build, and was not changed. Make a backup with the build that \
-         wrote it (`node backup`), then run `node restore` of this release into an empty directory. A format below 13 \
-         must first be upgraded by starting commit 63a25c1. See docs/operations/upgrade.md"
+         wrote it (`node backup`), then run `node restore` of this release into an empty directory. See \
+         docs/operations/upgrade.md"
     )]
     PreRelease {
         /// Path of the file.

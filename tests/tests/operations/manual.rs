@@ -19,7 +19,7 @@ const ELSEWHERE: &[&str] = &[
     "cargo ",
     "SAMIRA_WEB_FILES=",
     // The first runs on a pre-release build. `storage/pre_release.rs` restores such a backup.
-    "node backup samira.backup --with-authority",
+    "node backup samira.backup --with-ca",
     "node restore samira.backup",
 ];
 

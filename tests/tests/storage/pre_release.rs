@@ -1,7 +1,8 @@
 //! Data of pre-release builds: a backup restores, and a data directory is refused untouched.
 //!
-//! `tests/old/63a25c1.backup` was made by that commit, with the CA key. It has the accounts ann, bob and Zoë. Ann
-//! wrote two messages to bob and deleted the second. Bob set a nickname, read them and answered. Zoë wrote to ann.
+//! `tests/old/de20b69f.backup` was made by that commit, with the CA key, beside its directory of files. Ann wrote two
+//! messages to bob, deleted the second, and sent a file to their room. Bob reacted, replied, and edited his reply, which
+//! ann reported. A webhook has posted too.
 #![expect(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use std::collections::BTreeMap;
@@ -11,10 +12,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::bail;
 use harness::cluster::{Cluster, bare_command, copy_files, run_to_end};
+use harness::files;
 use harness::v2_client::Client;
 use serde_json::Value;
 use wire::codec::Codec;
-use wire::v2::request::{History, Login, Page, Send};
+use wire::v2::request::{History, Login, Send};
 use wire::v2::{Reply, Request};
 
 /// SHA-256 of `correct horse`, the password of all accounts in the backup.
@@ -24,7 +26,9 @@ const PASSWORD: &str = "4104d36f8da2c254349f85836793ebe029e0c957063a34c91c2e9203
 const PASSPHRASE: &str = "battery staple";
 
 /// Id of the conversation of ann and bob.
-const CONVERSATION: u64 = 1;
+const CONVERSATION: u64 = 2;
+/// Id of their room.
+const ROOM: u64 = 3;
 
 fn fixture(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("old").join(name)
@@ -50,7 +54,7 @@ fn backup_of_a_pre_release_build_restores() {
     fs::write(&secret, PASSPHRASE).unwrap();
     let restore = |flags: &[&str]| -> Value {
         let mut command = bare_command();
-        command.arg("restore").arg(fixture("63a25c1.backup")).arg("--passphrase-file").arg(&secret);
+        command.arg("restore").arg(fixture("de20b69f.backup")).arg("--passphrase-file").arg(&secret);
         let output = run_to_end(command.arg("--json").args(flags));
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         serde_json::from_slice(&output.stdout).unwrap()
@@ -63,22 +67,23 @@ fn backup_of_a_pre_release_build_restores() {
     let mut ann = Client::connect(node.address(), Codec::Samira2).unwrap();
     let login = Request::Login(Login { username: "ann", password: PASSWORD, ..Login::default() });
     ann.ask(login, |reply| if matches!(reply, Reply::Session(_)) { Ok(()) } else { bail!("{reply:?}") }).unwrap();
-    assert_eq!(history(&mut ann), ["1 written before the upgrade", "3 https://example.org/ ✓"]);
-    ann.ask(Request::Conversations(Page::default()), |reply| {
-        let Reply::Conversations(page) = reply else { bail!("to conversations: {reply:?}") };
-        assert_eq!(page.conversations.len(), 2);
-        let mut members = page.conversations.iter().flat_map(|conversation| conversation.members.iter());
-        let bob = members.find(|member| member.person.username == "bob").unwrap();
-        assert_eq!((bob.person.nickname, bob.delivered, bob.read), ("Robert Müller", 2, 2));
-        Ok(())
-    })
-    .unwrap();
+    assert_eq!(history(&mut ann), ["1 hello"]);
+    let file = ann.ask(Request::History(History { conversation: ROOM, ..History::default() }), |reply| {
+        let Reply::Messages(page) = reply else { bail!("to history: {reply:?}") };
+        let [posted, _, reply, results, created] = &page.messages[..] else { bail!("{page:?}") };
+        assert_eq!([posted.text, reply.text, created.text], ["build passed", "many thanks @ann", "Lab"]);
+        assert_eq!((reply.reply_to, &reply.mentions[..], reply.edited_ms != 0), (2, &[1][..], true));
+        assert_eq!((results.reactions[0].emoji, results.files[0].name), ("👍", "data.csv"));
+        Ok(results.files[0].content.file)
+    });
+    let url = files::fetch(&mut ann, file.unwrap()).unwrap().unwrap().url;
+    assert_eq!(files::get(node.address(), &url, &[]).unwrap().body, b"one,two\n1,2\n");
 
     let send = Send { conversation: CONVERSATION, text: "written after it", seq: ann.take_seq(), ..Send::default() };
     ann.ask(Request::Send(send), |reply| if matches!(reply, Reply::Sent(_)) { Ok(()) } else { bail!("{reply:?}") })
         .unwrap();
-    assert_eq!(history(&mut ann)[2..], ["4 written after it"]);
-    // A second server joins by a snapshot of the imported state.
+    assert_eq!(history(&mut ann)[1..], ["3 written after it"]);
+    // A second server joins by a snapshot of the converted state.
     cluster.add_node();
     cluster.wait_voters(2);
     cluster.settle();

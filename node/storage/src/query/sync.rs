@@ -228,7 +228,7 @@ impl StateReader {
         if first {
             chunk.out.account = self.profile(user)?;
         }
-        // A conversation from a pre-release backup may share its number with its first message.
+        // Items with the same change number stay together, because no cursor lies between them.
         for same in items.chunk_by(|(one, _), (other, _)| one == other) {
             if chunk.items >= limit || chunk.content >= REPLY_CONTENT_BYTES_MAX {
                 chunk.out.more = true;

@@ -70,14 +70,25 @@ CREATE TABLE users (
     search           TEXT,
     nickname_search  TEXT,
     -- Number of the last change that other users may see, which excludes settings.
-    shown            INTEGER NOT NULL DEFAULT 0
+    shown            INTEGER NOT NULL DEFAULT 0,
+    -- A `chat_state::admin::Flags`.
+    admin            INTEGER NOT NULL DEFAULT 0,
+    suspended        INTEGER NOT NULL DEFAULT 0,
+    bot              INTEGER NOT NULL DEFAULT 0,
+    erasing          INTEGER NOT NULL DEFAULT 0,
+    reset_ms         INTEGER NOT NULL DEFAULT 0
 );
 CREATE UNIQUE INDEX users_by_name ON users (name) WHERE deleted_ms IS NULL;
 -- These two include deleted accounts, whose names stay reserved for a while.
 CREATE INDEX users_by_fold ON users (fold);
 CREATE INDEX users_by_skeleton ON users (skeleton);
 -- Covering index for user search.
-CREATE INDEX users_searched ON users (name, search, nickname_search, nickname, deleted_ms) WHERE deleted_ms IS NULL;
+CREATE INDEX users_searched ON users (name, search, nickname_search, nickname, bot, deleted_ms)
+    WHERE deleted_ms IS NULL;
+-- Members of rooms sync the names of everybody.
+CREATE INDEX users_by_shown ON users (shown) WHERE shown > 0;
+CREATE INDEX users_admins ON users (id) WHERE admin;
+CREATE INDEX users_erasing ON users (id) WHERE erasing;
 
 -- Client installations. A logged-out device keeps its row as a tombstone, until it is among a user's oldest.
 CREATE TABLE devices (
@@ -182,7 +193,9 @@ CREATE TABLE messages (
     -- It may be long, so it follows the columns that are read without it.
     text          TEXT    NOT NULL,
     -- Number of its deletion.
-    changed       INTEGER NOT NULL DEFAULT 0
+    changed       INTEGER NOT NULL DEFAULT 0,
+    -- A `chat_state::room::Notice` in postcard, for a message with sender 0.
+    notice        BLOB
 );
 -- Covers history, the newest message and the unread count.
 CREATE UNIQUE INDEX messages_live ON messages (conversation, number, sender) WHERE deleted = 0;
@@ -191,8 +204,209 @@ CREATE INDEX messages_deleted ON messages (conversation, changed) WHERE deleted 
 -- Bytes of text per sender, for quotas. It is derived from `messages`, written lazily, and not in the state hash.
 CREATE TABLE stored_text (
     user   INTEGER PRIMARY KEY,
-    bytes  INTEGER NOT NULL
+    bytes  INTEGER NOT NULL,
+    -- For a webhook, its creator, who is charged instead. It stays after the webhook is removed.
+    payer  INTEGER
 );
+
+---- Replies, mentions, edits and reactions (docs/adr/0053) ----
+
+-- One row for each undeleted message that has any of these, so that an ordinary message writes nothing here, and a
+-- reaction does not rewrite a long text.
+CREATE TABLE details (
+    conversation  INTEGER NOT NULL,
+    number        INTEGER NOT NULL,
+    reply_to      INTEGER NOT NULL DEFAULT 0,
+    -- User ids, postcard; NULL for none.
+    mentions      BLOB,
+    -- Numbers of the last edit or reaction, and of the last edit.
+    changed       INTEGER NOT NULL DEFAULT 0,
+    edited        INTEGER NOT NULL DEFAULT 0,
+    edited_ms     INTEGER NOT NULL DEFAULT 0,
+    -- Each emoji with its number of rows in `reactions`, in the order of first use, postcard; NULL for none.
+    counts        BLOB,
+    -- Attachments, postcard; NULL for none.
+    files         BLOB,
+    PRIMARY KEY (conversation, number)
+) WITHOUT ROWID;
+CREATE INDEX details_by_change ON details (conversation, changed) WHERE changed > 0;
+-- The search index follows edits.
+CREATE INDEX details_by_edit ON details (edited) WHERE edited > 0;
+
+CREATE TABLE reactions (
+    conversation  INTEGER NOT NULL,
+    number        INTEGER NOT NULL,
+    emoji         TEXT    NOT NULL,
+    user          INTEGER NOT NULL REFERENCES users (id),
+    PRIMARY KEY (conversation, number, emoji, user)
+) WITHOUT ROWID;
+
+---- Rooms (docs/adr/0048). They share the table `messages` and the ids of conversations ----
+
+CREATE TABLE rooms (
+    id            INTEGER PRIMARY KEY,
+    -- Highest message number that was assigned. A deleted room has 0 once all its messages are removed.
+    last_number   INTEGER NOT NULL DEFAULT 0,
+    -- Numbers of the last change that members see, and of the last deletion of a message.
+    touched       INTEGER NOT NULL,
+    revised       INTEGER NOT NULL DEFAULT 0,
+    size          INTEGER NOT NULL,
+    -- Floor of a new member; NULL if new members see no earlier message.
+    history_from  INTEGER,
+    public        INTEGER NOT NULL,
+    announce      INTEGER NOT NULL,
+    -- 0 live, 1 archived, 2 deleted.
+    state         INTEGER NOT NULL,
+    -- Number of the last change of the settings.
+    changed       INTEGER NOT NULL,
+    name          TEXT    NOT NULL,
+    search        TEXT    NOT NULL,
+    topic         TEXT    NOT NULL,
+    -- A `chat_state::room::Retention`.
+    days          INTEGER NOT NULL DEFAULT 0,
+    expired       INTEGER NOT NULL DEFAULT 0
+);
+CREATE INDEX rooms_listed ON rooms (search) WHERE public AND state = 0;
+-- It does not depend on `last_number`, so that a message updates no index of this table.
+CREATE INDEX rooms_deleted ON rooms (id) WHERE state = 2;
+
+-- The row of a former member stays, so that sync can tell their devices.
+CREATE TABLE room_members (
+    user       INTEGER NOT NULL REFERENCES users (id),
+    room       INTEGER NOT NULL REFERENCES rooms (id),
+    -- 1 banned, 2 out, 3 member, 4 moderator, 5 owner.
+    role       INTEGER NOT NULL,
+    -- Message numbers: the user sees nothing up to `floor`, and has read everything up to `read_mark`.
+    floor      INTEGER NOT NULL,
+    read_mark  INTEGER NOT NULL,
+    -- Number of the change by which the user last became a member.
+    joined     INTEGER NOT NULL,
+    changed    INTEGER NOT NULL,
+    PRIMARY KEY (user, room)
+) WITHOUT ROWID;
+CREATE INDEX room_members_by_role ON room_members (room, role, user);
+
+---- Files (docs/adr/0055). Their bytes are in the directory `files` ----
+
+CREATE TABLE files (
+    id            INTEGER PRIMARY KEY,
+    owner         INTEGER NOT NULL REFERENCES users (id),
+    key           INTEGER NOT NULL,
+    size          INTEGER NOT NULL,
+    sha256        BLOB    NOT NULL,
+    begun_ms      INTEGER NOT NULL,
+    -- 1 once a majority of the voters has had the file.
+    stored        INTEGER NOT NULL DEFAULT 0,
+    -- The message that the file belongs to; 0 until it is sent.
+    conversation  INTEGER NOT NULL DEFAULT 0,
+    number        INTEGER NOT NULL DEFAULT 0
+);
+-- With the size, so that a quota is summed up from the index alone.
+CREATE INDEX files_by_owner ON files (owner, key, size);
+CREATE INDEX files_by_message ON files (conversation, number);
+
+---- Incoming webhooks (docs/adr/0056) ----
+
+-- A `chat_state::room::Webhook`. One that is revoked has no row.
+CREATE TABLE webhooks (
+    user    INTEGER PRIMARY KEY REFERENCES users (id),
+    -- SHA-256 of the code.
+    digest  BLOB    NOT NULL UNIQUE,
+    room    INTEGER NOT NULL,
+    by      INTEGER NOT NULL
+);
+CREATE INDEX webhooks_by_room ON webhooks (room);
+CREATE INDEX webhooks_by_creator ON webhooks (by);
+
+-- Idempotency keys. Each new one removes some that have expired.
+CREATE TABLE webhook_keys (
+    user     INTEGER NOT NULL,
+    -- SHA-256 of the key.
+    key      BLOB    NOT NULL,
+    message  INTEGER NOT NULL,
+    time_ms  INTEGER NOT NULL,
+    PRIMARY KEY (user, key)
+) WITHOUT ROWID;
+CREATE INDEX webhook_keys_by_time ON webhook_keys (time_ms);
+
+---- Administration (docs/adr/0049) ----
+
+-- Settings of the cluster. One that was never set has no row.
+CREATE TABLE policy (
+    -- Number of a `wire::v2::admin::Setting`.
+    setting  INTEGER PRIMARY KEY,
+    value    INTEGER NOT NULL
+);
+
+-- Invitations and password reset links. One that is used up or revoked has no row.
+CREATE TABLE invitations (
+    -- SHA-256 of the code.
+    digest      BLOB    PRIMARY KEY,
+    -- 0 for an operator.
+    by          INTEGER NOT NULL,
+    -- The user whose password it resets; 0 for an invitation to sign up.
+    user        INTEGER NOT NULL,
+    -- 1 if it creates the first administrator.
+    admin       INTEGER NOT NULL,
+    uses        INTEGER NOT NULL,
+    created_ms  INTEGER NOT NULL,
+    expires_ms  INTEGER NOT NULL,
+    -- Ids of the rooms to join, postcard.
+    rooms       BLOB    NOT NULL
+) WITHOUT ROWID;
+CREATE INDEX invitations_by_user ON invitations (user);
+CREATE INDEX invitations_by_end ON invitations (expires_ms);
+
+-- Open reports. AUTOINCREMENT, so that a late request cannot resolve another report under the same id.
+CREATE TABLE reports (
+    id            INTEGER PRIMARY KEY AUTOINCREMENT,
+    time_ms       INTEGER NOT NULL,
+    by            INTEGER NOT NULL REFERENCES users (id),
+    conversation  INTEGER NOT NULL,
+    number        INTEGER NOT NULL,
+    sender        INTEGER NOT NULL REFERENCES users (id),
+    reason        TEXT    NOT NULL,
+    text          TEXT    NOT NULL
+);
+
+-- The audit log. In `by`, `user`, `room` and `setting`, 0 stands for an operator or for none.
+CREATE TABLE audit (
+    id         INTEGER PRIMARY KEY,
+    time_ms    INTEGER NOT NULL,
+    by         INTEGER NOT NULL,
+    -- Number of a `wire::v2::admin::AdminAct`.
+    act        INTEGER NOT NULL,
+    user       INTEGER NOT NULL,
+    room       INTEGER NOT NULL,
+    setting    INTEGER NOT NULL,
+    value      INTEGER NOT NULL,
+    room_name  TEXT    NOT NULL,
+    -- A `chat_state::admin::AuditClass`, and the position of the row in it.
+    class      INTEGER NOT NULL,
+    position   INTEGER NOT NULL
+);
+CREATE INDEX audit_by_class ON audit (class, position);
+
+-- A `chat_state::admin::ImportProgress`. The row of a finished import stays, so that no file is imported twice.
+CREATE TABLE imports (
+    -- SHA-256 of the file.
+    digest              BLOB    PRIMARY KEY,
+    first_user          INTEGER NOT NULL,
+    people              INTEGER NOT NULL,
+    first_conversation  INTEGER NOT NULL,
+    conversations       INTEGER NOT NULL,
+    had_accounts        INTEGER NOT NULL,
+    items               INTEGER NOT NULL,
+    position            INTEGER NOT NULL
+) WITHOUT ROWID;
+
+---- Certificates and URLs for browsers (docs/adr/0051) ----
+
+-- At most one row, which only the nodes interpret. Private keys in it are encrypted.
+CREATE TABLE web (
+    revision INTEGER PRIMARY KEY,
+    value    BLOB NOT NULL
+) STRICT;
 
 ---- Cluster membership ----
 
