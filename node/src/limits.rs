@@ -115,9 +115,6 @@ pub const MAX_CLIENTS_DEFAULT: usize = 10_000;
 /// so it runs twice a day.
 pub const DEVICE_EXPIRY_INTERVAL: Duration = Duration::from_secs(12 * 60 * 60);
 
-/// Shortest device expiry that an operator may set, in days, because use is noted once a day.
-pub const DEVICE_DAYS_MIN: u32 = 7;
-
 /// Maximum queued gossip batches (presence and typing) in each direction. Further ones are dropped: they expire soon.
 pub const GOSSIP_BATCHES_MAX: usize = 64;
 

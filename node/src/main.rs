@@ -196,11 +196,7 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Doctor { node, bundle } => examine(node, bundle),
         AdminCommand::Manual { directory } => Ok(manual::write(&directory, program::PACKAGED).map(|()| DONE)?),
         AdminCommand::LogLevel { filter, node } => ask_and_show(&node, &Request::Log { filter }, report::logged),
-        AdminCommand::Reload { node, yes } => {
-            let reloaded =
-                commands::reload(&data_dir(node.data_dir), yes).map_err(|error| Failure::new(&*error, FAILED))?;
-            show_sanitized(node.json, &reloaded, report::reloaded)
-        }
+        AdminCommand::Reload { node } => ask_and_show(&node, &Request::Reload, report::reloaded),
         AdminCommand::JoinCode { node, valid } => {
             ask_and_show(&node, &Request::JoinCode { valid_s: valid.map(|valid| valid.as_secs()) }, report::join_code)
         }

@@ -9,8 +9,10 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use chat_state::state::Lookup as _;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
+use wire::replication::command::Command;
 use wire::replication::join::JoinRefusal;
 
 use crate::backup::BackupError;
@@ -34,11 +36,13 @@ use crate::operator::running::RunningNode;
 use crate::operator::{admin, monitoring};
 use crate::os::signals::Signals;
 use crate::os::{arguments, systemd};
+use crate::raft::io::propose::ProposeError;
 use crate::raft::monitor::forks::Fork;
 use crate::raft::{self, Consensus, Failure};
 use crate::storage::OpenFiles;
 use crate::storage::fault::{Cause, DAMAGED, Fault, FaultLatch};
 use crate::storage::machine::state::OpenError;
+use crate::storage::query::StateReader;
 use crate::storage::raft_log::log_store;
 use crate::storage::search::start_indexer;
 use crate::storage::tables::usage::Quota;
@@ -65,6 +69,9 @@ const GRPC_INPUT_BATCHES_MAX: usize = 4 * GRPC_CALLS_MAX;
 /// Errors that keep a node from starting, or that end it while it runs.
 #[derive(Debug, thiserror::Error)]
 pub enum RunError {
+    /// The first write of a new cluster has failed.
+    #[error("cannot store the policy of the new cluster")]
+    Policy(#[source] ProposeError),
     /// The node cannot listen on its address.
     #[error(transparent)]
     Listen(#[from] ListenError),
@@ -405,13 +412,18 @@ async fn serve(
         peers: config.peers.clone(),
         disk_reserve: config.disk_reserve,
         quota: quota.clone(),
-        settings: cluster_wide(&config, data.record_retention(config.message_days, false)?),
+        settings: cluster_wide(&config),
     };
     let consensus = Consensus::start(parts, completed, gossip_tx).await.map_err(|error| match fault_latch.first() {
         // openraft's error for a failed disk has less detail than the recorded storage fault.
         Some(raised) => RunError::from(raised),
         None => error.into(),
     })?;
+    if identity.bootstrapped || identity.restored_ms.is_some() {
+        seed_policy(&consensus, &config)
+            .await
+            .map_err(|error| fault_latch.first().map_or(RunError::Policy(error), RunError::from))?;
+    }
     let consensus = Arc::new(consensus);
     let parts = web::Parts { clock, consensus: consensus.clone(), data: data.clone(), identity: identity.clone() };
     let web = web::Web::start(parts, web::Settings::load(&config.web)?, &fault_latch);
@@ -451,7 +463,7 @@ async fn serve(
         quota,
         node_names: node_names.clone(),
         answers: answers.clone(),
-        policy: service::Policy::from(&config),
+        rates: config.rates,
     };
     let inputs = service::Inputs { batches, called: calls, completions, applied, gossip_rx };
     let service::Started { task: service, legacy_calls, verifier, managed, webhooks } =
@@ -524,6 +536,19 @@ async fn serve(
         monitoring::serve(listener, token, running.clone());
     }
     supervise(transport, service, grpc, running, listen, &fault_latch, signals).await
+}
+
+/// Stores the first policy of a cluster, before any client is served and before another node can join.
+async fn seed_policy(consensus: &Consensus, config: &Config) -> Result<(), ProposeError> {
+    let values = config.policy.map(|(setting, flag)| (setting, flag.unwrap_or(setting.default_value())));
+    let is_seeded = move |reader: &StateReader| {
+        values.iter().try_fold(true, |all, &(setting, _)| Ok(all && reader.policy(setting)?.is_some()))
+    };
+    // After a crash the state may lag behind the log, and a node must start without its peers.
+    if consensus.leadership.members().len() <= 1 && matches!(consensus.queries.run(is_seeded).await, Ok(false)) {
+        consensus.proposer.propose(&Command::SeedPolicy(values.into())).await?;
+    }
+    Ok(())
 }
 
 /// Serves the admin socket until the node has to end. Then shuts it down, gracefully unless it has failed.

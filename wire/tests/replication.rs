@@ -128,7 +128,7 @@ impl Parts {
             Command::Void,
             Command::ExpireDevices { devices: self.numbers.clone(), unused_ms: self.number },
             Command::PurgeRoom { room: self.number },
-            Command::Expire { conversation: self.number, now_ms: self.number, default_days: self.number },
+            Command::Expire { conversation: self.number, now_ms: self.number },
             Command::EraseMessages { user: self.number, messages: self.numbers.clone(), is_last: true },
             Command::SetWeb { replaces: self.number, value: &self.bytes },
         ]

@@ -35,10 +35,9 @@ pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>)
         Command::LogOutAll => accounts::log_out_all(state, at),
         Command::RevokeAll { keep_passwords } => credentials::revoke_all(state, at, keep_passwords),
         Command::Restored => credentials::restored(state),
+        Command::SeedPolicy(ref values) => admin::policy::seed(state, values),
         Command::PurgeRoom { room } => rooms::settings::purge(state, room),
-        Command::Expire { conversation, now_ms, default_days } => {
-            retention::expire(state, conversation, now_ms.min(at.time_ms), default_days)
-        }
+        Command::Expire { conversation, now_ms } => retention::expire(state, conversation, now_ms.min(at.time_ms)),
         Command::EraseMessages { user, ref messages, is_last } => {
             admin::accounts::erase(state, user, messages, is_last)
         }

@@ -58,6 +58,11 @@ pub trait Lookup {
     /// Value of a setting of the cluster; `None` until it is first set.
     fn policy(&self, setting: Setting) -> Result<Option<u64>, Self::Error>;
 
+    /// Value of a setting of the cluster, or its default.
+    fn setting(&self, setting: Setting) -> Result<u64, Self::Error> {
+        Ok(self.policy(setting)?.unwrap_or(setting.default_value()))
+    }
+
     /// The invitation or reset link with this digest. It may have expired.
     fn invitation(&self, digest: &[u8; 32]) -> Result<Option<Invitation>, Self::Error>;
 

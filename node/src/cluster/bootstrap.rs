@@ -301,8 +301,6 @@ pub fn bootstrap(config: &Config, data: &DataDir, listen: SocketAddr) -> Result<
     if let Some(expected) = &config.expect_cluster {
         return Err(BootstrapError::WouldBootstrap { expected: expected.clone(), directory: data.path().to_owned() });
     }
-    // A new cluster has no messages that the retention could delete unexpectedly.
-    data.record_retention(config.message_days, true)?;
     let address = config.advertise.clone().unwrap_or_else(|| own_address(listen));
     let advertise = config.advertise.clone();
     Ok(data.bootstrap(Names { node: &config.name, cluster: &config.cluster_name, address, advertise })?)

@@ -2,7 +2,6 @@
 //!
 //! * [`identity`]: the data directory, with this node's identity, keys and certificates.
 //! * [`permissions`]: permissions of that directory.
-//! * `retention`: the `message-days` that an operator has confirmed.
 //! * [`ca_rotation`]: the files of a CA rotation.
 //! * [`export`]: export of the CA certificate, for programs without pins.
 //! * [`addresses`]: this node's advertised address.
@@ -21,7 +20,6 @@ pub mod identity;
 pub mod passphrase;
 pub mod permissions;
 pub mod rejoin;
-mod retention;
 
 /// Whether a joining node replaces a member.
 ///

@@ -11,6 +11,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use ipnet::IpNet;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
+use wire::v2::admin::SignupMode;
 
 use super::manage::{AccountCommand, InviteCommand, PolicyCommand};
 use super::serial::Serial;
@@ -75,9 +76,6 @@ pub enum AdminCommand {
     },
     /// Reload the configuration file, and show what has changed and what needs a restart
     Reload {
-        /// Confirm a --message-days that deletes more than before, without asking
-        #[arg(long)]
-        yes: bool,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
@@ -493,22 +491,19 @@ pub struct RunArgs {
     /// Serial links to boards: a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, or tcp:ADDR:PORT [default: none]
     #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINK", value_delimiter = ',')]
     pub serial: Option<Vec<Serial>>,
-    /// Whether users may sign up themselves, until the policy sets `signup` [default: open]
+    /// Who may sign up in a new cluster; `policy set` changes it later [default: open]
     #[arg(long, env = "SAMIRA_SIGNUP", value_enum)]
     pub signup: Option<Signup>,
     /// How a legacy gRPC caller without a token is recognised: by the connection on which it logged in, and on this machine also
     /// by the next one after a server has died; by the address from which it logged in; or not at all [default: failover]
     #[arg(long, env = "SAMIRA_LEGACY_GRPC", value_enum)]
     pub legacy_grpc: Option<LegacyGrpc>,
-    /// Days after which an unused device expires and has to log in again, 0 for never. The longest value of all voters
-    /// applies, until the policy sets `device-days` [default: 90]
+    /// Days after which a new cluster logs an unused device out, 0 for never; `policy set` changes it later [default: 90]
     #[arg(long, env = "SAMIRA_DEVICE_DAYS", value_name = "DAYS")]
-    pub device_days: Option<u32>,
-    /// Message retention in days; older ones are deleted on all servers and devices, 0 keeps them forever. The longest
-    /// value of all voters applies, once `node reload` has confirmed it, and until the policy sets `message-days`
-    /// [default: 0]
+    pub device_days: Option<u64>,
+    /// Days after which a new cluster deletes messages, 0 for never; `policy set` changes it later [default: 0]
     #[arg(long, env = "SAMIRA_MESSAGE_DAYS", value_name = "DAYS")]
-    pub message_days: Option<u32>,
+    pub message_days: Option<u64>,
     /// Maximum concurrent client connections [default: 10000]
     #[arg(long, env = "SAMIRA_MAX_CLIENTS", value_name = "N")]
     pub max_clients: Option<usize>,
@@ -600,9 +595,11 @@ pub enum Plaintext {
 #[serde(rename_all = "lowercase")]
 pub enum Signup {
     /// Anybody who reaches the server.
-    Open,
+    Open = SignupMode::Open as isize,
+    /// Whoever has an invitation.
+    Invitation = SignupMode::Invitation as isize,
     /// Nobody may sign up.
-    Closed,
+    Closed = SignupMode::Closed as isize,
 }
 
 /// Ways to recognise callers of the legacy gRPC package that show no token.

@@ -3,8 +3,8 @@
 use std::io;
 use std::path::PathBuf;
 
-use crate::limits::DEVICE_DAYS_MIN;
 use crate::trust::join_code::CodeError;
+use wire::v2::admin::Setting;
 
 /// Errors in the configuration.
 #[derive(Debug, thiserror::Error)]
@@ -90,9 +90,9 @@ pub enum ConfigError {
         /// Value as given.
         value: String,
     },
-    /// `--device-days` is so short that devices in use would be logged out.
-    #[error("--device-days must be 0, for never, or at least {DEVICE_DAYS_MIN}: use is noted once a day")]
-    DeviceDays,
+    /// A first value of the policy is out of range.
+    #[error("--{} must be {}", .0.name(), .0.accepted())]
+    Policy(Setting),
     /// Backup settings are given without `--backup-dir`.
     #[error(
         "--backup-every, --backup-keep and --backup-passphrase-file need --backup-dir DIR, the place for the backups"

@@ -2,7 +2,7 @@
 
 use clap::{CommandFactory as _, ValueEnum};
 use serde::{Deserialize, Serialize};
-use wire::replication::rpc::ClusterSettings;
+use wire::replication::rpc::NodeSettings;
 
 use super::args::{Cli, LOG_FILTER};
 use super::resolved::{BackupPlan, CodeSource, Config};
@@ -10,16 +10,16 @@ use super::size::Size;
 use super::time::Time;
 use crate::fairness::rate::Rates;
 
-/// One setting with its value in words.
+/// One setting with its value as text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setting {
     /// Name of the option on the command line, without the dashes.
     pub name: String,
-    /// Value in the form in which it is written there, or in words where there is none.
+    /// Value in the form in which it is written there, or a description where there is none.
     pub value: String,
 }
 
-/// Lists all settings, in the order of `--help`.
+/// Lists all settings.
 pub fn settings(config: &Config) -> Vec<Setting> {
     // Every field is named here, so that a new one is not forgotten.
     let Config {
@@ -38,10 +38,8 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         web_files,
         web_proxy,
         serial,
-        signup,
+        policy,
         legacy_grpc,
-        device_days,
-        message_days,
         max_clients,
         rates: Rates { signups, conversations, writes, requests },
         disk_reserve,
@@ -65,7 +63,13 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         Some(CodeSource::Given(_)) => "given".to_owned(),
         Some(CodeSource::File(path)) => format!("in {}, read when it is needed", path.display()),
     };
-    let days = |days: &u32| if *days == 0 { "0, which means never".to_owned() } else { days.to_string() };
+    let policy = policy.map(|(setting, value)| {
+        (
+            setting.name(),
+            value
+                .map_or("as in the policy".to_owned(), |value| format!("{}, in a new cluster", setting.display(value))),
+        )
+    });
     let reserve =
         disk_reserve.map_or("256M, or an eighth of a small disk".to_owned(), |size| Size::Bytes(size).to_string());
     let backups = match backups {
@@ -98,10 +102,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("web-files", web_files.as_ref().map_or_else(|| "embedded".to_owned(), |files| files.display().to_string())),
         ("web-proxy", joined(web_proxy)),
         ("serial", joined(serial)),
-        ("signup", written(signup)),
         ("legacy-grpc", written(legacy_grpc)),
-        ("device-days", days(device_days)),
-        ("message-days", days(message_days)),
         ("max-clients", max_clients.to_string()),
         ("signup-rate", signups.to_string()),
         ("conversation-rate", conversations.to_string()),
@@ -116,24 +117,23 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("trust-data", trust_data.to_string()),
         ("log", written(log)),
     ];
-    listed.into_iter().map(|(name, value)| Setting { name: name.to_owned(), value }).collect()
+    listed.into_iter().chain(policy).map(|(name, value)| Setting { name: name.to_owned(), value }).collect()
 }
 
 /// The settings that should be the same on all nodes. Rates and `plaintext` may differ on purpose, and are left out.
-pub fn cluster_wide(config: &Config, confirmed_message_days: u32) -> ClusterSettings {
-    const COMPARED: [&str; 3] = ["signup", "legacy-grpc", "account-quota"];
-    let compared = settings(config).into_iter().filter(|setting| COMPARED.contains(&setting.name.as_str()));
-    let release = (ClusterSettings::RELEASE.to_owned(), env!("CARGO_PKG_VERSION").to_owned());
-    ClusterSettings {
-        message_days: config.message_days,
-        confirmed_message_days,
-        device_days: config.device_days,
-        others: compared.map(|Setting { name, value }| (name, value)).chain([release]).collect(),
+pub fn cluster_wide(config: &Config) -> NodeSettings {
+    let compared =
+        settings(config).into_iter().filter(|setting| matches!(&*setting.name, "legacy-grpc" | "account-quota"));
+    NodeSettings {
+        release: env!("CARGO_PKG_VERSION").to_owned(),
+        flags: compared.map(|Setting { name, value }| (name, value)).collect(),
     }
 }
 
 /// Lists the settings of `new` that differ from those of `old`.
 pub fn changed(old: &Config, new: &Config) -> Vec<Setting> {
+    // Neither a reload nor a restart changes the policy.
+    let old = &Config { policy: new.policy, ..old.clone() };
     settings(old).into_iter().zip(settings(new)).filter(|(old, new)| old != new).map(|(_, new)| new).collect()
 }
 
@@ -161,7 +161,7 @@ fn written(choice: &impl ValueEnum) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::args::{RunArgs, Signup};
+    use crate::config::args::RunArgs;
 
     #[test]
     fn setting_names_match_command_line_flags() {
@@ -174,8 +174,8 @@ mod tests {
     #[test]
     fn only_changed_settings_are_listed() {
         let old = Config::resolve(RunArgs::default()).unwrap();
-        let new = Config { signup: Signup::Closed, ..old.clone() };
+        let new = Config { max_clients: 7, ..old.clone() };
         assert_eq!(changed(&old, &old), []);
-        assert_eq!(changed(&old, &new), [Setting { name: "signup".into(), value: "closed".into() }]);
+        assert_eq!(changed(&old, &new), [Setting { name: "max-clients".into(), value: "7".into() }]);
     }
 }

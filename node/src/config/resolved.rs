@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use clap::Parser as _;
 use sha2::{Digest as _, Sha256};
+use wire::v2::admin::Setting;
 
-use super::args::{Cli, LegacyGrpc, LogFormat, Plaintext, RunArgs, Signup};
+use super::args::{Cli, LegacyGrpc, LogFormat, Plaintext, RunArgs};
 use super::error::ConfigError;
 use super::serial::Serial;
 use super::size::Size;
@@ -17,7 +18,7 @@ use super::web::WebConfig;
 use crate::causes::causes;
 use crate::fairness::rate::{Rate, Rates};
 use crate::host::{host_of, is_host_port, is_link_local, valid_name};
-use crate::limits::{DEVICE_DAYS_MIN, MAX_CLIENTS_DEFAULT};
+use crate::limits::MAX_CLIENTS_DEFAULT;
 use crate::os::{program, service};
 use crate::trust::join_code::JoinCode;
 use crate::tunables::test_switch;
@@ -27,9 +28,6 @@ const SECRET_FILE_BYTES_MAX: u64 = 4096;
 
 /// Shortest token for monitoring. Wrong ones are not throttled.
 const TOKEN_BYTES_MIN: usize = 16;
-
-/// Default for the days after which an unused device is logged out. A summer without school is shorter.
-const DEVICE_DAYS_DEFAULT: u32 = 90;
 
 /// Default interval between scheduled backups.
 const BACKUP_EVERY: Duration = Duration::from_secs(24 * 60 * 60);
@@ -90,14 +88,10 @@ pub struct Config {
     pub web_proxy: Vec<IpAddr>,
     /// Serial links on which boards are served.
     pub serial: Vec<Serial>,
-    /// Whether people may sign up by themselves.
-    pub signup: Signup,
+    /// The settings of the policy that flags can seed, each with its value if one was given.
+    pub policy: [(Setting, Option<u64>); 3],
     /// Way to recognise callers of the legacy gRPC package that show no token.
     pub legacy_grpc: LegacyGrpc,
-    /// Days after which an unused device has to log in again, 0 for never.
-    pub device_days: u32,
-    /// Message retention in days, 0 for forever.
-    pub message_days: u32,
     /// Client connections served at once, at least 1.
     pub max_clients: usize,
     /// Per-account and per-subnet rate limits.
@@ -234,9 +228,7 @@ impl Config {
     /// Returns these settings with the hot-reloadable ones taken from `new`.
     pub fn with_reloadable(&self, new: &Config) -> Config {
         Config {
-            signup: new.signup,
-            device_days: new.device_days,
-            message_days: new.message_days,
+            policy: new.policy,
             rates: new.rates,
             disk_reserve: new.disk_reserve,
             web: new.web.clone(),
@@ -297,9 +289,15 @@ impl Config {
         if max_clients == 0 {
             return Err(ConfigError::NoClients);
         }
-        let device_days = args.device_days.or(file.device_days).unwrap_or(DEVICE_DAYS_DEFAULT);
-        if (1..DEVICE_DAYS_MIN).contains(&device_days) {
-            return Err(ConfigError::DeviceDays);
+        let policy = [
+            (Setting::Signup, args.signup.or(file.signup).map(|mode| mode as u64)),
+            (Setting::DeviceDays, args.device_days.or(file.device_days)),
+            (Setting::MessageDays, args.message_days.or(file.message_days)),
+        ];
+        if let Some(&(setting, _)) =
+            policy.iter().find(|(setting, value)| value.is_some_and(|value| !setting.accepts(value)))
+        {
+            return Err(ConfigError::Policy(setting));
         }
         Ok(Config {
             name,
@@ -317,10 +315,8 @@ impl Config {
             web_files: args.web_files.or(file.web_files),
             web_proxy: args.web_proxy.or(file.web_proxy).unwrap_or_default(),
             serial: args.serial.or(file.serial).unwrap_or_default(),
-            signup: args.signup.or(file.signup).unwrap_or(Signup::Open),
+            policy,
             legacy_grpc: args.legacy_grpc.or(file.legacy_grpc).unwrap_or(LegacyGrpc::Failover),
-            device_days,
-            message_days: args.message_days.or(file.message_days).unwrap_or(0),
             max_clients,
             rates: Rates {
                 signups: args.signup_rate.or(file.signup_rate).unwrap_or(SIGNUP_RATE),

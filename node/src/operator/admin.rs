@@ -91,10 +91,7 @@ pub enum Request {
         filter: String,
     },
     /// Reloads the configuration. The answer is a [`Reloaded`].
-    Reload {
-        /// [`Unconfirmed::days`] of an earlier answer, once the operator has confirmed it.
-        confirmed_days: Option<u32>,
-    },
+    Reload,
     /// Read barrier: waits until `state.db` has everything that was acknowledged. The answer is a [`Barrier`].
     Barrier,
     /// The setting `disk-reserve`. The answer is a number of bytes, or `null` for the default.
@@ -371,18 +368,6 @@ pub struct Reloaded {
     /// Settings that differ between the servers now.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
-    /// A retention that the operator has to confirm. With it, no setting was changed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub unconfirmed: Option<Unconfirmed>,
-}
-
-/// A value of `message-days` that needs a confirmation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Unconfirmed {
-    /// Days for which messages would be kept.
-    pub days: u32,
-    /// Messages from before this time would be deleted now, in milliseconds since 1970, UTC.
-    pub before_ms: u64,
 }
 
 /// Answer to [`Request::Readiness`].

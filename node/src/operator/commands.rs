@@ -1,10 +1,8 @@
 //! Administrative commands that take several steps in the operator's own process.
 
 use std::error::Error;
-use std::path::Path;
 
-use super::admin::{self, Reloaded, Request};
-use super::{confirm, report};
+use super::report;
 use crate::backup::{chown_to_directory_owner, schedule};
 use crate::cluster::bootstrap::bootstrap;
 use crate::cluster::identity::{DataDir, IDENTITY};
@@ -12,7 +10,6 @@ use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};
 use crate::env::Entropy;
 use crate::os::service;
-use crate::storage::inspect::Inspector;
 
 /// Runs `node init`, and returns its output.
 ///
@@ -59,22 +56,4 @@ pub fn check(config: &Config) -> Result<String, Box<dyn Error>> {
     code.map(|(source, _)| source.code()).transpose()?;
     backups.map(|plan| schedule::check(plan, &config.data_dir)).transpose()?;
     Ok(report::config(config))
-}
-
-/// Runs `node reload`. If the new settings delete more messages, it shows how many and asks first, unless `yes` is set.
-///
-/// # Errors
-/// The node does not answer, the configuration is wrong, or the operator does not confirm. No setting has changed then.
-pub fn reload(directory: &Path, yes: bool) -> Result<Reloaded, Box<dyn Error>> {
-    let mut confirmed_days = None;
-    loop {
-        let answer: Reloaded = admin::ask(directory, &Request::Reload { confirmed_days })?;
-        let Some(unconfirmed) = answer.unconfirmed else { return Ok(answer) };
-        // Counted here and not in the node, because a scan of all messages can take longer than a request may.
-        let state = Inspector::of_state(&directory.join("state.db"))?;
-        let (old, all) = (state.messages_before(unconfirmed.before_ms)?, state.messages()?);
-        drop(state);
-        confirm::ask(&report::retention(unconfirmed, old, all), yes)?;
-        confirmed_days = Some(unconfirmed.days);
-    }
 }

@@ -12,7 +12,6 @@ use super::report::moment;
 use crate::backup::Takeover;
 use crate::files::census::counted;
 use crate::os::terminal;
-use crate::raft::monitor::settings::is_retention_difference;
 
 /// Longest answer that is read, in bytes.
 const ANSWER_BYTES_MAX: u64 = 64;
@@ -68,16 +67,10 @@ pub fn member_removal(who: &str, status: &Status) -> String {
         _ => who.to_owned(),
     };
     let left: Vec<&str> = others.iter().filter(|member| member.voter).map(|member| member.name.as_str()).collect();
-    let retention = status.warnings.iter().find(|warning| is_retention_difference(warning)).map(|warning| {
-        format!(
-            "\nWARNING: {warning}. Without this server a shorter value may apply, which DELETES OLDER MESSAGES on all servers."
-        )
-    });
     format!(
         "This removes {server} from the cluster for good. It deletes its copy of the CA key and stops, and can come back only \
-         with an empty data directory. Voters left: {}.{}",
+         with an empty data directory. Voters left: {}.",
         if left.is_empty() { "none".to_owned() } else { left.join(", ") },
-        retention.unwrap_or_default()
     )
 }
 

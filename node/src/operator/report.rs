@@ -21,7 +21,6 @@ use crate::env::utc;
 use crate::files::census::{Census, counted};
 use crate::operator::admin::{
     FormerMember, Logged, MemberRemoved, MemberStatus, Members, NewCode, QuorumStatus, Reloaded, Rotated, Status,
-    Unconfirmed,
 };
 use crate::operator::banner::{no_administrator, shell_word};
 use crate::operator::remote::{PublicMember, PublicStatus};
@@ -327,15 +326,6 @@ pub fn backup_may_be_old(doubt: &str) -> String {
     )
 }
 
-/// Preview of a retention that would delete `old` of `all` messages.
-pub fn retention(Unconfirmed { days, before_ms }: Unconfirmed, old: u64, all: u64) -> String {
-    format!(
-        "message-days {days} permanently deletes {old} of {all} messages, those from before {}, on all servers and devices. \
-         After that it deletes every message that becomes {days} days old. It takes effect as soon as every voter allows it.",
-        moment(before_ms)
-    )
-}
-
 /// The lines about the attached files of the backup `file`.
 fn attached_files(manifest: &Manifest, file: &Path) -> String {
     let Contents { files, file_bytes, files_missing, files_omitted } = manifest.contents;
@@ -476,7 +466,7 @@ pub fn config(config: &Config) -> String {
 
 /// Output of `node reload`.
 pub fn reloaded(reloaded: &Reloaded) -> String {
-    let Reloaded { taken_over, needs_restart, warnings, unconfirmed: _ } = reloaded;
+    let Reloaded { taken_over, needs_restart, warnings } = reloaded;
     let warnings: Vec<_> = warnings.iter().map(|warning| format!("WARNING: {warning}\n")).collect();
     if taken_over.is_empty() && needs_restart.is_empty() {
         return format!("The settings are the same as before.\n{}", warnings.concat());

@@ -16,11 +16,10 @@ use wire::limits::LINK_ADDRESSES_MAX;
 use wire::replication::command::{CaStage, Command, Outcome};
 use wire::replication::entry::Member;
 use wire::replication::op::Auth;
-use wire::v2::admin::Setting;
 
 use super::admin::{
     Administration, Barrier, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members,
-    NewCode, Readiness, Reloaded, Request, Rotated, Status, Unconfirmed, WriteChecked, to_line,
+    NewCode, Readiness, Reloaded, Request, Rotated, Status, WriteChecked, to_line,
 };
 use super::banner::{Banner, client_link};
 use super::metrics::{self, Measured};
@@ -30,7 +29,7 @@ use crate::backup::schedule::Schedule;
 use crate::cluster::addresses::interfaces;
 use crate::cluster::identity::{DataDir, Identity};
 use crate::config::args::LogFormat;
-use crate::config::listed::{self, changed, cluster_wide};
+use crate::config::listed::{self, changed};
 use crate::config::resolved::Config;
 use crate::config::time::Time;
 use crate::env::{Clock, Entropy};
@@ -43,9 +42,9 @@ use crate::raft::Consensus;
 use crate::raft::membership::ca_rotation::Rotation;
 use crate::raft::membership::removal::{Removal, RemovedMember};
 use crate::raft::monitor::forks::Fork;
+use crate::service::AdminHandle;
 use crate::service::admin::Operator;
 use crate::service::admin::protocol::{Action, NewInvitation};
-use crate::service::{AdminHandle, Policy};
 use crate::storage::{OpenFiles, free_space};
 use crate::telemetry;
 use crate::transport::Stats;
@@ -99,7 +98,7 @@ impl Administration for RunningNode {
             Request::Web => to_line(Ok(self.web.status())),
             Request::RotateWeb => to_line(self.web.rotate().await),
             Request::Log { filter } => to_line(set_log_filter(filter)),
-            Request::Reload { confirmed_days } => to_line(self.reload(confirmed_days).await),
+            Request::Reload => to_line(self.reload().await),
             Request::Barrier => to_line(Ok(Barrier { is_current: self.consensus.is_current().await })),
             Request::DiskReserve => to_line(Ok(self.consensus.space.disk().reserve())),
             Request::PassphraseFile => to_line(Ok(self.schedule.as_ref().and_then(Schedule::passphrase_file))),
@@ -236,19 +235,18 @@ impl RunningNode {
         admins.is_ok_and(|admins| admins.is_empty())
     }
 
-    /// Whether the policy has this setting, so that the flag of the same name has no effect.
-    async fn is_in_policy(&self, setting: Setting) -> bool {
-        matches!(self.queries.without_commit_wait().run(move |reader| reader.policy(setting)).await, Ok(Some(_)))
-    }
-
-    /// Warnings about the flags that affect the whole cluster, except those that the policy overrides.
+    /// Warnings about flags that differ between the nodes, or from the policy.
     async fn settings_warnings(&self) -> Vec<String> {
         let mut warnings = self.consensus.settings.warnings();
-        for setting in Setting::ALL {
-            // Each warning begins with the name of its setting.
-            let is_about = |warning: &String| warning.starts_with(&format!("{} ", setting.name()));
-            if warnings.iter().any(is_about) && self.is_in_policy(setting).await {
-                warnings.retain(|warning| !is_about(warning));
+        let flags = self.config.lock().unwrap_or_else(PoisonError::into_inner).policy;
+        for (setting, flag) in flags {
+            if let Some(flag) = flag
+                && let Ok(Some(value)) =
+                    self.queries.without_commit_wait().run(move |reader| reader.policy(setting)).await
+                && value != flag
+            {
+                let (name, flag, value) = (setting.name(), setting.display(flag), setting.display(value));
+                warnings.push(format!("--{name} {flag} is ignored, because the policy has {value}. Remove it, or run `node policy set {name} {flag}`"));
             }
         }
         warnings
@@ -350,32 +348,19 @@ impl RunningNode {
         Ok(Rotated { pin: pin.to_string(), client_link, finished: finish, waits_for })
     }
 
-    async fn reload(&self, confirmed_days: Option<u32>) -> Result<Reloaded, String> {
+    async fn reload(&self) -> Result<Reloaded, String> {
         let unchanged = |error: &dyn std::fmt::Display| format!("all settings stay as they are: {error}");
         let new = Config::read_again().map_err(|error| unchanged(&error))?;
         let web = web::Settings::load(&new.web).map_err(|error| unchanged(&error))?;
         self.web.check(&web).map_err(|error| unchanged(&error))?;
-        let (settings, days) = (&self.consensus.settings, new.message_days);
-        // The number is compared, because the file may have changed since the operator was asked.
-        let is_confirmed = confirmed_days == Some(days);
-        if !is_confirmed && settings.needs_confirmation(days) && !self.is_in_policy(Setting::MessageDays).await {
-            if !self.consensus.is_current().await {
-                return Err(unchanged(&"without a majority this server cannot tell what message-days would delete"));
-            }
-            self.consensus.clocks.measure().await;
-            let before_ms = self.consensus.clocks.now_ms().saturating_sub(u64::from(days) * 24 * 60 * 60 * 1000);
-            return Ok(Reloaded { unconfirmed: Some(Unconfirmed { days, before_ms }), ..Reloaded::default() });
-        }
         let reloaded = {
             let mut config = self.config.lock().unwrap_or_else(PoisonError::into_inner);
             let taken = config.with_reloadable(&new);
-            let confirmed = self.data.record_retention(days, is_confirmed).map_err(|error| unchanged(&error))?;
-            settings.set_own(cluster_wide(&taken, confirmed));
             let (mut taken_over, needs_restart) = (changed(&config, &taken), changed(&taken, &new));
             if self.web.reload(web) && config.web.certificate == taken.web.certificate {
                 taken_over.push(listed::Setting { name: "web-cert".into(), value: "a new certificate".into() });
             }
-            self.managed.set_policy(Policy::from(&taken));
+            self.managed.set_rates(taken.rates);
             self.consensus.space.set_reserve(taken.disk_reserve);
             *config = taken;
             Reloaded { taken_over, needs_restart, ..Reloaded::default() }
@@ -466,6 +451,7 @@ impl RunningNode {
             self.report_until_leader().await;
             welcome = self.first_run().await;
         }
+        self.settings_warnings().await.iter().for_each(|warning| tracing::warn!("{warning}"));
         self.wait_for_links().await;
         // Only a person at a terminal is shown a code. Many people may read a journal, and whoever needs a code can
         // make one.

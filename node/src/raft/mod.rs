@@ -49,7 +49,7 @@ use openraft::{Config, SnapshotPolicy};
 use prometheus_client::metrics::histogram::Histogram;
 use tokio::sync::{mpsc, watch};
 use wire::replication::entry::Member;
-use wire::replication::rpc::ClusterSettings;
+use wire::replication::rpc::NodeSettings;
 
 use self::server::{AnswerParts, PeerServer};
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
@@ -173,7 +173,7 @@ pub struct Parts {
     /// Records the accounts that have stored as much text as one account may.
     pub quota: Quota,
     /// Settings of this node that should be the same on all nodes.
-    pub settings: ClusterSettings,
+    pub settings: NodeSettings,
 }
 
 /// Consensus while it runs.

@@ -23,7 +23,8 @@ use wire::replication::op::Auth;
 use self::protocol::{Account, Action, AuditLog, AuditRow, Secret};
 use super::backend::{Backend, Cluster};
 use super::v2::render;
-use super::{LoginFailureCounts, Policy, RealCluster};
+use super::{LoginFailureCounts, RealCluster};
+use crate::fairness::rate::Rates;
 use crate::raft::io::propose::ProposeError;
 use crate::raft::io::read::Freshness;
 use crate::storage::query::admin::ListedAuditRow;
@@ -50,8 +51,8 @@ impl AdminHandle {
     }
 
     /// Replaces the reloadable settings.
-    pub(crate) fn set_policy(&self, policy: Policy) {
-        self.0.rate_limits.set_policy(policy);
+    pub(crate) fn set_rates(&self, rates: Rates) {
+        self.0.rate_limits.set_rates(rates);
     }
 
     /// The handler of an operator's requests. The links that it makes are `client_link`, a slash and a code.

@@ -60,9 +60,6 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// State of the members, for administrators.
     fn health(&self) -> impl Future<Output = Health> + Send;
 
-    /// Days for which messages and unused devices are kept while the policy has no value; 0 for ever.
-    fn days_by_flags(&self) -> (u32, u32);
-
     /// Pin by which clients recognise the cluster; empty while the cluster has its first CA.
     fn pin(&self) -> watch::Receiver<String>;
 

@@ -12,7 +12,7 @@
 //! * [`applied`]: the queue by which applied changes reach the sessions.
 //! * [`v2`]: the v2 dialect, in SAMIRA/2 and JSON/2, with pipelined requests and pushed events.
 //! * [`legacy`]: the dialect of the original system, for legacy clients.
-//! * [`policy`]: the settings in effect, from the replicated policy and the nodes' flags.
+//! * [`policy`]: the check of the sign-up mode.
 //! * [`rate_limits`]: per-account and per-subnet rate limits.
 //! * [`auth::bearer`]: bearer tokens in gRPC calls.
 //! * [`auth::passwords`]: Argon2id on a dedicated thread.
@@ -66,6 +66,7 @@ use self::v2::V2;
 use self::work::{Client, SessionTicket};
 use crate::bridge::{Answers, CallReplies, ConnId, Event, InputBatch, Origin, Outgoing, Replies, Security};
 use crate::env::{Clock, Entropy};
+use crate::fairness::rate::Rates;
 use crate::files::replicate::Progress;
 use crate::files::ticket::Grant;
 use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
@@ -86,7 +87,6 @@ pub use auth::login_throttle::Counts as LoginFailureCounts;
 use auth::login_throttle::LoginThrottle;
 use auth::passwords::Passwords;
 pub(crate) use auth::passwords::{hash_password, is_digest};
-pub use rate_limits::Policy;
 use rate_limits::RateLimits;
 
 /// Interval between checks for a process stall.
@@ -117,8 +117,8 @@ pub struct Parts {
     pub node_names: NodeNames,
     /// Memory that is reserved for the answer before a read begins.
     pub answers: Answers,
-    /// Settings that may change while the node runs.
-    pub policy: Policy,
+    /// Rate limits for requests, writes and sign-ups.
+    pub rates: Rates,
 }
 
 /// Channels that wake the service.
@@ -143,7 +143,6 @@ pub struct Inputs {
 /// Fails when the operating system cannot start the password thread.
 pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     let leadership = parts.consensus.leadership.clone();
-    let settings = parts.consensus.settings.clone();
     let backend = Backend {
         look_alikes: auth::look_alikes::LookAlikeLogins::default(),
         clock: parts.clock,
@@ -151,14 +150,14 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         cluster: RealCluster { consensus: parts.consensus, chains: parts.chains, site: parts.site },
         queries: parts.queries,
         passwords: Passwords::start(parts.clock, parts.entropy)?,
-        rate_limits: RateLimits::new(parts.policy, parts.clock),
+        rate_limits: RateLimits::new(parts.rates, parts.clock),
         quota: parts.quota,
         login_throttle: LoginThrottle::new(parts.clock, parts.entropy),
         answers: parts.answers,
         origin: Origin::NODE,
     };
-    task::spawn(maintenance::device_expiry::expire_idle_devices(backend.clone(), settings.clone()));
-    task::spawn(maintenance::retention::enforce_retention(backend.clone(), settings));
+    task::spawn(maintenance::device_expiry::expire_idle_devices(backend.clone()));
+    task::spawn(maintenance::retention::enforce_retention(backend.clone()));
     task::spawn(maintenance::purge::purge_deleted(backend.clone()));
     let legacy_calls = LegacyCalls(legacy::calls::Calls::new(backend.clone()));
     let verifier = Verifier(backend.clone());
@@ -275,10 +274,6 @@ impl Cluster for RealCluster {
             members: self.members().collect(),
             warnings: warnings.map(|text| program::in_commands(&text).into_owned()).collect(),
         }
-    }
-
-    fn days_by_flags(&self) -> (u32, u32) {
-        self.consensus.settings.days_in_effect()
     }
 
     fn pin(&self) -> watch::Receiver<String> {

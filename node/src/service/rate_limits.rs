@@ -9,8 +9,6 @@ use std::time::{Duration, Instant};
 
 use wire::replication::command::Reach;
 
-use crate::config::args::Signup;
-use crate::config::resolved::Config;
 use crate::env::Clock;
 use crate::fairness::expiring_map::ExpiringMap;
 use crate::fairness::network::Network;
@@ -37,28 +35,7 @@ const OPENED_KEPT_FOR: Duration = Duration::from_secs(60 * 60);
 /// Conversations that it remembers, at some 50 bytes each.
 const OPENED_COUNT_MAX: usize = 10_000;
 
-/// Settings of the service that `node reload` changes while the node runs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Policy {
-    /// Whether clients may sign up, until the replicated policy has a sign-up mode.
-    pub signup_open: bool,
-    /// Rate limits for requests, writes and sign-ups.
-    pub rates: Rates,
-}
-
-impl From<&Config> for Policy {
-    fn from(config: &Config) -> Policy {
-        Policy { signup_open: config.signup == Signup::Open, rates: config.rates }
-    }
-}
-
-#[cfg(test)]
-impl Policy {
-    /// Open sign-up, and no rate limits.
-    pub(crate) const OPEN: Policy = Policy { signup_open: true, rates: Rates::OFF };
-}
-
-/// All buckets of this node, and its policy. Clones share them.
+/// All buckets of this node. Clones share them.
 #[derive(Debug, Clone)]
 pub(crate) struct RateLimits {
     clock: Clock,
@@ -67,7 +44,7 @@ pub(crate) struct RateLimits {
 
 #[derive(Debug)]
 struct LimiterState {
-    policy: Policy,
+    rates: Rates,
     signups: TokenBuckets<Network>,
     conversations: TokenBuckets<u64>,
     writes: TokenBuckets<u64>,
@@ -96,10 +73,9 @@ pub(crate) struct Offenders {
 }
 
 impl RateLimits {
-    pub(crate) fn new(policy: Policy, clock: Clock) -> RateLimits {
-        let rates = policy.rates;
+    pub(crate) fn new(rates: Rates, clock: Clock) -> RateLimits {
         let state = LimiterState {
-            policy,
+            rates,
             signups: TokenBuckets::new(rates.signups),
             conversations: TokenBuckets::new(rates.conversations),
             writes: TokenBuckets::new(rates.writes),
@@ -115,23 +91,18 @@ impl RateLimits {
         RateLimits { clock, state: Arc::new(Mutex::new(state)) }
     }
 
-    /// The current settings.
-    pub(crate) fn policy(&self) -> Policy {
-        self.state().policy
-    }
-
-    /// Replaces the settings. If the rates change, the buckets start full.
-    pub(crate) fn set_policy(&self, policy: Policy) {
+    /// Replaces the rates. If they change, the buckets start full.
+    pub(crate) fn set_rates(&self, rates: Rates) {
         let mut state = self.state();
-        let Rates { signups, conversations, writes, requests } = policy.rates;
-        if policy.rates != state.policy.rates {
+        let Rates { signups, conversations, writes, requests } = rates;
+        if rates != state.rates {
             state.signups = TokenBuckets::new(signups);
             state.conversations = TokenBuckets::new(conversations);
             state.writes = TokenBuckets::new(writes);
             state.requests = TokenBuckets::new(requests);
             state.resumes = TokenBuckets::new(requests);
         }
-        state.policy = policy;
+        state.rates = rates;
     }
 
     /// Checks whether `network` may create another account now. Only [`RateLimits::sign_up`] takes one from the bucket.
@@ -262,7 +233,7 @@ mod tests {
     use crate::limits::REFUSALS_LOG_INTERVAL;
 
     fn at(rates: Rates) -> RateLimits {
-        RateLimits::new(Policy { rates, ..Policy::OPEN }, Clock::system())
+        RateLimits::new(rates, Clock::system())
     }
 
     #[test]
@@ -292,9 +263,10 @@ mod tests {
     fn buckets_reset_only_when_rates_change() {
         let rate_limits = at(Rates { requests: Rate::over(1, 1, 3600), ..Rates::OFF });
         assert_eq!(rate_limits.request(1, 1), Ok(()));
-        rate_limits.set_policy(Policy { signup_open: false, ..rate_limits.policy() });
+        let same = rate_limits.state().rates;
+        rate_limits.set_rates(same);
         assert!(rate_limits.request(1, 1).is_err());
-        rate_limits.set_policy(Policy::OPEN);
+        rate_limits.set_rates(Rates::OFF);
         assert_eq!(rate_limits.request(1, 1000), Ok(()));
     }
 }

@@ -1,4 +1,4 @@
-//! Read-only queries over a whole state database, for backups and retention previews. They use their own connection,
+//! Read-only queries over a whole state database, for backups. They use their own connection,
 //! and may scan a whole table.
 
 use std::path::{Path, PathBuf};
@@ -61,14 +61,6 @@ impl Inspector {
     /// Number of messages that are not deleted.
     pub fn messages(&self) -> Result<u64, OpenError> {
         let count = self.connection.query_row("SELECT count(*) FROM messages WHERE deleted = 0", [], |row| row.get(0));
-        self.result(count.map(i64::unsigned_abs))
-    }
-
-    /// Number of messages that are not deleted and are older than `time_ms`, in milliseconds since 1970.
-    pub fn messages_before(&self, time_ms: u64) -> Result<u64, OpenError> {
-        // Without `NOT INDEXED` SQLite walks the index of live messages, and reads the table in random order.
-        let query = "SELECT count(*) FROM messages NOT INDEXED WHERE deleted = 0 AND time_ms < ?1";
-        let count = self.connection.query_row(query, [i64::try_from(time_ms).unwrap_or(i64::MAX)], |row| row.get(0));
         self.result(count.map(i64::unsigned_abs))
     }
 

@@ -20,7 +20,7 @@ use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use wire::replication::op::{Auth, OPS, RawOp};
 use wire::replication::rpc::{
-    AppendOutcome, ClusterSettings, CrossSignatures, GossipEvent, Heartbeat, Hello, Incarnation, Inventory, LastKnown,
+    AppendOutcome, CrossSignatures, GossipEvent, Heartbeat, Hello, Incarnation, Inventory, LastKnown, NodeSettings,
     PeerReply, PeerRequest, SnapshotHeader, Vote,
 };
 use wire::replication::{VERSION, decode, decode_prefix, encode};
@@ -208,9 +208,10 @@ fn commands_match_the_goldens() {
         ("expire_devices", Command::ExpireDevices { devices: vec![DEVICE], unused_ms: 7_776_000_000 }),
         ("skip_numbers", Command::SkipNumbers { gap_id: [0xcd; 16] }),
         ("set_ca_stage", Command::SetCaStage { certificate: b"\x30\x82", stage: CaStage::Adopted }),
+        ("seed_policy", Command::SeedPolicy(vec![(Setting::MessageDays, 365)])),
         ("log_out_all", Command::LogOutAll),
         ("purge_room", Command::PurgeRoom { room: 9 }),
-        ("expire", Command::Expire { conversation: 9, now_ms: 1_795_348_800_000, default_days: 365 }),
+        ("expire", Command::Expire { conversation: 9, now_ms: 1_795_348_800_000 }),
         ("erase_messages", Command::EraseMessages { user: 300, messages: vec![1, 128], is_last: true }),
         ("set_web", Command::SetWeb { replaces: 3, value: b"\x01\x00" }),
         ("file_stored", Command::FileStored { file: 300, holders: vec![1, LOG_ID.node] }),
@@ -451,9 +452,8 @@ fn peer_requests_match_the_goldens() {
     }
 }
 
-fn settings() -> ClusterSettings {
-    let others = vec![("signup".into(), "open".into())];
-    ClusterSettings { message_days: 30, confirmed_message_days: 365, device_days: 90, others }
+fn settings() -> NodeSettings {
+    NodeSettings { release: "0.1.0".into(), flags: vec![("account-quota".into(), "1G".into())] }
 }
 
 #[test]

@@ -172,7 +172,7 @@ fn operator_manages_accounts_and_invitations_and_is_audited() {
 fn shorter_retention_shows_what_it_deletes_and_asks() {
     const DAY_S: i64 = 24 * 60 * 60;
     let mut clocks = Vec::new();
-    let mut cluster = Cluster::start_prepared(1, |node| clocks.push(WrongClock::under(node)));
+    let cluster = Cluster::start_prepared(1, |node| clocks.push(WrongClock::under(node)));
     let node = &cluster.nodes[0];
     let (mut ann, chat) = legacy_client::Client::with_notes(node.address(), Codec::Json, "ann").unwrap();
     for day in [0, 30, 40] {
@@ -183,17 +183,9 @@ fn shorter_retention_shows_what_it_deletes_and_asks() {
     check_refused(node, "policy set message-days 20", "delete 1 message now");
     check_refused(node, "policy set message-days soon", "a number from 1 to");
     let days = &run(node, "policy get")["settings"][2];
-    assert_eq!(*days, json!({ "setting": "message-days", "value": "0", "room": null, "is_set": false }));
+    assert_eq!(*days, json!({ "setting": "message-days", "value": "0", "room": null }));
 
-    // A flag that nobody has confirmed is no concern once the policy overrides it.
-    node.stop();
-    cluster.nodes[0].args = ["--message-days".into(), "3".into()].into();
-    let node = &cluster.nodes[0];
-    node.start(None);
-    assert!(node.warnings().contains("not confirmed"));
     run(node, "policy set message-days 20 --yes");
-    assert!(!node.warnings().contains("message-days"), "{}", node.warnings());
-    run(node, "reload");
     wait_until("the oldest note to expire", || {
         try_run(node, "policy set message-days 5").unwrap_err().contains("delete 1 message now")
     });

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 pub use super::op::CLUSTER_VERSION;
 use super::op::{Auth, RawOp};
+use crate::v2::admin::Setting;
 
 /// Content of one log entry: the runs of several writers, applied in order under one timestamp.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -134,8 +135,6 @@ pub enum Command<'a> {
         conversation: u64,
         /// Time that a majority of the voters' clocks has reached, in milliseconds since 1970, UTC.
         now_ms: u64,
-        /// Retention period of the cluster while the policy has none, from the settings of the nodes; 0 for none.
-        default_days: u64,
     },
     /// Deletes messages of an account that was deleted together with them. Other messages are skipped.
     EraseMessages {
@@ -168,6 +167,8 @@ pub enum Command<'a> {
     },
     /// Adapts the credentials to a restore or a recovery, which has lost the entries after this state.
     Restored,
+    /// Gives settings of the policy their first values. Those that have one are skipped.
+    SeedPolicy(Vec<(Setting, u64)>),
 }
 
 /// Stages of a CA rotation. At most two CAs exist: the current one and its successor.
@@ -198,6 +199,7 @@ impl Command<'_> {
             | Command::SetCaStage { .. }
             | Command::RevokeAll { .. }
             | Command::Restored
+            | Command::SeedPolicy(_)
             | Command::LogOutAll
             | Command::PurgeRoom { .. }
             | Command::Expire { .. }

@@ -171,7 +171,7 @@ pub enum PeerRequest<'a> {
     /// [`PeerReply::Done`].
     Resign,
     /// Carries the sender's settings, and asks for the receiver's. The answer is [`PeerReply::Settings`].
-    Settings(ClusterSettings),
+    Settings(NodeSettings),
     /// Asks for the vote that the receiver holds. The sender was started from a copy of its data directory.
     CurrentVote,
     /// Replicates a part of an upload. The reply is [`PeerReply::FileProgress`] or [`PeerReply::FilesFull`].
@@ -216,22 +216,13 @@ impl Inventory {
     }
 }
 
-/// Settings of one node that should be the same on all nodes.
+/// What `node status` shows about the configuration of a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ClusterSettings {
-    /// Message retention in days, 0 for unlimited.
-    pub message_days: u32,
-    /// Value of `message_days` that an operator has confirmed on this node, 0 if none.
-    pub confirmed_message_days: u32,
-    /// Days after which an unused device is logged out, 0 for never.
-    pub device_days: u32,
-    /// Names and values of the settings that are only compared, as on the command line.
-    pub others: Vec<(String, String)>,
-}
-
-impl ClusterSettings {
-    /// Name under which `others` has the node's release, which is shown and not compared.
-    pub const RELEASE: &str = "release";
+pub struct NodeSettings {
+    /// Release of the node.
+    pub release: String,
+    /// Names and values of the flags that should be the same on all nodes.
+    pub flags: Vec<(String, String)>,
 }
 
 /// Address of a member, as another member reports it.
@@ -371,7 +362,7 @@ pub enum PeerReply {
     /// Answers [`PeerRequest::CrossSign`] with a cross-signature for the key.
     CrossSigned(CrossSignature),
     /// Answers [`PeerRequest::Settings`] with the settings of the answering node.
-    Settings(ClusterSettings),
+    Settings(NodeSettings),
     /// Answers [`PeerRequest::CurrentVote`]; `None` if the answering node has never voted or followed a leader.
     CurrentVote(Option<Vote>),
     /// Answers [`PeerRequest::FileAppend`] with the bytes that the node has. If that is the size of the file, its copy is

@@ -221,6 +221,27 @@ impl Setting {
         }
     }
 
+    /// Value of the setting until it is set. Tied to the cluster version.
+    #[must_use]
+    pub const fn default_value(self) -> u64 {
+        match self {
+            Setting::Signup => SignupMode::Open as u64,
+            Setting::RoomCreation | Setting::MessageDays | Setting::DefaultRoom => 0,
+            Setting::DeviceDays => 90,
+            Setting::FileMaxMb => 1 << 10,
+            Setting::FileQuotaMb => 4 << 10,
+        }
+    }
+
+    /// Displays a value by its name if it has one, and otherwise as a number.
+    #[must_use]
+    pub fn display(self, value: u64) -> impl fmt::Display {
+        fmt::from_fn(move |f| match self.named_values().iter().find(|named| named.1 == value) {
+            Some((name, _)) => f.write_str(name),
+            None => write!(f, "{value}"),
+        })
+    }
+
     /// The setting's values that have names, each with its number. Empty if the value is a plain number.
     #[must_use]
     pub const fn named_values(self) -> &'static [(&'static str, u64)] {
@@ -236,6 +257,20 @@ impl Setting {
             | Setting::DefaultRoom
             | Setting::FileMaxMb
             | Setting::FileQuotaMb => &[],
+        }
+    }
+
+    /// The values that the setting [accepts](Setting::accepts), for help and error texts.
+    #[must_use]
+    pub const fn accepted(self) -> &'static str {
+        match self {
+            Setting::Signup => "open, invitation or closed",
+            Setting::RoomCreation => "everybody or administrators",
+            Setting::MessageDays => "a number from 1 to 36500, or 0 for no limit",
+            Setting::DeviceDays => "a number from 7 to 36500, or 0 for no limit",
+            Setting::DefaultRoom => "the name or id of a public room, or 0 for none",
+            Setting::FileMaxMb => "a number of MiB, or 0 for no files",
+            Setting::FileQuotaMb => "a number of MiB, or 0 for no limit",
         }
     }
 

@@ -1,7 +1,7 @@
 //! Replies of a node. Each is a dictionary under its own name beside `re`, the id of the request: `{"re": 7, "sent":
 //! {"conversation": 3, "number": 9, "id": 71}}`.
 
-use super::admin::{AccountInfo, AuditEntry, Invitation, NodeHealth, Report};
+use super::admin::{AccountInfo, AuditEntry, Invitation, NodeHealth, Report, Setting};
 use super::content::messages;
 use super::item::{
     Conversation as Summary, Deleted, Device, Mark, Member, Message, Node, Person, Record, Revised, Token,
@@ -315,7 +315,7 @@ messages! {
         stale: bool,
     }
 
-    /// Content of [`Reply::Policy`]: the value in effect of each [`Setting`](super::admin::Setting).
+    /// Content of [`Reply::Policy`]: the value in effect of each [`Setting`].
     #[derive(Copy, Eq)]
     Policy {
         /// Number of the [`SignupMode`](super::admin::SignupMode).
@@ -388,6 +388,27 @@ messages! {
         problems: List<'a, &'a str>,
         /// Whether no majority answers.
         stale: bool,
+    }
+}
+
+impl Policy {
+    /// The value of a setting.
+    #[must_use]
+    pub const fn value(mut self, setting: Setting) -> u64 {
+        *self.value_mut(setting)
+    }
+
+    /// The key that holds a setting.
+    pub const fn value_mut(&mut self, setting: Setting) -> &mut u64 {
+        match setting {
+            Setting::Signup => &mut self.signup,
+            Setting::RoomCreation => &mut self.room_creation,
+            Setting::MessageDays => &mut self.days,
+            Setting::DeviceDays => &mut self.device_days,
+            Setting::DefaultRoom => &mut self.default_room,
+            Setting::FileMaxMb => &mut self.file_mb,
+            Setting::FileQuotaMb => &mut self.quota_mb,
+        }
     }
 }
 

@@ -17,12 +17,6 @@ use crate::op::{Cost, Invalid, Op};
 use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
 use crate::state::{Change, Lookup, Rows, State};
 
-/// Value of [`Setting::FileMaxMb`] until it is set. Tied to the cluster version.
-pub const FILE_MAX_MB_DEFAULT: u64 = 1 << 10;
-
-/// Value of [`Setting::FileQuotaMb`] until it is set. Tied to the cluster version.
-pub const FILE_QUOTA_MB_DEFAULT: u64 = 4 << 10;
-
 /// Abandoned uploads that each new one drops. Tied to the cluster version.
 const ABANDONED_DROPPED_MAX: u32 = 16;
 
@@ -69,7 +63,7 @@ impl Op for BeginFile {
         if let Some(known) = state.upload(owner, key)? {
             return self.resumes(&known).map(|()| Outcome::Done).or_else(refuse);
         }
-        let max_mb = state.policy(Setting::FileMaxMb)?.unwrap_or(FILE_MAX_MB_DEFAULT);
+        let max_mb = state.setting(Setting::FileMaxMb)?;
         require(size <= max_mb << 20, FileRefusal::TooLarge(max_mb))?;
 
         // Uploads expire here and not on a timer. A wrong clock costs at most a second upload.
@@ -79,7 +73,7 @@ impl Op for BeginFile {
         unsent.retain(|file| !dropped.contains(file));
         dropped.extend(unsent.first().filter(|_| unsent.len() >= UNSENT_FILES_MAX));
 
-        let quota_mb = state.policy(Setting::FileQuotaMb)?.unwrap_or(FILE_QUOTA_MB_DEFAULT);
+        let quota_mb = state.setting(Setting::FileQuotaMb)?;
         let counted = |size: u64| size.max(FILE_QUOTA_BYTES_MIN);
         let freed: u64 = dropped.iter().filter(|file| file.owner == owner).map(|file| counted(file.size)).sum();
         let fits = quota_mb == 0 || state.file_bytes(owner)? - freed + counted(size) <= quota_mb << 20;

@@ -520,7 +520,7 @@ impl<S: State> Importer<'_, S> {
 
     /// Deletes the default room of a new cluster, which would otherwise stay beside the imported one of the same name.
     fn delete_unused_default_room(&mut self) -> Step<S> {
-        let id = self.state.policy(Setting::DefaultRoom)?.unwrap_or(0);
+        let id = self.state.setting(Setting::DefaultRoom)?;
         let is_empty = self.state.room(id)?.is_some_and(|room| room.size == 0) && self.state.last_number(id)? == 0;
         if !is_empty || id >= self.progress.first_conversation {
             return Ok(());

@@ -21,9 +21,9 @@ pub fn expired_before_ms(now_ms: u64, cluster_days: u64, room_days: u64) -> u64 
 /// Removes a batch of expired messages. The outcome is [`Outcome::Done`], or a refusal if nothing has expired.
 ///
 /// The period is read here and not by the proposing node, so a command that is overtaken by a longer one deletes nothing.
-pub(crate) fn expire<S: State>(state: &mut S, conversation: u64, now_ms: u64, default_days: u64) -> RuleResult<S> {
+pub(crate) fn expire<S: State>(state: &mut S, conversation: u64, now_ms: u64) -> RuleResult<S> {
     let room = state.room(conversation)?.map(|room| room.retention);
-    let cluster_days = state.policy(Setting::MessageDays)?.unwrap_or(default_days);
+    let cluster_days = state.setting(Setting::MessageDays)?;
     let before_ms = expired_before_ms(now_ms, cluster_days, room.map_or(0, |room| room.days));
     let Some(upto) = state.expired_upto(conversation, before_ms, EXPIRED_ROWS_MAX)? else {
         return Err(Rejection::Refused(Refusal::NoSuchConversation));

@@ -170,7 +170,6 @@ impl Op for Register<'_> {
     }
 }
 
-/// The sign-up mode of the policy. Until it is set, each node decides by its own settings what it proposes.
 fn signup_mode<S: State>(state: &S) -> Result<SignupMode, S::Error> {
     Ok(state.policy(Setting::Signup)?.and_then(SignupMode::from_number).unwrap_or(SignupMode::Open))
 }
@@ -193,7 +192,7 @@ pub(crate) fn may_invite<S: State>(state: &S, room: u64, by: u64) -> Result<bool
 }
 
 fn join_default_room<S: State>(state: &mut S, user: u64) -> Result<(), S::Error> {
-    let default = state.policy(Setting::DefaultRoom)?.unwrap_or(0);
+    let default = state.setting(Setting::DefaultRoom)?;
     // Its owners may have made it private since.
     if state.room(default)?.is_some_and(|room| room.public) {
         admit(state, default, user, Role::Member)

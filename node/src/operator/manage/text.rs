@@ -196,8 +196,7 @@ fn setting(PolicyValue { setting, room, .. }: &PolicyValue) -> String {
 }
 
 pub(super) fn policy(PolicyValues { settings }: &PolicyValues) -> String {
-    let source = |it: &PolicyValue| if it.is_set { "" } else { "not set: this server's flag, or the default" };
-    table(settings.iter().map(|it| [setting(it), it.value.clone(), source(it).to_owned()]))
+    table(settings.iter().map(|it| [setting(it), it.value.clone()]))
 }
 
 pub(super) fn retention_warning(new: &PolicyValue, messages: u64) -> String {

@@ -35,7 +35,8 @@ fn is_leader_only(command: &Command<'_>) -> bool {
         Command::ConsumeJoinCode { .. }
         | Command::SetNodeKey { .. }
         | Command::RemoveNode { .. }
-        | Command::Restored => true,
+        | Command::Restored
+        | Command::SeedPolicy(_) => true,
         Command::SetCaStage { stage, .. } => *stage == CaStage::Adopted,
         Command::Write { .. }
         | Command::Void

@@ -244,8 +244,6 @@ pub struct PolicyValue {
     pub value: String,
     /// Name of the room, if this is its own retention period.
     pub room: Option<String>,
-    /// Whether the policy has it. Otherwise it is the default, or the flag of the answering server.
-    pub is_set: bool,
 }
 
 /// The settings in effect.

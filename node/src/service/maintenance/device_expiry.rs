@@ -15,7 +15,6 @@ use wire::v2::admin::Setting;
 
 use crate::limits::DEVICE_EXPIRY_INTERVAL;
 use crate::raft::io::read::Freshness;
-use crate::raft::monitor::settings::Settings;
 use crate::service::backend::{Backend, Cluster};
 use crate::task;
 
@@ -51,11 +50,11 @@ impl<C: Cluster> Backend<C> {
 /// Logs out devices that were unused for [`idle_max`], as long as the node runs. The first scan comes
 /// after [`DEVICE_EXPIRY_INTERVAL`], so that users whose servers were off for a long time can return and find their
 /// devices logged in.
-pub(in crate::service) async fn expire_idle_devices<C: Cluster>(backend: Backend<C>, settings: Settings) {
+pub(in crate::service) async fn expire_idle_devices<C: Cluster>(backend: Backend<C>) {
     let mut ticks = tokio::time::interval_at(backend.clock.now() + DEVICE_EXPIRY_INTERVAL, DEVICE_EXPIRY_INTERVAL);
     loop {
         ticks.tick().await;
-        while let Some(unused) = idle_max(&backend, &settings).await
+        while let Some(unused) = idle_max(&backend).await
             && expire_batch(&backend, unused).await
         {
             tokio::time::sleep(DEVICE_EXPIRY_BATCH_INTERVAL).await;
@@ -63,14 +62,12 @@ pub(in crate::service) async fn expire_idle_devices<C: Cluster>(backend: Backend
     }
 }
 
-/// Time after which an unused device is logged out, by the policy or else the flags; `None` for never.
-async fn idle_max<C: Cluster>(backend: &Backend<C>, settings: &Settings) -> Option<Duration> {
+/// Time after which an unused device is logged out; `None` for never.
+async fn idle_max<C: Cluster>(backend: &Backend<C>) -> Option<Duration> {
     // A stale node may have missed a longer period.
     (backend.cluster.barrier().await != Freshness::Stale).then_some(())?;
-    match backend.queries.run(|reader| reader.policy(Setting::DeviceDays)).await.ok()? {
-        Some(days) => (days != 0).then(|| Duration::from_secs(days * 24 * 60 * 60)),
-        None => settings.device_idle_max().await,
-    }
+    let days = backend.queries.run(|reader| reader.setting(Setting::DeviceDays)).await.ok()?;
+    (days != 0).then(|| Duration::from_hours(days * 24))
 }
 
 /// Logs out one batch of unused devices. Returns whether there may be more.

@@ -1,4 +1,4 @@
-//! Retention: expiry of old messages, by the policy or else as far as the flags of all voters allow it ([`Settings`]).
+//! Retention: expiry of old messages by the policy.
 
 use std::time::Duration;
 
@@ -6,7 +6,6 @@ use chat_state::state::Lookup;
 use wire::replication::command::{Command, Outcome};
 use wire::v2::admin::Setting;
 
-use crate::raft::monitor::settings::Settings;
 use crate::service::backend::{Backend, Cluster};
 use crate::tunables::tunables;
 
@@ -23,17 +22,16 @@ const BATCH_INTERVAL: Duration = Duration::from_millis(100);
 const SCANNED_AT_ONCE: u32 = 256;
 
 /// Expires messages as long as the node runs. The first scan comes after [`RETENTION_INTERVAL`], when the clocks have
-/// had time to be set, or when somebody has changed the policy or the flags.
-pub(in crate::service) async fn enforce_retention<C: Cluster>(backend: Backend<C>, settings: Settings) {
+/// had time to be set, or when somebody has changed the policy.
+pub(in crate::service) async fn enforce_retention<C: Cluster>(backend: Backend<C>) {
     let mut ticks = tokio::time::interval_at(backend.clock.now() + RETENTION_INTERVAL, RETENTION_INTERVAL);
     let mut last_audited = None;
     loop {
         tokio::select! {
             _ = ticks.tick() => {}
-            () = settings.changed() => {}
             () = policy_changed(&backend, &mut last_audited) => {}
         }
-        if expire(&backend, || settings.message_days()).await.is_none() {
+        if expire(&backend).await.is_none() {
             ticks.reset_after(RETRY_INTERVAL);
         }
     }
@@ -53,16 +51,10 @@ async fn policy_changed<C: Cluster>(backend: &Backend<C>, last_audited: &mut Opt
     }
 }
 
-/// Expires what is due in all conversations. `flag_days` returns the period that applies while the policy has none.
-/// `None` if a read or a write fails.
-pub(in crate::service) async fn expire<C: Cluster, F: Future<Output = u64>>(
-    backend: &Backend<C>,
-    flag_days: impl Fn() -> F,
-) -> Option<()> {
-    let policy = backend.queries.run(|reader| reader.policy(Setting::MessageDays)).await.ok()?;
-    // The flags are asked for again before each command, because a voter may have changed its own meanwhile.
-    let default_days = || async { if policy.is_some() { 0 } else { flag_days().await } };
-    let (now_ms, days) = (backend.cluster.earliest_ms().await?, policy.unwrap_or(0).max(default_days().await));
+/// Expires what is due in all conversations. `None` if a read or a write fails.
+pub(in crate::service) async fn expire<C: Cluster>(backend: &Backend<C>) -> Option<()> {
+    let days = backend.queries.run(|reader| reader.setting(Setting::MessageDays)).await.ok()?;
+    let now_ms = backend.cluster.earliest_ms().await?;
     let mut next = Some(0);
     while let Some(after) = next {
         let scan =
@@ -70,7 +62,7 @@ pub(in crate::service) async fn expire<C: Cluster, F: Future<Output = u64>>(
         let mut has_deleted = false;
         for conversation in scan.found {
             // It is refused if another node was faster.
-            let command = Command::Expire { conversation, now_ms, default_days: default_days().await };
+            let command = Command::Expire { conversation, now_ms };
             let outcome = backend.propose(&command).await;
             has_deleted |=
                 outcome.inspect_err(|error| tracing::info!(%error, "retention is delayed")).ok()? == Outcome::Done;

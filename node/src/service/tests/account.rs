@@ -1,5 +1,7 @@
 //! Tests of sign-up, login, and requests in another account's name.
 
+use wire::v2::admin::{Setting, SignupMode};
+
 use super::*;
 
 const HASHED: &str = "A password is sent as 64 lowercase hexadecimal digits, its SHA-256, and never in clear.";
@@ -166,7 +168,8 @@ async fn write_after_account_deletion_is_refused_and_ends_the_session() {
 
 #[tokio::test]
 async fn closed_signup_rejects_new_accounts() {
-    let mut server = Server::start_from(None, false, Rates::OFF, Quota::default()).await;
+    let mut server = Server::start().await;
+    server.with(|inner| inner.machine.apply(Command::SeedPolicy(vec![(Setting::Signup, SignupMode::Closed.number())])));
     let client = server.connect(Codec::Json).await;
     assert_eq!(server.ask(client, signup("bob")).await, refused("This server takes no new accounts."));
     assert_eq!(server.proposals(), 0);

@@ -8,7 +8,7 @@ type Sent = (Vec<(ConnId, Vec<u8>)>, [u8; 32]);
 
 /// People of both dialects sign up, log in on a second device, write to each other and read.
 async fn scenario(seed: u64) -> Sent {
-    let mut server = Server::start_from(Some(seed), true, Rates::OFF, Quota::default()).await;
+    let mut server = Server::start_from(Some(seed), Rates::OFF, Quota::default()).await;
     // Passwords are hashed on another thread, so nothing else may be in flight meanwhile.
     let old = server.join("old").await;
     let mut people = Vec::new();

@@ -81,7 +81,7 @@ async fn refused_signup_costs_neither_rate_limit_nor_a_log_entry() {
 #[tokio::test]
 async fn signup_with_a_deleted_accounts_name_writes_no_raft_entry() {
     // With a seed the clock of the service agrees with the times in the log.
-    let mut server = Server::start_from(Some(1), true, Rates::OFF, Quota::default()).await;
+    let mut server = Server::start_from(Some(1), Rates::OFF, Quota::default()).await;
     let alice = server.sign_up(Codec::Json2, "alice").await;
     let deletion = json!({"password": PASSWORD, "confirm": true});
     assert!(server.request(alice.client, "delete_account", deletion).await["lost"].is_object());

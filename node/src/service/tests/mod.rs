@@ -157,10 +157,6 @@ impl Cluster for FakeCluster {
         Health { members: members.collect(), warnings: warnings.into_iter().collect() }
     }
 
-    fn days_by_flags(&self) -> (u32, u32) {
-        (0, 90)
-    }
-
     fn pin(&self) -> watch::Receiver<String> {
         watch::channel(String::new()).1
     }
@@ -192,7 +188,7 @@ impl Server {
     }
 
     async fn start_at(rates: Rates) -> Server {
-        Server::start_from(None, true, rates, Quota::default()).await
+        Server::start_from(None, rates, Quota::default()).await
     }
 
     /// Starts a service on which alice and bob have signed up, each on a legacy connection.
@@ -204,16 +200,16 @@ impl Server {
 
     /// Starts a service, deterministic if there is a `seed`: its clock is frozen, and its queries run on the thread of
     /// the service.
-    async fn start_from(seed: Option<u64>, signup_open: bool, rates: Rates, quota: Quota) -> Server {
+    async fn start_from(seed: Option<u64>, rates: Rates, quota: Quota) -> Server {
         let (clock, entropy) = match seed {
             Some(seed) => (Clock::manual(START_MS), Entropy::seeded(seed)),
             None => (Clock::system(), Entropy::system()),
         };
-        Server::start_with(clock, entropy, seed.is_some(), Policy { signup_open, rates }, quota)
+        Server::start_with(clock, entropy, seed.is_some(), rates, quota)
     }
 
     /// Starts a service. With `inline_queries` its queries run on its own thread, and are counted.
-    fn start_with(clock: Clock, entropy: Entropy, inline_queries: bool, policy: Policy, quota: Quota) -> Server {
+    fn start_with(clock: Clock, entropy: Entropy, inline_queries: bool, rates: Rates, quota: Quota) -> Server {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("state.db");
         let (completed, completions) = mpsc::channel(4096);
@@ -235,7 +231,7 @@ impl Server {
         };
         let cluster = FakeCluster { clock, inner: Arc::new(Mutex::new(inner)) };
         let mut backend =
-            Backend { rate_limits: RateLimits::new(policy, clock), quota, ..backend(&cluster, &path, clock, entropy) };
+            Backend { rate_limits: RateLimits::new(rates, clock), quota, ..backend(&cluster, &path, clock, entropy) };
         if inline_queries {
             backend.queries = Queries::on_this_thread(&path);
         }
@@ -396,7 +392,7 @@ fn backend(cluster: &FakeCluster, path: &Path, clock: Clock, entropy: Entropy) -
         login_throttle: LoginThrottle::new(clock, entropy),
         answers: crate::bridge::answers(),
         origin: Origin::NODE,
-        rate_limits: RateLimits::new(Policy::OPEN, clock),
+        rate_limits: RateLimits::new(Rates::OFF, clock),
         quota: Quota::default(),
     }
 }

@@ -246,7 +246,7 @@ async fn full_disk_still_compares_a_retried_message() {
 
 #[tokio::test]
 async fn deleting_messages_frees_quota() {
-    let mut server = Server::start_from(None, true, Rates::OFF, Quota::new(Some(100))).await;
+    let mut server = Server::start_from(None, Rates::OFF, Quota::new(Some(100))).await;
     let mut alice = server.sign_up(Codec::Samira2, "alice").await;
     let text = "x".repeat(60);
     for number in 1..=2 {

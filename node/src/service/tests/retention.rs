@@ -4,6 +4,8 @@ use chat_state::features::Administer;
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
+use wire::replication::command::Command;
+use wire::v2::admin::Setting;
 use wire::v2::room::Room;
 
 use super::{START_MS, Server, as_device, backend, ops};
@@ -20,20 +22,20 @@ async fn retention_deletes_only_what_expired_by_both_clocks() {
     let path = server.directory.path().join("state.db");
     let at = |now_ms| backend(&server.cluster, &path, Clock::manual(now_ms), Entropy::seeded(1));
     let say = async |text| drop(at(later).propose(&as_device(1, ops::send_to("bob", text))).await.unwrap());
+    server.with(|inner| inner.machine.apply(Command::SeedPolicy(vec![(Setting::MessageDays, 30)])));
     for username in ["alice", "bob"] {
         server.with(|inner| inner.machine.signup(username));
     }
     say("old").await;
     say("old too").await;
     // The leader's clock, which stamps the entries, still stands at the beginning.
-    retention::expire(&at(later), || async { 30 }).await.unwrap();
+    retention::expire(&at(later)).await.unwrap();
     assert_eq!(server.texts(1).len(), 2);
     server.with(|inner| inner.machine.later_than(later));
     say("new").await;
-    retention::expire(&at(START_MS), || async { 30 }).await.unwrap();
-    retention::expire(&at(later), || async { 0 }).await.unwrap();
+    retention::expire(&at(START_MS)).await.unwrap();
     assert_eq!(server.texts(1).len(), 3);
-    retention::expire(&at(later), || async { 30 }).await.unwrap();
+    retention::expire(&at(later)).await.unwrap();
     assert_eq!(server.texts(1), ["new"]);
 }
 

@@ -3,10 +3,11 @@
 
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::retention::expired_before_ms;
+use chat_state::state::Lookup as _;
 use wire::limits::{PEOPLE_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX, REPORT_REASON_BYTES_MAX, REPORT_TEXT_BYTES_MAX};
 use wire::names::Pattern;
 use wire::replication::command::{AdminRefusal, RoomRefusal};
-use wire::v2::admin::{Invitation, NodeHealth};
+use wire::v2::admin::{Invitation, NodeHealth, Setting};
 use wire::v2::room::Role;
 use wire::v2::{Reply, reply, request};
 
@@ -132,17 +133,19 @@ pub(super) async fn policy<C: Cluster>(
         backend.rate_limits.request(user, COUNT_UNITS)?;
     }
     let read = backend.read(requester.who, move |reader, stale| {
-        if days == 0 {
-            return Ok(Ok(0));
+        let mut policy = reply::Policy { stale, ..reply::Policy::default() };
+        for setting in Setting::ALL {
+            *policy.value_mut(setting) = reader.setting(setting)?;
         }
-        Ok(match retention_refusal(reader, user, conversation, stale)? {
-            Some(rejection) => Err(rejection),
-            None => Ok(reader.count_older(conversation, before_ms)?),
-        })
+        if days != 0 {
+            if let Some(rejection) = retention_refusal(reader, user, conversation, stale)? {
+                return Ok(Err(rejection));
+            }
+            policy.count = reader.count_older(conversation, before_ms)?;
+        }
+        Ok(Ok(requester.reply(Reply::Policy(policy))))
     });
-    let Read { value: count, stale } = read.await?;
-    let policy = reply::Policy { count: count?, stale, ..backend.policy_in_effect().await? };
-    Ok(requester.reply(Reply::Policy(policy)))
+    read.await?.value
 }
 
 /// The reason why `user` may not set the retention period of `room`, or of the cluster if that is 0.

@@ -169,9 +169,12 @@ impl Administration {
             Row::Expiry { conversation, upto } => self.expire(conversation, upto, group)?,
             Row::Policy { setting, value } => {
                 // `SetUp` chooses the first default room, and is audited as an invitation.
-                let is_first_room = self.policy.insert(setting, value).is_none() && self.accounts.is_empty();
-                let act = if is_first_room { AdminAct::Invite } else { AdminAct::SetPolicy };
-                group.require_audit(&[act], 0, &self.admins())?;
+                let is_first = self.policy.insert(setting, value).is_none() && self.accounts.is_empty();
+                let act = if is_first { AdminAct::Invite } else { AdminAct::SetPolicy };
+                // The other first values are seeded by the node.
+                if !is_first || setting == Setting::DefaultRoom {
+                    group.require_audit(&[act], 0, &self.admins())?;
+                }
             }
             Row::Invitation { digest, ref invitation } => self.add_link(digest, invitation, group)?,
             Row::InvitationDropped { digest } => {

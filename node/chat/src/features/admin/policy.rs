@@ -14,7 +14,7 @@ use crate::room::RoomState;
 use crate::rule::{Context, Rejection, RuleResult, require};
 use crate::state::{Change, Lookup, Rows, State};
 
-/// Changes a setting. From then on the nodes' own flags for it have no effect.
+/// Changes a setting.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetPolicy {
     /// The setting.
@@ -74,4 +74,17 @@ impl Op for SetPolicy {
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
         Ok(matches!(first, Outcome::Done | Outcome::RoomChanged(_)))
     }
+}
+
+/// Gives settings their first values.
+pub(crate) fn seed<S: State>(state: &mut S, values: &[(Setting, u64)]) -> RuleResult<S> {
+    require(values.iter().all(|&(setting, value)| setting.accepts(value)), Refusal::Malformed)?;
+    for &(setting, value) in values {
+        // A restored backup may lack the setting, and nobody has confirmed that its messages are deleted.
+        let value = if setting == Setting::MessageDays && state.has_accounts()? { 0 } else { value };
+        if state.policy(setting)?.is_none() {
+            state.write(&Change::PolicySet { setting, value })?;
+        }
+    }
+    Ok(Outcome::Done)
 }

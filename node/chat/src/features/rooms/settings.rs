@@ -116,7 +116,7 @@ impl Op for CreateRoom<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let may_create = state.policy(Setting::RoomCreation)?.unwrap_or(0) == 0 || is_admin(state, at.user)?;
+        let may_create = state.setting(Setting::RoomCreation)? == 0 || is_admin(state, at.user)?;
         require(may_create, AdminRefusal::RoomCreation)?;
         let mut others: Vec<u64> = self.users.iter().copied().filter(|user| *user != at.user).collect();
         others.sort_unstable();

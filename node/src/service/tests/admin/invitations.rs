@@ -81,7 +81,7 @@ async fn wrong_code_is_refused_late_without_a_log_entry_and_never_by_a_stale_nod
 #[tokio::test]
 async fn expired_invitation_is_not_found() {
     let clock = Clock::manual(START_MS);
-    let mut node = Node::on(Server::start_with(clock, Entropy::system(), true, Policy::OPEN, Quota::default()));
+    let mut node = Node::on(Server::start_with(clock, Entropy::system(), true, Rates::OFF, Quota::default()));
     node.operate(operators_invitation("code")).await;
     assert_eq!(code(&node.anonymously("invitation", json!({"invitation": "code"})).await), 0);
     clock.advance(Duration::from_millis(2 * HOUR_MS));
@@ -89,9 +89,10 @@ async fn expired_invitation_is_not_found() {
 }
 
 #[tokio::test]
-async fn closed_flag_holds_until_the_policy_is_set_and_admits_only_the_first_administrator() {
-    let policy = Policy { signup_open: false, ..Policy::OPEN };
-    let mut node = Node::on(Server::start_with(Clock::system(), Entropy::system(), true, policy, Quota::default()));
+async fn closed_signup_admits_only_the_first_administrator() {
+    let mut node = Node::on(Server::start_with(Clock::system(), Entropy::system(), true, Rates::OFF, Quota::default()));
+    node.apply(|machine| machine.apply(Command::SeedPolicy(vec![(Setting::Signup, SignupMode::Closed.number())])))
+        .await;
     node.apply(|machine| machine.later_than(Clock::system().unix_ms())).await;
     let room = Settings {
         name: "General",

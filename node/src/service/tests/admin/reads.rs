@@ -16,8 +16,8 @@ async fn reads_of_administrators_are_refused_to_others() {
         let anonymous = node.anonymously(name, content).await;
         assert_eq!(code(&anonymous), u64::from(wire::v2::Code::NotLoggedIn.number()), "{name}");
     }
-    let by_flags = json!({"signup": SignupMode::Open.number(), "device_days": 90, "file_mb": 1024, "quota_mb": 4096});
-    assert_eq!(node.get(bob, "policy", json!({})).await, by_flags);
+    let defaults = json!({"signup": SignupMode::Open.number(), "device_days": 90, "file_mb": 1024, "quota_mb": 4096});
+    assert_eq!(node.get(bob, "policy", json!({})).await, defaults);
 }
 
 #[tokio::test]
@@ -110,7 +110,7 @@ async fn smallest_frames_page_through_every_list() {
 async fn old_messages_are_counted_for_those_who_may_set_the_period() {
     // The messages are ten days old by the node's clock, except the last.
     let clock = Clock::manual(START_MS);
-    let mut node = Node::on(Server::start_with(clock, Entropy::system(), true, Policy::OPEN, Quota::default()));
+    let mut node = Node::on(Server::start_with(clock, Entropy::system(), true, Rates::OFF, Quota::default()));
     clock.advance(Duration::from_millis(10 * DAY_MS));
     let [ann, bob, cai, dee] = node.sign_up(["ann", "bob", "cai", "dee"]).await;
     node.operate(EncodedOp::new(&Administer::SetAdmin { user: ann.id, admin: true })).await;
@@ -146,10 +146,7 @@ async fn expiry_in_a_room_is_pushed_as_a_summary_with_the_new_floor() {
     node.write(ann, "set_policy", policy).await;
     assert_eq!(node.summary(ann, room).await["room"]["days"], 1);
     node.forget_events();
-    node.apply(|machine| {
-        machine.apply(Command::Expire { conversation: room, now_ms: machine.time_ms(), default_days: 0 })
-    })
-    .await;
+    node.apply(|machine| machine.apply(Command::Expire { conversation: room, now_ms: machine.time_ms() })).await;
     let events = node.pushed(ann);
     assert_eq!(events[0]["update"]["conversations"][0]["cleared"], number, "{events}");
     assert_eq!(node.pushed(eve), json!([]));

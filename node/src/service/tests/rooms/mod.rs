@@ -38,8 +38,7 @@ pub(super) struct Node {
 
 impl Node {
     pub(super) fn start(rates: Rates) -> Node {
-        let policy = Policy { rates, ..Policy::OPEN };
-        Node::on(Server::start_with(Clock::system(), Entropy::system(), true, policy, Quota::default()))
+        Node::on(Server::start_with(Clock::system(), Entropy::system(), true, rates, Quota::default()))
     }
 
     /// Wraps a service that runs its queries on its own thread.

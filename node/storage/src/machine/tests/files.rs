@@ -126,11 +126,14 @@ fn file_goes_with_its_message_and_frees_the_quota() {
         uploads.machine.later_than(uploads.machine.time_ms() + 2 * 86_400_000);
         match key {
             1 => uploads.write(ops::delete(Chat::Id(conversation), vec![number])),
-            _ => uploads.machine.apply(Command::Expire {
-                conversation,
-                now_ms: uploads.machine.time_ms(),
-                default_days: 1,
-            }),
+            _ => {
+                uploads.machine.apply(as_operator(EncodedOp::new(&SetPolicy {
+                    setting: Setting::MessageDays,
+                    value: 1,
+                    room: 0,
+                })));
+                uploads.machine.apply(Command::Expire { conversation, now_ms: uploads.machine.time_ms() })
+            }
         };
         assert!(uploads.reader.file_ids().unwrap().is_empty() && uploads.reader.has_issued(file).unwrap());
     }

@@ -3,6 +3,7 @@
 use chat_state::features::DeleteMessages;
 use chat_state::features::retention::EXPIRED_ROWS_MAX;
 use chat_state::resolve::Chat;
+use chat_state::state::Lookup;
 use wire::replication::command::{Command, RoomRefusal};
 use wire::v2::room::Role;
 
@@ -19,8 +20,8 @@ impl Fixture {
     }
 
     /// Applies `Expire` until it is refused, and returns how many commands had an effect.
-    fn expire(&mut self, conversation: u64, default_days: u64) -> usize {
-        let command = Command::Expire { conversation, now_ms: u64::MAX, default_days };
+    fn expire(&mut self, conversation: u64) -> usize {
+        let command = Command::Expire { conversation, now_ms: u64::MAX };
         std::iter::repeat_with(|| self.apply(command.clone())).take_while(|outcome| *outcome == Outcome::Done).count()
     }
 
@@ -42,7 +43,10 @@ fn expiry_removes_messages_and_tombstones_and_clears_both_views() {
     f.days_later(10);
     f.accept(ann, ops::send_to("bob", "new"));
     let cursor = f.number("SELECT next_message - 1 FROM progress");
-    assert_eq!([0, 11, 9].map(|days| f.expire(1, days)), [0, 0, 2]);
+    for (days, commands) in [(0, 0), (11, 0), (9, 2)] {
+        f.apply(as_operator(policy(Setting::MessageDays, days)));
+        assert_eq!(f.expire(1), commands);
+    }
     assert_eq!(f.number("SELECT sum(number) FROM messages"), last + 1);
     assert_eq!([ann, bob].map(|user| f.synced_floor(user, cursor).0), [Some(last); 2]);
     assert_eq!(f.number("SELECT max(read_mark) FROM members"), 0, "nobody has read them");
@@ -60,13 +64,13 @@ fn policy_overrides_the_flags_and_a_room_can_only_shorten_it() {
     let second = f.post(bob, room, "second");
     f.days_later(20);
     f.accept(ann, policy(Setting::MessageDays, 0));
-    assert_eq!(f.expire(room, 1), 0);
+    assert_eq!(f.expire(room), 0);
 
     f.accept(ann, policy(Setting::MessageDays, 30));
     let (_, cursor) = f.synced_floor(cat, 0);
-    assert_eq!((f.expire(room, 0), f.synced_floor(cat, cursor).0), (1, Some(first)));
+    assert_eq!((f.expire(room), f.synced_floor(cat, cursor).0), (1, Some(first)));
     f.accept(bob, of_room(10));
-    assert_eq!(f.expire(room, 0), 1);
+    assert_eq!(f.expire(room), 1);
     f.accept(ann, ops::set_role(room, &[], Role::Member));
     assert_eq!([ann, cat].map(|user| f.synced_floor(user, 0).0), [Some(second); 2]);
 }
@@ -81,11 +85,25 @@ fn state_stops_growing_under_steady_writes() {
     let pages = (0..20).map(|_| {
         f.apply_all(&day.iter().cycle().take(1000).cloned().collect::<Vec<_>>());
         f.days_later(1);
-        f.expire(room, 0);
-        f.expire(room + 1, 0);
+        f.expire(room);
+        f.expire(room + 1);
         f.number("PRAGMA page_count")
     });
     let pages: Vec<u64> = pages.collect();
     // A day takes about 120 pages. The numbers in the rows get longer, which costs a few.
     assert!(pages[1] > pages[0] + 80 && pages[19] <= pages[5] + 20, "{pages:?}");
+}
+
+#[test]
+fn seed_changes_no_setting_and_deletes_no_existing_message() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("state.db");
+    let mut m = Machine::on(StateDb::open(&path).unwrap());
+    m.signup("ann");
+    let settings = [Setting::DeviceDays, Setting::MessageDays];
+    for days in [30, 7] {
+        assert_eq!(m.apply(Command::SeedPolicy(settings.map(|setting| (setting, days)).into())), Outcome::Done);
+    }
+    let reader = StateReader::open(&path).unwrap();
+    assert_eq!(settings.map(|setting| reader.policy(setting).unwrap()), [Some(30), Some(0)]);
 }
