@@ -14,8 +14,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use wire::v2::request::Block;
 
-use crate::room::{Notice, Room};
-use crate::state::{Change, Person, References, Revocation, Rows};
+use crate::message::{Details, Message};
+use crate::room::Room;
+use crate::state::{Change, Person, Revocation, Rows};
 
 /// One changed row, as live sessions are notified of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,29 +45,10 @@ pub enum Scope {
 }
 
 /// Kind and content of an [`Effect`].
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum EffectKind {
     /// A new message.
-    Message {
-        /// Id of the conversation.
-        conversation: u64,
-        /// Number of the message in its conversation.
-        number: u64,
-        /// User id of the sender.
-        sender: u64,
-        /// Time of the message in milliseconds since 1970, UTC.
-        time_ms: u64,
-        /// Text of the message.
-        text: Arc<str>,
-        /// Id of the device or node that wrote the message.
-        device: u64,
-        /// Sequence number of the write. With `device` it identifies the write to the client that sent it.
-        seq: u64,
-        /// What the message reports, if it is a notice.
-        notice: Option<Notice>,
-        /// Reply, mentions and attachments, if it has any.
-        references: Option<Arc<References>>,
-    },
+    Message(Arc<Message>),
     /// A message was edited or reacted to. Members of a direct conversation who have cleared it are not in the audience.
     Revised {
         /// Id of the conversation.
@@ -179,38 +161,10 @@ pub enum Revision {
     Reaction { user: u64, emoji: String, on: bool, count: u64 },
 }
 
-/// Leaves out the text of messages, which must not be logged.
-impl fmt::Debug for EffectKind {
+/// Leaves out the text, which must not be logged.
+impl fmt::Debug for Revision {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            EffectKind::Message { conversation, number, sender, time_ms, ref text, device, seq, .. } => f
-                .debug_struct("Message")
-                .field("conversation", &conversation)
-                .field("number", &number)
-                .field("sender", &sender)
-                .field("time_ms", &time_ms)
-                .field("bytes", &text.len())
-                .field("device", &device)
-                .field("seq", &seq)
-                .finish(),
-            EffectKind::Revised { conversation, number, .. } => write!(f, "Revised({conversation}, {number})"),
-            EffectKind::Deleted { conversation, number } => write!(f, "Deleted({conversation}, {number})"),
-            EffectKind::Receipts { conversation, user, delivered, read } => {
-                write!(f, "Receipts({conversation}, {user}, {delivered}, {read})")
-            }
-            EffectKind::Cleared { conversation, user, upto } => write!(f, "Cleared({conversation}, {user}, {upto})"),
-            EffectKind::Conversation { conversation } => write!(f, "Conversation({conversation})"),
-            EffectKind::Person(ref person) => write!(f, "Person({})", person.user),
-            EffectKind::Room { conversation, .. } => write!(f, "Room({conversation})"),
-            EffectKind::RoomFloor { conversation } => write!(f, "RoomFloor({conversation})"),
-            EffectKind::Membership { conversation, user, .. } => write!(f, "Membership({conversation}, {user})"),
-            EffectKind::RoomRead { conversation, read } => write!(f, "RoomRead({conversation}, {read})"),
-            EffectKind::Account { user } => write!(f, "Account({user})"),
-            EffectKind::Records { user } => write!(f, "Records({user})"),
-            EffectKind::Block { user, other } => write!(f, "Block({user}, {other})"),
-            EffectKind::DeviceRevoked { user, device, why } => write!(f, "DeviceRevoked({user}, {device}, {why:?})"),
-            EffectKind::MembersChanged => f.write_str("MembersChanged"),
-        }
+        f.write_str("Revision(..)")
     }
 }
 
@@ -330,22 +284,10 @@ impl Effects {
                 if is_nobody(&receivers) {
                     return Ok(());
                 }
+                let details = Details { references: references.clone(), ..Details::default() };
                 let (text, device, notice) = (text.into(), writer.device, None);
-                let references = (!references.is_empty()).then(|| Arc::new(references.clone()));
-                (
-                    receivers,
-                    EffectKind::Message {
-                        conversation,
-                        number,
-                        sender,
-                        time_ms,
-                        text,
-                        device,
-                        seq,
-                        notice,
-                        references,
-                    },
-                )
+                let message = Message { id, conversation, number, sender, time_ms, text, device, seq, notice, details };
+                (receivers, EffectKind::Message(Arc::new(message)))
             }
             Change::MessageEdited { conversation, number, sender, text, mentions, added, time_ms, .. } => {
                 let (text, mentions, added) = (text.to_owned(), mentions.to_vec(), added.to_vec());
@@ -355,19 +297,9 @@ impl Effects {
                 self.revised(state, conversation, number, Revision::Reaction { user, emoji: emoji.into(), on, count })?
             }
             Change::NoticeAdded { room: conversation, number, time_ms, notice, text, .. } => {
-                let (text, notice, sender, device, seq) = (text.into(), Some(notice), 0, 0, 0);
-                let kind = EffectKind::Message {
-                    conversation,
-                    number,
-                    sender,
-                    time_ms,
-                    text,
-                    device,
-                    seq,
-                    notice,
-                    references: None,
-                };
-                (self.members(state, conversation)?, kind)
+                let (text, notice) = (text.into(), Some(notice));
+                let message = Message { id, conversation, number, time_ms, text, notice, ..Message::default() };
+                (self.members(state, conversation)?, EffectKind::Message(Arc::new(message)))
             }
             Change::RoomSet { id: conversation, room, touched: Some(_) } => {
                 (self.members(state, conversation)?, EffectKind::Room { conversation, room: Arc::new(room.clone()) })
@@ -531,17 +463,7 @@ mod tests {
     #[test]
     fn debug_output_omits_message_text() {
         let text = "a secret".into();
-        let kind = EffectKind::Message {
-            conversation: 1,
-            number: 2,
-            sender: 3,
-            time_ms: 4,
-            text,
-            device: 5,
-            seq: 6,
-            notice: None,
-            references: None,
-        };
+        let kind = EffectKind::Message(Arc::new(Message { text, ..Message::default() }));
         let shown = format!("{:?}", Effect { id: 1, audience: Arc::default(), scope: Scope::Audience, kind });
         assert!(!shown.contains("secret") && shown.contains("bytes: 8"), "{shown}");
     }

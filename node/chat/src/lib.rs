@@ -10,7 +10,7 @@
 //! Reading order:
 //!
 //! * [`state`]: the lookups and changes that the rules need. Storage implements them.
-//! * [`room`], [`admin`], [`file`](mod@file): the rows of rooms, administration and files.
+//! * [`message`], [`room`], [`admin`], [`file`](mod@file): the rows of messages, rooms, administration and files.
 //! * [`apply`]: from an entry to its outcomes, the changed rows and the next hash.
 //! * [`dispatch`]: from a command to its rule, with the authentication of writes.
 //! * [`op`]: the trait that every write implements.
@@ -44,6 +44,7 @@ mod dispatch;
 pub mod effect;
 pub mod features;
 pub mod file;
+pub mod message;
 pub mod op;
 pub mod records;
 pub mod resolve;

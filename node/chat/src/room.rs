@@ -82,7 +82,7 @@ pub struct Notice {
 }
 
 /// An incoming webhook; see [`crate::features::webhooks`]. It is stored under the SHA-256 of its code.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Webhook {
     /// Id of its account.
     pub user: u64,

@@ -16,6 +16,7 @@ use wire::v2::admin::Setting;
 pub use self::rows::*;
 use crate::admin::{AuditRow, Flags, ImportProgress, Invitation, InvitationFilter, Report};
 use crate::file::File;
+use crate::message::{Details, References};
 use crate::room::{Membership, Notice, Room, Webhook, WebhookFilter};
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.

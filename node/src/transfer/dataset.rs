@@ -6,12 +6,11 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::ops::Range;
 
-use chat_state::room::Notice;
+use chat_state::features::import::{Item, Member};
+use chat_state::message::Message;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, NAME_CHARS_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, TOPIC_BYTES_MAX};
 use wire::v2::admin::Setting;
-use wire::v2::room::Role;
 use wire::{names, text};
 use zeroize::Zeroizing;
 
@@ -37,38 +36,6 @@ pub(super) enum Conversation {
     Direct { people: [u64; 2], created_ms: u64 },
 }
 
-pub(super) struct Message {
-    pub(super) conversation: u64,
-    pub(super) author: Author,
-    pub(super) time_ms: u64,
-    /// Range in [`Dataset::texts`].
-    pub(super) text: Range<usize>,
-}
-
-pub(super) enum Author {
-    Person(u64),
-    Notice(Box<Notice>),
-}
-
-/// See [`chat_state::features::import::Item::Member`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Member {
-    pub(super) conversation: u64,
-    pub(super) person: u64,
-    pub(super) role: Role,
-    pub(super) floor: u64,
-    pub(super) read: u64,
-    pub(super) delivered: u64,
-    pub(super) pinned: bool,
-}
-
-impl Member {
-    /// A member who sees and has read all messages. The op lowers the positions to that of the last one.
-    pub(super) fn up_to_date(conversation: u64, person: u64, role: Role) -> Member {
-        Member { conversation, person, role, floor: 0, read: u64::MAX, delivered: u64::MAX, pinned: false }
-    }
-}
-
 #[derive(Default)]
 pub(super) struct Dataset {
     /// Time of the import in milliseconds since 1970.
@@ -77,11 +44,11 @@ pub(super) struct Dataset {
     /// Passwords as clients send them, by person. They are hashed only once the import is confirmed.
     pub(super) passwords: BTreeMap<u64, Zeroizing<String>>,
     pub(super) conversations: Vec<Conversation>,
-    pub(super) messages: Vec<Message>,
-    /// The texts of all messages, one after the other.
-    pub(super) texts: String,
-    /// Attachments by the index of their message, as [`chat_state::features::import::Item::MessageWithFiles`] has them.
-    pub(super) files: BTreeMap<usize, Vec<u8>>,
+    /// The items of webhooks, messages and reactions, in postcard. Decoded, each is larger than most texts.
+    timeline: Vec<Box<[u8]>>,
+    /// Number of the messages among them that somebody has written.
+    written: u64,
+    pub(super) has_files: bool,
     pub(super) members: Vec<Member>,
     /// Each is a person, and the person whom they have blocked.
     pub(super) blocks: Vec<(u64, u64)>,
@@ -120,7 +87,7 @@ impl Dataset {
             people: self.people.len() as u64,
             rooms: (self.conversations.len() - self.directs.len()) as u64,
             direct_conversations: self.directs.len() as u64,
-            messages: self.messages.iter().filter(|message| matches!(message.author, Author::Person(_))).count() as u64,
+            messages: self.written,
         }
     }
 
@@ -165,16 +132,9 @@ impl Dataset {
     }
 
     /// Adds a message or notice. Returns `false` if it is omitted.
-    pub(super) fn add_message(
-        &mut self,
-        conversation: u64,
-        author: Author,
-        mut time_ms: u64,
-        text: &str,
-        place: impl Display,
-    ) -> bool {
-        let mut text = text::with_line_feeds(text);
-        if matches!(author, Author::Person(_)) && text.trim().is_empty() {
+    pub(super) fn add_message(&mut self, mut message: Message, hashes: Vec<[u8; 32]>, place: impl Display) -> bool {
+        let mut text = text::with_line_feeds(&message.text);
+        if message.sender != 0 && text.trim().is_empty() {
             self.changes.note("Empty messages omitted", place);
             return false;
         }
@@ -182,18 +142,34 @@ impl Dataset {
             self.changes.note("Messages whose control characters were replaced", &place);
             text = Cow::Owned(text.replace(text::is_control, "\u{fffd}"));
         }
-        let bytes_max = if matches!(author, Author::Person(_)) { MESSAGE_TEXT_BYTES_MAX } else { TOPIC_BYTES_MAX };
+        let bytes_max = if message.sender != 0 { MESSAGE_TEXT_BYTES_MAX } else { TOPIC_BYTES_MAX };
         if text.len() > bytes_max {
             self.changes.note("Long messages cut", &place);
         }
-        if time_ms > self.now_ms + CLOCK_AHEAD_MS_MAX {
+        if message.time_ms > self.now_ms + CLOCK_AHEAD_MS_MAX {
             self.changes.note("Messages from the future, which get the time of the import", &place);
-            time_ms = self.now_ms;
+            message.time_ms = self.now_ms;
         }
-        let start = self.texts.len();
-        self.texts.push_str(&text[..text.floor_char_boundary(bytes_max)]);
-        self.messages.push(Message { conversation, author, time_ms, text: start..self.texts.len() });
+        message.text = text[..text.floor_char_boundary(bytes_max)].to_owned();
+        self.written += u64::from(message.sender != 0);
+        self.has_files |= !hashes.is_empty();
+        self.push(&Item::Message { message, hashes });
         true
+    }
+
+    /// Appends to the timeline.
+    pub(super) fn push(&mut self, item: &Item<'_>) {
+        self.timeline.push(postcard::to_allocvec(item).expect("items always encode").into());
+    }
+
+    /// The items of the timeline, from the one at `index` on.
+    pub(super) fn timeline(&self, index: usize) -> impl ExactSizeIterator<Item = Item<'_>> {
+        self.timeline.iter().skip(index).map(|bytes| decode(bytes))
+    }
+
+    /// Sorts a timeline by time. It must not refer to positions.
+    pub(super) fn sort_timeline(&mut self) {
+        self.timeline.sort_by_cached_key(|bytes| message_of(decode(bytes)).map(|message| message.time_ms));
     }
 
     /// Adds a member, unless the room or the person's list of rooms is full. Returns `false` then.
@@ -223,6 +199,14 @@ impl Dataset {
     }
 }
 
+fn decode(bytes: &[u8]) -> Item<'_> {
+    postcard::from_bytes(bytes).expect("`push` has encoded an item")
+}
+
+fn message_of(item: Item<'_>) -> Option<Message> {
+    if let Item::Message { message, .. } = item { Some(message) } else { None }
+}
+
 /// A name of 1 to `chars_max` characters, without control characters or white space at its ends.
 pub(super) fn printable(name: &str, chars_max: usize) -> String {
     let is_hidden = |c: char| c.is_control() || text::is_direction(c) || text::is_separator(c);
@@ -234,14 +218,12 @@ pub(super) fn printable(name: &str, chars_max: usize) -> String {
 impl Dataset {
     /// Each message as `CONVERSATION AUTHOR: TEXT`.
     pub(super) fn transcript(&self) -> Vec<String> {
-        let line = |message: &Message| {
-            let author = match message.author {
-                Author::Person(person) => &self.person(person).unwrap().name,
-                Author::Notice(_) => "notice",
-            };
-            format!("{} {author}: {}", message.conversation, &self.texts[message.text.clone()])
-        };
-        self.messages.iter().map(line).collect()
+        let name = |person| self.person(person).map_or("notice", |person| &person.name);
+        self.messages().iter().map(|one| format!("{} {}: {}", one.conversation, name(one.sender), one.text)).collect()
+    }
+
+    pub(super) fn messages(&self) -> Vec<Message> {
+        self.timeline(0).filter_map(message_of).collect()
     }
 
     /// The places of the one kind of change that contains `words`.
@@ -253,6 +235,8 @@ impl Dataset {
 
 #[cfg(test)]
 mod tests {
+    use wire::v2::room::Role;
+
     use super::*;
 
     #[test]
@@ -262,9 +246,10 @@ mod tests {
         for (place, (time_ms, text)) in
             [(1, "a\r\nb"), (1, "a\0b"), (1, " \n"), (1, &long), (u64::MAX, "x")].into_iter().enumerate()
         {
-            data.add_message(1, Author::Person(1), time_ms, text, place);
+            data.add_message(Message::new(1, 1, time_ms, text), Vec::new(), place);
         }
-        let stored: Vec<_> = data.messages.iter().map(|one| (one.time_ms, &data.texts[one.text.clone()])).collect();
+        let messages = data.messages();
+        let stored: Vec<_> = messages.iter().map(|one| (one.time_ms, &*one.text)).collect();
         assert!(stored == [(1, "a\nb"), (1, "a\u{fffd}b"), (1, &long[..MESSAGE_TEXT_BYTES_MAX]), (1000, "x")]);
         assert_eq!(["control", "Empty", "cut", "future"].map(|kind| data.changed(kind)), [["1"], ["2"], ["3"], ["4"]]);
     }

@@ -11,13 +11,13 @@ use super::report::Counts;
 use crate::storage::files::Directory;
 use crate::storage::free_space::{DataDisk, NoSpace};
 use crate::storage::query::StateReader;
-use crate::storage::query::transfer::{ExportError, Line};
+use crate::storage::query::transfer::{ExportError, Line, MessageLine};
 
 /// Bytes of an attached file that are copied at a time.
 const COPY_BYTES: usize = 1 << 20;
 
-/// Messages between two checks of the free space. They take at most a few megabytes.
-const MESSAGES_PER_CHECK: u64 = 32;
+/// Lines between two checks of the free space. They take at most a few megabytes.
+const LINES_PER_CHECK: u64 = 32;
 
 /// The attached files that an export names.
 pub type Attached = Vec<chat_state::file::File>;
@@ -32,21 +32,23 @@ pub fn write(
     check_space: impl Fn() -> Result<(), NoSpace>,
 ) -> Result<(Counts, Attached), ExportError> {
     let (mut output, mut counts, mut attached) = (BufWriter::new(output), Counts::default(), Vec::new());
+    let mut lines = 0_u64;
     state.export(|line| {
         match line {
             Line::Person(_) => counts.people += 1,
             Line::Room(_) => counts.rooms += 1,
             Line::Direct { .. } => counts.direct_conversations += 1,
-            Line::Message { files, .. } => {
+            Line::Message(MessageLine { files, .. }) => {
                 counts.messages += 1;
                 let blobs = files.iter().flat_map(|one| [&one.content].into_iter().chain(&one.preview));
                 attached.extend(blobs.filter_map(|blob| blob.file));
             }
             _ => {}
         }
-        if counts.messages.is_multiple_of(MESSAGES_PER_CHECK) {
+        if lines.is_multiple_of(LINES_PER_CHECK) {
             check_space().map_err(io::Error::other)?;
         }
+        lines += 1;
         serde_json::to_writer(&mut output, line)?;
         output.write_all(b"\n")
     })?;

@@ -99,7 +99,7 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
         other => other,
     };
     let finished = target.send(&Plan::new(&data, &keys)).map_err(stopped)?;
-    if !data.files.is_empty() {
+    if data.has_files {
         copy_files(directory, &files_beside(&args.file)).map_err(stopped)?;
     }
     report.reset_links = target.reset_links(finished).map_err(stopped)?;

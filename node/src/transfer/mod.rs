@@ -15,3 +15,5 @@ pub mod import;
 mod plan;
 mod readers;
 pub mod report;
+#[cfg(test)]
+mod tests;

@@ -13,7 +13,7 @@ use postcard::ser_flavors::Size;
 use wire::limits::{NAME_CHARS_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_DEFAULT};
 use wire::names::{Keys, found_by, search_key};
 
-use super::dataset::{Author, Conversation, Dataset, Member, printable};
+use super::dataset::{Conversation, Dataset, printable};
 
 /// Encoded size at which a batch ends. With one more message it is still well below [`wire::limits::RUN_BYTES_MAX`].
 const BATCH_BYTES: usize = 192 << 10;
@@ -79,7 +79,7 @@ impl DatasetKeys {
     }
 }
 
-/// All items of an import. Those of messages are made on demand, because an item is larger than most texts.
+/// All items of an import.
 pub(super) struct Plan<'d> {
     data: &'d Dataset,
     before: Vec<Item<'d>>,
@@ -108,10 +108,7 @@ impl<'d> Plan<'d> {
                 activations.push(Item::Activate { person, password_hash, admin, suspended, reset_ms });
             }
         }
-        after.extend(data.members.iter().map(|member| {
-            let &Member { conversation, person, role, floor, read, delivered, pinned } = member;
-            Item::Member { conversation, person, role, floor, read, delivered, pinned }
-        }));
+        after.extend(data.members.iter().copied().map(Item::Member));
         after.extend(data.blocks.iter().map(|&(person, blocked)| Item::Block { person, blocked }));
         for ((conversation, found), search) in (1..).zip(&data.conversations).zip(&keys.rooms) {
             match *found {
@@ -136,7 +133,7 @@ impl<'d> Plan<'d> {
         }
         after.extend(data.policy.iter().map(|(&setting, &value)| Item::Policy { setting, value }));
         after.append(&mut activations);
-        let items = (1 + before.len() + data.messages.len() + after.len()) as u64;
+        let items = (1 + before.len() + data.timeline(0).len() + after.len()) as u64;
         let (people, conversations) = (data.people.len() as u64, data.conversations.len() as u64);
         before.insert(0, Item::Begin { people, conversations, items });
         Plan { data, before, after }
@@ -144,26 +141,14 @@ impl<'d> Plan<'d> {
 
     /// Number of items.
     pub(super) fn len(&self) -> u64 {
-        (self.before.len() + self.data.messages.len() + self.after.len()) as u64
+        (self.before.len() + self.data.timeline(0).len() + self.after.len()) as u64
     }
 
     /// The items from this position on.
     pub(super) fn items(&self, position: u64) -> impl Iterator<Item = Item<'d>> {
-        (position as usize..).map_while(|index| {
-            let Some(index) = index.checked_sub(self.before.len()) else { return Some(self.before[index]) };
-            let Some(message) = self.data.messages.get(index) else {
-                return self.after.get(index - self.data.messages.len()).copied();
-            };
-            let (conversation, time_ms, text) =
-                (message.conversation, message.time_ms, &self.data.texts[message.text.clone()]);
-            Some(match message.author {
-                Author::Person(person) => match self.data.files.get(&index) {
-                    Some(files) => Item::MessageWithFiles { conversation, person, time_ms, text, files },
-                    None => Item::Message { conversation, person, time_ms, text },
-                },
-                Author::Notice(ref notice) => Item::Notice { conversation, notice: **notice, time_ms, text },
-            })
-        })
+        let in_timeline = (position as usize).saturating_sub(self.before.len());
+        let after = self.after.iter().skip(in_timeline.saturating_sub(self.data.timeline(0).len()));
+        self.before.iter().skip(position as usize).cloned().chain(self.data.timeline(in_timeline)).chain(after.cloned())
     }
 
     /// The items of the batch that begins at this position.
@@ -181,6 +166,7 @@ impl<'d> Plan<'d> {
 #[cfg(test)]
 mod tests {
     use chat_state::features::Import;
+    use chat_state::message::Message;
     use chat_state::op::EncodedOp;
     use wire::limits::{MESSAGE_TEXT_BYTES_MAX, RUN_BYTES_MAX};
     use wire::replication::command::Outcome;
@@ -221,7 +207,7 @@ mod tests {
     fn batches_of_long_messages_fit_a_run() {
         let mut data = people(&["ann"]);
         for _ in 0..20 {
-            data.add_message(1, Author::Person(1), 0, &"x".repeat(MESSAGE_TEXT_BYTES_MAX), "");
+            data.add_message(Message::new(1, 1, 0, &"x".repeat(MESSAGE_TEXT_BYTES_MAX)), Vec::new(), "");
         }
         let keys = DatasetKeys::of(&data);
         let items = Plan::new(&data, &keys).batch(2);

@@ -5,10 +5,11 @@ use chat_state::features::messages::Recipient;
 use chat_state::features::receipts::ReceiptUpdate;
 use chat_state::features::*;
 use chat_state::file::{Attachment, Blob};
+use chat_state::message::{Details, Message, References};
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 use chat_state::room::Notice;
-use chat_state::state::{NameKeys, References};
+use chat_state::state::NameKeys;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wire::dump;
@@ -102,10 +103,10 @@ fn ops_match_the_goldens() {
         width: 4000,
         height: 3000,
     };
-    let references = References { reply_to: 300, mentions: vec![0, 2], files: vec![picture.clone()] };
-    let files = encode(&vec![files::ImportedFile { attachment: picture.clone(), hashes: vec![HASH; 2] }]);
+    let references = References { reply_to: 300, mentions: vec![0, 2], files: vec![picture] };
+    let details = Details { references: references.clone(), edited_ms: 301, ..Details::default() };
     let with_files =
-        Item::MessageWithFiles { conversation: 9, person: 2, time_ms: 300, text: "hello", files: &files[1..] };
+        Item::Message { message: Message { details, ..Message::new(9, 2, 300, "hello") }, hashes: vec![HASH; 2] };
     goldens! {
             signup: signup,
             password: SetPassword { password_hash },
@@ -180,9 +181,22 @@ fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) 
         Item::Person { person, names, view_limit: 6, bot: true, created_ms: time_ms, deleted_ms: Some(time_ms + 1) },
         Item::Room { conversation, settings },
         Item::Direct { conversation: 10, people: [2, 3], created_ms: time_ms },
-        Item::Message { conversation, person, time_ms, text: "hello" },
-        Item::Notice { conversation, notice, time_ms, text: "Lab" },
-        Item::Member { conversation, person, role: Role::Owner, floor: 1, read: 4, delivered: 5, pinned: true },
+        Item::Webhook { webhook: chat_state::room::Webhook { user: 3, room: conversation, by: person }, digest: HASH },
+        Item::Message {
+            message: Message { notice: Some(notice), ..Message::new(conversation, 0, time_ms, "Lab") },
+            hashes: Vec::new(),
+        },
+        Item::Reaction { conversation, number: 4, person, emoji: "👍" },
+        Item::Member(import::Member {
+            conversation,
+            person,
+            role: Role::Owner,
+            floor: 1,
+            read: 4,
+            delivered: 5,
+            pinned: true,
+            notify: 0,
+        }),
         Item::Block { person, blocked: 3 },
         Item::Publish { conversation, settings, history_from: 1, days: 365 },
         Item::Policy { setting: Setting::DeviceDays, value: 90 },

@@ -4,8 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{
-    ATTACHMENTS_MAX, FILE_NAME_BYTES_MAX, FILE_QUOTA_BYTES_MIN, ITEMS_PER_REQUEST_MAX, POLICY_MB_MAX,
-    UNSENT_FILE_MS_MAX, UNSENT_FILES_MAX,
+    ATTACHMENTS_MAX, FILE_NAME_BYTES_MAX, FILE_QUOTA_BYTES_MIN, ITEMS_PER_REQUEST_MAX, UNSENT_FILE_MS_MAX,
+    UNSENT_FILES_MAX,
 };
 use wire::replication::command::{FileRefusal, Outcome};
 use wire::replication::op::Auth;
@@ -178,39 +178,6 @@ pub(super) fn stored_upload<S: State>(state: &S, user: u64, blob: Blob) -> Resul
         Some(File { id, stage: Stage::Stored, .. }) => Ok(id),
         Some(File { stage: Stage::Sent { .. }, .. }) => refuse(FileRefusal::AlreadySent),
         Some(File { stage: Stage::Open, .. }) | None => refuse(FileRefusal::NoSuchFile),
-    }
-}
-
-/// An attachment of an imported message. Its bytes reach the nodes afterwards, like those of a missing copy.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ImportedFile {
-    /// The attachment, without ids.
-    pub attachment: Attachment,
-    /// SHA-256 of each of [`Attachment::blobs`].
-    pub hashes: Vec<[u8; 32]>,
-}
-
-impl ImportedFile {
-    /// Decodes a list in postcard. `None` if it is malformed or breaks a bound.
-    pub(super) fn decode_all(bytes: &[u8]) -> Option<Vec<ImportedFile>> {
-        let is_valid = |ImportedFile { attachment, hashes }: &ImportedFile| {
-            attachment.is_bounded()
-                && hashes.len() == attachment.blobs().count()
-                && attachment.blobs().all(|blob| (1..=POLICY_MB_MAX << 20).contains(&blob.size))
-        };
-        let files: Vec<ImportedFile> = postcard::from_bytes(bytes).ok()?;
-        (files.len() <= ATTACHMENTS_MAX && files.iter().all(is_valid)).then_some(files)
-    }
-
-    /// Creates the rows of the files, and returns the attachment with their ids.
-    pub(super) fn add<S: State>(mut self, state: &mut S, owner: u64, time_ms: u64) -> Result<Attachment, S::Error> {
-        for (blob, sha256) in self.attachment.blobs_mut().zip(&self.hashes) {
-            let id = change_number(state);
-            state.write(&Change::FileBegun { id, owner, key: id, size: blob.size, sha256, time_ms })?;
-            state.write(&Change::FileStored(id))?;
-            blob.file = id;
-        }
-        Ok(self.attachment)
     }
 }
 

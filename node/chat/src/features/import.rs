@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{
-    BLOCKS_PER_USER_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX,
-    TOPIC_BYTES_MAX, VIEW_LIMIT_MAX,
+    ATTACHMENTS_MAX, BLOCKS_PER_USER_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS, POLICY_MB_MAX, ROOM_MEMBERS_MAX,
+    ROOMS_PER_USER_MAX, TOPIC_BYTES_MAX, VIEW_LIMIT_MAX,
 };
 use wire::replication::command::{Outcome, Refusal, RoomRefusal, Writer};
 use wire::replication::op::Auth;
@@ -25,16 +25,19 @@ use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
 use super::admin::bots::TOKEN_PREFIX;
 use super::audit;
 use super::blocks::BLOCKS;
-use super::files::ImportedFile;
+use super::notifications::CHOICES;
 use super::pins::PINS;
+use super::revisions::{React, are_valid_mentions};
 use super::rooms::settings::Settings;
 use super::signup::Signup;
 use crate::admin::{ImportProgress, InvitationFilter, Subject};
+use crate::file::Attachment;
+use crate::message::{Details, Message, References};
 use crate::op::{Cost, Op};
 use crate::resolve::free_id;
-use crate::room::{Membership, Notice, Retention, Room, RoomState};
+use crate::room::{Membership, Notice, Retention, Room, RoomState, Webhook, WebhookFilter};
 use crate::rule::{Context, Rejection, RuleResult, change_number, require};
-use crate::state::{Change, Lookup, References, Rows, State};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// Most items in one [`Import`]. It bounds the time for which one command delays all other writes.
 pub const ITEMS_MAX: usize = 2048;
@@ -63,7 +66,7 @@ pub struct Import<'a> {
 /// One step of an import. Times are milliseconds since 1970. Positions in a conversation count its imported messages.
 ///
 /// It does not implement `Debug`, because it holds message texts and password hashes.
-#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Item<'a> {
     /// The first item, and only that.
     Begin {
@@ -108,45 +111,34 @@ pub enum Item<'a> {
         /// Time of its creation.
         created_ms: u64,
     },
-    /// Appends a message.
+    /// Makes a bot the webhook of a room, unless the cluster has one with the same URL.
+    Webhook {
+        /// The webhook, with numbers of people and of the room.
+        webhook: Webhook,
+        /// SHA-256 of the code in its URL.
+        digest: [u8; 32],
+    },
+    /// Appends a message or a notice. One without a sender and a notice is a tombstone, to which a later one replies.
     Message {
+        /// The message, with numbers of people and conversations, and a position as `reply_to`. The cluster assigns ids, and
+        /// counts the [`Item::Reaction`]s.
+        message: Message,
+        /// SHA-256 of each blob of the attachments. Their bytes reach the nodes afterwards, like those of a missing copy.
+        hashes: Vec<[u8; 32]>,
+    },
+    /// Adds a reaction, unless the message is gone or has too many.
+    Reaction {
         /// Number of the conversation or room.
         conversation: u64,
-        /// Number of the sender.
-        person: u64,
-        /// Time of the message.
-        time_ms: u64,
-        /// Text, from 1 to [`MESSAGE_TEXT_BYTES_MAX`] bytes.
-        text: &'a str,
-    },
-    /// Appends a notice to a room.
-    Notice {
-        /// Number of the room.
-        conversation: u64,
-        /// The notice, with numbers of people in place of user ids.
-        notice: Notice,
-        /// Time of the notice.
-        time_ms: u64,
-        /// Name or topic, at most [`TOPIC_BYTES_MAX`] bytes.
-        text: &'a str,
-    },
-    /// Sets a person's role and positions in a room, or positions in a direct conversation.
-    Member {
-        /// Number of the conversation or room.
-        conversation: u64,
+        /// Position of the message.
+        number: u64,
         /// Number of the person.
         person: u64,
-        /// Role in a room; ignored in a direct conversation.
-        role: Role,
-        /// The person does not see messages up to this position.
-        floor: u64,
-        /// The person has read up to this position.
-        read: u64,
-        /// Delivery receipt in a direct conversation; ignored in a room.
-        delivered: u64,
-        /// Whether the person has pinned the conversation.
-        pinned: bool,
+        /// The emoji in its fully qualified form.
+        emoji: &'a str,
     },
+    /// Sets a person's role and positions in a room, or positions in a direct conversation.
+    Member(Member),
     /// Makes one person block another.
     Block {
         /// Number of the person who blocks.
@@ -186,16 +178,34 @@ pub enum Item<'a> {
         /// See [`Flags::reset_ms`](crate::admin::Flags::reset_ms).
         reset_ms: u64,
     },
-    /// Appends a message with attachments. The other fields are those of [`Item::Message`].
-    #[expect(missing_docs)]
-    MessageWithFiles {
-        conversation: u64,
-        person: u64,
-        time_ms: u64,
-        text: &'a str,
-        /// A list of [`ImportedFile`], in postcard.
-        files: &'a [u8],
-    },
+}
+
+/// Content of [`Item::Member`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Member {
+    /// Number of the conversation or room.
+    pub conversation: u64,
+    /// Number of the person.
+    pub person: u64,
+    /// Role in a room; ignored in a direct conversation.
+    pub role: Role,
+    /// The person does not see messages up to this position.
+    pub floor: u64,
+    /// The person has read up to this position.
+    pub read: u64,
+    /// Delivery receipt in a direct conversation; ignored in a room.
+    pub delivered: u64,
+    /// Whether the person has pinned the conversation.
+    pub pinned: bool,
+    /// When it notifies the person, as [`Notify::value`](wire::v2::request::Notify::value) encodes that.
+    pub notify: u64,
+}
+
+impl Member {
+    /// A member who sees and has read all messages. The op lowers the positions to that of the last one.
+    pub fn up_to_date(conversation: u64, person: u64, role: Role) -> Member {
+        Member { conversation, person, role, floor: 0, read: u64::MAX, delivered: u64::MAX, pinned: false, notify: 0 }
+    }
 }
 
 impl Op for Import<'_> {
@@ -265,15 +275,13 @@ impl Item<'_> {
             }
             Item::Room { settings, .. } => settings.validate(),
             Item::Direct { created_ms, .. } => created_ms <= TIME_MS_MAX,
-            Item::Message { time_ms, text, .. } => {
-                time_ms <= TIME_MS_MAX && (1..=MESSAGE_TEXT_BYTES_MAX).contains(&text.len())
+            Item::Message { ref message, ref hashes } => is_valid_message(message, hashes.len()),
+            Item::Reaction { conversation, number, emoji, .. } => {
+                React { conversation, number, emoji, on: true }.validate()
             }
-            Item::MessageWithFiles { conversation, person, time_ms, text, files } => {
-                Item::Message { conversation, person, time_ms, text }.validate()
-                    && ImportedFile::decode_all(files).is_some()
-            }
-            Item::Notice { time_ms, text, .. } => time_ms <= TIME_MS_MAX && text.len() <= TOPIC_BYTES_MAX,
-            Item::Member { .. } => true,
+            // Deleting an account deletes its webhooks, which must not lead back to it.
+            Item::Webhook { webhook, .. } => webhook.by < webhook.user,
+            Item::Member(_) => true,
             Item::Block { person, blocked } => person != blocked,
             Item::Publish { settings, days, .. } => settings.validate() && Setting::MessageDays.accepts(days),
             Item::Policy { setting, value } => setting.accepts(value),
@@ -282,6 +290,20 @@ impl Item<'_> {
             }
         }
     }
+}
+
+fn is_valid_message(message: &Message, hashes: usize) -> bool {
+    let References { mentions, files, .. } = &message.details.references;
+    let text_bytes = if message.sender == 0 { 0..=TOPIC_BYTES_MAX } else { 1..=MESSAGE_TEXT_BYTES_MAX };
+    let blobs = || files.iter().flat_map(Attachment::blobs);
+    text_bytes.contains(&message.text.len())
+        && (message.sender == 0 || message.notice.is_none())
+        && message.time_ms.max(message.details.edited_ms) <= TIME_MS_MAX
+        && are_valid_mentions(mentions)
+        && files.len() <= ATTACHMENTS_MAX
+        && files.iter().all(Attachment::is_bounded)
+        && blobs().count() == hashes
+        && blobs().all(|blob| (1..=POLICY_MB_MAX << 20).contains(&blob.size))
 }
 
 type Step<S, T = ()> = Result<T, Rejection<<S as State>::Error>>;
@@ -311,23 +333,19 @@ impl<S: State> Importer<'_, S> {
                 self.write(&Change::RoomSet { id, room, touched: Some(changed) })
             }
             Item::Direct { conversation, people, created_ms } => self.add_direct(conversation, people, created_ms),
-            Item::Message { conversation, person, time_ms, text } => {
-                self.add_message([conversation, person, time_ms], text, Vec::new())
+            Item::Webhook { webhook, ref digest } => self.add_webhook(webhook, digest),
+            Item::Message { ref message, ref hashes } => self.add_message(message, hashes),
+            Item::Reaction { conversation, number, person, emoji } => {
+                let (conversation, user) = (self.conversation_id(conversation)?, self.user(person)?);
+                if self.state.sender(conversation, number)?.is_some_and(|sender| sender != 0)
+                    && let Err(Rejection::Failed(error)) =
+                        (React { conversation, number, emoji, on: true }).store(self.state, user)
+                {
+                    return Err(error.into());
+                }
+                Ok(())
             }
-            Item::MessageWithFiles { conversation, person, time_ms, text, files } => self.add_message(
-                [conversation, person, time_ms],
-                text,
-                ImportedFile::decode_all(files).unwrap_or_default(),
-            ),
-            Item::Notice { conversation, notice, time_ms, text } => {
-                let room = self.conversation_id(conversation)?;
-                self.room(room)?;
-                let user_or_none = |person| if person == 0 { Ok(0) } else { self.user(person) };
-                let notice = Notice { by: user_or_none(notice.by)?, user: user_or_none(notice.user)?, ..notice };
-                let (id, number) = (change_number(self.state), self.state.last_number(room)? + 1);
-                self.write(&Change::NoticeAdded { id, room, number, time_ms, notice, text })
-            }
-            Item::Member { conversation, person, role, floor, read, delivered, pinned } => {
+            Item::Member(Member { conversation, person, role, floor, read, delivered, pinned, notify }) => {
                 let (id, user) = (self.conversation_id(conversation)?, self.user(person)?);
                 let last = self.state.last_number(id)?;
                 let [floor, read, delivered] = [floor, read, delivered].map(|position| position.min(last));
@@ -338,8 +356,9 @@ impl<S: State> Importer<'_, S> {
                     }
                     None => self.add_member(id, user, Membership { role, floor, read: read.max(floor), joined: 0 })?,
                 }
-                if pinned && self.is_live(user)? {
-                    PINS.put(self.state, user, id, 1)?;
+                if self.is_live(user)? {
+                    PINS.put(self.state, user, id, pinned.into())?;
+                    CHOICES.put(self.state, user, id, notify)?;
                 }
                 Ok(())
             }
@@ -426,32 +445,73 @@ impl<S: State> Importer<'_, S> {
         Ok(id)
     }
 
-    fn add_message(
-        &mut self,
-        [conversation, person, time_ms]: [u64; 3],
-        text: &str,
-        files: Vec<ImportedFile>,
-    ) -> Step<S> {
-        let (conversation, sender) = (self.conversation_id(conversation)?, self.user(person)?);
-        match self.state.conversation(conversation)? {
-            Some(direct) => require(direct.members.contains(&sender), Refusal::NoSuchConversation)?,
-            None => drop(self.room(conversation)?),
+    fn add_webhook(&mut self, Webhook { user, room, by }: Webhook, digest: &[u8; 32]) -> Step<S> {
+        let webhook = Webhook { user: self.user(user)?, room: self.conversation_id(room)?, by: self.user(by)? };
+        self.room(webhook.room)?;
+        let is_new =
+            self.state.webhook(digest)?.is_none() && self.state.webhooks(WebhookFilter::User(webhook.user))?.is_empty();
+        if is_new && self.is_live(webhook.user)? && self.is_live(webhook.by)? {
+            self.write(&Change::WebhookAdded { digest, webhook })?;
         }
-        let files = files.into_iter().map(|file| file.add(self.state, sender, time_ms)).collect::<Result<_, _>>()?;
-        let (id, number) = (change_number(self.state), self.state.last_number(conversation)? + 1);
-        // No device has written it, so none may take it for its own write.
-        let writer = Writer { device: 0, epoch: 0 };
-        self.write(&Change::MessageAdded {
-            id,
+        Ok(())
+    }
+
+    fn add_message(&mut self, message: &Message, hashes: &[[u8; 32]]) -> Step<S> {
+        let Message {
             conversation,
-            number,
             sender,
             time_ms,
-            text,
-            writer,
-            references: &References { files, ..References::default() },
-            seq: 0,
-        })
+            ref text,
+            notice,
+            ref details,
+            id: _,
+            number: _,
+            device: _,
+            seq: _,
+        } = *message;
+        let Details { ref references, edited_ms, changed: _, reactions: _ } = *details;
+        let user_or_none = |person| if person == 0 { Ok(0) } else { self.user(person) };
+        let (conversation, sender) = (self.conversation_id(conversation)?, user_or_none(sender)?);
+        match self.state.conversation(conversation)?.filter(|_| notice.is_none()) {
+            Some(direct) => require(sender == 0 || direct.members.contains(&sender), Refusal::NoSuchConversation)?,
+            None => drop(self.room(conversation)?),
+        }
+        let number = self.state.last_number(conversation)? + 1;
+        if let Some(notice) = notice {
+            let notice = Notice { by: user_or_none(notice.by)?, user: user_or_none(notice.user)?, ..notice };
+            let id = change_number(self.state);
+            return self.write(&Change::NoticeAdded { id, room: conversation, number, time_ms, notice, text });
+        }
+
+        let References { reply_to, mentions, mut files } = references.clone();
+        require(reply_to < number, Refusal::Malformed)?;
+        let mentions = mentions.into_iter().map(user_or_none).collect::<Result<_, _>>()?;
+        for (blob, sha256) in files.iter_mut().flat_map(Attachment::blobs_mut).zip(hashes) {
+            let id = change_number(self.state);
+            self.write(&Change::FileBegun { id, owner: sender, key: id, size: blob.size, sha256, time_ms })?;
+            self.write(&Change::FileStored(id))?;
+            blob.file = id;
+        }
+        // No device has written it, so none may take it for its own write.
+        let (id, writer, seq) = (change_number(self.state), Writer { device: 0, epoch: 0 }, 0);
+        let references = &References { reply_to, mentions, files };
+        self.write(&Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq, references })?;
+
+        let (changed, mentions, added) = (change_number(self.state), &references.mentions, &[]);
+        match (sender, edited_ms) {
+            (0, _) => self.write(&Change::MessageDeleted { conversation, number, changed }),
+            (_, 0) => Ok(()),
+            (_, time_ms) => self.write(&Change::MessageEdited {
+                conversation,
+                number,
+                sender,
+                text,
+                mentions,
+                added,
+                time_ms,
+                changed,
+            }),
+        }
     }
 
     fn add_direct(&mut self, number: u64, [one, other]: [u64; 2], time_ms: u64) -> Step<S> {

@@ -16,10 +16,11 @@ use super::rooms::timeline;
 use super::{audit, files, revisions};
 use crate::admin::Subject;
 use crate::file::{Attachment, Stage};
+use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::resolve::{Chat, Resolved, resolve};
 use crate::rule::{Context, Rejection, RuleResult, bounded, change_number, live};
-use crate::state::{Change, Lookup, References, Rows, State};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// Destination of a message. For an account or a name, the direct conversation is created if there is none. The
 /// sender's own account selects their notes.

@@ -13,7 +13,7 @@ use crate::records::Table;
 use crate::rule::{Context, RuleResult};
 use crate::state::{Rows, State};
 
-const CHOICES: Table = Table::new(Notify::TABLE);
+pub(super) const CHOICES: Table = Table::new(Notify::TABLE);
 
 /// Sets the notification level and the mute time of one of the user's conversations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -13,11 +13,12 @@ use wire::v2::{Code, request};
 
 use super::conversations::check_peer;
 use super::rooms::timeline;
+use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::resolve::is_member;
 use crate::room::{Membership, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
-use crate::state::{Change, Lookup, References, Rows, State};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// Bytes of the storage quota that one reaction takes.
 pub const REACTION_QUOTA_BYTES: usize = 64;
@@ -107,10 +108,10 @@ pub struct React<'a> {
 
 impl Prepare for request::React<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        let known = emojis::get(self.emoji).or_else(|| emojis::get(self.emoji.trim_end_matches('\u{fe0f}')));
-        let emoji = known.ok_or_else(|| Invalid::new(Code::Malformed, "a reaction must be exactly one emoji"))?;
+        let emoji = qualified_emoji(self.emoji)
+            .ok_or_else(|| Invalid::new(Code::Malformed, "a reaction must be exactly one emoji"))?;
         let &request::React { conversation, number, on, .. } = self;
-        Ok(EncodedOp::new(&React { conversation, number, emoji: emoji.as_str(), on }))
+        Ok(EncodedOp::new(&React { conversation, number, emoji, on }))
     }
 }
 
@@ -128,13 +129,25 @@ impl Op for React<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let (_, outcome) = find_message(state, self.conversation, self.number, at.user)?;
+        Ok(if self.store(state, at.user)? { outcome } else { Outcome::Done })
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        // The reactions prove nothing, because another device may have changed them since.
+        Ok(is_outcome_of_revision(first))
+    }
+}
+
+impl React<'_> {
+    /// Sets the reaction of `user` to a message that exists. Returns whether that is a change.
+    pub(super) fn store<S: State>(&self, state: &mut S, user: u64) -> Result<bool, Rejection<S::Error>> {
         let &React { conversation, number, emoji, on } = self;
-        let (_, outcome) = find_message(state, conversation, number, at.user)?;
-        let reactions = state.details(conversation, number, at.user)?.reactions;
+        let reactions = state.details(conversation, number, user)?.reactions;
         let (count, own) =
             reactions.iter().find(|one| one.emoji == emoji).map_or((0, false), |one| (one.count, one.own));
         if own == on {
-            return Ok(Outcome::Done);
+            return Ok(false);
         }
         if on {
             require(count > 0 || reactions.len() < REACTIONS_MAX, MessageRefusal::TooManyReactions)?;
@@ -142,14 +155,14 @@ impl Op for React<'_> {
             require(own_count < REACTIONS_PER_USER_MAX, MessageRefusal::TooManyOwnReactions)?;
         }
         let (count, changed) = (if on { count + 1 } else { count - 1 }, change_number(state));
-        state.write(&Change::ReactionSet { conversation, number, user: at.user, emoji, on, count, changed })?;
-        Ok(outcome)
+        state.write(&Change::ReactionSet { conversation, number, user, emoji, on, count, changed })?;
+        Ok(true)
     }
+}
 
-    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
-        // The reactions prove nothing, because another device may have changed them since.
-        Ok(is_outcome_of_revision(first))
-    }
+/// The fully qualified form of `text` (Unicode Technical Standard #51), if it is one emoji.
+pub fn qualified_emoji(text: &str) -> Option<&'static str> {
+    emojis::get(text).or_else(|| emojis::get(text.trim_end_matches('\u{fe0f}'))).map(|emoji| emoji.as_str())
 }
 
 fn is_outcome_of_revision(outcome: &Outcome) -> bool {

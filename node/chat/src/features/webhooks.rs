@@ -22,11 +22,12 @@ use super::settings::check_nickname;
 use super::signup::Signup;
 use super::{audit, revisions};
 use crate::admin::Subject;
+use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::resolve::Chat;
 use crate::room::{RoomState, Webhook, WebhookFilter};
 use crate::rule::{Context, Rejection, RuleResult, live, require};
-use crate::state::{Change, Lookup, References, Rows, State};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// How long an idempotency key is remembered, in milliseconds. Tied to the cluster version.
 const KEY_LIFETIME_MS: u64 = 24 * 60 * 60 * 1000;

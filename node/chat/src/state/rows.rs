@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 use wire::replication::command::{CaStage, Outcome};
 
 use crate::admin::Flags;
-use crate::file::Attachment;
 
 /// The parts of an account that the rules need.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -66,48 +65,6 @@ pub struct MessageLocation {
     pub sender: u64,
     /// Time at which it was stored, in milliseconds since 1970, in cluster time.
     pub time_ms: u64,
-}
-
-/// What a message refers to beside its text.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct References {
-    /// Number of the message that it replies to; 0 for none.
-    pub reply_to: u64,
-    /// Ids of the users whom it mentions, ascending, and [`wire::v2::item::MENTION_ALL`].
-    pub mentions: Vec<u64>,
-    /// Attachments.
-    pub files: Vec<Attachment>,
-}
-
-impl References {
-    /// Whether the message is no reply, and has neither mentions nor attachments.
-    pub fn is_empty(&self) -> bool {
-        self.reply_to == 0 && self.mentions.is_empty() && self.files.is_empty()
-    }
-}
-
-/// What few messages have: references, an edit or reactions.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Details {
-    /// Reply, mentions and attachments.
-    pub references: References,
-    /// Change number of the latest edit or reaction; 0 if there was none.
-    pub changed: u64,
-    /// Time of the latest edit in milliseconds since 1970; 0 if there was none.
-    pub edited_ms: u64,
-    /// Reactions, in the order in which each emoji was first used.
-    pub reactions: Vec<Reaction>,
-}
-
-/// The reactions to a message that have the same emoji.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Reaction {
-    /// The emoji in its fully qualified form.
-    pub emoji: String,
-    /// Number of users who have reacted with it, at least 1.
-    pub count: u64,
-    /// Whether the user for whom the message was read is one of them.
-    pub own: bool,
 }
 
 /// A member's delivery and read receipts in a conversation, and how far their view is cleared.

@@ -33,6 +33,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use chat_state::effect::{Effect, EffectKind, Scope};
+use chat_state::message::Message;
 use wire::v2::request;
 
 use crate::storage::query::conversations::Summary;
@@ -310,8 +311,9 @@ impl Feed {
             return PushAction::Nothing;
         }
         self.newest = self.newest.max(effect.id);
-        if let EffectKind::Message { conversation, .. } = effect.kind
-            && let Some(newest) = self.backlogs.as_mut().and_then(|backlogs| backlogs.newest.get_mut(&conversation))
+        if let EffectKind::Message(message) = &effect.kind
+            && let Some(newest) =
+                self.backlogs.as_mut().and_then(|backlogs| backlogs.newest.get_mut(&message.conversation))
         {
             *newest = effect.id.max(*newest);
         }
@@ -333,14 +335,11 @@ impl Feed {
     fn applied_in_room(&self, kind: &EffectKind, room: u64) -> PushAction {
         let Some(floor) = self.floor(room) else { return PushAction::Nothing };
         match *kind {
-            EffectKind::Message { number, .. }
-            | EffectKind::Deleted { number, .. }
-            | EffectKind::Revised { number, .. }
-                if number <= floor =>
-            {
+            EffectKind::Message(ref message) if message.number <= floor => PushAction::Nothing,
+            EffectKind::Deleted { number, .. } | EffectKind::Revised { number, .. } if number <= floor => {
                 PushAction::Nothing
             }
-            EffectKind::Message { .. } => PushAction::Event,
+            EffectKind::Message(_) => PushAction::Event,
             // Only the summary has the new floor.
             EffectKind::RoomFloor { .. } => PushAction::Read,
             // An update has no place for the revisions or settings of a room, except in its summary.
@@ -355,9 +354,9 @@ impl Feed {
         let Backlogs { newest, summaries, .. } = self.backlogs.as_deref_mut().unwrap_or(&mut none);
         let has_backlog = |conversation| newest.contains_key(&conversation);
         match *kind {
-            EffectKind::Message { conversation, number, sender, ref references, .. } if has_backlog(conversation) => {
-                let is_mentioned =
-                    references.as_ref().is_some_and(|it| wire::v2::item::is_mentioned(&it.mentions, own));
+            EffectKind::Message(ref message) if has_backlog(message.conversation) => {
+                let Message { conversation, number, sender, ref details, .. } = **message;
+                let is_mentioned = wire::v2::item::is_mentioned(&details.references.mentions, own);
                 let Some(summary) = summaries.get_mut(&conversation).filter(|_| !is_mentioned) else {
                     return PushAction::Read;
                 };
@@ -386,7 +385,7 @@ impl Feed {
                     .for_each(|member| member.person.clone_from(person));
                 PushAction::Event
             }
-            EffectKind::Message { .. }
+            EffectKind::Message(_)
             | EffectKind::Deleted { .. }
             | EffectKind::Revised { .. }
             | EffectKind::RoomRead { .. } => PushAction::Event,

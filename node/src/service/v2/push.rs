@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use chat_state::effect::{Applied, Effect, EffectKind, Revision, Scope};
 use chat_state::room::RoomState;
-use chat_state::state::References;
 use wire::codec::Codec;
 use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
 use wire::replication::rpc::GossipEvent;
@@ -137,7 +136,7 @@ impl<C: Cluster> V2<C> {
     fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>) {
         let Some(who) = session.who().filter(|who| is_receiver(effect, who.user, session)) else { return };
         let (conn, form) = (session.client.conn, session.form);
-        let is_own = matches!(effect.kind, EffectKind::Message { device, .. } if device == who.device && device != 0);
+        let is_own = matches!(&effect.kind, EffectKind::Message(it) if it.device == who.device && it.device != 0);
         let is_whole = is_own || session.takes_all || !matches!(effect.scope, Scope::Room(_));
         let event = || event(effect, who, is_whole);
         let outgoing = match session.feed.applied(effect, who.user) {
@@ -220,39 +219,9 @@ fn is_receiver(effect: &Effect, user: u64, session: &V2Session) -> bool {
 fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
     let id = effect.id;
     match effect.kind {
-        EffectKind::Message {
-            conversation,
-            number,
-            sender,
-            time_ms,
-            ref text,
-            device,
-            seq,
-            notice,
-            ref references,
-        } => {
-            let (text, length) = pushed_text(text, is_whole);
-            let (seq, notice) = (if device == who.device { seq } else { 0 }, notice.map(render::notice));
-            let (reply_to, mentions, files) = references.as_deref().map_or_else(Default::default, |references| {
-                let References { reply_to, mentions, files } = references;
-                (*reply_to, mentions.clone(), render::attachments(files))
-            });
-            let unrevised = Message::default();
-            Event::Message(Message {
-                id,
-                conversation,
-                number,
-                sender,
-                time_ms,
-                text,
-                seq,
-                length,
-                notice,
-                reply_to,
-                files,
-                mentions,
-                ..unrevised
-            })
+        EffectKind::Message(ref message) => {
+            let (text, length) = pushed_text(&message.text, is_whole);
+            Event::Message(Message { text, length, ..render::message(message, who.device) })
         }
         EffectKind::Revised { conversation, number, ref revision } => match **revision {
             Revision::Edit { sender, ref text, ref mentions, ref added, time_ms: edited_ms } => {

@@ -45,7 +45,7 @@ impl RecentEffects {
 
 fn text_bytes(effect: &Effect) -> usize {
     match &effect.kind {
-        EffectKind::Message { text, .. } => text.len(),
+        EffectKind::Message(message) => message.content_bytes(),
         EffectKind::Revised { revision, .. } if let Revision::Edit { text, .. } = &**revision => text.len(),
         _ => 0,
     }
@@ -57,17 +57,7 @@ mod tests {
 
     fn message(id: u64, scope: Scope, text: &str) -> Effect {
         let (text, notice) = (text.into(), None);
-        let kind = EffectKind::Message {
-            conversation: 1,
-            number: id,
-            sender: 1,
-            time_ms: 0,
-            text,
-            device: 1,
-            seq: 1,
-            notice,
-            references: None,
-        };
+        let kind = EffectKind::Message(chat_state::message::Message { text, notice, ..Default::default() }.into());
         Effect { id, audience: [].into(), scope, kind }
     }
 

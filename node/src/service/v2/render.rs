@@ -1,11 +1,11 @@
 //! Conversion of rows into messages of the protocol, which borrow their texts from the rows.
 
 use chat_state::file;
+use chat_state::message::{Details, Message, References};
 use chat_state::room::RoomState;
-use chat_state::state::Details;
 use wire::v2::admin::{AccountInfo, AuditEntry, Invitation, Report};
 use wire::v2::file::{Attachment, Blob};
-use wire::v2::item::{Conversation, Deleted, Device, Mark, Member, Message, Person, Reaction, Record, Revised};
+use wire::v2::item::{self, Conversation, Deleted, Device, Mark, Member, Person, Reaction, Record, Revised};
 use wire::v2::reply::{Account, Changes, Conversations, Devices, Found, Members, Messages, Revisions, Users};
 use wire::v2::room::{Notice, Role, Room};
 
@@ -16,7 +16,7 @@ use crate::storage::query::people::{self, Profile};
 use crate::storage::query::revisions;
 use crate::storage::query::rooms::{ListedRoom, MemberPage};
 use crate::storage::query::sync::{ChangedReceipts, Deletion, SyncChunk, client_cursor};
-use crate::storage::query::timeline::{HistoryPage, StoredMessage};
+use crate::storage::query::timeline::HistoryPage;
 use crate::storage::search;
 
 /// Converts a conversation. `has_backlog` is set if it has unread messages that were not sent yet.
@@ -63,10 +63,6 @@ pub(super) fn room(room: &chat_state::room::Room) -> Room<'_> {
         changed: room.changed,
         days: room.retention.days,
     }
-}
-
-pub(super) fn notice(chat_state::room::Notice { act, by, user, count }: chat_state::room::Notice) -> Notice {
-    Notice { act: act.number(), by, user, count }
 }
 
 pub(super) fn directory(rooms: &[ListedRoom], more: bool, stale: bool) -> Conversations<'_> {
@@ -220,32 +216,40 @@ pub(super) fn devices(devices: &[DeviceInfo], own: u64, stale: bool) -> Devices<
     Devices { devices: devices.collect(), more: false, stale }
 }
 
-fn messages(messages: &[StoredMessage], device: u64) -> Vec<Message<'_>> {
+fn messages(messages: &[Message], device: u64) -> Vec<item::Message<'_>> {
     messages.iter().map(|one| message(one, device)).collect()
 }
 
-fn message(message: &StoredMessage, device: u64) -> Message<'_> {
-    let Details { references, changed, edited_ms, reactions } = &message.details;
-    Message {
-        id: message.id,
-        conversation: message.conversation,
-        number: message.number,
-        sender: message.sender,
-        time_ms: message.time_ms,
-        text: &message.text,
-        seq: message.seq_for(device),
+/// Converts a message, for a reply or a push. It has its sequence number only if `receiver` is the device that wrote it.
+pub(super) fn message(message: &Message, receiver: u64) -> item::Message<'_> {
+    let Message { id, conversation, number, sender, time_ms, ref text, device, seq, notice, ref details } = *message;
+    let Details { references: References { reply_to, ref mentions, ref files }, changed, edited_ms, ref reactions } =
+        *details;
+    item::Message {
+        id,
+        conversation,
+        number,
+        sender,
+        time_ms,
+        text,
+        seq: if device == receiver { seq } else { 0 },
         length: 0,
-        notice: message.notice.map(notice),
-        reply_to: references.reply_to,
-        mentions: references.mentions.clone(),
-        changed: *changed,
-        edited_ms: *edited_ms,
+        notice: notice.map(|chat_state::room::Notice { act, by, user, count }| Notice {
+            act: act.number(),
+            by,
+            user,
+            count,
+        }),
+        reply_to,
+        mentions: mentions.clone(),
+        changed,
+        edited_ms,
         reactions: reactions.iter().map(|one| Reaction { emoji: &one.emoji, count: one.count, own: one.own }).collect(),
-        files: attachments(&references.files),
+        files: attachments(files),
     }
 }
 
-pub(super) fn attachments(files: &[file::Attachment]) -> Vec<Attachment<'_>> {
+fn attachments(files: &[file::Attachment]) -> Vec<Attachment<'_>> {
     let blob = |file::Blob { file, size }| Blob { file, size, ..Blob::default() };
     let attachments = files.iter().map(|one| Attachment {
         name: &one.name,
@@ -271,7 +275,7 @@ pub(super) fn page(page: &HistoryPage, offset: u64, device: u64, cursor: u64, st
 /// Messages for the reply to `next`.
 #[derive(Debug)]
 pub(super) struct MessageRows {
-    pub(super) messages: Vec<StoredMessage>,
+    pub(super) messages: Vec<Message>,
     /// See [`Messages::cursor`].
     pub(super) cursor: u64,
     /// Device that receives the reply. Only messages that it wrote show their sequence number.

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use chat_state::features::import::Member;
+use chat_state::message::Message;
 use tz::{DateTime, TimeZone};
 use wire::limits::VIEW_LIMIT_MAX;
 use wire::v2::room::Role;
@@ -11,7 +13,7 @@ use zeroize::Zeroizing;
 use crate::service::is_digest;
 use crate::storage::original::{OriginalDb, OriginalError, User};
 use crate::storage::query::transfer::PersonLine;
-use crate::transfer::dataset::{Author, Conversation, Dataset, Malformed, Member};
+use crate::transfer::dataset::{Conversation, Dataset, Malformed};
 
 impl From<OriginalError> for Malformed {
     fn from(error: OriginalError) -> Malformed {
@@ -73,7 +75,7 @@ pub(in crate::transfer) fn read(path: &Path, zone: &TimeZone, now_ms: u64) -> Re
             None => *by_key.entry(key.clone()).or_insert(data.add_former_person(key)),
         });
         let conversation = data.direct([sender, receiver], time_ms);
-        if data.add_message(conversation, Author::Person(sender), time_ms, &message.text, place) {
+        if data.add_message(Message::new(conversation, sender, time_ms, &message.text), Vec::new(), place) {
             let length = lengths.entry(conversation).or_default();
             if !message.is_read && sender != receiver {
                 read.entry((conversation, receiver)).or_insert(*length);
@@ -151,7 +153,7 @@ mod tests {
             (4, 'ann', 'ann', 'note', '2026-01-01T02:00:03', 0)";
         let data = read_with(messages, |_| {}).unwrap();
         assert_eq!(data.transcript(), ["1 Ann: first", "1 007: second", "2 gone: a\u{fffd}b", "3 ann: note"]);
-        assert_eq!(data.messages[1].time_ms, 1_767_225_601_250);
+        assert_eq!(data.messages()[1].time_ms, 1_767_225_601_250);
         let unread: Vec<_> = data.members.iter().filter(|member| member.read != u64::MAX).collect();
         assert!(matches!(unread[..], [Member { conversation: 1, person: 1, read: 1, .. }]), "{unread:?}");
         assert_eq!(data.members.len(), 5);

@@ -4,18 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, Read as _};
 
 use chat_state::features::admin::bots::TOKEN_PREFIX;
-use chat_state::features::files::ImportedFile;
-use chat_state::features::import::TIME_MS_MAX;
+use chat_state::features::import::{Item, Member, TIME_MS_MAX};
+use chat_state::features::revisions::qualified_emoji;
 use chat_state::file::{Attachment, Blob};
-use chat_state::room::Notice;
+use chat_state::message::{Details, Message, References};
+use chat_state::room::{Notice, Webhook};
 use data_encoding::HEXLOWER;
-use wire::limits::{BLOCKS_PER_USER_MAX, MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
+use wire::limits::{BLOCKS_PER_USER_MAX, MENTIONS_MAX, MESSAGE_TEXT_BYTES_MAX, VIEW_LIMIT_MAX};
 use wire::v2::admin::Setting;
 use wire::v2::file::{is_valid_media_type, is_valid_name};
+use wire::v2::item::MENTION_ALL;
+use wire::v2::notify::NotifyLevel;
+use wire::v2::request::Notify;
 use wire::v2::room::{Act, Role};
 
-use crate::storage::query::transfer::{BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, PersonLine, ROLES};
-use crate::transfer::dataset::{Author, Conversation, Dataset, Malformed, Member};
+use crate::storage::query::transfer::{
+    BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, ROLES,
+};
+use crate::transfer::dataset::{Conversation, Dataset, Malformed};
 
 /// Longest line in bytes. JSON takes up to six for one byte of text.
 const LINE_BYTES_MAX: u64 = 7 * MESSAGE_TEXT_BYTES_MAX as u64;
@@ -47,16 +53,14 @@ fn require(condition: bool, otherwise: &str) -> Result<(), String> {
     if condition { Ok(()) } else { Err(otherwise.to_owned()) }
 }
 
-fn attachment(
-    FileLine { name, media_type, content, preview, width, height }: FileLine,
-) -> Result<ImportedFile, String> {
+fn digest(hex: &str) -> Result<[u8; 32], &'static str> {
+    HEXLOWER.decode(hex.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok()).ok_or("sha256 is malformed")
+}
+
+fn attachment(FileLine { name, media_type, content, preview, width, height }: FileLine) -> Result<Attachment, String> {
     require(is_valid_name(&name) && is_valid_media_type(&media_type), "a file has an invalid name or type")?;
-    let hash = |line: &BlobLine| HEXLOWER.decode(line.sha256.as_bytes()).ok()?.try_into().ok();
-    let hashes =
-        [&content].into_iter().chain(&preview).map(hash).collect::<Option<_>>().ok_or("sha256 is malformed")?;
     let blob = |line: BlobLine| Blob { file: 0, size: line.size };
-    let attachment = Attachment { name, media_type, content: blob(content), preview: preview.map(blob), width, height };
-    Ok(ImportedFile { attachment, hashes })
+    Ok(Attachment { name, media_type, content: blob(content), preview: preview.map(blob), width, height })
 }
 
 #[derive(Default)]
@@ -67,6 +71,8 @@ struct Reader {
     has_ended: bool,
     /// Conversation and person of each member so far.
     members: BTreeSet<(u64, u64)>,
+    /// Position of the last message of each conversation.
+    positions: BTreeMap<u64, u64>,
     /// Number of blocks of each person.
     blocks: BTreeMap<u64, u64>,
 }
@@ -102,20 +108,40 @@ impl Reader {
                 self.require_people(people)?;
                 require(self.data.direct(people, created_ms) == id, "these people already have a direct conversation")
             }
-            Line::Message { conversation, person, time_ms, text, files } => {
-                require(self.data.admits(conversation, person), "unknown conversation, or a person who is not in it")?;
-                if !files.is_empty() {
-                    let files = files.into_iter().map(attachment).collect::<Result<Vec<_>, _>>()?;
-                    let encoded = postcard::to_allocvec(&files).expect("texts and numbers always encode");
-                    self.data.files.insert(self.data.messages.len(), encoded);
-                }
-                self.add_message(conversation, Author::Person(person), time_ms, &text)
+            Line::Webhook { person, conversation, by, sha256 } => {
+                self.require_people([by])?;
+                let is_bot = |number| {
+                    self.data.person(number).is_some_and(|person| person.bot && person.password_hash.is_none())
+                };
+                require(is_bot(person) && by < person, "a webhook is a bot without a token, and follows its creator")?;
+                require(self.is_room(conversation), "unknown room")?;
+                self.data.push(&Item::Webhook {
+                    webhook: Webhook { user: person, room: conversation, by },
+                    digest: digest(&sha256)?,
+                });
+                Ok(())
+            }
+            Line::Message(message) => self.add_message(message),
+            Line::Deleted { conversation, time_ms } => {
+                require(self.data.conversation(conversation).is_some(), "unknown conversation")?;
+                self.append(Message::new(conversation, 0, time_ms, ""), Vec::new())
+            }
+            Line::Reaction { conversation, message: number, emoji, people } => {
+                require(self.has_message(conversation, number), "unknown message")?;
+                let emoji = qualified_emoji(&emoji).ok_or("unknown emoji")?;
+                people.into_iter().try_for_each(|person| {
+                    self.data.push(&Item::Reaction { conversation, number, person, emoji });
+                    require(self.data.admits(conversation, person), "a person is not in the conversation")
+                })
             }
             Line::Notice { conversation, time_ms, act, by, person, count, text } => {
                 require(self.is_room(conversation), "unknown room")?;
                 self.require_people([by, person].into_iter().filter(|person| *person != 0))?;
                 let notice = Notice { act: Act::from_number(act).ok_or("unknown act")?, by, user: person, count };
-                self.add_message(conversation, Author::Notice(Box::new(notice)), time_ms, &text)
+                self.append(
+                    Message { conversation, time_ms, text, notice: Some(notice), ..Message::default() },
+                    Vec::new(),
+                )
             }
             Line::Member(member) => self.add_member(member),
             Line::Policy { setting, value } => {
@@ -155,21 +181,45 @@ impl Reader {
         Ok(())
     }
 
-    fn add_message(&mut self, conversation: u64, author: Author, time_ms: u64, text: &str) -> Result<(), String> {
-        // An omitted message would shift the positions of the members.
-        let place = format_args!("line {}", self.number);
-        require(self.data.add_message(conversation, author, time_ms, text, place), "the message is empty")
+    fn has_message(&self, conversation: u64, position: u64) -> bool {
+        self.positions.get(&conversation).is_some_and(|&last| (1..=last).contains(&position))
+    }
+
+    fn add_message(&mut self, line: MessageLine) -> Result<(), String> {
+        let MessageLine { conversation, person: sender, time_ms, text, reply_to, mentions, edited_ms, files } = line;
+        require(self.data.admits(conversation, sender), "unknown conversation, or a person who is not in it")?;
+        require(reply_to == 0 || self.has_message(conversation, reply_to), "unknown message")?;
+        require(mentions.len() <= MENTIONS_MAX && edited_ms <= TIME_MS_MAX, "mentions or edited_ms is out of range")?;
+        self.require_people(mentions.iter().copied().filter(|&person| person != MENTION_ALL))?;
+        let mentions = BTreeSet::from_iter(mentions).into_iter().collect();
+        let blobs = files.iter().flat_map(|one| [&one.content].into_iter().chain(&one.preview));
+        let hashes = blobs.map(|blob| digest(&blob.sha256)).collect::<Result<_, _>>()?;
+        let files = files.into_iter().map(attachment).collect::<Result<_, _>>()?;
+        let details = Details { references: References { reply_to, mentions, files }, edited_ms, ..Details::default() };
+        self.append(Message { conversation, sender, time_ms, text, details, ..Message::default() }, hashes)
+    }
+
+    fn append(&mut self, message: Message, hashes: Vec<[u8; 32]>) -> Result<(), String> {
+        *self.positions.entry(message.conversation).or_default() += 1;
+        // An omitted message would shift all later positions.
+        require(self.data.add_message(message, hashes, format_args!("line {}", self.number)), "the message is empty")
     }
 
     fn add_member(&mut self, member: MemberLine) -> Result<(), String> {
-        let MemberLine { conversation, person, role, floor, read, delivered, pinned } = member;
+        let MemberLine { conversation, person, role, floor, read, delivered, pinned, notify, muted_until_ms: until_ms } =
+            member;
+        require(
+            NotifyLevel::from_number(notify).is_some() && until_ms <= Notify::UNTIL_MS_MAX,
+            "notify or muted_until_ms is out of range",
+        )?;
+        let notify = Notify { notify, until_ms, ..Notify::default() }.value();
         require(self.data.admits(conversation, person), "unknown conversation, or a person who is not in it")?;
         require(self.members.insert((conversation, person)), "the member is given twice")?;
         let role = match role {
             Some(role) => ROLES.iter().find(|named| named.0 == role).ok_or("unknown role")?.1,
             None => Role::Member,
         };
-        let member = Member { conversation, person, role, floor, read, delivered, pinned };
+        let member = Member { conversation, person, role, floor, read, delivered, pinned, notify };
         self.data.add_member(member, format_args!("line {}", self.number));
         Ok(())
     }
@@ -225,6 +275,8 @@ mod tests {
             ("[1,1]", "[1,0]", "line 6: unknown person"),
             (r#""act":1"#, r#""act":99"#, "line 7: unknown act"),
             (r#""person":1,"time_ms""#, r#""person":2,"time_ms""#, "line 8: unknown conversation, or a person"),
+            (r#""hello""#, r#""hello","reply_to":1"#, "line 8: unknown message"),
+            (r#""hello""#, r#""hello","mentions":[3]"#, "line 8: unknown person"),
             ("hello", " ", "line 8: the message is empty"),
             ("hello", &"x".repeat(LINE_BYTES_MAX as usize), "line 8: the line is too long"),
             ("owner", "king", "line 9: unknown role"),

@@ -12,10 +12,11 @@ use std::sync::Arc;
 use chat_state::admin::{ImportProgress, Invitation, Report};
 use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::file::File;
+use chat_state::message::Details;
 use chat_state::room::{self, Room, Webhook, WebhookFilter};
 use chat_state::state::{
-    Change, Conversation, Details, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation,
-    NameKeys, NextIds, Person, Position, Rows, Token, User,
+    Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NameKeys,
+    NextIds, Person, Position, Rows, Token, User,
 };
 use rusqlite::{Connection, params};
 use wire::v2::admin::Setting;

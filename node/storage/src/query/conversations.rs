@@ -1,5 +1,6 @@
 //! Queries of a user's conversations.
 
+use chat_state::message::Message;
 use chat_state::room::Room;
 use rusqlite::params;
 use wire::limits::PREVIEW_BYTES_MAX;
@@ -7,7 +8,7 @@ use wire::v2::room::Role;
 
 use super::people::Person;
 use super::rooms::{Joined, SCANNED_MAX};
-use super::timeline::{COLUMNS, StoredMessage};
+use super::timeline::COLUMNS;
 use super::{QueryError, StateReader};
 use crate::tables::rows::{self, Prepared as _, person_at, sql, u64_at};
 
@@ -25,7 +26,7 @@ pub struct Summary {
     /// Messages up to this number are gone from this member's view.
     pub cleared: u64,
     /// The newest message in this view that is not deleted. Its text is cut to [`PREVIEW_BYTES_MAX`].
-    pub newest: Option<StoredMessage>,
+    pub newest: Option<Message>,
     /// Role of the requester, if the conversation is a room.
     pub role: Option<Role>,
     /// Settings of a room, unless the requester has left it.
@@ -89,7 +90,7 @@ impl StateReader {
     }
 
     /// The newest message above `floor` that is no notice, with its text cut to [`PREVIEW_BYTES_MAX`] and no details.
-    fn preview(&self, user: u64, conversation: u64, floor: u64) -> Result<Option<StoredMessage>, QueryError> {
+    fn preview(&self, user: u64, conversation: u64, floor: u64) -> Result<Option<Message>, QueryError> {
         let mut newest = self.find_one(
             &format!(
                 "SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number > ?2 AND deleted = 0 AND sender <> 0

@@ -1,12 +1,12 @@
 //! Queries of revisions and mentions, in rooms and direct conversations (docs/adr/0053).
 
+use chat_state::message::Message;
 use rusqlite::params;
 use wire::limits::{REPLY_CONTENT_BYTES_MAX, UNREAD_MENTIONS_MAX};
 use wire::v2::item::is_mentioned;
 use wire::v2::request::Block;
 
 use super::rooms::SCANNED_MAX;
-use super::timeline::StoredMessage;
 use super::{QueryError, StateReader};
 use crate::tables::rows::{self, Prepared as _, capped, sql, u64_at};
 use crate::tables::{details, records};
@@ -28,7 +28,7 @@ pub struct Revisions {
     /// Tombstones by ascending change number.
     pub deleted: Vec<Deletion>,
     /// Messages that were edited or reacted to, by the ascending change number of their latest revision.
-    pub messages: Vec<StoredMessage>,
+    pub messages: Vec<Message>,
     /// Change number up to which the lists are complete.
     pub cursor: u64,
     /// Whether there may be more.

@@ -19,6 +19,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chat_state::message::Message;
 use chat_state::room::{Membership, Room};
 use rusqlite::params;
 use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX, ROOM_SYNC_MESSAGES_MAX};
@@ -27,7 +28,6 @@ use wire::v2::room::Role;
 use super::conversations::Summary;
 use super::people::{Person, Profile};
 pub use super::revisions::Deletion;
-use super::timeline::StoredMessage;
 use super::{QueryError, StateReader};
 use crate::tables::records::{self, Record};
 use crate::tables::rooms::{MEMBERSHIP, membership_at};
@@ -119,7 +119,7 @@ pub struct SyncChunk {
     /// separately, or must not be shown yet.
     pub conversations: Vec<Summary>,
     /// Messages by ascending id.
-    pub messages: Vec<StoredMessage>,
+    pub messages: Vec<Message>,
     /// Tombstones by ascending change number, including those of messages that the device never received.
     pub deleted: Vec<Deletion>,
     /// Direct conversations with new edits or reactions, each with the change number of the latest.

@@ -1,10 +1,8 @@
 //! Messages for v2 clients: the next unread ones, and history. A request returns a bounded number of unread messages,
 //! see [`wire::v2`].
 
-use std::fmt;
-
-use chat_state::room::Notice;
-use chat_state::state::{Details, MemberReceipts};
+use chat_state::message::Message;
+use chat_state::state::MemberReceipts;
 use rusqlite::{Row, params};
 use wire::limits::{MESSAGES_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX};
 
@@ -12,57 +10,6 @@ use super::rooms::Joined;
 use super::{QueryError, StateReader};
 use crate::tables::details;
 use crate::tables::rows::{self, Prepared as _, capped, sql, u64_at};
-
-/// A message that is not deleted.
-#[derive(Clone, PartialEq, Eq)]
-pub struct StoredMessage {
-    /// Id of the message, which is also its change number.
-    pub id: u64,
-    /// Id of the conversation.
-    pub conversation: u64,
-    /// Number of the message in its conversation.
-    pub number: u64,
-    /// User id of the sender.
-    pub sender: u64,
-    /// Time of the message in milliseconds since 1970, UTC.
-    pub time_ms: u64,
-    /// Text of the message.
-    pub text: String,
-    /// Id of the device or node that wrote the message.
-    pub device: u64,
-    /// Sequence number of the write.
-    pub seq: u64,
-    /// What the message reports, if it is a notice. Its sender is then 0.
-    pub notice: Option<Notice>,
-    /// Reply, mentions, edit and reactions, as the user who has asked sees them.
-    pub details: Details,
-}
-
-impl StoredMessage {
-    /// The sequence number of the write if `device` wrote the message, and 0 otherwise.
-    pub fn seq_for(&self, device: u64) -> u64 {
-        if self.device == device { self.seq } else { 0 }
-    }
-
-    /// Upper bound of the bytes that the text, the mentions, the reactions and the attachments take in a reply.
-    pub(crate) fn content_bytes(&self) -> usize {
-        let Details { references, reactions, .. } = &self.details;
-        self.text.len() + 21 * references.mentions.len() + 96 * reactions.len() + 1024 * references.files.len()
-    }
-}
-
-/// Leaves out the text, which must not be logged.
-impl fmt::Debug for StoredMessage {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("StoredMessage")
-            .field("id", &self.id)
-            .field("conversation", &self.conversation)
-            .field("number", &self.number)
-            .field("sender", &self.sender)
-            .field("bytes", &self.text.len())
-            .finish_non_exhaustive()
-    }
-}
 
 /// A part of a conversation's history.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,7 +24,7 @@ pub enum Span {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HistoryPage {
     /// Messages in the order of the request.
-    pub messages: Vec<StoredMessage>,
+    pub messages: Vec<Message>,
     /// Whether there are more messages in that direction.
     pub more: bool,
     /// Number of unread messages that are not returned. [`StateReader::next`] counts those above the last returned
@@ -197,16 +144,16 @@ impl StateReader {
     }
 
     /// The message with this number, which must exist and not be deleted.
-    pub(crate) fn message(&self, user: u64, conversation: u64, number: u64) -> Result<StoredMessage, QueryError> {
+    pub(crate) fn message(&self, user: u64, conversation: u64, number: u64) -> Result<Message, QueryError> {
         let query = format!("SELECT {COLUMNS} FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0");
         let mut statement = self.connection.prepare_cached(&query)?;
         Ok(statement.query_row([conversation, number].map(sql), |row| self.message_at(row, user))?)
     }
 
     /// Reads the columns [`COLUMNS`], and the details as `user` sees them.
-    pub(super) fn message_at(&self, row: &Row<'_>, user: u64) -> rusqlite::Result<StoredMessage> {
+    pub(super) fn message_at(&self, row: &Row<'_>, user: u64) -> rusqlite::Result<Message> {
         let (conversation, number, sender) = (u64_at(row, 1)?, u64_at(row, 2)?, u64_at(row, 3)?);
-        Ok(StoredMessage {
+        Ok(Message {
             id: u64_at(row, 0)?,
             conversation,
             number,

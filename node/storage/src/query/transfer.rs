@@ -3,27 +3,28 @@
 //! An export holds no id or number of its cluster. People and conversations are numbered from 1, in the order of their
 //! creation, and a position in a conversation counts the exported messages up to it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 
 use chat_state::admin::ImportProgress;
 use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::file::{Attachment, Blob, File};
+use chat_state::message::{Details, Message, Reaction, References};
 use chat_state::room::{Notice, RoomState};
 use data_encoding::HEXLOWER;
-use rusqlite::{Connection, Row};
+use rusqlite::{Connection, Row, params};
 use serde::{Deserialize, Serialize};
 use wire::limits::VIEW_LIMIT_DEFAULT;
 use wire::v2::admin::Setting;
-use wire::v2::request::{Block, Pin};
+use wire::v2::item::MENTION_ALL;
+use wire::v2::request::{Block, Notify, Pin};
 use wire::v2::room::Role;
 
+use super::timeline::COLUMNS;
 use super::{QueryError, StateReader};
-use crate::tables::details::list_at;
-use crate::tables::files;
 use crate::tables::rooms::{MEMBERSHIP, ROOM, membership_at, room_at};
-use crate::tables::rows::{FLAGS, Prepared as _, flags_at, postcard_at, u64_at};
-use crate::tables::{admin, imports};
+use crate::tables::rows::{FLAGS, Prepared as _, flags_at, sql, u64_at};
+use crate::tables::{admin, files, imports, records};
 
 /// Version of the format. A release reads all versions up to its own.
 pub const FORMAT_VERSION: u32 = 1;
@@ -42,45 +43,38 @@ pub const ROLES: [(&str, Role); 5] = [
 #[serde(tag = "type", rename_all = "kebab-case", deny_unknown_fields)]
 #[expect(missing_docs, reason = "the fields are specified with the format")]
 pub enum Line {
-    Samira {
-        version: u32,
-    },
+    Samira { version: u32 },
     Person(PersonLine),
-    Block {
-        person: u64,
-        blocked: u64,
-    },
+    Block { person: u64, blocked: u64 },
     Room(RoomLine),
-    Direct {
-        id: u64,
-        people: [u64; 2],
-        created_ms: u64,
-    },
-    Message {
-        conversation: u64,
-        person: u64,
-        time_ms: u64,
-        text: String,
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        files: Vec<FileLine>,
-    },
-    Notice {
-        conversation: u64,
-        time_ms: u64,
-        act: u64,
-        by: u64,
-        person: u64,
-        count: u64,
-        text: String,
-    },
+    Direct { id: u64, people: [u64; 2], created_ms: u64 },
+    Webhook { person: u64, conversation: u64, by: u64, sha256: String },
+    Message(MessageLine),
+    Deleted { conversation: u64, time_ms: u64 },
+    Reaction { conversation: u64, message: u64, emoji: String, people: Vec<u64> },
+    Notice { conversation: u64, time_ms: u64, act: u64, by: u64, person: u64, count: u64, text: String },
     Member(MemberLine),
-    Policy {
-        setting: String,
-        value: u64,
-    },
-    End {
-        lines: u64,
-    },
+    Policy { setting: String, value: u64 },
+    End { lines: u64 },
+}
+
+/// A message that somebody has written.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[expect(missing_docs, reason = "the fields are specified with the format")]
+pub struct MessageLine {
+    pub conversation: u64,
+    pub person: u64,
+    pub time_ms: u64,
+    pub text: String,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub reply_to: u64,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub mentions: Vec<u64>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub edited_ms: u64,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub files: Vec<FileLine>,
 }
 
 /// An attachment.
@@ -172,6 +166,10 @@ pub struct MemberLine {
     pub delivered: u64,
     #[serde(skip_serializing_if = "is_default")]
     pub pinned: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    pub notify: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub muted_until_ms: u64,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -215,7 +213,8 @@ impl StateReader {
         emit(Line::Samira { version: FORMAT_VERSION })?;
         export.people(&mut emit)?;
         export.conversations(&mut emit)?;
-        export.messages(&mut emit)?;
+        export.webhooks(&mut emit)?;
+        export.messages(self, &mut emit)?;
         export.members(&mut emit)?;
         export.policy(&mut emit)?;
         Ok(write(&Line::End { lines })?)
@@ -234,7 +233,7 @@ struct Export<'c> {
     users: Vec<u64>,
     /// Ids of the exported conversations and rooms, ascending.
     conversations: Vec<u64>,
-    /// Numbers of the exported messages of each conversation, ascending.
+    /// Numbers of the exported messages of each conversation, and of deleted ones that they reply to, ascending.
     numbers: BTreeMap<u64, Vec<u64>>,
     /// The default room if nobody has used it. Every new cluster has one, so it is left out.
     unused_room: Option<u64>,
@@ -249,7 +248,12 @@ impl<'c> Export<'c> {
     fn new(connection: &'c Connection) -> rusqlite::Result<Export<'c>> {
         let ids = |query: &str| connection.find_all(query, [], |row| u64_at(row, 0));
         let mut numbers = BTreeMap::<u64, Vec<u64>>::new();
-        let query = format!("SELECT conversation, number FROM messages WHERE {KEPT} ORDER BY conversation, number");
+        let query = format!(
+            "SELECT conversation, number FROM messages WHERE {KEPT}
+             UNION SELECT conversation, reply_to FROM details JOIN messages USING (conversation, number)
+                 WHERE {KEPT} AND reply_to <> 0
+             ORDER BY 1, 2"
+        );
         connection.find_all(&query, [], |row| {
             numbers.entry(u64_at(row, 0)?).or_default().push(u64_at(row, 1)?);
             Ok(())
@@ -343,25 +347,71 @@ impl<'c> Export<'c> {
         Ok(())
     }
 
-    /// In the order of the whole cluster, by which clients sort their lists of conversations.
-    fn messages(&self, emit: Emit<'_>) -> Result<(), ExportError> {
-        let query = format!(
-            "SELECT conversation, sender, time_ms, text, notice,
-                    (SELECT files FROM details WHERE (conversation, number) = (messages.conversation, messages.number))
-             FROM messages NOT INDEXED WHERE {KEPT} ORDER BY id"
-        );
-        self.each(emit, &query, |row| {
-            let conversation = number_in(&self.conversations, u64_at(row, 0)?);
-            let (person, time_ms, text) = (self.person_at(row, 1)?, u64_at(row, 2)?, row.get(3)?);
-            let line = if person == 0 {
-                let Notice { act, by, user, count } = postcard_at(row, 4)?;
-                let [by, person] = [by, user].map(|user| number_in(&self.users, user));
-                Line::Notice { conversation, time_ms, act: act.number(), by, person, count, text }
-            } else {
-                Line::Message { conversation, person, time_ms, text, files: self.files(list_at(row, 5)?)? }
-            };
-            Ok((conversation != 0).then_some(line))
+    fn webhooks(&self, emit: Emit<'_>) -> Result<(), ExportError> {
+        self.each(emit, "SELECT user, by, room, digest FROM webhooks ORDER BY user", |row| {
+            let (person, by) = (self.person_at(row, 0)?, self.person_at(row, 1)?);
+            let conversation = number_in(&self.conversations, u64_at(row, 2)?);
+            Ok(Some(Line::Webhook { person, conversation, by, sha256: HEXLOWER.encode(row.get_ref(3)?.as_blob()?) }))
         })
+    }
+
+    /// In the order of the whole cluster, by which clients sort their lists of conversations.
+    fn messages(&self, reader: &StateReader, emit: Emit<'_>) -> Result<(), ExportError> {
+        let mut statement =
+            self.connection.prepare(&format!("SELECT {COLUMNS} FROM messages NOT INDEXED WHERE {KEPT} ORDER BY id"))?;
+        let mut positions = BTreeMap::new();
+        for message in statement.query_map([], |row| reader.message_at(row, 0))? {
+            let Message { conversation: id, number, sender, time_ms, text, notice, details, id: _, device: _, seq: _ } =
+                message?;
+            let Details { references: References { reply_to, mentions, files }, edited_ms, reactions, changed: _ } =
+                details;
+            let (conversation @ 1.., position) = (number_in(&self.conversations, id), self.position(id, number)) else {
+                continue;
+            };
+            for _ in positions.insert(id, position).unwrap_or(0) + 1..position {
+                emit(Line::Deleted { conversation, time_ms })?;
+            }
+            let person = |user| number_in(&self.users, user);
+            emit(match notice {
+                Some(Notice { act, by, user, count }) => Line::Notice {
+                    conversation,
+                    time_ms,
+                    act: act.number(),
+                    by: person(by),
+                    person: person(user),
+                    count,
+                    text,
+                },
+                None => {
+                    // A client may mention an id that nobody has.
+                    let mentions = mentions
+                        .into_iter()
+                        .filter(|&user| user == MENTION_ALL || person(user) != 0)
+                        .map(person)
+                        .collect();
+                    let (person, reply_to, files) = (person(sender), self.position(id, reply_to), self.files(files)?);
+                    Line::Message(MessageLine {
+                        conversation,
+                        person,
+                        time_ms,
+                        text,
+                        reply_to,
+                        mentions,
+                        edited_ms,
+                        files,
+                    })
+                }
+            })?;
+            for Reaction { emoji, .. } in reactions {
+                let query =
+                    "SELECT user FROM reactions WHERE (conversation, number, emoji) = (?1, ?2, ?3) ORDER BY user";
+                let people = self
+                    .connection
+                    .find_all(query, params![sql(id), sql(number), emoji], |row| self.person_at(row, 0))?;
+                emit(Line::Reaction { conversation, message: position, emoji, people })?;
+            }
+        }
+        Ok(())
     }
 
     /// The attachments whose files were not given up.
@@ -381,16 +431,16 @@ impl<'c> Export<'c> {
 
     /// Members of a room are in the order in which they joined, which decides who succeeds an owner.
     fn members(&self, emit: Emit<'_>) -> Result<(), ExportError> {
-        let query = format!("SELECT key, owner FROM records WHERE name = '{}' AND value <> 0", Pin::TABLE);
-        let pair = |row: &Row<'_>| Ok((u64_at(row, 0)?, u64_at(row, 1)?));
-        let pins = BTreeSet::from_iter(self.connection.find_all(&query, [], pair)?);
         let member = |row: &Row<'_>, role: Option<Role>, numbers: [u64; 3]| {
-            let (id, user) = pair(row)?;
+            let (id, user) = (u64_at(row, 0)?, u64_at(row, 1)?);
             let [floor, read, delivered] = numbers.map(|number| self.position(id, number));
             let role = ROLES.iter().find(|named| Some(named.1) == role).map(|named| named.0.to_owned());
             let (conversation, person) = (number_in(&self.conversations, id), number_in(&self.users, user));
+            let record = |table| records::value(self.connection, user, table, id);
+            let (pinned, Notify { notify, until_ms: muted_until_ms, .. }) =
+                (record(Pin::TABLE)? != 0, Notify::from_record(id, record(Notify::TABLE)?));
             let line =
-                MemberLine { conversation, person, role, floor, read, delivered, pinned: pins.contains(&(id, user)) };
+                MemberLine { conversation, person, role, floor, read, delivered, pinned, notify, muted_until_ms };
             Ok((conversation != 0).then_some(Line::Member(line)))
         };
         let query = "SELECT conversation, user, cleared, read_mark, delivered_mark FROM members ORDER BY 1, 2";

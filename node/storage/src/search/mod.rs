@@ -18,13 +18,13 @@ mod tests;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use chat_state::message::Message;
 use rusqlite::Row;
 use wire::limits::REPLY_CONTENT_BYTES_MAX;
 use wire::search::{Query, fold};
 
 use self::index::Index;
 pub use self::indexer::{Indexer, start_indexer};
-use crate::query::timeline::StoredMessage;
 use crate::query::{QueryError, StateReader};
 use crate::tables::rows::{Prepared as _, capped, sql, u64_at};
 
@@ -69,7 +69,7 @@ impl std::fmt::Debug for MessageSearch {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Found {
     /// Messages by descending id.
-    pub messages: Vec<StoredMessage>,
+    pub messages: Vec<Message>,
     /// [`MessageSearch::before`] for the next part; `None` if this is the last.
     pub before: Option<u64>,
     /// If the search has stopped among unindexed messages, the percentage that the index lacks. Otherwise 0.

@@ -39,7 +39,7 @@ impl World {
     }
 
     /// All parts of a result.
-    fn find(&self, user: u64, mut search: MessageSearch) -> Vec<StoredMessage> {
+    fn find(&self, user: u64, mut search: MessageSearch) -> Vec<Message> {
         let mut hits = Vec::new();
         loop {
             let found = self.reader.search_messages(user, &search).unwrap();
@@ -54,7 +54,7 @@ impl World {
     }
 
     /// What a user finds by reading the history of all their conversations.
-    fn scan(&self, user: u64, search: &MessageSearch) -> Vec<StoredMessage> {
+    fn scan(&self, user: u64, search: &MessageSearch) -> Vec<Message> {
         let history = |&id: &u64| self.reader.history(user, id, Span::After(0), 1000, u32::MAX).unwrap();
         let mut all: Vec<_> = self.conversations.iter().filter_map(history).flat_map(|page| page.messages).collect();
         all.retain(|message| {

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use chat_state::state::{Details, Reaction, References};
+use chat_state::message::{Details, Reaction, References};
 use rusqlite::{Connection, Row, params};
 use serde::Serialize;
 use serde::de::DeserializeOwned;

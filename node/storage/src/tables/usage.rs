@@ -142,7 +142,8 @@ pub(crate) fn charge_at(row: &Row<'_>) -> rusqlite::Result<(u64, i64)> {
 
 /// Charges the text of the new account `user` to `payer`.
 pub(crate) fn set_payer(connection: &Connection, user: u64, payer: u64) -> rusqlite::Result<()> {
-    connection.write("INSERT INTO stored_text (user, bytes, payer) VALUES (?1, 0, ?2)", [user, payer].map(sql))
+    connection
+        .write("INSERT OR REPLACE INTO stored_text (user, bytes, payer) VALUES (?1, 0, ?2)", [user, payer].map(sql))
 }
 
 fn write(connection: &Connection, user: u64, sum: &mut Sum) -> rusqlite::Result<()> {

@@ -33,7 +33,7 @@ pub const WRITER: Writer = Writer { device: 1, epoch: 1 };
 pub const START_MS: u64 = 1_795_000_000_000;
 
 /// Password hash of new accounts.
-pub const PASSWORD_HASH: &str = "hash";
+pub const PASSWORD_HASH: &str = "$argon2id$hash";
 
 /// Id of the device that [`Machine::signup`] gives a user.
 pub fn device_of(user: u64) -> u64 {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use anyhow::{Context, Result, ensure};
-use chat_state::state::References;
+use chat_state::message::References;
 use client_core::model::{Message, Reaction};
 
 use super::messages::Position;

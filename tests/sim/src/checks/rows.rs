@@ -1,9 +1,10 @@
 //! What the oracles learn about a log entry: its commands, and owned copies of the rows that they have changed.
 
 use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Subject};
+use chat_state::message::References;
 use chat_state::op::Tagged;
 use chat_state::room::{Membership, Room};
-use chat_state::state::{Change, References};
+use chat_state::state::Change;
 use serde::Deserialize;
 use wire::replication::command::{Batch, Command};
 use wire::replication::decode;

@@ -1,22 +1,14 @@
 //! Tests of the phases of a feed.
 
+use chat_state::message::Message;
+
 use super::*;
 
 const USER: u64 = 2;
 
 fn message(id: u64, conversation: u64) -> Effect {
     let (text, number) = ("x".into(), id);
-    let kind = EffectKind::Message {
-        conversation,
-        number,
-        sender: 1,
-        time_ms: 0,
-        text,
-        device: 1,
-        seq: 1,
-        notice: None,
-        references: None,
-    };
+    let kind = EffectKind::Message(Message { conversation, number, sender: 1, text, ..Message::default() }.into());
     Effect { id, audience: vec![1].into(), scope: Scope::Audience, kind }
 }
 

@@ -7,6 +7,8 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read, Seek};
 
+use chat_state::features::import::Member;
+use chat_state::message::Message;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use wire::limits::NAME_CHARS_MAX;
@@ -16,7 +18,7 @@ use wire::v2::room::Role;
 use self::archive::Archive;
 use crate::slack::markup;
 use crate::storage::query::transfer::{PersonLine, RoomLine};
-use crate::transfer::dataset::{Author, Conversation, Dataset, Malformed, Member, printable};
+use crate::transfer::dataset::{Conversation, Dataset, Malformed, printable};
 
 const USERS: &str = "users.json";
 
@@ -105,7 +107,7 @@ pub(in crate::transfer) fn read(input: impl Read + Seek, now_ms: u64) -> Result<
             None => reader.data.changes.note("Files of the archive omitted", &name),
         }
     }
-    reader.data.messages.sort_by_key(|message| message.time_ms);
+    reader.data.sort_timeline();
     Ok(reader.data)
 }
 
@@ -276,7 +278,7 @@ impl Reader {
         for (_, kind) in changes.into_iter().filter(|(applies, _)| *applies) {
             self.data.changes.note(kind, place);
         }
-        self.data.add_message(conversation, Author::Person(person), time_ms, &text, place);
+        self.data.add_message(Message::new(conversation, person, time_ms, &text), Vec::new(), place);
         Ok(())
     }
 }

@@ -70,7 +70,7 @@ fn reads_an_export_in_the_order_of_time() {
         data.transcript(),
         ["1 ann: a\u{fffd}b", "3 cy: hi all", "1 bob: @ann yes :tada:", "1 ci: built", "4 ann: hi"]
     );
-    assert_eq!(data.messages[2].time_ms, 300_500);
+    assert_eq!(data.messages()[2].time_ms, 300_500);
     let people: Vec<_> = data.people.iter().map(|one| (&*one.nickname, one.admin, one.suspended)).collect();
     assert_eq!(people, [("Ann A.", true, false), ("bob", false, false), ("cy", false, true), ("ci", false, false)]);
 

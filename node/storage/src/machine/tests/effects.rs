@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
 
 use chat_state::effect::{Applied, Audience, Effect, EffectKind, Listener};
+use chat_state::message::Message;
 use chat_state::resolve::Chat;
 use chat_state::state::{Person, Revocation};
 use wire::replication::entry::{Member, Membership, Payload};
@@ -47,16 +48,12 @@ fn every_change_is_reported_to_its_audience() {
     [ALICE, BOB, CAROL].iter().for_each(|user| audience.enter(*user));
     let both = vec![ALICE, BOB];
     let receipts = |delivered, read| EffectKind::Receipts { conversation: 1, user: BOB, delivered, read };
-    let text = |text: &str, number, seq, time_ms| EffectKind::Message {
-        conversation: 1,
-        number,
-        references: None,
-        sender: ALICE,
-        time_ms,
-        text: text.into(),
-        device: device_of(ALICE),
-        seq,
-        notice: None,
+    let text = |text: &str, number, seq, time_ms| {
+        let (id, text, device) = (number + 1, text.into(), device_of(ALICE));
+        EffectKind::Message(
+            Message { id, conversation: 1, number, sender: ALICE, time_ms, text, device, seq, ..Message::default() }
+                .into(),
+        )
     };
     m.write(ALICE, ops::send_to("bob", "one"));
     m.write(ALICE, ops::send(Chat::Legacy("alice_bob"), "two"));
@@ -110,7 +107,9 @@ fn no_effects_for_users_without_a_session() {
     assert_eq!(effects(&reports), []);
     audience.enter(BOB);
     m.apply(send());
-    assert!(matches!(&effects(&reports)[..], [(4, users, EffectKind::Message { number: 3, .. })] if *users == [BOB]));
+    assert!(
+        matches!(&effects(&reports)[..], [(4, users, EffectKind::Message(it))] if it.number == 3 && *users == [BOB])
+    );
     audience.leave(BOB);
     m.apply(send());
     assert_eq!(effects(&reports), []);

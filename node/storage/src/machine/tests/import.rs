@@ -1,8 +1,10 @@
 //! Tests of the import op, and of the export of what it has written.
 
+use chat_state::features::import::Member;
 use chat_state::features::import::{ITEMS_MAX, Import, Item, TIME_MS_MAX};
 use chat_state::features::rooms::settings::Settings;
 use chat_state::features::{Administer, SetUp, Signup};
+use chat_state::message::Message;
 use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 use chat_state::room::Notice;
@@ -13,7 +15,7 @@ use wire::v2::room::{Act, Role, Room};
 
 use super::{Machine, anonymous, as_device, as_operator, ops, refused};
 use crate::query::StateReader;
-use crate::query::transfer::Line;
+use crate::query::transfer::{Line, MessageLine};
 
 const DIGEST: [u8; 32] = [7; 32];
 
@@ -32,11 +34,11 @@ fn person(person: u64, username: &'static str, fold: &'static str) -> Item<'stat
 }
 
 fn message(conversation: u64, person: u64, time_ms: u64, text: &str) -> Item<'_> {
-    Item::Message { conversation, person, time_ms, text }
+    Item::Message { message: Message::new(conversation, person, time_ms, text), hashes: Vec::new() }
 }
 
 fn member(conversation: u64, person: u64, role: Role, floor: u64) -> Item<'static> {
-    Item::Member { conversation, person, role, floor, read: u64::MAX, delivered: 0, pinned: false }
+    Item::Member(Member { conversation, person, role, floor, read: u64::MAX, delivered: 0, pinned: false, notify: 0 })
 }
 
 /// An import of two people, a room and a direct conversation.
@@ -47,7 +49,10 @@ fn items() -> Vec<Item<'static>> {
         person(2, "cy", "cy"),
         Item::Room { conversation: 1, settings: LAB },
         Item::Direct { conversation: 2, people: [2, 1], created_ms: 2 },
-        Item::Notice { conversation: 1, notice, time_ms: 10, text: "lab" },
+        Item::Message {
+            message: Message { notice: Some(notice), ..Message::new(1, 0, 10, "lab") },
+            hashes: Vec::new(),
+        },
         message(1, 1, 30, "one"),
         message(2, 2, 20, "two"),
         member(1, 1, Role::Owner, 0),
@@ -78,7 +83,7 @@ fn exported(reader: &StateReader) -> Vec<String> {
     let mut lines = Vec::new();
     let describe = |line: &Line| match line {
         Line::Room(room) => Some(format!("{} is {}, public {}", room.id, room.name, room.public)),
-        Line::Message { conversation, person, time_ms, text, .. } => {
+        Line::Message(MessageLine { conversation, person, time_ms, text, .. }) => {
             Some(format!("{conversation} {person}@{time_ms} {text}"))
         }
         Line::Member(one) => {
@@ -214,8 +219,16 @@ fn account_is_erased_only_after_the_import_of_its_messages() {
 #[test]
 fn blocks_and_pins_are_imported_and_exported() {
     let (_directory, mut m, reader) = Machine::on_disk();
-    let pin =
-        Item::Member { conversation: 2, person: 2, role: Role::Member, floor: 0, read: 0, delivered: 0, pinned: true };
+    let pin = Item::Member(Member {
+        conversation: 2,
+        person: 2,
+        role: Role::Member,
+        floor: 0,
+        read: 0,
+        delivered: 0,
+        pinned: true,
+        notify: 0,
+    });
     import(&mut m, 0, &[&items()[..5], &[pin, Item::Block { person: 2, blocked: 1 }]].concat());
     let mut found = Vec::new();
     let collect = |line: &Line| {

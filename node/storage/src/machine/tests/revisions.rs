@@ -1,8 +1,8 @@
 //! Tests of replies, mentions, edits and reactions.
 
+use chat_state::message::Details;
 use chat_state::op::Prepare as _;
 use chat_state::resolve::Chat;
-use chat_state::state::Details;
 use wire::limits::{REACTIONS_MAX, REACTIONS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX};
 use wire::replication::command::MessageRefusal::{self, *};
 use wire::replication::op::Auth;

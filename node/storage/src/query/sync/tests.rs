@@ -117,8 +117,8 @@ impl DeviceData {
         assert!(effect.id >= self.cursor, "ids never decrease");
         self.cursor = effect.id;
         match &effect.kind {
-            EffectKind::Message { conversation, number, sender, text, .. } => {
-                self.message(*conversation, *number, (effect.id, *sender, text.to_string()));
+            EffectKind::Message(it) => {
+                self.message(it.conversation, it.number, (effect.id, it.sender, it.text.clone()))
             }
             EffectKind::Deleted { conversation, number } => self.deleted(*conversation, *number),
             EffectKind::Receipts { conversation, user, delivered, read } => {

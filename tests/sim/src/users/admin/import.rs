@@ -9,8 +9,10 @@ use anyhow::{Result, ensure};
 use chat_state::features::Signup;
 use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::features::admin::invitations::code_digest;
+use chat_state::features::import::Member;
 use chat_state::features::import::{Import, Item};
 use chat_state::features::rooms::settings::Settings;
+use chat_state::message::Message;
 use chat_state::state::NameKeys;
 use contract::client::password;
 use data_encoding::{BASE64, HEXLOWER};
@@ -115,13 +117,25 @@ impl Source {
         items.push(Item::Direct { conversation: direct, people: [1, 2], created_ms: 0 });
         for (conversation, texts) in CONVERSATIONS.into_iter().zip(&self.texts) {
             for (text, year) in texts.iter().zip(YEARS) {
-                items.push(Item::Message { conversation, person: 2, time_ms: (year - 1970) * YEAR_MS, text });
+                items.push(Item::Message {
+                    message: Message::new(conversation, 2, (year - 1970) * YEAR_MS, text),
+                    hashes: Vec::new(),
+                });
             }
         }
         // Most messages are unread, so expiry overtakes the read positions.
         for (conversation, person) in (1..=people).map(|person| (room, person)).chain([(direct, 1)]) {
             let role = if person == 2 { Role::Owner } else { Role::Member };
-            items.push(Item::Member { conversation, person, role, floor: 0, read: 1, delivered: 1, pinned: false });
+            items.push(Item::Member(Member {
+                conversation,
+                person,
+                role,
+                floor: 0,
+                read: 1,
+                delivered: 1,
+                pinned: false,
+                notify: 0,
+            }));
         }
         items.push(Item::Block { person: people, blocked: people - 1 });
         items.push(Item::Publish { conversation: room, settings, history_from: 0, days: 0 });

@@ -1,0 +1,191 @@
+//! An export is lossless: after importing it, every user sees what they saw before.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use chat_state::features::{Administer, BeginFile, Import, PostWebhook};
+use chat_state::message::Message;
+use chat_state::op::{EncodedOp, Prepare};
+use chat_state::resolve::Chat;
+use chat_state::state::Lookup as _;
+use data_encoding::HEXLOWER;
+use proptest::prelude::*;
+use wire::replication::command::{Command, Outcome};
+use wire::replication::entry::{Member, Membership, Payload};
+use wire::replication::op::{OPS, tag_of};
+use wire::v2::admin::Setting;
+use wire::v2::file::{Attachment, Blob};
+use wire::v2::request::{Block, Bot, Notify, Pin, Send, SetPolicy, Webhook};
+use wire::v2::room::{Role, Room};
+
+use super::plan::{DatasetKeys, Plan};
+use super::{export, readers};
+use crate::storage::machine::state::StateDb;
+use crate::storage::query::StateReader;
+use crate::storage::query::conversations::Summary;
+use crate::storage::query::sync::{RoomSync, SyncFrom};
+use crate::storage::query::timeline::{HistoryPage, Span};
+use crate::storage::testing::{Machine, anonymous, as_operator, ops};
+
+const NAMES: [&str; 4] = ["ann", "bob", "cat", "dan"];
+
+/// Ops that set the cluster up, or whose state an export omits: devices, invitations, reports and unsent files.
+const NOT_DRAWN: &str = "signup register set_up import void login login_legacy add_device resume revoke bind_address \
+    password rehash reset invite report upload discard forget_files";
+
+/// A write of any kind that changes what users see. Many are refused, which does no harm.
+fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> EncodedOp {
+    let ([a, b, c, d], text, seq) = ([0, 1, 2, 3].map(|bit| bits >> bit & 1 == 1), &format!("text{bits}"), 0);
+    let room = Room { name: text, topic: text, public: a, history: b, announce: c && d, changed, ..Room::default() };
+    let (digest, prepare) = ([other as u8; 32], |request: &dyn Prepare| request.prepare().unwrap());
+    match kind {
+        0 => ops::open(NAMES[other as usize - 1]),
+        1 => ops::create(room, &[other]),
+        2 => ops::configure(conversation, Room { archived: bits < 30, gone: bits < 10, ..room }),
+        3 | 4 => ops::set_role(conversation, &[other], Role::from_number(1 + bits % 5).unwrap()),
+        5 | 6 => ops::edit(conversation, number, text, &[bits % 5]),
+        7 | 8 => ops::delete(Chat::Id(conversation), vec![number]),
+        9 => ops::mark(conversation, number + bits % 2, number),
+        10 => ops::clear(conversation, number),
+        11 => ops::nickname(text),
+        12 => ops::view_limit(50 + bits as u32),
+        13 => prepare(&Pin { conversation, pinned: a || b, seq }),
+        14 => prepare(&Notify { conversation, notify: bits % 3, until_ms: bits, seq }),
+        15 => prepare(&Block { user: other, on: a, seq }),
+        16 if a => prepare(&SetPolicy { key: Setting::MessageDays.number(), value: bits, conversation, seq }),
+        16 => prepare(&SetPolicy { key: Setting::FileQuotaMb.number(), value: bits, conversation: 0, seq }),
+        17 => prepare(&Webhook { conversation, nickname: text, digest: &HEXLOWER.encode(&digest), seq }),
+        18 => EncodedOp::new(&PostWebhook { digest, key: None, text, mentions_all: a }),
+        19 if bits < 30 => ops::delete_account(),
+        19 if a => EncodedOp::new(&Administer::SetSuspended { user: other, suspended: b }),
+        19 => prepare(&Bot { username: text, digest: &HEXLOWER.encode(&digest), ..Bot::default() }),
+        20 | 21 => {
+            let [content, preview] = [1, 2].map(|key| Blob { key, size: key, ..Blob::default() });
+            let files = vec![Attachment {
+                name: text,
+                media_type: "a/b",
+                content,
+                preview: a.then_some(preview),
+                width: 3,
+                height: 4,
+            }];
+            prepare(&Send { conversation, text, files, ..Send::default() })
+        }
+        22..30 => ops::react(conversation, number, if a { "👍" } else { "🎉" }, b || c),
+        _ => ops::post(conversation, text, if a { number } else { 0 }, &[bits % 5][..b.into()]),
+    }
+}
+
+fn apply(machine: &mut Machine, reader: &StateReader, steps: Vec<(u64, [u64; 5])>) {
+    let alone = Membership { configs: vec![vec![1]], nodes: vec![Member { id: 1, ..Member::default() }] };
+    machine.payload(Payload::Membership(alone)).unwrap();
+    for user in NAMES.map(|name| machine.signup(name)) {
+        for key in [1, 2] {
+            machine.write(user, EncodedOp::new(&BeginFile { key, size: key, sha256: [(2 * user + key) as u8; 32] }));
+            machine
+                .apply(Command::FileStored { file: reader.upload(user, key).unwrap().unwrap().id, holders: vec![1] });
+        }
+    }
+    machine.apply(as_operator(EncodedOp::new(&Administer::SetAdmin { user: 1, admin: true })));
+    machine.create_room(1, Room { name: "lab", ..Room::default() }, &[2, 3]);
+    machine.write(1, ops::open("bob"));
+    for (user, step) in steps {
+        let room = reader.summary(user, step[1]).unwrap().and_then(|summary| summary.room);
+        let op = draw(step, room.map_or(0, |room| room.changed));
+        if op.raw().tag == tag_of("post_webhook") {
+            machine.apply(anonymous(op));
+        } else {
+            machine.write(user, op);
+        }
+    }
+}
+
+/// What a user sees, as the queries of clients return it. Only ids and numbers are replaced, so a new field is compared.
+fn view(reader: &StateReader, user: u64) -> (String, Vec<(Summary, Vec<Message>, BTreeSet<String>)>) {
+    let from = SyncFrom { rooms: RoomSync::Summaries, ..SyncFrom::cursor(0, 1000) };
+    let synced = reader.sync(user, &from, 1000, false).unwrap();
+    assert!(!synced.more);
+    let records = |is_wanted: &dyn Fn(bool, u64) -> bool| {
+        let wanted = synced.records.iter().filter(|it| it.value != 0 && is_wanted(it.table == Block::TABLE, it.key));
+        BTreeSet::from_iter(
+            wanted.map(|it| format!("{} {}", it.table, if it.table == Block::TABLE { it.key } else { it.value })),
+        )
+    };
+    let mut conversations = Vec::new();
+    for id in BTreeSet::from_iter(synced.conversations.iter().map(|summary| summary.conversation)) {
+        let Some(HistoryPage { mut messages, .. }) = reader.history(user, id, Span::After(0), 1000, 1000).unwrap()
+        else {
+            continue;
+        };
+        let mut summary = reader.summary(user, id).unwrap().unwrap();
+        let numbers = Vec::from_iter(messages.iter().map(|message| message.number));
+        let position = |number: &mut u64| *number = numbers.partition_point(|seen| seen <= number) as u64;
+        for message in messages.iter_mut().chain(&mut summary.newest) {
+            [message.id, message.conversation, message.number, message.device, message.seq, message.details.changed] =
+                [0; 6];
+            let references = &mut message.details.references;
+            match &mut references.reply_to {
+                reply_to if *reply_to == 0 || numbers.contains(reply_to) => position(reply_to),
+                deleted => *deleted = u64::MAX,
+            }
+            for blob in
+                references.files.iter_mut().flat_map(|file| [&mut file.content].into_iter().chain(&mut file.preview))
+            {
+                blob.file = reader.file(blob.file).unwrap().unwrap().sha256[0].into();
+            }
+        }
+        [summary.conversation, summary.last_number, summary.cleared, summary.revised] = [0; 4];
+        let receipts = summary.members.iter_mut().flat_map(|member| [&mut member.read, &mut member.delivered]);
+        receipts.chain(&mut summary.mentions).for_each(position);
+        if let Some(room) = &mut summary.room {
+            room.changed = 0;
+            room.history_from.iter_mut().for_each(position);
+        }
+        conversations.push((summary, messages, records(&|is_block, key| !is_block && key == id)));
+    }
+    let policy = Setting::ALL.map(|setting| reader.setting(setting).unwrap());
+    let webhook = reader.webhook(&[user as u8; 32]).unwrap().map(|webhook| (webhook.user, webhook.by));
+    (
+        format!(
+            "{:?}",
+            (&synced.account, reader.user(user).unwrap(), records(&|is_block, _| is_block), policy, webhook)
+        ),
+        conversations,
+    )
+}
+
+fn exported(reader: &StateReader) -> String {
+    let mut bytes = Vec::new();
+    export::write(reader, &mut bytes, || Ok(())).unwrap();
+    String::from_utf8(bytes).unwrap()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(32))]
+    #[test]
+    fn every_user_sees_the_same_after_export_and_import(
+        steps in prop::collection::vec((1..=4_u64, [0..40_u64, 1..4, 1..8, 1..5, 0..256]), 0..300),
+    ) {
+        let directory = tempfile::tempdir().unwrap();
+        let open = |path: PathBuf| (Machine::on(StateDb::open(&path).unwrap()), StateReader::open(&path).unwrap());
+        let [(mut old, before), (mut new, after)] = ["old", "new"].map(|name| open(directory.path().join(name)));
+        apply(&mut old, &before, steps);
+        let data = readers::samira::read(exported(&before).as_bytes(), old.time_ms()).unwrap();
+        let keys = DatasetKeys::of(&data);
+        let items = Plan::new(&data, &keys).items(0).collect();
+        assert_eq!(new.apply(as_operator(EncodedOp::new(&Import { digest: [0; 32], position: 0, items }))), Outcome::Done);
+        for user in (1..=data.people.len() as u64).filter(|&user| before.user(user).unwrap().unwrap().live) {
+            assert_eq!(view(&before, user), view(&after, user));
+        }
+        assert_eq!(exported(&before), exported(&after));
+    }
+}
+
+#[test]
+fn every_op_is_drawn_or_known_not_to_be_exported() {
+    let drawn = (0..40).flat_map(|kind| [0, 40, 41].map(|bits| draw([kind, 1, 1, 1, bits], 0).raw().tag));
+    let known = BTreeSet::from_iter(drawn.chain(NOT_DRAWN.split_whitespace().map(tag_of)));
+    for name in OPS.iter().flatten() {
+        assert!(known.contains(&tag_of(name)), "add `{name}` to `draw`, and export what it stores");
+    }
+}
