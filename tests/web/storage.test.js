@@ -111,8 +111,11 @@ test("storage", async (t) => {
     assert.deepEqual(await bob.waitForText("rita", "by the owner"), ["hello", "by the owner"]);
   });
 
-  await t.test("a build leaves the rows of a newer one alone", async (t) => {
+  await t.test("a build leaves the rows of a newer or a pre-release one alone", async (t) => {
     const { page } = await startDevice(t, cluster, "eve", bob, { dedicated: true });
+    await withRows(page, (rows) => rows.put(2, "format"));
+    await page.reload();
+    await page.getByRole("alert").getByText("Clear the site data").waitFor();
     await withRows(page, (rows) => rows.put(1000, "format"));
     await page.reload();
     await page.getByRole("alert").getByText("newer version").waitFor();

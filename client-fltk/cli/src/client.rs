@@ -346,7 +346,7 @@ impl Client {
     /// Commands that fetch the names that these messages need and this device lacks. Empty while offline.
     pub(crate) fn name_requests<'a>(&self, messages: impl IntoIterator<Item = &'a Message>) -> Vec<Command> {
         let model = &self.model;
-        if model.link.state != LinkState::Online || model.link.lacks_rooms {
+        if model.link.state != LinkState::Online {
             return Vec::new();
         }
         let is_unknown = |user: &u64| *user != model.me() && !model.people.contains_key(user);

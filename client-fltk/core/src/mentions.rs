@@ -30,7 +30,7 @@ pub fn lookups(conversation: u64, text: &str) -> impl Iterator<Item = Command> {
 #[must_use]
 pub fn find(model: &Model, conversation: u64, text: &str, chosen: &[u64]) -> Vec<u64> {
     let Some(found) = model.conversations.get(&conversation) else { return Vec::new() };
-    if model.link.lacks_revisions || !text.contains('@') {
+    if !text.contains('@') {
         return Vec::new();
     }
     let people = model.people.values().filter(|person| !person.gone && !is_orphaned(person.user));

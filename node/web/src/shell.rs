@@ -41,7 +41,7 @@ fn stopped(session: Session, stop: Stop) -> AnyView {
     let action = match stop {
         Stop::OpenElsewhere => restart(strings::USE_HERE),
         Stop::StorageFull => restart(strings::TRY_AGAIN),
-        Stop::StorageDenied | Stop::StorageDamaged => {
+        Stop::StorageDenied | Stop::StorageDamaged | Stop::PreRelease => {
             button(Style::Primary, strings::CONTINUE_WITHOUT_SAVING, move || {
                 session.set_shared(true);
                 session.restart();

@@ -11,7 +11,7 @@ use crate::model::{Message, Model, is_orphaned};
 pub fn toggle(model: &Model, user: u64) -> Option<(&'static str, Msg)> {
     let is_blocked = model.is_blocked(user);
     let is_other = model.people.get(&user).is_some_and(|person| !person.gone) && user != model.me();
-    let is_offered = (is_other || is_blocked) && !is_orphaned(user) && !model.link.lacks_admin;
+    let is_offered = (is_other || is_blocked) && !is_orphaned(user);
     is_offered.then(|| {
         (if is_blocked { strings::UNBLOCK } else { strings::BLOCK }, Msg::Command(Command::block(user, !is_blocked)))
     })
@@ -22,7 +22,7 @@ pub fn report(app: &App, message: &Message) -> Option<AdminScreen> {
     let (model, id) = (&app.model, app.chat.as_ref()?.id);
     let is_member = !is_orphaned(id) && model.room(id).is_none_or(|room| room.role.is_member());
     let is_others = message.notice.is_none() && !message.deleted && message.sender != model.me();
-    (is_member && is_others && !model.link.lacks_admin).then_some(AdminScreen::NewReport(message.number))
+    (is_member && is_others).then_some(AdminScreen::NewReport(message.number))
 }
 
 /// Screen that reports a user's newest message in the open conversation, if one is in memory.

@@ -51,11 +51,7 @@ pub(super) fn typed(app: &mut App, text: &str, caret: usize) -> Option<Cmd> {
     let start = mention_starts(&text[..caret]).next_back().filter(|&start| start >= line)?;
     let typed = &text[start + 1..caret];
     let goes_on = previous.is_some_and(|list| list.range.start == start && !list.candidates.is_empty());
-    if typed.starts_with(' ')
-        || typed.contains('\n')
-        || (typed.contains(' ') && !goes_on)
-        || app.model.link.lacks_revisions
-    {
+    if typed.starts_with(' ') || typed.contains('\n') || (typed.contains(' ') && !goes_on) {
         return None;
     }
     let (model, room) = (&app.model, rooms::open(app));

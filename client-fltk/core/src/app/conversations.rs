@@ -82,7 +82,7 @@ pub fn actions(app: &App) -> Vec<Action> {
     if let Some((label, msg)) = toggle_pin(&app.model, chat.id) {
         actions.insert(2, Action { label, shortcut: Some('p'), msg });
     }
-    if !is_orphaned(chat.id) && !app.model.is_removable(chat.id) && !app.model.link.lacks_revisions {
+    if !is_orphaned(chat.id) && !app.model.is_removable(chat.id) {
         let show = |label, shortcut, screen| Action { label, shortcut, msg: Msg::Panel(Input::Show(screen)) };
         actions.insert(0, show(strings::SEARCH_HERE, Some('f'), Screen::Search(Scope::Here)));
         actions.insert(1, show(strings::JUMP_TO_DATE_ITEM, Some('g'), Screen::Date));

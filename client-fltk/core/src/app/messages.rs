@@ -146,7 +146,7 @@ pub(super) fn toggle_reaction(app: &App, number: u64, emoji: &str) -> Option<Cmd
 
 fn may_write(app: &App) -> bool {
     let is_open = app.chat.as_ref().is_some_and(|chat| rooms::why_disabled(app, chat.id).is_none());
-    is_open && rooms::why_read_only(app).is_none() && !app.model.link.lacks_revisions
+    is_open && rooms::why_read_only(app).is_none()
 }
 
 pub(super) fn may_edit(app: &App, message: &Message) -> bool {
@@ -168,7 +168,7 @@ pub fn edit(app: &App, row_id: RowId) -> Option<Msg> {
 /// Input that opens the emoji picker for a row; `None` if the user cannot react. Announcements allow reactions.
 pub fn react(app: &App, row_id: RowId) -> Option<Msg> {
     let RowContent::Message(message, ..) = app.shown(row_id)? else { return None };
-    let is_live_room = rooms::open(app).is_some_and(|room| !room.settings.archived) && !app.model.link.lacks_revisions;
+    let is_live_room = rooms::open(app).is_some_and(|room| !room.settings.archived);
     (is_live_room || may_write(app)).then_some(Msg::Panel(Input::Show(Screen::React(message.number, None))))
 }
 

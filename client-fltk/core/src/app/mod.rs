@@ -426,11 +426,7 @@ impl App {
             listed.push(Listed::More(self.search.total - held));
         }
         // Enter chooses the first row, which must not be this one while a person may yet be found.
-        if self.tab != Tab::People
-            && !self.search.waiting
-            && self.search.failure.is_none()
-            && !self.model.link.lacks_revisions
-        {
+        if self.tab != Tab::People && !self.search.waiting && self.search.failure.is_none() {
             listed.push(Listed::Messages(text));
         }
         listed

@@ -1,8 +1,6 @@
 //! Address book: which of the cluster's addresses are allowed, the order in which they are tried, and their
 //! persistence.
 
-use std::collections::BTreeSet;
-
 use wire::session::Candidates;
 use wire::v2::item::Node;
 
@@ -29,8 +27,6 @@ pub(super) struct Addresses {
     pub(super) in_browser: bool,
     /// Whether there are nodes that may not be used, because this profile has no pin.
     pub(super) lacks_link: bool,
-    /// Addresses of nodes that were found to run a release without rooms.
-    old_nodes: BTreeSet<String>,
 }
 
 impl Addresses {
@@ -39,8 +35,7 @@ impl Addresses {
         let texts = |addresses: &[Address]| addresses.iter().map(Address::to_string).collect::<Vec<_>>();
         let given = texts(given);
         let candidates = build_candidates(&given, &texts(known));
-        let (kept, old_nodes) = Default::default();
-        Self { candidates, given, kept, plaintext_any, in_browser, lacks_link: false, old_nodes }
+        Self { candidates, given, kept: Default::default(), plaintext_any, in_browser, lacks_link: false }
     }
 
     /// Resets the backoff, so that the next attempt starts immediately.
@@ -73,15 +68,6 @@ impl Addresses {
     pub(super) fn learn_origins(&mut self, addresses: &[String], local: &mut Local) {
         self.candidates.learn(&as_nodes(addresses));
         self.keep(local);
-    }
-
-    /// Records that the current node lacks rooms or revisions. Returns whether to leave it for one that may have them, which happens
-    /// at most once for each address.
-    pub(super) fn skip_old_node(&mut self) -> bool {
-        let Self { candidates, old_nodes, .. } = self;
-        old_nodes.retain(|old| candidates.addresses().any(|address| address == old));
-        candidates.current().is_some_and(|current| old_nodes.insert(current.to_owned()))
-            && candidates.addresses().any(|address| !old_nodes.contains(address))
     }
 
     /// Stores the known addresses of the cluster.

@@ -7,17 +7,14 @@ use std::collections::BTreeMap;
 
 use wire::limits::{PEOPLE_PER_REPLY_MAX, RETRY_MS_MAX, ROOM_UNREAD_MAX};
 use wire::time::Millis;
-use wire::v2::{Reply, Request, reply, request};
+use wire::v2::{Reply, Request, request};
 
 use super::local::Local;
 use crate::model::delta::of_revisions;
 use crate::model::{
-    Conversation, Delta, Details, Message, MessageSource, Model, Outgoing, Person, References, Revision, Role, Room,
-    RoomChange, Summary, Target, Text, Write, WriteState,
+    Conversation, Delta, Details, Message, MessageSource, Model, Outgoing, Person, References, Revision, Room,
+    RoomChange, Target, Text, Write, WriteState,
 };
-
-/// Error for requests that the connected node does not know.
-pub(super) const NO_ROOMS: &str = "this server runs a release without rooms: ask its operator to upgrade it";
 
 /// Maximum background requests in flight. A user in hundreds of rooms keeps capacity for commands after a reconnect.
 const FETCHES_MAX: usize = 16;
@@ -169,8 +166,7 @@ fn names(local: &Local) -> Option<Fetch> {
 /// Requests for what a conversation lacks.
 fn wanted(found: &Conversation, model: &Model, view: Option<u64>) -> Vec<Fetch> {
     let (conversation, me, after) = (found.id, model.me(), found.revisions.known);
-    let revisions =
-        (found.lacks_revisions() && model.can_pull(found)).then_some(Fetch::Revisions { conversation, after });
+    let revisions = found.lacks_revisions().then_some(Fetch::Revisions { conversation, after });
     let Some(room) = found.room.as_ref().filter(|room| room.role.is_member()) else {
         // Only the summary of a backlog is pushed, and it has no preview.
         let newest = Fetch::Page { conversation, before: found.last_number.saturating_add(1), limit: 1 };
@@ -201,23 +197,6 @@ fn unread_gap(room: &Conversation, me: u64) -> Option<(u64, u64)> {
 /// The newest message in memory with a cut text, as a range of one number.
 fn cut_text(room: &Conversation) -> Option<(u64, u64)> {
     room.messages.values().rfind(|message| message.is_cut()).map(|message| (message.number, message.number))
-}
-
-/// Whether the profile is of little use on a node without rooms.
-pub(super) fn needs_rooms(model: &Model) -> bool {
-    model.rooms().any(|(_, room)| room.role.is_member())
-        || model.outbox.values().any(|outgoing| outgoing.write.changes_room())
-}
-
-/// Adds the rooms of a list that the model lacks. The list may be from another history than the model, so it changes no
-/// known conversation.
-pub(super) fn add_listed(local: &mut Local, list: &reply::Conversations<'_>) {
-    for summary in list.conversations.iter().map(Summary::from) {
-        let is_new = local.model.conversations.get(&summary.conversation).is_none_or(|found| found.members.is_empty());
-        if is_new && summary.role.is_some_and(Role::is_member) {
-            local.change(Delta::Conversation(summary));
-        }
-    }
 }
 
 /// Takes stored messages out of the outbox if their echo can no longer be fetched. In a room that the user has left, the

@@ -6,7 +6,6 @@ use wire::time::Millis;
 use wire::v2::{Reply, Request, request};
 
 use super::local::Local;
-use super::pending::NO_ADMIN;
 use super::wire::Wire;
 use crate::command::{Answer, Failure, Ticket};
 use crate::secret::Secret;
@@ -35,9 +34,6 @@ impl InvitationLookup {
     pub(super) fn pump(&mut self, wire: &mut Wire, local: &mut Local) {
         let may_send = matches!(wire.state(), State::Greeted | State::Ready) && wire.hangup.is_none();
         let Some((_, code)) = self.wanted.as_ref().filter(|_| may_send && self.deadline.is_none()) else { return };
-        if local.model.link.lacks_admin {
-            return self.finish(local, Err(Failure::NotNow(NO_ADMIN.to_owned())));
-        }
         wire.request_without_login(Request::Invitation(request::Invitation { invitation: code.as_str() }));
         self.deadline = Some(local.now().after(REPLY_TIMEOUT_MS));
     }

@@ -96,12 +96,6 @@ impl Login {
         self.wanted.is_some()
     }
 
-    /// Whether the pending login has a code, which only a node with `welcome.admin` knows.
-    pub(super) fn has_code(&self) -> bool {
-        let kind = self.wanted.as_ref().map(|wanted| &wanted.kind);
-        matches!(kind, Some(LoginKind::SignUp { invitation: Some(_), .. } | LoginKind::Reset(_)))
-    }
-
     /// Whether the user has asked for a reset that is still pending.
     pub(super) fn is_reset(&self) -> bool {
         self.wanted.as_ref().is_some_and(|wanted| wanted.is_reset)

@@ -45,7 +45,7 @@ use self::local::Local;
 pub use self::local::Now;
 use self::login::{Login, LoginKind};
 use self::outbox::Outbox;
-use self::pending::{NO_ADMIN, PendingRequests, Purpose};
+use self::pending::{PendingRequests, Purpose};
 use self::sync::SyncState;
 use self::wire::WITHOUT_LOGIN;
 pub(crate) use self::wire::Wire;
@@ -285,15 +285,6 @@ impl Engine {
         self.outbox.uploader.follow_outbox(&mut self.local);
         if !self.wire.is_ready() || !self.may_write() {
             return;
-        }
-        if self.local.model.link.lacks_rooms {
-            self.outbox.refuse_room_writes(&mut self.local);
-        }
-        if self.local.model.link.lacks_admin {
-            self.outbox.refuse_admin_writes(&mut self.local);
-        }
-        if self.local.model.link.lacks_revisions {
-            self.outbox.refuse_revisions(&mut self.local);
         }
         while self.wire.has_capacity()
             && let Some((request, key)) = self.outbox.uploader.poll_request(&self.local.model)
@@ -550,20 +541,10 @@ impl Engine {
         }
         let (node, address) = (welcome.node.to_owned(), address.unwrap_or_default().to_owned());
         self.learn_pin(welcome.pin);
-        let (lacks_rooms, lacks_admin) = (!welcome.rooms, !welcome.admin);
-        let model = &self.local.model;
-        let is_too_old = (lacks_rooms && fetch::needs_rooms(model))
-            || (!welcome.revisions && model.outbox.values().any(|outgoing| outgoing.write.needs_revisions()));
-        if is_too_old && self.addresses.skip_old_node() {
-            return self.wire.hang_up(if lacks_rooms { fetch::NO_ROOMS } else { pending::NO_REVISIONS });
-        }
         self.addresses.candidates.succeeded(self.local.now());
         self.local.change(Delta::Link(Link {
             node,
             address,
-            lacks_rooms,
-            lacks_admin,
-            lacks_revisions: !welcome.revisions,
             origin: welcome.url.parse().ok(),
             needs_root: welcome.url.ends_with(crate::link::TRUST_PATH),
             ..self.local.model.link.clone()
@@ -580,10 +561,6 @@ impl Engine {
         }
         if self.login.defer(self.addresses.candidates.current().unwrap_or_default(), self.local.now()) {
             return;
-        }
-        // Such a node would ignore the invitation, and create an account without its rooms.
-        if self.local.model.link.lacks_admin && self.login.has_code() {
-            self.fail_login(Failure::NotNow(NO_ADMIN.to_owned()));
         }
         let (identity, own) = (self.local.identity(), self.local.model.account.as_ref());
         if let Some(credentials) = self.login.credentials(identity, own) {

@@ -24,14 +24,15 @@ use wire::v2::code::Remedy;
 use wire::v2::reply::{Changes, Session};
 use wire::v2::{Code, Reply, Request};
 
-use super::fetch::NO_ROOMS;
 use super::local::Local;
 use super::login::login_prompt;
-use super::pending::{NO_ADMIN, Purpose};
+use super::pending::Purpose;
 use super::uploader::Uploader;
 use crate::command::{Answer, Failure, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, OUTBOX_MAX, WRITES_MAX};
-use crate::model::{Delta, EncodedRequest, Model, Outgoing, Refusal, Target, Text, Write, WriteState, is_orphaned};
+use crate::model::{
+    Delta, EncodedRequest, Model, Outgoing, References, Refusal, Target, Text, Write, WriteState, is_orphaned,
+};
 
 /// Error for writes to an orphaned conversation.
 pub(super) const GONE: &str = "the servers no longer have this conversation: it is kept here read-only";
@@ -136,28 +137,6 @@ impl Outbox {
         self.acknowledged = 0;
         let void = history_dependent(&local.model).map(|outgoing| (outgoing.key, outgoing.seq)).collect();
         self.refuse_all(local, void, Code::NoSuchConversation, GONE);
-    }
-
-    /// Refuses the writes that change rooms, because the node would not consume their sequence numbers. None of them
-    /// can have been applied: rooms exist only once every node supports them.
-    pub(super) fn refuse_room_writes(&mut self, local: &mut Local) {
-        self.refuse_unsupported(local, Write::changes_room, NO_ROOMS);
-    }
-
-    /// Refuses the writes of administration, for the same reasons.
-    pub(super) fn refuse_admin_writes(&mut self, local: &mut Local) {
-        self.refuse_unsupported(local, Write::needs_admin_support, NO_ADMIN);
-    }
-
-    /// Refuses replies, mentions, edits and reactions, for the same reasons.
-    pub(super) fn refuse_revisions(&mut self, local: &mut Local) {
-        self.refuse_unsupported(local, Write::needs_revisions, super::pending::NO_REVISIONS);
-    }
-
-    fn refuse_unsupported(&mut self, local: &mut Local, is_unsupported: fn(&Write) -> bool, text: &str) {
-        let void = history_dependent(&local.model).filter(|outgoing| is_unsupported(&outgoing.write));
-        let void = void.map(|outgoing| (outgoing.key, outgoing.seq)).collect();
-        self.refuse_all(local, void, Code::NotYet, text);
     }
 
     /// Refuses writes, given by key and sequence number.
@@ -601,7 +580,7 @@ pub(super) fn history_dependent(model: &Model) -> impl Iterator<Item = &Outgoing
         matches!(outgoing.state, WriteState::Queued | WriteState::Sent)
             && match &outgoing.write {
                 Write::Request { request, .. } => request.depends_on_history(),
-                write if write.needs_revisions() => true,
+                Write::Send { references, .. } if *references != References::default() => true,
                 Write::Send { to: Target::Conversation(id), .. } => model.room(*id).is_some(),
                 Write::Send { .. } => false,
             }

@@ -7,7 +7,7 @@ use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::time::Millis;
 use wire::v2::{Reply, Request, reply, request};
 
-use super::fetch::{Fetch, NO_ROOMS};
+use super::fetch::Fetch;
 use super::local::Local;
 use super::wire::Wire;
 use crate::admin::{Page, Query};
@@ -17,13 +17,6 @@ use crate::command::{
 use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
 use crate::model::delta::{of_history, of_history_after, of_next, role_of};
 use crate::model::{Delta, LinkState, Message, Person, Receipts, Role, Summary, Target, Write};
-
-/// Error for requests that a node without `welcome.admin` does not know.
-pub(super) const NO_ADMIN: &str = "this server runs a release without administration: ask its operator to upgrade it";
-
-/// Error for the requests from `edit` on, if the node does not know them.
-pub(super) const NO_REVISIONS: &str =
-    "this server runs a release without replies, edits, reactions and search: ask its operator to upgrade it";
 
 /// Requests and commands that the node has not answered.
 #[derive(Debug, Default)]
@@ -38,10 +31,6 @@ pub(super) struct PendingRequests {
 #[derive(Debug, PartialEq)]
 pub(super) enum Purpose {
     Sync,
-    /// Lists the conversations before a `sync`, for [`crate::model::Model::rooms_skipped`].
-    Listing {
-        skip: u64,
-    },
     Fetch(Fetch),
     /// Fetches a stored message of ours whose echo never arrived ([`super::sync::missed`]).
     Echo {
@@ -156,20 +145,6 @@ impl PendingRequests {
         {
             let model = &local.model;
             let (request, purpose) = match &command {
-                Command::After { .. } | Command::Rooms { .. } | Command::Members { .. } | Command::People(_)
-                    if model.link.lacks_rooms =>
-                {
-                    local.reject(ticket, NO_ROOMS);
-                    continue;
-                }
-                Command::Search(_) | Command::Locate { .. } if model.link.lacks_revisions => {
-                    local.reject(ticket, NO_REVISIONS);
-                    continue;
-                }
-                Command::Query(_) if model.link.lacks_admin => {
-                    local.reject(ticket, NO_ADMIN);
-                    continue;
-                }
                 &Command::After { conversation, after } => {
                     let newest = model.conversations.get(&conversation).map_or(0, |found| found.last_number);
                     // On the wire, `after: 0` means no bound, so the first message is fetched by itself.

@@ -1,6 +1,6 @@
 //! The engine's handling of commands, replies and `sync`.
 
-use wire::v2::reply::{Changes, Conversations};
+use wire::v2::reply::Changes;
 use wire::v2::{Code, Reply, Request, request};
 
 use super::login::LoginKind;
@@ -102,8 +102,7 @@ impl Engine {
                 }
             }
             (Purpose::Sync, Some(Reply::Changes(changes))) => self.synced(changes),
-            (Purpose::Listing { skip }, Some(Reply::Conversations(list))) => self.listed(skip, list),
-            (Purpose::Sync | Purpose::Listing { .. }, reply) => {
+            (Purpose::Sync, reply) => {
                 if let (Some(Reply::Error(error)), Some(address)) = (reply, self.addresses.candidates.current()) {
                     self.login.back_off(address, error.retry_ms, self.local.now());
                 }
@@ -210,34 +209,6 @@ impl Engine {
     // ---- sync --------------------------------------------------------------------------------------------------
 
     pub(super) fn sync(&mut self) {
-        if self.must_list_rooms() { self.list_rooms(0) } else { self.request_changes() }
-    }
-
-    fn must_list_rooms(&self) -> bool {
-        self.local.model.rooms_skipped && !self.local.model.link.lacks_rooms
-    }
-
-    /// Lists the rooms that the cursor has skipped. This precedes the `sync`, which then corrects whatever has changed
-    /// in between.
-    fn list_rooms(&mut self, skip: u64) {
-        let request = Request::Conversations(request::Page { skip, ..Default::default() });
-        self.sync.is_open = self.ask(&request, Purpose::Listing { skip });
-        self.sync.is_due |= !self.sync.is_open;
-    }
-
-    fn listed(&mut self, skip: u64, list: &Conversations<'_>) {
-        if !list.stale {
-            fetch::add_listed(&mut self.local, list);
-            if list.more && !list.conversations.is_empty() {
-                // Pages overlap, because rooms move up when one before them is left. The `sync` would not bring those.
-                return self.list_rooms(skip + list.conversations.len().div_ceil(2) as u64);
-            }
-            self.local.change(Delta::RoomsListed);
-        }
-        self.request_changes();
-    }
-
-    fn request_changes(&mut self) {
         let sent = self.ask(&sync::request_for(&self.local.model, self.outbox.acknowledged), Purpose::Sync);
         self.sync.is_open = sent;
         if sent {
@@ -260,10 +231,9 @@ impl Engine {
         self.local.change_all(of_changes(changes));
         self.outbox.synced(&mut self.local, changes);
         if changes.more {
-            self.request_changes();
+            self.sync();
         } else {
             self.sync.is_open = false;
-            self.sync.is_due |= !changes.stale && self.must_list_rooms();
             self.fetch_missed_echoes();
         }
         if self.login.read_only && !changes.stale {
@@ -291,7 +261,7 @@ impl Engine {
     /// Sends the background requests. They refer to ids and numbers, so they wait for a confirmed `sync`.
     pub(super) fn fetch_missing(&mut self) {
         let link = &self.local.model.link;
-        if !self.sync.is_confirmed || self.sync.is_open || link.stale || link.lacks_rooms {
+        if !self.sync.is_confirmed || self.sync.is_open || link.stale {
             return;
         }
         for fetch in self.fetcher.due(&self.local, self.sync.view) {

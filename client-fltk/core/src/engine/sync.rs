@@ -125,7 +125,7 @@ impl SyncState {
     /// for it.
     pub(super) fn poll_watch(&mut self, model: &Model) -> Option<Request<'static>> {
         let is_joined = |&id: &u64| model.room(id).is_some_and(|room| room.role.is_member());
-        let conversation = self.view.filter(is_joined).filter(|_| !model.link.lacks_rooms).unwrap_or(0);
+        let conversation = self.view.filter(is_joined).unwrap_or(0);
         let is_due = std::mem::take(&mut self.watch_due) || conversation != self.watched_room;
         self.watched_room = conversation;
         is_due.then(|| Request::Watch(request::Watch { users: self.watched.clone(), conversation }))

@@ -61,10 +61,8 @@ pub struct Conversation {
     /// Settings and role, if the conversation is a room.
     pub room: Option<Room>,
     /// How current the cached messages are.
-    #[serde(default = "Revisions::skipped")]
     pub revisions: Revisions,
     /// Numbers of messages that mention the user, cached or not. It has the unread ones, and perhaps some others.
-    #[serde(default)]
     pub mentions: BTreeSet<u64>,
 }
 

@@ -171,8 +171,6 @@ pub enum Delta {
         /// Id of the room.
         conversation: u64,
     },
-    /// Reports that the rooms which the cursor had skipped were listed.
-    RoomsListed,
     /// Replaces a record, or deletes it if the value is 0.
     Record(Record),
     /// Raises the cursor, up to which everything is known.
@@ -385,8 +383,7 @@ pub fn of_revisions(conversation: u64, after: u64, revisions: &reply::Revisions<
 
 fn of_messages(conversation: u64, messages: &reply::Messages<'_>, source: MessageSource) -> Vec<Delta> {
     let list = messages.messages.iter().map(|message| Delta::Message { conversation, message: message.into(), source });
-    // A node without revisions gives only the pages of rooms a cursor.
-    let has_cursor = messages.cursor != 0 && !messages.messages.is_empty();
+    let has_cursor = !messages.messages.is_empty();
     list.chain(has_cursor.then_some(Delta::Revised { conversation, revision: Revision::ReadAt(messages.cursor) }))
         .collect()
 }

@@ -70,7 +70,6 @@ pub struct Account {
     /// True for an administrator.
     pub admin: bool,
     /// True from the revocation of this device until the next login; see [`Model::is_revoked`](super::Model::is_revoked).
-    #[serde(default)]
     pub revoked: bool,
 }
 
@@ -178,7 +177,6 @@ pub struct Message {
     /// Bytes of the whole text if `text` is only its beginning, and otherwise 0.
     pub length: u64,
     /// Reply, mentions, edit and reactions, which most messages do not have. [`Message::details`] reads them.
-    #[serde(default)]
     pub details: Option<Box<Details>>,
 }
 
@@ -190,7 +188,6 @@ pub struct References {
     /// Ids of the users whom it mentions, and [`item::MENTION_ALL`].
     pub mentions: Vec<u64>,
     /// Attachments.
-    #[serde(default)]
     pub files: Vec<Attachment>,
 }
 

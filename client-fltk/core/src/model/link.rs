@@ -61,15 +61,9 @@ pub struct Link {
     pub stale: bool,
     /// True if a node has answered a login with `busy` during the present outage. The client keeps retrying.
     pub busy: bool,
-    /// True if the node that answers, or answered last, runs a release without rooms.
-    pub lacks_rooms: bool,
-    /// True if that node runs a release without administration.
-    pub lacks_admin: bool,
-    /// True if that node runs a release without replies, mentions, edits, reactions and search.
-    pub lacks_revisions: bool,
     /// Pin of the cluster, for links that are passed on; `None` until a node has answered.
     pub pin: Option<Pin>,
-    /// Where the cluster serves its page, for the same links. `None` for a node of an older release.
+    /// Where the cluster serves its page, for the same links.
     pub origin: Option<Origin>,
     /// True if a browser needs the cluster's root certificate for that page.
     pub needs_root: bool,

@@ -80,8 +80,6 @@ pub struct Model {
     pub drafts: BTreeMap<u64, Text>,
     /// Change number up to which this device knows everything.
     pub cursor: u64,
-    /// True if a release without rooms has moved the cursor, so that the user's rooms have to be listed once.
-    pub rooms_skipped: bool,
     /// True once this device has caught up, so that the node pushes every new change.
     pub synced: bool,
     /// State of the connection.
@@ -328,7 +326,6 @@ impl Model {
             Delta::Room { conversation, change } => self.room_change(*conversation, change),
             Delta::Revised { conversation, revision } => self.revision(*conversation, revision),
             Delta::RoomRemoved { conversation } => self.remove_room(*conversation),
-            Delta::RoomsListed => self.rooms_skipped = false,
             Delta::Record(record) => self.records.set(record),
             Delta::Cursor { cursor, synced } => {
                 self.cursor = self.cursor.max(*cursor);

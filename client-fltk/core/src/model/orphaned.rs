@@ -74,7 +74,6 @@ impl Model {
         }
         self.records = Records::default();
         self.cursor = 0;
-        self.rooms_skipped = false;
         self.synced = false;
     }
 

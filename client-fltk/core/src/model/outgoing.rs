@@ -49,7 +49,6 @@ pub enum Write {
         /// Text of the message, or the caption of its attachments.
         text: Text,
         /// Reply, mentions and attachments. The program stores the bytes of each under its key.
-        #[serde(default)]
         references: References,
     },
     /// Any other idempotent write.
@@ -63,7 +62,7 @@ pub enum Write {
 
 /// Request as a SAMIRA/2 message, without an id and a sequence number. Debug output shows only its name and length.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EncodedRequest(Vec<u8>);
+pub struct EncodedRequest(pub(crate) Vec<u8>);
 
 impl EncodedRequest {
     fn new(mut request: Request<'_>) -> Self {
@@ -137,30 +136,11 @@ impl Write {
         }
     }
 
-    /// Reads a write from the result of [`Write::to_bytes`]; `None` if the bytes are malformed. An unknown request is
-    /// kept, because a newer release may have queued it.
-    #[must_use]
-    pub fn from_bytes(bytes: &[u8], record: Option<Record>) -> Option<Self> {
-        Some(match table::read::<FromClient<'_>>(bytes).ok()?.request {
-            Some(send @ Request::Send(_)) => Self::new(send, record),
-            _ => Self::Request { request: EncodedRequest(bytes.to_vec()), record },
-        })
-    }
-
-    /// Encodes the write for a store, as a SAMIRA/2 message. The record is not included.
-    #[must_use]
-    pub fn to_bytes(&self) -> Vec<u8> {
-        match self {
-            Self::Send { to, text, references } => EncodedRequest::new(Request::Send(to.send(text, references))).0,
-            Self::Request { request, .. } => request.0.clone(),
-        }
-    }
-
     /// Request to send with the sequence number `seq`; `None` if this build does not know it.
     #[must_use]
     pub fn request(&self, seq: u64) -> Option<Request<'_>> {
         let mut request = match self {
-            // The name is left out, because a node that does not know ids would use it.
+            // The name is only for display.
             Self::Send { to: to @ Target::Account { .. }, text, references } => {
                 Request::Send(request::Send { username: "", ..to.send(text, references) })
             }
@@ -194,25 +174,6 @@ impl Write {
                     | Request::SetPolicy(request::SetPolicy { conversation: 1.., .. })
             )
         )
-    }
-
-    /// Whether only a node with `welcome.admin` knows the write.
-    #[must_use]
-    pub fn needs_admin_support(&self) -> bool {
-        use Request::{Administer, Block, Bot, Invite, Report, SetPolicy};
-        let Self::Request { request, .. } = self else { return false };
-        matches!(request.decode(), Some(Block(_) | Report(_) | SetPolicy(_) | Administer(_) | Invite(_) | Bot(_)))
-    }
-
-    /// Whether only a node with `welcome.revisions` knows the write. Another one would drop a message's references.
-    #[must_use]
-    pub fn needs_revisions(&self) -> bool {
-        match self {
-            Self::Send { references, .. } => *references != References::default(),
-            Self::Request { request, .. } => {
-                matches!(request.decode(), Some(Request::Edit(_) | Request::React(_) | Request::Notify(_)))
-            }
-        }
     }
 
     /// Whether the write is a message. Messages stay visible until they are in their conversation, or were cancelled.
@@ -315,7 +276,6 @@ mod tests {
     #[test]
     fn recipient_name_is_stored_but_only_the_id_is_sent() {
         let write = Write::send(Target::Account { user: 9, username: "bo".into() }, "x".into());
-        assert_eq!(Write::from_bytes(&write.to_bytes(), None).as_ref(), Some(&write));
         let sent = request::Send { user: 9, text: "x", seq: 4, ..request::Send::default() };
         assert_eq!(write.request(4), Some(Request::Send(sent)));
     }
@@ -323,8 +283,6 @@ mod tests {
     #[test]
     fn debug_output_hides_the_content_of_a_request() {
         let write = Write::new(Request::Nickname(request::Nickname { nickname: "secret", seq: 0 }), None);
-        let expected =
-            format!("Request {{ request: EncodedRequest(nickname, {} bytes), record: None }}", write.to_bytes().len());
-        assert_eq!(format!("{write:?}"), expected);
+        assert_eq!(format!("{write:?}"), "Request { request: EncodedRequest(nickname, 12 bytes), record: None }");
     }
 }

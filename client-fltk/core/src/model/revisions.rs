@@ -23,12 +23,6 @@ pub struct Revisions {
 }
 
 impl Revisions {
-    /// State of a conversation that a release without edits has cached, and whose cursor may have passed some.
-    #[must_use]
-    pub fn skipped() -> Self {
-        Self { latest: 1, known: 0 }
-    }
-
     /// Handles the `revised` of a summary.
     pub(super) fn summarized(&mut self, revised: u64, is_cache_empty: bool) {
         // Rule 1: an empty cache lacks no revision.

@@ -271,12 +271,7 @@ impl Model {
             && !self
                 .conversations
                 .get(&conversation)
-                .is_some_and(|found| found.lacks_newest() || (self.can_pull(found) && found.lacks_revisions()))
-    }
-
-    /// Whether the node answers `revisions` for a conversation.
-    pub(crate) fn can_pull(&self, found: &Conversation) -> bool {
-        !if found.room.is_some() { self.link.lacks_rooms } else { self.link.lacks_revisions }
+                .is_some_and(|found| found.lacks_newest() || found.lacks_revisions())
     }
 
     pub(super) fn room_summary(&mut self, summary: &Summary, role: Role) {

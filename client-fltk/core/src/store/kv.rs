@@ -1,11 +1,11 @@
-//! A profile in an ordered key-value store: the rows of the browser client, in IndexedDB or in memory.
+//! A profile in an ordered key-value store: in SQLite, in IndexedDB or in memory.
 //!
 //! Values are the model's types as JSON, so a new field of one needs a serde default. Numbers in keys have 16
 //! hexadecimal digits, and therefore sort numerically.
 //!
 //! | key | value |
 //! |---|---|
-//! | `identity`, `addresses` | the same parts of a [`Batch`](super::Batch) |
+//! | `identity`, `addresses` | the same parts of a [`Batch`] |
 //! | `data/head` | the account and the cursor |
 //! | `data/person/USER` | a [`Person`] |
 //! | `data/conversation/ID` | a [`Conversation`] without its messages |
@@ -14,20 +14,22 @@
 //! | `data/outbox/KEY` | an [`Outgoing`] |
 //! | `data/draft/ID` | the id and the text |
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::{Contents, Identity, Touched};
+use super::{Batch, Contents, Touched};
 use crate::link::Address;
 use crate::model::orphaned::next_range;
 use crate::model::{Account, Conversation, Message, Model, Outgoing, Person, Record, Text, is_orphaned};
 
-/// Version of the rows. Raise it when an older build would misread them or lose a part, and convert older rows in
-/// [`load`].
-pub const FORMAT: u32 = 2;
+/// Version of the rows. Raise it when a build would misread them or lose a part. Lower ones are of pre-release builds.
+pub const FORMAT: u32 = 8;
+
+/// Messages that are in memory at a time while a history is orphaned.
+const ORPHANED_AT_ONCE: usize = 1024;
 
 const IDENTITY: &str = "identity";
 const ADDRESSES: &str = "addresses";
@@ -76,7 +78,6 @@ pub struct Damaged;
 struct Head {
     account: Option<Account>,
     cursor: u64,
-    rooms_skipped: bool,
 }
 
 // ---- keys ----------------------------------------------------------------------------------------------------
@@ -138,9 +139,9 @@ pub async fn load<T: Transaction>(from: &T) -> Result<Contents, T::Error> {
     let (identity, people) = (read_one(from, IDENTITY), read_table::<Person, _>(from, PEOPLE));
     let (records, outbox) = (read_table(from, RECORDS), read_table::<Outgoing, _>(from, OUTBOX));
     let (drafts, addresses) = (read_table::<(u64, Text), _>(from, DRAFTS), load_addresses(from));
-    let Head { account, cursor, rooms_skipped } = head.await?.unwrap_or_default();
+    let Head { account, cursor } = head.await?.unwrap_or_default();
     let mut model = Model::default();
-    (model.account, model.cursor, model.rooms_skipped) = (account, cursor, rooms_skipped);
+    (model.account, model.cursor) = (account, cursor);
     let conversations = conversations.await?;
     let tails = Vec::from_iter(conversations.iter().map(|conversation| {
         let (id, first) = (conversation.id, conversation.tail_from(model.me()));
@@ -201,24 +202,46 @@ fn put_or_delete<T: Transaction>(to: &T, key: String, value: Option<impl Seriali
     }
 }
 
-/// Replaces the identity and the addresses, where they are given.
-///
-/// # Errors
-/// Those of the transaction.
-pub fn write_identity<T: Transaction>(
-    to: &T,
-    identity: Option<&Identity>,
-    addresses: Option<&[String]>,
-) -> Result<(), T::Error> {
-    identity.map_or(Ok(()), |identity| put(to, IDENTITY.to_owned(), identity))?;
-    addresses.map_or(Ok(()), |addresses| put(to, ADDRESSES.to_owned(), &addresses))
+/// The part of a [`Batch`] that one transaction writes.
+#[derive(Debug)]
+pub struct Part<'b> {
+    batch: Batch<'b>,
+    /// Rows of the model; `None` for the identity and the addresses.
+    touched: Option<Touched>,
+}
+
+/// Splits a batch into up to two transactions, which a store must commit in this order.
+pub fn parts(batch: Batch<'_>) -> impl Iterator<Item = Part<'_>> {
+    let touched = Touched::by(batch.deltas);
+    let model = (touched != Touched::default()).then_some(Part { batch, touched: Some(touched) });
+    let identity = (batch.identity.is_some() || batch.addresses.is_some()).then_some(Part { batch, touched: None });
+    // A new token is kept even if the rest does not fit on the disk. A revoked device keeps its old one until the history
+    // is erased, so that it is told again after a crash.
+    if batch.model.is_revoked() { [model, identity] } else { [identity, model] }.into_iter().flatten()
+}
+
+impl Part<'_> {
+    /// Whether it erases everything of the account.
+    #[must_use]
+    pub fn wipes(&self) -> bool {
+        self.touched.as_ref().is_some_and(|touched| touched.wipe)
+    }
+
+    /// Writes the rows.
+    ///
+    /// # Errors
+    /// Those of the transaction, and [`Damaged`].
+    pub async fn write<T: Transaction>(&self, to: &T) -> Result<(), T::Error> {
+        if let Some(touched) = &self.touched {
+            return write_model(to, touched, self.batch.model).await;
+        }
+        self.batch.identity.map_or(Ok(()), |identity| put(to, IDENTITY.to_owned(), identity))?;
+        self.batch.addresses.map_or(Ok(()), |addresses| put(to, ADDRESSES.to_owned(), &addresses))
+    }
 }
 
 /// Writes the `touched` rows with their values in `model`.
-///
-/// # Errors
-/// Those of the transaction, and [`Damaged`].
-pub async fn write<T: Transaction>(to: &T, touched: &Touched, model: &Model) -> Result<(), T::Error> {
+async fn write_model<T: Transaction>(to: &T, touched: &Touched, model: &Model) -> Result<(), T::Error> {
     if touched.wipe {
         to.delete(under(DATA))?;
     }
@@ -226,7 +249,7 @@ pub async fn write<T: Transaction>(to: &T, touched: &Touched, model: &Model) -> 
         orphan_history(to, touched, model).await?;
     }
     if touched.account || touched.cursor {
-        let head = Head { account: model.account.clone(), cursor: model.cursor, rooms_skipped: model.rooms_skipped };
+        let head = Head { account: model.account.clone(), cursor: model.cursor };
         put(to, HEAD.to_owned(), &head)?;
     }
     for person in touched.people.iter().filter_map(|user| model.people.get(user)) {
@@ -301,14 +324,18 @@ async fn orphan_history<T: Transaction>(to: &T, touched: &Touched, model: &Model
     }
     for id in conversations.iter().map(|conversation| conversation.id).filter(|&id| !is_orphaned(id)) {
         // The last range is shared by several histories, and the earlier message wins.
-        let earlier = read_table::<Message, _>(to, &key(MESSAGES, id | range)).await?;
-        let taken = BTreeSet::from_iter(earlier.iter().map(|message| message.number));
-        for message in read_table::<Message, _>(to, &key(MESSAGES, id)).await? {
-            if !message.deleted && !taken.contains(&message.number) {
-                put(to, message_key(id | range, message.number), &message.orphan(model.me(), range))?;
+        let is_shared = !read_page(to, id | range, 0, 1).await?.is_empty();
+        while let page = read_page(to, id, 0, ORPHANED_AT_ONCE).await?
+            && let Some(oldest) = page.last()
+        {
+            to.delete(under(&key(MESSAGES, id)).start..only(&message_key(id, oldest.number)).end)?;
+            for message in page.into_iter().filter(|message| !message.deleted) {
+                let key = message_key(id | range, message.number);
+                if !is_shared || to.scan(only(&key), 1).await?.is_empty() {
+                    put(to, key, &message.orphan(model.me(), range))?;
+                }
             }
         }
-        to.delete(under(&key(MESSAGES, id)))?;
     }
     for table in [PEOPLE, CONVERSATIONS, RECORDS] {
         to.delete(under(table))?;

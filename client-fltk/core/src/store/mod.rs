@@ -1,7 +1,7 @@
 //! The storage interface that the engine needs from a profile.
 //!
-//! [`Touched`] finds the rows that a batch changes. [`kv`] lays them out in a key-value store, for IndexedDB and for
-//! [`MemoryStore`]. Every store, SQLite included, passes the tests in [`suite`].
+//! [`Touched`] finds the rows that a batch changes. [`kv`] lays them out in a key-value store, for SQLite, IndexedDB
+//! and [`MemoryStore`]. Every store passes the tests in [`suite`].
 
 pub mod kv;
 mod memory;
@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use wire::v2::item::Token;
 
 pub use self::memory::MemoryStore;
-pub use self::touched::Touched;
+pub(crate) use self::touched::Touched;
 use crate::link::{Address, Pin};
 use crate::model::{Delta, Message, Model};
 

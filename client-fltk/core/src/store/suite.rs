@@ -131,7 +131,7 @@ fn record(table: &str, key: u64, value: u64) -> Record {
 
 /// Outbox with many kinds of writes and states. SQLite's schema version 2 had all of them.
 #[must_use]
-pub fn sample_outbox() -> Vec<Outgoing> {
+fn sample_outbox() -> Vec<Outgoing> {
     let writes = [
         Write::send(Target::Conversation(3), "m9".into()),
         Write::send(Target::Username("bo".into()), "m2".into()),

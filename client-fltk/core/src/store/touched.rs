@@ -6,44 +6,43 @@ use crate::model::{Delta, Model};
 
 /// Rows to write again from the model. The default writes nothing.
 #[derive(Debug, Default, PartialEq)]
-pub struct Touched {
+pub(crate) struct Touched {
     /// Deletes everything of the account before the rest is written.
-    pub wipe: bool,
+    pub(crate) wipe: bool,
     /// Orphans all replicated data before the rest is written.
-    pub orphan_history: bool,
+    pub(crate) orphan_history: bool,
     /// Messages that came or were deleted in the same batch before `orphan_history`.
-    pub messages_before: BTreeSet<(u64, u64)>,
+    pub(crate) messages_before: BTreeSet<(u64, u64)>,
     /// Conversations that were cleared in the same batch before `orphan_history`, with the last number that was
     /// cleared.
-    pub cleared_before: Vec<(u64, u64)>,
+    pub(crate) cleared_before: Vec<(u64, u64)>,
     cleared: Vec<(u64, u64)>,
     /// Whether the account has changed.
-    pub account: bool,
-    /// Whether the cursor or `rooms_skipped` has changed.
-    pub cursor: bool,
+    pub(crate) account: bool,
+    /// Whether the cursor has changed.
+    pub(crate) cursor: bool,
     /// User ids of people.
-    pub people: BTreeSet<u64>,
+    pub(crate) people: BTreeSet<u64>,
     /// Ids of conversations, whose rows include members, spans and the room.
-    pub conversations: BTreeSet<u64>,
+    pub(crate) conversations: BTreeSet<u64>,
     /// Rooms that were deleted or removed. Their rows are removed before the conversations are written.
-    pub gone: BTreeSet<u64>,
+    pub(crate) gone: BTreeSet<u64>,
     /// Messages that came or were deleted.
     messages: BTreeSet<(u64, u64)>,
     /// Messages that were edited or reacted to, if they are in memory.
     revised: BTreeSet<(u64, u64)>,
     /// Table and key of each record.
-    pub records: BTreeSet<(String, u64)>,
+    pub(crate) records: BTreeSet<(String, u64)>,
     outbox: BTreeSet<u64>,
     /// Messages have come, or are known to be gone, so outgoing ones may have left the model's outbox.
-    pub prune_outbox: bool,
+    pub(crate) prune_outbox: bool,
     /// Conversations whose drafts have changed.
-    pub drafts: BTreeSet<u64>,
+    pub(crate) drafts: BTreeSet<u64>,
 }
 
 impl Touched {
     /// Finds the rows that `deltas` change.
-    #[must_use]
-    pub fn by(deltas: &[Delta]) -> Self {
+    pub(crate) fn by(deltas: &[Delta]) -> Self {
         let mut touched = Self::default();
         for delta in deltas {
             touched.add(delta);
@@ -52,7 +51,7 @@ impl Touched {
     }
 
     /// Conversation and number of each message to write. One that the model lacks was deleted.
-    pub fn messages<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = (u64, u64)> {
+    pub(crate) fn messages<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = (u64, u64)> {
         let is_held = |(id, number): &&(u64, u64)| {
             model.conversations.get(id).is_some_and(|found| found.messages.contains_key(number))
         };
@@ -60,7 +59,7 @@ impl Touched {
     }
 
     /// Keys of the outbox entries to replace or delete. A history change gives all messages to rooms new recipients.
-    pub fn outbox_keys<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = u64> {
+    pub(crate) fn outbox_keys<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = u64> {
         self.outbox.iter().chain(model.outbox.keys().filter(|_| self.orphan_history)).copied()
     }
 
@@ -123,7 +122,7 @@ impl Touched {
             | Delta::Next { conversation, .. }
             | Delta::ReadHere { conversation, .. } => _ = self.conversations.insert(*conversation),
             Delta::Record(record) => _ = self.records.insert((record.table.clone(), record.key)),
-            Delta::Cursor { .. } | Delta::RoomsListed => self.cursor = true,
+            Delta::Cursor { .. } => self.cursor = true,
             Delta::Queued(outgoing) => _ = self.outbox.insert(outgoing.key),
             Delta::WriteState { key, .. } | Delta::Dropped { key } => _ = self.outbox.insert(*key),
             Delta::Draft { conversation, .. } => _ = self.drafts.insert(*conversation),

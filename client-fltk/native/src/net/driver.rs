@@ -256,10 +256,8 @@ fn take_link(
         }
         // A profile that was used without TLS may have an account in this cluster, so it keeps the cluster's id.
         let cluster = if identity.device == 0 { String::new() } else { identity.cluster.clone() };
-        if identity.device == 0 {
-            store.set_addresses([])?;
-        }
-        store.set_identity(Identity { pin: Some(pin), cluster, ..identity })?;
+        let addresses = (identity.device == 0).then_some(&[][..]);
+        store.set_identity(&Identity { pin: Some(pin), cluster, ..identity }, addresses)?;
     } else if link.pin.is_none()
         && identity.pin.is_none()
         && !plaintext_any

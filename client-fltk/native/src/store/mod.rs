@@ -1,25 +1,21 @@
 //! Database of a profile: one SQLite file, written by one thread.
 //!
-//! The store has no business logic. It writes the rows that a batch of [`Delta`]s changed, reading them from the model
-//! that applied the batch, and writes the cursor in the same transaction. A crash therefore leaves the model as of some
-//! batch. Every commit is fsynced (`synchronous=FULL`), because delivery receipts and sequence numbers tell others that
-//! the data is durable.
-//!
-//! `schema` has the tables. [`Touched`] finds the rows that a delta changes, and `rows` writes and reads them.
+//! It is one table with the rows of [`kv`]. Every commit is fsynced (`synchronous=FULL`), because delivery receipts and
+//! sequence numbers tell others that the data is durable.
 
-mod rows;
-mod schema;
 #[cfg(test)]
 mod tests;
 
-use std::path::Path;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use client_core::limits::TAIL_MESSAGES;
 use client_core::link::{Address, Link};
 use client_core::model::{Delta, Message, Model};
-use client_core::store::{Batch, Identity, Storage, Touched};
-use rusqlite::{Connection, OptionalExtension, params};
+use client_core::store::kv::{self, Damaged, Transaction};
+use client_core::store::{Batch, Contents, Identity, Storage, block_on};
+use rusqlite::config::DbConfig;
+use rusqlite::{Connection, OptionalExtension};
 
 use crate::limits::BUSY_MS;
 
@@ -27,16 +23,17 @@ use crate::limits::BUSY_MS;
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// A newer version of the program has written the database.
-    #[error("this profile was written by a newer version of this program (schema version {found}, supported: {known})")]
-    Newer {
-        /// Version of the tables in the file.
-        found: u32,
-        /// Newest version that this program knows.
-        known: u32,
-    },
-    /// The database holds a value that no program writes. The text names it.
-    #[error("the profile's database is damaged: {0}; move it away and log in again, nothing that was sent is lost")]
-    Damaged(&'static str),
+    #[error("{0} was written by a newer version of Samira. Upgrade this program")]
+    Newer(PathBuf),
+    /// A pre-release build has written the database.
+    #[error(
+        "{0} was written by a pre-release build, and was not changed. Let that build send what is queued, then move the \
+         directory away and log in again. Your messages stay on the servers"
+    )]
+    PreRelease(PathBuf),
+    /// The database holds a value that no program writes.
+    #[error("the profile's database is damaged. Move it away and log in again. Your messages stay on the servers")]
+    Damaged(#[from] Damaged),
     /// SQLite has returned an error.
     #[error("profile database error: {0}")]
     Sqlite(#[from] rusqlite::Error),
@@ -54,9 +51,18 @@ impl Store {
     /// read.
     ///
     /// # Errors
-    /// [`StoreError`] if the file cannot be used, is damaged, or was written by a newer program.
+    /// [`StoreError`] if the file cannot be used, is damaged, or was written in another format.
     pub fn open(path: &Path) -> Result<(Self, Model), StoreError> {
-        Self::begin(Connection::open(path)?)
+        let (has_wal, connection) = (path.with_extension("db-wal").exists(), Connection::open(path)?);
+        connection.busy_timeout(Duration::from_millis(BUSY_MS))?;
+        let error = match connection.pragma_query_value(None, "user_version", |row| row.get(0))? {
+            format @ (0 | kv::FORMAT) => return Self::begin(connection, format == 0),
+            1..kv::FORMAT => StoreError::PreRelease,
+            _ => StoreError::Newer,
+        };
+        // A checkpoint would change the files.
+        connection.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, has_wal)?;
+        Err(error(path.parent().unwrap_or(path).to_owned()))
     }
 
     /// Opens a database in memory, for programs that keep nothing.
@@ -64,26 +70,23 @@ impl Store {
     /// # Errors
     /// [`StoreError::Sqlite`] if there is no memory for it.
     pub fn in_memory() -> Result<(Self, Model), StoreError> {
-        Self::begin(Connection::open_in_memory()?)
+        Self::begin(Connection::open_in_memory()?, true)
     }
 
-    fn begin(mut connection: Connection) -> Result<(Self, Model), StoreError> {
-        connection.busy_timeout(Duration::from_millis(BUSY_MS))?;
+    fn begin(connection: Connection, is_new: bool) -> Result<(Self, Model), StoreError> {
         // A database in memory keeps the journal mode `memory`, which is as good.
         connection.pragma_update_and_check(None, "journal_mode", "wal", |_| Ok(()))?;
         connection.pragma_update(None, "synchronous", "full")?;
         // On macOS a plain fsync leaves data in the drive's cache.
         connection.pragma_update(None, "fullfsync", 1)?;
-        connection.pragma_update(None, "foreign_keys", true)?;
         connection.pragma_update(None, "secure_delete", true)?;
         // In KiB. History is read once into the model, so the default of 2 MB would only hold it twice.
         connection.pragma_update(None, "cache_size", -256)?;
-        let found = schema::migrate(&mut connection)?;
-        if found > schema::VERSION {
-            return Err(StoreError::Newer { found, known: schema::VERSION });
+        if is_new {
+            let table = "CREATE TABLE rows (key TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT, WITHOUT ROWID";
+            connection.execute_batch(&format!("BEGIN; {table}; PRAGMA user_version = {}; COMMIT", kv::FORMAT))?;
         }
-        let identity = rows::identity(&connection)?;
-        let model = rows::model(&connection)?;
+        let Contents { identity, model, .. } = block_on(kv::load(&Rows(&*connection.unchecked_transaction()?)))?;
         Ok((Self { connection, identity }, model))
     }
 
@@ -93,27 +96,12 @@ impl Store {
         &self.identity
     }
 
-    /// Stores the identity durably. A new token invalidates the previous one, so it must not be lost.
+    /// Stores the identity durably, and with it the addresses if they are given.
     ///
     /// # Errors
-    /// [`StoreError::Sqlite`] if the disk fails. The old identity stays.
-    pub fn set_identity(&mut self, identity: Identity) -> Result<(), StoreError> {
-        let transaction = self.connection.transaction()?;
-        transaction.execute(
-            "UPDATE identity SET cluster = ?1, pin = ?2, device = ?3, token = ?4",
-            params![
-                identity.cluster,
-                identity.pin.map(|pin| pin.to_string()),
-                rows::integer(identity.device),
-                identity.token.map(|token| token.0),
-            ],
-        )?;
-        for pin in &identity.former_pins {
-            transaction.execute("INSERT OR IGNORE INTO former_pins VALUES (?1)", [pin.to_string()])?;
-        }
-        transaction.commit()?;
-        self.identity = identity;
-        Ok(())
+    /// [`StoreError::Sqlite`] if the disk fails. Then nothing was written.
+    pub fn set_identity(&mut self, identity: &Identity, addresses: Option<&[String]>) -> Result<(), StoreError> {
+        block_on(self.persist(Batch { identity: Some(identity), addresses, deltas: &[], model: &Model::default() }))
     }
 
     /// Known addresses of the cluster, the one that worked last first.
@@ -121,7 +109,7 @@ impl Store {
     /// # Errors
     /// [`StoreError::Sqlite`] if the database cannot be read.
     pub fn addresses(&self) -> Result<Vec<Address>, StoreError> {
-        Ok(rows::parsed(&self.connection, "SELECT address FROM addresses ORDER BY place")?)
+        block_on(kv::load_addresses(&Rows(&self.connection)))
     }
 
     /// Client link of this profile's cluster; `None` before the first contact.
@@ -133,46 +121,13 @@ impl Store {
         Ok((!addresses.is_empty()).then_some(Link { addresses, pin: self.identity.pin, code: None }))
     }
 
-    /// Replaces the known addresses of the cluster.
-    ///
-    /// # Errors
-    /// [`StoreError::Sqlite`] if the disk fails. The old addresses stay.
-    pub fn set_addresses<'a>(&mut self, addresses: impl IntoIterator<Item = &'a str>) -> Result<(), StoreError> {
-        let transaction = self.connection.transaction()?;
-        transaction.execute("DELETE FROM addresses", [])?;
-        for (place, address) in (0_i64..).zip(addresses) {
-            transaction.execute("INSERT INTO addresses VALUES (?1, ?2)", params![place, address])?;
-        }
-        Ok(transaction.commit()?)
-    }
-
     /// Writes everything that `deltas` have changed, with its value in `model`, which must have applied them. It is on
     /// disk when this returns.
     ///
     /// # Errors
     /// [`StoreError::Sqlite`] if the disk fails. Then nothing was written, and the model is ahead of the disk.
     pub fn commit(&mut self, deltas: &[Delta], model: &Model) -> Result<(), StoreError> {
-        let touched = Touched::by(deltas);
-        if touched == Touched::default() {
-            return Ok(());
-        }
-        let transaction = self.connection.transaction()?;
-        rows::write(&transaction, &touched, model)?;
-        transaction.commit()?;
-        if touched.wipe {
-            // Until a checkpoint, both the database and its write-ahead log still hold the deleted text.
-            self.connection.pragma_update_and_check(None, "wal_checkpoint", "truncate", |_| Ok(()))?;
-        }
-        Ok(())
-    }
-
-    /// Reads up to `limit` messages of a conversation below the number `before`, newest first. 0 reads from the newest
-    /// on. Deleted messages are included.
-    ///
-    /// # Errors
-    /// [`StoreError::Sqlite`] if the database cannot be read.
-    pub fn messages_before(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, StoreError> {
-        Ok(rows::messages_before(&self.connection, conversation, before, limit)?)
+        block_on(self.persist(Batch { identity: None, addresses: None, deltas, model }))
     }
 
     /// Reads a setting; `None` if it was never stored.
@@ -180,7 +135,7 @@ impl Store {
     /// # Errors
     /// [`StoreError::Sqlite`] if the database cannot be read.
     pub fn setting(&self, name: &str) -> Result<Option<String>, StoreError> {
-        let mut query = self.connection.prepare_cached("SELECT value FROM settings WHERE name = ?1")?;
+        let mut query = self.connection.prepare_cached("SELECT value FROM rows WHERE key = 'setting/' || ?1")?;
         Ok(query.query_row([name], |row| row.get(0)).optional()?)
     }
 
@@ -189,14 +144,14 @@ impl Store {
     /// # Errors
     /// [`StoreError::Sqlite`] if the disk fails. The old value stays.
     pub fn set_setting(&mut self, name: &str, value: &str) -> Result<(), StoreError> {
-        self.connection.execute("INSERT OR REPLACE INTO settings VALUES (?1, ?2)", [name, value])?;
-        Ok(())
+        Rows(&self.connection).put(format!("setting/{name}"), value.to_owned())
     }
 
     /// Makes every later write to the outbox fail, also after the profile is opened again.
     #[cfg(test)]
     pub(crate) fn break_outbox(&self) {
-        let trigger = "CREATE TRIGGER fault BEFORE INSERT ON outbox BEGIN SELECT RAISE(ABORT, 'injected'); END";
+        let trigger = "CREATE TRIGGER fault BEFORE INSERT ON rows WHEN new.key LIKE 'data/outbox/%'
+            BEGIN SELECT RAISE(ABORT, 'injected'); END";
         self.connection.execute_batch(trigger).unwrap();
     }
 }
@@ -205,22 +160,43 @@ impl Storage for Store {
     type Error = StoreError;
 
     async fn persist(&mut self, batch: Batch<'_>) -> Result<(), StoreError> {
-        // A revoked device keeps its token until the history is erased, so that it is told again after a crash.
-        let (early, late) = if batch.model.is_revoked() { (batch.deltas, &[][..]) } else { (&[][..], batch.deltas) };
-        self.commit(early, batch.model)?;
-        // In a transaction of its own, so that a new token is kept even if the rest does not fit on the disk.
+        for part in kv::parts(batch) {
+            let transaction = self.connection.transaction()?;
+            part.write(&Rows(&transaction)).await?;
+            transaction.commit()?;
+            if part.wipes() {
+                // Until a checkpoint, both the database and its write-ahead log still hold the deleted text.
+                self.connection.pragma_update_and_check(None, "wal_checkpoint", "truncate", |_| Ok(()))?;
+            }
+        }
         if let Some(identity) = batch.identity {
-            self.set_identity(identity.clone())?;
+            self.identity.clone_from(identity);
         }
-        if let Some(addresses) = batch.addresses {
-            self.set_addresses(addresses.iter().map(String::as_str))?;
-        }
-        self.commit(late, batch.model)
+        Ok(())
     }
 
     async fn read_page(&self, conversation: u64, before: u64, limit: usize) -> Result<Vec<Message>, StoreError> {
-        self.messages_before(conversation, before, limit)
+        kv::read_page(&Rows(&self.connection), conversation, before, limit).await
     }
 }
 
-const _: () = assert!(TAIL_MESSAGES > 0, "a conversation opens with something in it");
+struct Rows<'c>(&'c Connection);
+
+impl Transaction for Rows<'_> {
+    type Error = StoreError;
+
+    async fn scan(&self, keys: Range<String>, limit: u32) -> Result<Vec<String>, StoreError> {
+        let mut query = self.0.prepare_cached("SELECT value FROM rows WHERE key >= ?1 AND key < ?2 ORDER BY key")?;
+        Ok(query.query_map([keys.start, keys.end], |row| row.get(0))?.take(limit as usize).collect::<Result<_, _>>()?)
+    }
+
+    fn put(&self, key: String, value: String) -> Result<(), StoreError> {
+        self.0.prepare_cached("INSERT OR REPLACE INTO rows VALUES (?1, ?2)")?.execute([key, value])?;
+        Ok(())
+    }
+
+    fn delete(&self, keys: Range<String>) -> Result<(), StoreError> {
+        self.0.prepare_cached("DELETE FROM rows WHERE key >= ?1 AND key < ?2")?.execute([keys.start, keys.end])?;
+        Ok(())
+    }
+}

@@ -41,7 +41,7 @@ impl Requester {
         render::page(page, offset, self.who.device, self.cursor_of(page), stale)
     }
 
-    /// The `cursor` of a page. Clients from before edits take a page that has one for that of a room.
+    /// The `cursor` of a page. Only a client that pulls revisions needs it.
     pub(super) fn cursor_of(self, page: &HistoryPage) -> u64 {
         if page.is_room || self.has_revisions { page.change } else { 0 }
     }

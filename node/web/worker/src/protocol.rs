@@ -22,6 +22,11 @@ pub enum Stop {
     /// A newer build has upgraded the profile. Only a reload helps.
     #[error("A newer version of Samira is open in another tab. Reload this page.")]
     Outdated,
+    /// A pre-release build has written the profile.
+    #[error(
+        "The data in this browser is from a test version of Samira. Clear the site data for this address, and log in again."
+    )]
+    PreRelease,
     /// The profile cannot be opened. A login for a shared computer still works.
     #[error(
         "This browser does not let Samira store data. Allow site data for this address, or continue without saving."

@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use client_core::model::Message;
 use client_core::store::kv::{self, Damaged};
-use client_core::store::{Batch, Contents, MemoryStore, Storage, Touched};
+use client_core::store::{Batch, Contents, MemoryStore, Storage};
 use indexed_db_futures::database::Database;
 use indexed_db_futures::error::Error;
 use indexed_db_futures::prelude::*;
@@ -53,8 +53,10 @@ impl Store {
         let database = open_database(name).await?;
         // No fsync is needed: after a power loss no other engine is left, and the next commit makes the format durable.
         let rows = Rows::begin_with(&database, TransactionMode::Readwrite, TransactionDurability::Relaxed)?;
-        if rows.number(FORMAT).await? > kv::FORMAT {
-            return Err(Stop::Outdated);
+        match rows.number(FORMAT).await? {
+            0 | kv::FORMAT => {}
+            1..kv::FORMAT => return Err(Stop::PreRelease),
+            _ => return Err(Stop::Outdated),
         }
         let epoch = rows.number(EPOCH).await?.wrapping_add(1);
         rows.set_number(FORMAT, kv::FORMAT)?;
@@ -119,16 +121,9 @@ impl IndexedDb {
     }
 
     async fn persist(&self, batch: Batch<'_>) -> Result<(), Stop> {
-        // In a transaction of its own, so that a new token is kept even if the rest exceeds the quota.
-        if batch.identity.is_some() || batch.addresses.is_some() {
+        for part in kv::parts(batch) {
             let rows = self.begin(TransactionMode::Readwrite).await?;
-            kv::write_identity(&rows, batch.identity, batch.addresses)?;
-            rows.commit().await?;
-        }
-        let touched = Touched::by(batch.deltas);
-        if touched != Touched::default() {
-            let rows = self.begin(TransactionMode::Readwrite).await?;
-            kv::write(&rows, &touched, batch.model).await?;
+            part.write(&rows).await?;
             rows.commit().await?;
         }
         Ok(())

@@ -366,7 +366,7 @@ fn is_room(conversation: u64) -> bool {
 fn is_refusable(write: &Write) -> bool {
     let is_to_room =
         matches!(*write, Write::Send { to: Target::Conversation(id), .. } if is_room(id) || is_orphaned(id));
-    is_to_room || write.needs_revisions()
+    is_to_room || has_references(write)
 }
 
 /// Checks that `user` may see a message or a deletion in a room.
@@ -393,7 +393,7 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
         WriteState::Refused(refusal) if may_be_refused && REFUSALS.contains(&refusal.code) => WriteStatus::Refused,
         // The answer `not_yet` was lost, and the log does not keep its reason.
         WriteState::Refused(refusal)
-            if outgoing.write.needs_revisions()
+            if has_references(&outgoing.write)
                 && refusal.text.contains("refused before")
                 && has_counted("fault Upgrade") =>
         {
@@ -424,4 +424,8 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
         _ => WriteStatus::Queued,
     };
     messages().set_status(text, status)
+}
+
+fn has_references(write: &Write) -> bool {
+    matches!(write, Write::Send { references, .. } if *references != Default::default())
 }

@@ -138,7 +138,8 @@ fn invalid_requests_are_not_queued() {
 fn unknown_queued_request_is_sent_as_a_no_op() {
     let (mut local, mut outbox) = with_record();
     // The key `df` is beyond the table of keys, and `90` is an empty dictionary.
-    local.model.outbox.get_mut(&2).unwrap().write = Write::from_bytes(&[0xdf, 0x90], None).unwrap();
+    local.model.outbox.get_mut(&2).unwrap().write =
+        Write::Request { request: EncodedRequest(vec![0xdf, 0xff, 0x90]), record: None };
     let sent = outbox.poll_send(&local.model, local.now());
     assert_eq!(sent, Some((blank(1), Purpose::Write { seq: 1, blank: true })));
     outbox.answered(&mut local, 1, true, Some(&Reply::Done(Default::default())));

@@ -37,11 +37,11 @@ fn refused(code: Code) -> Result<Answer, Failure> {
 }
 
 /// A new profile that has received `command`, and then a welcome.
-fn new_profile(command: Command, has_admin: bool) -> Client {
+fn new_profile(command: Command) -> Client {
     let mut client = Client::with_identity(Identity::default(), Model::default());
     client.command(command);
     assert!(client.engine.wants_connection());
-    assert_eq!(client.greet_with(true, has_admin)["admin"], true);
+    assert_eq!(client.greet()["admin"], true);
     client
 }
 
@@ -54,7 +54,7 @@ fn direct(unread: u64, cleared: u64) -> Value {
 /// A client that has synced an empty room and the direct conversation.
 fn logged_in() -> Client {
     let mut client = Client::new(Model::default());
-    client.greet_with(true, true);
+    client.greet();
     client.answer("resume", "session", session(9));
     let messages =
         [1, 2, 3].map(|at| json!({"id": at, "conversation": DIRECT, "number": at, "sender": BO, "text": "x"}));
@@ -65,7 +65,7 @@ fn logged_in() -> Client {
 
 #[test]
 fn invitation_is_looked_up_without_a_login_and_again_after_a_timeout() {
-    let mut client = new_profile(Command::Invitation(code()), true);
+    let mut client = new_profile(Command::Invitation(code()));
     client.take("invitation");
     client.now.monotonic = client.now.monotonic.after(REPLY_TIMEOUT_MS);
     // The node is alive, so only the timeout of the lookup can end the connection.
@@ -73,7 +73,7 @@ fn invitation_is_looked_up_without_a_login_and_again_after_a_timeout() {
     client.wait(0);
     assert_eq!(client.engine.wants_hangup().as_deref(), Some("the node stopped responding"));
     client.disconnect();
-    client.greet_with(true, true);
+    client.greet();
     let found = json!({"invitations": [{"person": {"user": BO, "username": "bo"}}]});
     assert_eq!(client.answer("invitation", "invitations", found), json!({"invitation": code().as_str()}));
     let [Ok(Answer::Invitation(invitation))] = &client.answers[..] else { panic!("{:?}", client.answers) };
@@ -92,37 +92,21 @@ fn lookup_fails_when_no_node_answers() {
 }
 
 #[test]
-fn nothing_new_is_sent_to_a_node_without_administration() {
-    for command in [Command::Invitation(code()), sign_up(), reset()] {
-        let client = new_profile(command, false);
-        client.assert_quiet();
-        assert_eq!(client.answers, [Err(Failure::NotNow(NO_ADMIN.into()))]);
-    }
-    let mut client = Client::in_room(json!({}));
-    client.command(Command::Query(Query::Health));
-    client.command(Command::block(BO, true));
-    client.assert_quiet();
-    let refusal = Refusal { code: Code::NotYet, text: NO_ADMIN.into() };
-    assert_eq!(client.answers, [Err(Failure::NotNow(NO_ADMIN.into())), Err(Failure::Refused(refusal))]);
-    assert!(!client.model.is_blocked(BO));
-}
-
-#[test]
 fn used_up_link_after_a_lost_reply_falls_back_to_a_login() {
     for (command, name) in [(sign_up(), "signup"), (reset(), "reset")] {
         for (reply, content, expected) in [
             ("session", session(9), Ok(Answer::Done)),
             ("error", error(Code::BadCredentials), refused(Code::BadInvitation)),
         ] {
-            let mut client = new_profile(command.clone(), true);
+            let mut client = new_profile(command.clone());
             assert_eq!(client.take(name).1["invitation"], code().as_str());
             client.disconnect();
-            client.greet_with(true, true);
+            client.greet();
             client.answer(name, "error", error(Code::BadInvitation));
             assert_eq!(client.answer("login", reply, content)["password"], Password::of("new").wire());
             assert_eq!((&client.answers[..], client.model.reset_ms), (&[expected][..], 0), "{name}");
         }
-        let mut client = new_profile(command, true);
+        let mut client = new_profile(command);
         client.answer(name, "error", error(Code::BadInvitation));
         assert_eq!(client.answers, [refused(Code::BadInvitation)], "no reply was lost");
     }
@@ -132,7 +116,7 @@ fn used_up_link_after_a_lost_reply_falls_back_to_a_login() {
 fn reset_of_a_logged_in_device_is_sent_on_a_new_connection() {
     for is_resumed_first in [true, false] {
         let mut client = Client::new(Model::default());
-        client.greet_with(true, true);
+        client.greet();
         if !is_resumed_first {
             client.command(reset());
         }
@@ -142,7 +126,7 @@ fn reset_of_a_logged_in_device_is_sent_on_a_new_connection() {
         }
         assert!(client.answers.is_empty() && client.engine.wants_hangup().is_some());
         client.disconnect();
-        client.greet_with(true, true);
+        client.greet();
         client.answer("reset", "session", session(9));
         assert_eq!(client.answers, [Ok(Answer::Done)]);
     }
@@ -154,7 +138,7 @@ fn refused_reset_leaves_the_device_logged_in() {
     let account = Account { user: ME, username: "al".into(), ..Account::default() };
     client.engine.local.change(Delta::Account(account));
     client.command(reset());
-    client.greet_with(true, true);
+    client.greet();
     client.answer("reset", "error", error(Code::BadInvitation));
     assert_eq!(client.answers, [refused(Code::BadInvitation)]);
     client.answer("resume", "session", session(0));
@@ -164,14 +148,14 @@ fn refused_reset_leaves_the_device_logged_in() {
 #[test]
 fn only_a_password_login_warns_of_a_reset() {
     assert_eq!(logged_in().model.reset_ms, 0);
-    let mut client = new_profile(Command::LogIn { username: "al".into(), password: Password::of("new") }, true);
+    let mut client = new_profile(Command::LogIn { username: "al".into(), password: Password::of("new") });
     client.answer("login", "session", session(9));
     assert_eq!((client.model.reset_ms, client.model.is_admin()), (9, true));
     // The window clears its copy once it has shown the warning.
     client.model.reset_ms = 0;
     client.disconnect();
     client.command(Command::LogIn { username: "al".into(), password: Password::of("new") });
-    client.greet_with(true, true);
+    client.greet();
     client.answer("login", "session", session(9));
     assert_eq!(client.model.reset_ms, 9, "the next login warns again");
 }
@@ -187,7 +171,7 @@ fn only_a_revocation_erases_but_every_logout_holds_what_was_waiting() {
         let send = || Command::Send { to: model::Target::Conversation(DIRECT), text: "by whom?".into() };
         client.command(send());
         client.command(Command::nickname("by whom?"));
-        client.greet_with(true, true);
+        client.greet();
         client.answer("resume", "error", error(code));
         assert_eq!(client.model.link.state, LinkState::LogInNeeded { why: "the reason".into() });
         client.command(send());
@@ -264,7 +248,7 @@ fn own_password_change_whose_reply_is_lost_erases_nothing() {
     client.engine.local.set_identity(Identity { token, ..client.engine.identity().clone() });
     client.command(Command::ChangePassword { old: Password::of("old"), new: Password::of("new") });
     client.disconnect();
-    client.greet_with(true, true);
+    client.greet();
     client.answer("resume", "error", error(Code::Revoked));
     assert!(matches!(client.model.link.state, LinkState::LogInNeeded { .. }));
     assert!(!client.model.conversations.is_empty() && client.engine.identity().token.is_none());

@@ -59,32 +59,23 @@ impl Client {
     /// A client that has synced the room with these further keys in its summary, and knows Bo.
     pub(super) fn in_room(keys: Value) -> Self {
         let mut client = Self::new(Model::default());
-        client.connect(true);
+        client.connect();
         let people = [json!({"user": BO, "username": "bo"})];
         client.answer("sync", "changes", json!({"cursor": 100, "people": people, "conversations": [summary(keys)]}));
         client
     }
 
-    /// Connects to the next address, and returns the hello.
-    fn greet(&mut self, rooms: bool) -> Value {
-        self.greet_with(rooms, false)
-    }
-
-    pub(super) fn greet_with(&mut self, rooms: bool, admin: bool) -> Value {
+    pub(super) fn greet(&mut self) -> Value {
         self.engine.candidates().next(self.now.monotonic, 0);
         self.engine.connected(false, None, self.now);
         self.turn();
         let (id, hello) = self.take("hello");
-        self.reply(
-            id,
-            "welcome",
-            json!({"samira": 2, "cluster": "c", "rooms": rooms, "revisions": rooms, "admin": admin}),
-        );
+        self.reply(id, "welcome", json!({"samira": 2, "cluster": "c"}));
         hello
     }
 
-    fn connect(&mut self, rooms: bool) {
-        self.greet(rooms);
+    fn connect(&mut self) {
+        self.greet();
         let (re, _) = self.take("resume");
         let session =
             Session { user: ME, username: "al", device: 1, token: Some(Token([2; 24])), ..Session::default() };
@@ -217,7 +208,7 @@ fn history(before: u64, limit: u64) -> Command {
 
 #[test]
 fn hello_asks_for_rooms() {
-    assert_eq!(Client::new(Model::default()).greet(true)["rooms"], true);
+    assert_eq!(Client::new(Model::default()).greet()["rooms"], true);
 }
 
 #[test]
@@ -466,7 +457,7 @@ fn room_in_view_is_watched_again_after_a_reconnect() {
     client.command(Command::View(Some(ROOM)));
     assert_eq!(client.take("watch").1["conversation"], ROOM);
     client.disconnect();
-    client.connect(true);
+    client.connect();
     assert_eq!(client.take("watch").1["conversation"], ROOM);
 }
 
@@ -604,7 +595,7 @@ fn history_change_orphans_the_room_and_sends_nothing_to_its_old_id() {
     client.push(json!({"message": {"id": 101, "conversation": ROOM, "number": 1, "notice": {"act": 3, "by": BO}}}));
     client.disconnect();
     client.send("secret");
-    client.connect(true);
+    client.connect();
     let other = summary(json!({"room": {"name": "Other"}}));
     client.answer("sync", "changes", json!({"cursor": 7, "resync": true, "conversations": [other]}));
     client.assert_quiet();
@@ -613,58 +604,4 @@ fn history_change_orphans_the_room_and_sends_nothing_to_its_old_id() {
     assert_eq!((&*model.title(kept), &*model.title(ROOM)), ("Lab (kept here)", "Other"));
     assert_eq!(model.notice_text(&model.conversations[&kept].messages[&1]).unwrap(), "bo joined");
     assert_eq!((model.outgoing(kept).count(), model.outgoing(ROOM).count()), (1, 0));
-}
-
-#[test]
-fn upgraded_profile_lists_its_rooms_once() {
-    let mut model = Model::default();
-    (model.cursor, model.rooms_skipped) = (100, true);
-    let mut client = Client::new(model);
-    client.connect(true);
-    client.answer("conversations", "conversations", json!({"conversations": [{"conversation": 3}], "more": true}));
-    let asked = client.answer("conversations", "conversations", json!({"conversations": [summary(json!({}))]}));
-    assert_eq!((&asked["skip"], client.model.conversations.keys().collect()), (&json!(1), vec![&ROOM]));
-    assert_eq!(client.answer("sync", "changes", json!({"cursor": 100}))["cursor"], 100);
-    client.disconnect();
-    client.connect(true);
-    client.take("sync");
-    client.assert_quiet();
-}
-
-#[test]
-fn upgrade_listing_misses_no_room_if_one_is_left_between_pages() {
-    let mut model = Model::default();
-    (model.cursor, model.rooms_skipped) = (100, true);
-    let mut client = Client::new(model);
-    client.connect(true);
-    let list = |ids: &[u64]| Vec::from_iter(ids.iter().map(|id| summary(json!({"conversation": id}))));
-    client.answer("conversations", "conversations", json!({"conversations": list(&[5, 6]), "more": true}));
-    let (id, asked) = client.take("conversations");
-    let rest = &[6, 7][asked["skip"].as_u64().unwrap() as usize..];
-    client.reply(id, "conversations", json!({"conversations": list(rest)}));
-    assert!(client.model.room(7).is_some());
-}
-
-#[test]
-fn node_without_rooms_is_left_once_and_gets_no_new_request() {
-    let mut client = Client::in_room(json!({"last_number": 9, "unread": 9}));
-    client.command(Command::View(Some(ROOM)));
-    client.command(Command::set_role(ROOM, vec![BO], Role::Member));
-    client.disconnect();
-    client.greet(false);
-    assert!(client.engine.wants_hangup().is_some());
-    client.disconnect();
-
-    client.wait(60_000);
-    client.connect(false);
-    assert_eq!(client.engine.wants_hangup(), None);
-    client.answers.clear();
-    client.answer("sync", "changes", json!({"cursor": 100}));
-    client.command(Command::Members { conversation: ROOM, filter: MemberFilter::default(), after: 0, limit: 0 });
-    assert!(client.requests.iter().all(|request| !["set_role", "members", "watch"].contains(&request.1)));
-    assert_eq!(client.requests.iter().map(|request| &request.2["seq"]).collect::<Vec<_>>(), [1], "only the no-op");
-    let [Err(Failure::Refused(refusal)), Err(Failure::NotNow(_))] = &client.answers[..] else {
-        panic!("{:?}", client.answers);
-    };
-    assert_eq!((refusal.code, client.model.link.lacks_rooms), (Code::NotYet, true));
 }

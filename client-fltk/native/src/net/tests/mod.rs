@@ -3,7 +3,6 @@
 mod mock_contract;
 mod mock_node;
 mod records;
-mod rooms;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -663,7 +662,7 @@ fn link_with_a_code_needs_a_known_pin_if_the_profile_has_an_account() {
         let link = Link { pin, code: code.clone(), .."127.0.0.1:1".parse().unwrap() };
         drop(Driver::start(settings(Some(link.clone())), || ()).unwrap());
         let identity = Identity { device, pin: own, former_pins: Vec::from_iter(former), ..Identity::default() };
-        open_store(&directory).0.set_identity(identity).unwrap();
+        open_store(&directory).0.set_identity(&identity, None).unwrap();
         let error = Driver::start(settings(Some(link)), || ()).err();
         assert_eq!(matches!(error, Some(StartError::ForeignLink)), is_refused, "{device} {own:?} {pin:?}: {error:?}");
         assert!(device == 0 || open_store(&directory).0.identity().pin == own);
