@@ -4,6 +4,7 @@ use client_core::command::Command;
 use client_core::model::Person;
 use client_core::sanitize::for_line;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
+use wire::v2::{Request, request};
 
 use crate::client::Client;
 use crate::output::{Output, warn};
@@ -45,7 +46,7 @@ pub(crate) fn list(mut client: Client, out: &mut Output) -> Result<(), CliError>
 fn blocked(client: &mut Client) -> Result<Vec<Person>, CliError> {
     let users = Vec::from_iter(client.model.blocked());
     for users in users.chunks(PEOPLE_PER_REPLY_MAX) {
-        client.ask(Command::People(users.to_vec()))?;
+        client.ask(Command::read(Request::People(request::People { users: users.to_vec() })))?;
     }
     let mut people: Vec<_> = users.iter().filter_map(|user| client.model.people.get(user)).cloned().collect();
     people.sort_by(|one, other| one.username.cmp(&other.username));

@@ -13,6 +13,7 @@ use client_native::net::sharing::Attached;
 use client_native::profile::ProfileError;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::v2::Code;
+use wire::v2::{Request, request};
 
 use crate::CliError;
 use crate::output::warn;
@@ -333,7 +334,7 @@ impl Client {
     pub(crate) fn users(&mut self, pattern: &str) -> Result<Vec<Person>, CliError> {
         let mut all = Vec::new();
         loop {
-            let ask = Command::Users { pattern: pattern.to_owned(), skip: all.len() as u64, limit: 0 };
+            let ask = Command::read(Request::Users(request::Users { pattern, skip: all.len() as u64, limit: 0 }));
             let Answer::People { people, total, .. } = self.ask(ask)? else { return Ok(all) };
             let is_empty = people.is_empty();
             all.extend(people);
@@ -351,7 +352,10 @@ impl Client {
         }
         let is_unknown = |user: &u64| *user != model.me() && !model.people.contains_key(user);
         let users: BTreeSet<_> = messages.into_iter().flat_map(Message::users).filter(is_unknown).collect();
-        Vec::from_iter(users).chunks(PEOPLE_PER_REPLY_MAX).map(|users| Command::People(users.to_vec())).collect()
+        Vec::from_iter(users)
+            .chunks(PEOPLE_PER_REPLY_MAX)
+            .map(|users| Command::read(Request::People(request::People { users: users.to_vec() })))
+            .collect()
     }
 
     /// Fetches the names that these messages need. If that fails, they are shown with user ids.

@@ -156,7 +156,7 @@ pub(crate) fn run(
         ChatCommand::Export => export(connected()?, out)?,
         ChatCommand::Admin { command } => admin::run(command, connected()?, out)?,
         ChatCommand::Devices { command: None } => {
-            if let Answer::Devices(devices) = connected()?.ask(Command::Devices)? {
+            if let Answer::Devices(devices) = connected()?.ask(Command::devices())? {
                 devices.iter().for_each(|device| out.either(&json::device(device), &device_line(device)));
             }
         }
@@ -540,7 +540,7 @@ fn device_line(device: &ListedDevice) -> String {
     format!(
         "{:<12} {:<24} last seen {}{own}",
         device.device,
-        for_line(&device.name),
+        for_line(&device.device_name),
         show::date_and_time(device.seen_ms)
     )
 }

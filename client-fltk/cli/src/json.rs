@@ -8,6 +8,7 @@ use client_core::model::{
 };
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
+use wire::v2::event::{OwnedEdited, OwnedReacted};
 use wire::v2::item::is_mentioned;
 
 pub(crate) fn error(exit: u8, text: &str) -> Value {
@@ -143,12 +144,12 @@ pub(crate) fn deleted(conversation: u64, number: u64) -> Value {
 /// The object for a pushed edit or reaction; `None` for anything else.
 pub(crate) fn revision(model: &Model, conversation: u64, revision: &Revision) -> Option<Value> {
     match revision {
-        Revision::Edited { number, sender, text, length, mentions, edited_ms, .. } => Some(json!({
+        Revision::Edited(OwnedEdited { number, sender, text, length, mentions, edited_ms, .. }) => Some(json!({
             "type": "edited", "conversation": conversation, "number": number, "text": &**text, "mentions": mentions,
             "sender": username(model, *sender), "sender_id": sender, "blocked": model.is_blocked(*sender),
             "length": if *length == 0 { text.len() as u64 } else { *length }, "edited_ms": edited_ms,
         })),
-        Revision::Reacted { number, user, emoji, on, count, .. } => Some(json!({
+        Revision::Reacted(OwnedReacted { number, user, emoji, on, count, .. }) => Some(json!({
             "type": "reacted", "conversation": conversation, "number": number, "user": username(model, *user),
             "user_id": user, "emoji": emoji, "on": on, "count": count,
         })),
@@ -185,7 +186,7 @@ pub(crate) fn person(person: &Person) -> Value {
 
 pub(crate) fn device(device: &ListedDevice) -> Value {
     json!({
-        "type": "device", "device": device.device, "name": device.name, "created_ms": device.created_ms,
+        "type": "device", "device": device.device, "name": device.device_name, "created_ms": device.created_ms,
         "seen_ms": device.seen_ms, "own": device.own,
     })
 }

@@ -6,6 +6,7 @@ use client_core::command::{Answer, Command, MessageSearch};
 use client_core::model::{LinkState, Message};
 use client_core::{emoji, mentions};
 use serde_json::json;
+use wire::v2::Request;
 use wire::v2::notify::NotifyLevel;
 
 use crate::client::{Client, unexpected_answer};
@@ -123,11 +124,13 @@ fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), C
         sender: wanted.from.as_ref().map_or(Ok(0), |name| room::person(&mut client, name).map(|person| person.user))?,
         since_ms: wanted.since.unwrap_or(0),
         until_ms: wanted.until.unwrap_or(0),
-        before: 0,
+        ..MessageSearch::default()
     };
     let (mut screen, mut left, mut has_warned) = (Screen::new(), wanted.number, false);
     while left > 0 {
-        let Answer::Found { mut hits, before, indexing, .. } = client.ask(Command::Search(search.clone()))? else {
+        let Answer::Found { mut hits, before, indexing, .. } =
+            client.ask(Command::read(Request::Search(search.wire())))?
+        else {
             return Err(unexpected_answer());
         };
         if indexing > 0 && !std::mem::replace(&mut has_warned, true) {

@@ -1,8 +1,9 @@
 //! Retention periods of the cluster and of rooms.
 
-use client_core::admin::{Policy, Query, Setting, shortens_retention};
+use client_core::admin::{Policy, Setting, shortens_retention};
 use client_core::command::{Answer, Command};
 use client_core::model::RoomSettings;
+use wire::v2::{Request, request};
 
 use crate::client::{Client, unexpected_answer};
 use crate::show::{count, room_label};
@@ -10,7 +11,7 @@ use crate::{CliError, confirm};
 
 /// Reads the policy, and counts the messages that are older than `days` in a room, or with 0 in all conversations.
 pub(crate) fn policy(client: &mut Client, days: u64, conversation: u64) -> Result<Policy, CliError> {
-    match client.ask(Command::Query(Query::Policy { days, conversation }))? {
+    match client.ask(Command::read(Request::Policy(request::Policy { days, conversation })))? {
         Answer::Policy(policy) => Ok(policy),
         _ => Err(unexpected_answer()),
     }
@@ -36,7 +37,7 @@ pub(crate) fn set(
         }
     };
     if shortens_retention(old_days, days) && !yes {
-        let (messages, period) = (count(policy.expiring, "message"), count(days, "day"));
+        let (messages, period) = (count(policy.count, "message"), count(days, "day"));
         let loss =
             format!("this permanently deletes {messages} in {place} now, and later each one that is {period} old");
         confirm::by_yes(&loss, "set the period")?;

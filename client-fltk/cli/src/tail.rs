@@ -6,6 +6,7 @@ use std::time::Duration;
 use client_core::command::{Answer, Command, Ticket};
 use client_core::model::{Conversation, Delta, Link, LinkState, Message, Revision, Room, is_orphaned};
 use client_core::sanitize::for_line;
+use wire::v2::event::OwnedEdited;
 
 use crate::client::Client;
 use crate::output::{self, Output, warn};
@@ -271,7 +272,9 @@ impl Tail<'_> {
                 let (model, title) = (&client.model, title(&client.model, *conversation));
                 match (revision, json::revision(model, *conversation, revision)) {
                     (_, Some(value)) if self.out.json => self.out.object(&value),
-                    (Revision::Edited { number, sender, text, length, .. }, _) if !model.is_blocked(*sender) => {
+                    (Revision::Edited(OwnedEdited { number, sender, text, length, .. }), _)
+                        if !model.is_blocked(*sender) =>
+                    {
                         let cut = if *length == 0 { "" } else { "…" };
                         self.out.line(&format!("      #{number} in {title} was edited: {}{cut}", for_line(text)));
                     }

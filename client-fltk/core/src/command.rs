@@ -3,12 +3,14 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use wire::v2::item;
+use wire::v2::Request;
+pub use wire::v2::item::OwnedDevice as ListedDevice;
+pub use wire::v2::request::OwnedSearch as MessageSearch;
 use zeroize::Zeroizing;
 
-use crate::admin::{AccountInfo, AuditEntry, Health, Invitation, Page, Policy, Query, Report};
+use crate::admin::{AccountInfo, AuditEntry, Health, Invitation, Page, Policy, Report};
 use crate::files::Location;
-use crate::model::{Delta, Message, Model, Person, Refusal, Role, RoomSettings, Target, Text, Write};
+use crate::model::{Delta, EncodedRequest, Message, Model, Person, Refusal, Role, RoomSettings, Target, Text, Write};
 use crate::secret::{Secret, hex_sha256};
 
 /// Lowercase hex SHA-256 of a password, as sent on the wire. Redacted in debug output and zeroized on drop.
@@ -174,45 +176,11 @@ pub enum Command {
         /// Exclusive lower bound on message numbers.
         after: u64,
     },
-    /// Searches the directory of public rooms. Answered with [`Answer::Rooms`].
-    Rooms {
-        /// Pattern for the name, as in [`Command::Users`].
-        pattern: String,
-        /// Number of matches to skip.
-        skip: u64,
-        /// Maximum number of matches; 0 uses the node's default.
-        limit: u64,
-    },
-    /// Lists members of a room, and adds them to the model's people. Answered with [`Answer::Members`].
-    Members {
-        /// Id of the room.
-        conversation: u64,
-        /// Which members to list.
-        filter: MemberFilter,
-        /// The page begins above this user id.
-        after: u64,
-        /// Maximum number of members; 0 uses the node's default.
-        limit: u64,
-    },
-    /// Fetches people by id, and adds them to the model. Ids beyond [`wire::limits::PEOPLE_PER_REPLY_MAX`] and unknown
-    /// ones are skipped. Answered with [`Answer::People`].
-    People(Vec<u64>),
-    /// Searches for people. Answered with [`Answer::People`].
-    Users {
-        /// Part of a name, or a whole name with the wildcards `*` and `?`; an empty pattern finds everybody.
-        pattern: String,
-        /// Number of matches to skip.
-        skip: u64,
-        /// Maximum number of matches; 0 uses the node's default.
-        limit: u64,
-    },
     /// Finds or creates the direct conversation with a person. Answered with [`Answer::Opened`].
     OpenConversation {
         /// User name of the person; the user's own name opens the notebook.
         username: String,
     },
-    /// Lists the devices of this account. Answered with [`Answer::Devices`].
-    Devices,
     /// Logs another device out. Answered with [`Answer::Done`].
     Revoke {
         /// Id of the device ([`ListedDevice::device`]).
@@ -237,10 +205,8 @@ pub enum Command {
     },
     /// Skips the reconnect backoff, or syncs if connected. Answered with [`Answer::Done`] immediately.
     ConnectNow,
-    /// Reads something about administration. Answered with the variant of [`Answer`] that has the name of the query.
-    Query(Query),
-    /// Searches the messages that the user may see, and is answered with [`Answer::Found`].
-    Search(MessageSearch),
+    /// Sends any read whose result the model does not keep; see [`Command::read`].
+    Read(EncodedRequest),
     /// Finds the first message that is not older than a time. It is answered with [`Answer::Messages`], which has none if
     /// all are older.
     Locate {
@@ -256,37 +222,30 @@ pub enum Command {
     },
 }
 
-/// A search for messages. [`wire::v2::request::Search`] describes the fields, in which 0 means no filter.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs)]
-pub struct MessageSearch {
-    pub pattern: Text,
-    pub conversation: u64,
-    pub sender: u64,
-    pub since_ms: u64,
-    pub until_ms: u64,
-    pub before: u64,
-}
-
 impl Command {
+    /// Sends a read. It is answered with the variant of [`Answer`] for its reply, and repeated after a lost connection.
+    #[must_use]
+    pub fn read(request: Request<'_>) -> Self {
+        Self::Read(EncodedRequest::new(request))
+    }
+
+    /// Lists the devices of this account.
+    #[must_use]
+    pub fn devices() -> Self {
+        Self::read(Request::Devices(Default::default()))
+    }
+
+    /// The request, if the command is a read.
+    #[must_use]
+    pub fn as_read(&self) -> Option<Request<'_>> {
+        if let Self::Read(request) = self { request.decode() } else { None }
+    }
+
     /// Whether the command logs in when it succeeds.
     #[must_use]
     pub fn is_login(&self) -> bool {
         matches!(self, Self::LogIn { .. } | Self::SignUp { .. } | Self::Reset { .. })
     }
-}
-
-/// Conditions that a listed member must all meet. The default lists every member.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct MemberFilter {
-    /// Pattern for the user name or nickname, as in [`Command::Users`].
-    pub pattern: String,
-    /// The only role to list. Moderators may list [`Role::Banned`].
-    pub role: Option<Role>,
-    /// Number of one of the user's own messages, to list the others who have read it; 0 for none.
-    pub read: u64,
-    /// Number of a message, and an emoji with which the members must have reacted to it.
-    pub reaction: Option<(u64, String)>,
 }
 
 /// Member of a room.
@@ -307,33 +266,6 @@ pub struct ListedRoom {
     pub settings: RoomSettings,
     /// The user's own role; [`Role::Out`] if the user may join.
     pub role: Role,
-}
-
-/// Device that is logged in to this account.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct ListedDevice {
-    /// Id that the cluster gave to the device.
-    pub device: u64,
-    /// Name that the device sent at its login.
-    pub name: String,
-    /// Time of the first login, in Unix milliseconds.
-    pub created_ms: u64,
-    /// Time of the last login or `resume`, in Unix milliseconds.
-    pub seen_ms: u64,
-    /// True for the device that asked.
-    pub own: bool,
-}
-
-impl From<&item::Device<'_>> for ListedDevice {
-    fn from(device: &item::Device<'_>) -> Self {
-        Self {
-            device: device.device,
-            name: device.device_name.to_owned(),
-            created_ms: device.created_ms,
-            seen_ms: device.seen_ms,
-            own: device.own,
-        }
-    }
 }
 
 /// Result of a command that succeeded.
@@ -371,14 +303,7 @@ pub enum Answer {
         upto: u64,
     },
     /// Rooms that a search found.
-    Rooms {
-        /// One page of matches, in the order of their names.
-        rooms: Vec<ListedRoom>,
-        /// True if more matches follow.
-        more: bool,
-        /// True if no majority of the nodes confirmed the answer, which may be outdated then.
-        stale: bool,
-    },
+    Rooms(Page<ListedRoom>),
     /// Members of a room.
     Members {
         /// One page of members, by ascending user id.

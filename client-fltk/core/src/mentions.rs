@@ -2,8 +2,9 @@
 
 use wire::limits::{MENTIONS_MAX, NAME_CHARS_MAX};
 use wire::v2::item::MENTION_ALL;
+use wire::v2::{Request, request};
 
-use crate::command::{Command, MemberFilter};
+use crate::command::Command;
 use crate::format::{Formatted, mention_starts};
 use crate::model::{Model, is_orphaned};
 
@@ -20,8 +21,7 @@ fn names(model: &Model, users: impl IntoIterator<Item = u64>) -> Vec<(u64, &str)
 pub fn lookups(conversation: u64, text: &str) -> impl Iterator<Item = Command> {
     mention_starts(text).take(MENTIONS_MAX).map(move |start| {
         let name: String = text[start + 1..].chars().take_while(|c| c.is_alphanumeric()).take(NAME_CHARS_MAX).collect();
-        let filter = MemberFilter { pattern: name + "*", ..MemberFilter::default() };
-        Command::Members { conversation, filter, after: 0, limit: 0 }
+        Command::read(Request::Members(request::Members { conversation, pattern: &(name + "*"), ..Default::default() }))
     })
 }
 

@@ -63,19 +63,19 @@ impl Command {
     /// Creates a room that the user owns, with `users` as further members.
     #[must_use]
     pub fn create_room(settings: &RoomSettings, users: Vec<u64>) -> Self {
-        Self::write(Request::Create(request::Create { room: settings.into(), users, seq: 0 }), None)
+        Self::write(Request::Create(request::Create { room: settings.wire(), users, seq: 0 }), None)
     }
 
     /// Replaces the settings of a room. It is refused if they have changed since `settings.changed`.
     #[must_use]
     pub fn configure_room(conversation: u64, settings: &RoomSettings) -> Self {
-        Self::write(Request::Configure(request::Configure { conversation, room: settings.into(), seq: 0 }), None)
+        Self::write(Request::Configure(request::Configure { conversation, room: settings.wire(), seq: 0 }), None)
     }
 
     /// Deletes a room with all its messages, for everybody. `settings` are its current ones.
     #[must_use]
     pub fn delete_room(conversation: u64, settings: &RoomSettings) -> Self {
-        let room = Room { gone: true, ..settings.into() };
+        let room = Room { gone: true, ..settings.wire() };
         Self::write(Request::Configure(request::Configure { conversation, room, seq: 0 }), None)
     }
 

@@ -347,7 +347,7 @@ fn old_message_is_not_matched_to_a_new_device_with_the_same_seq() {
     device.wait_outbox_empty();
     let mut other = Device::start(&cluster.profile("other"), link(server));
     other.log_in("ann");
-    let Ok(Answer::Devices(devices)) = other.ask(Command::Devices) else { panic!("devices are listed") };
+    let Ok(Answer::Devices(devices)) = other.ask(Command::devices()) else { panic!("devices are listed") };
     let first = devices.iter().find(|device| !device.own).unwrap().device;
     assert_eq!(other.ask(Command::Revoke { device: first }), Ok(Answer::Done));
     device.wait("to be logged out", |model| matches!(model.link.state, LinkState::LogInNeeded { .. }));
@@ -434,7 +434,7 @@ fn a_password_change_logs_out_a_copy_of_the_profile_but_not_its_owner() {
     }
     ann.resume();
     let mut thief = Device::start(&copy, link(node));
-    thief.ask_retrying(&Command::Devices);
+    thief.ask_retrying(&Command::devices());
 
     // The message is queued while the change is under way, and must not get lost with the old device.
     let change = ann.send(Command::ChangePassword { old: Password::of("ann"), new: Password::of("new") });

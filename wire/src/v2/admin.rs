@@ -10,7 +10,7 @@ use super::room::Role;
 messages! {
     /// An account as administrators see it.
     #[derive(Copy, Eq)]
-    AccountInfo<'a> {
+    AccountInfo<'a> as OwnedAccountInfo {
         /// Names and user id.
         person: Person<'a>,
         /// Whether the user is an administrator.
@@ -26,7 +26,7 @@ messages! {
     }
 
     /// An invitation or a password reset link that can still be used.
-    Invitation<'a> {
+    Invitation<'a> as OwnedInvitation {
         /// SHA-256 of the code, in lowercase hexadecimal form. It identifies the invitation, and is no secret.
         digest: &'a str,
         /// The administrator who made it; `None` for an operator.
@@ -45,7 +45,7 @@ messages! {
 
     /// A message that a user has reported to the administrators.
     #[derive(Copy, Eq)]
-    Report<'a> {
+    Report<'a> as OwnedReport {
         /// Id of the report. Later reports have higher ones.
         id: u64,
         /// Time of the report, in milliseconds since 1970, UTC.
@@ -68,7 +68,7 @@ messages! {
 
     /// A row of the audit log. Its [`Display`](fmt::Display) is an English sentence without the time.
     #[derive(Copy, Eq)]
-    AuditEntry<'a> {
+    AuditEntry<'a> as OwnedAuditEntry {
         /// Id of the row. Later rows have higher ones.
         id: u64,
         /// Time of the action, in milliseconds since 1970, UTC.
@@ -91,7 +91,7 @@ messages! {
 
     /// A member of the cluster, as the answering node sees it.
     #[derive(Copy, Eq)]
-    NodeHealth<'a> {
+    NodeHealth<'a> as OwnedNodeHealth {
         /// Name that the operator gave the node.
         name: &'a str,
         /// Address of the node, `HOST:PORT`.
@@ -192,6 +192,19 @@ numbered! {
         Invitation = 2,
         /// Nobody. Operators can still add accounts.
         Closed = 3,
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl OwnedNodeHealth {
+    /// Role in the cluster: "leader", "voter" or "learner".
+    #[must_use]
+    pub fn role(&self) -> &'static str {
+        match (self.leader, self.voter) {
+            (true, _) => "leader",
+            (false, true) => "voter",
+            (false, false) => "learner",
+        }
     }
 }
 

@@ -3,7 +3,10 @@
 /// Declares the contents of messages, and their items: structs whose keys may all be missing. A writer leaves out
 /// a key whose value is the default.
 macro_rules! messages {
-    ($($(#[$doc:meta])+ $name:ident $(<$lt:lifetime>)? { $($(#[$field_doc:meta])+ $field:ident: $type:ty,)* })+) => {
+    ($(
+        $(#[$doc:meta])+ $name:ident $(<$lt:lifetime>)? $(as $owned:ident $(then $then:ident)?)?
+        { $($(#[$field_doc:meta])+ $field:ident: $type:ty,)* }
+    )+) => {
         $(
             $(#[$doc])+
             #[derive(Clone, PartialEq, Default, serde::Serialize)]
@@ -20,6 +23,9 @@ macro_rules! messages {
             }
 
             $crate::fields! { $name $(<$lt>)? { $($field,)* } }
+
+            #[cfg(feature = "alloc")]
+            $crate::v2::owned::twin! { [$($owned $($then)?)?] $name $(<$lt>)? { $($(#[$field_doc])+ $field: $type,)* } }
 
             /// Hides passwords and the texts of messages, which belong in no log.
             impl $(<$lt>)? core::fmt::Debug for $name $(<$lt>)? {

@@ -60,7 +60,7 @@ messages! {
     }
 
     /// Content of [`Event::Edited`]. The keys are those of a [`Message`](Item).
-    Edited<'a> {
+    Edited<'a> as OwnedEdited {
         /// Change number of the edit.
         id: u64,
         /// Id of the conversation.
@@ -82,7 +82,7 @@ messages! {
     }
 
     /// Content of [`Event::Reacted`].
-    Reacted<'a> {
+    Reacted<'a> as OwnedReacted {
         /// Change number of the reaction.
         id: u64,
         /// Id of the conversation.

@@ -8,7 +8,7 @@ use crate::limits::{FILE_NAME_BYTES_MAX, MEDIA_TYPE_BYTES_MAX};
 messages! {
     /// The bytes of a file. Its sender names it by `key`, and everybody else by `file`.
     #[derive(Copy, Eq)]
-    Blob<'a> {
+    Blob<'a> as OwnedBlob {
         /// Id of the file, in a message from a node.
         file: u64,
         /// In a request, a random number by which the user's devices name the upload; not 0.
@@ -33,7 +33,7 @@ messages! {
 
     /// A file in a message. Nodes never look at its bytes, so the type and the dimensions are only the sender's claim.
     #[derive(Copy, Eq)]
-    Attachment<'a> {
+    Attachment<'a> as OwnedAttachment {
         /// File name; see [`is_valid_name`]. It is no safe path: it may be `..`, or begin with a dot.
         name: &'a str,
         /// Media type such as `image/png`; empty if unknown.
@@ -46,6 +46,20 @@ messages! {
         width: u64,
         /// Height of a picture in pixels; otherwise 0.
         height: u64,
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl OwnedAttachment {
+    /// The preview if there is one, and the content.
+    pub fn blobs(&self) -> impl Iterator<Item = &OwnedBlob> {
+        self.preview.iter().chain([&self.content])
+    }
+
+    /// The line that stands for this attachment in the text of its message.
+    #[must_use]
+    pub fn fallback_line(&self) -> FallbackLine<'_> {
+        FallbackLine(&self.name, self.content.size)
     }
 }
 

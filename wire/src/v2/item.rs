@@ -61,7 +61,7 @@ messages! {
 
     /// The reactions to a message that have the same emoji.
     #[derive(Copy, Eq)]
-    Reaction<'a> {
+    Reaction<'a> as OwnedReaction {
         /// The emoji in its fully qualified form (Unicode Technical Standard #51).
         emoji: &'a str,
         /// Number of users who have reacted with it.
@@ -106,7 +106,7 @@ messages! {
 
     /// A user who has an account, or had one.
     #[derive(Copy, Eq)]
-    Person<'a> {
+    Person<'a> as OwnedPerson then with_nickname {
         /// Id of the user.
         user: u64,
         /// User name, unique among those who have an account.
@@ -154,7 +154,7 @@ messages! {
 
     /// Row of a small table that is synced between the devices of one user (docs/adr/0047).
     #[derive(Copy, Eq)]
-    Record<'a> {
+    Record<'a> as OwnedRecord {
         /// Name of the table. A client stores the rows of unknown tables too, so that it has them after an upgrade.
         table: &'a str,
         /// Key of the row. The table defines its meaning.
@@ -165,7 +165,7 @@ messages! {
 
     /// A device on which a user is logged in.
     #[derive(Copy, Eq)]
-    Device<'a> {
+    Device<'a> as OwnedDevice {
         /// Id of the device.
         device: u64,
         /// Name that the device gave itself.
@@ -180,13 +180,47 @@ messages! {
 
     /// A member of the cluster, as another address to connect to.
     #[derive(Copy, Eq)]
-    Node<'a> {
+    Node<'a> as OwnedNode {
         /// Name that the operator gave the node.
         name: &'a str,
         /// Address of the node as it was advertised, `HOST:PORT`.
         address: &'a str,
         /// Whether the node is the leader.
         leader: bool,
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl OwnedPerson {
+    /// Fills in the nickname, so that of a twin is never empty.
+    fn with_nickname(mut self) -> Self {
+        if self.nickname.is_empty() {
+            self.nickname.clone_from(&self.username);
+        }
+        self
+    }
+
+    /// Whether this is the account of a webhook (wire.md, section 28).
+    #[cfg(feature = "names")]
+    #[must_use]
+    pub fn is_webhook(&self) -> bool {
+        self.bot && self.username.starts_with(crate::names::WEBHOOK_PREFIX)
+    }
+
+    /// Name to show. It ends in "(deleted)" for a deleted account, and otherwise in "(bot)" for a bot.
+    #[must_use]
+    pub fn shown(&self) -> alloc::string::String {
+        alloc::format!("{}{}", self.nickname, self.suffix())
+    }
+
+    /// What follows the name wherever it is shown: " (deleted)", " (bot)" or nothing.
+    #[must_use]
+    pub fn suffix(&self) -> &'static str {
+        match self {
+            Self { gone: true, .. } => " (deleted)",
+            Self { bot: true, .. } => " (bot)",
+            Self { .. } => "",
+        }
     }
 }
 

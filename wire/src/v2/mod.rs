@@ -11,6 +11,7 @@
 //! * [`room`]: settings, roles and notices of rooms.
 //! * [`admin`]: what administrators see and set.
 //! * [`file`](mod@file): attachments.
+//! * `owned`: twins that outlive their frame.
 //! * [`code`]: error codes.
 //! * [`rule`]: the preconditions of a request.
 //! * [`frame`]: the envelope around a message.
@@ -46,6 +47,8 @@ pub mod file;
 pub mod frame;
 pub mod item;
 pub mod notify;
+#[cfg(feature = "alloc")]
+pub mod owned;
 pub mod reply;
 pub mod request;
 pub mod room;

@@ -317,7 +317,7 @@ messages! {
 
     /// Content of [`Reply::Policy`]: the value in effect of each [`Setting`].
     #[derive(Copy, Eq)]
-    Policy {
+    Policy as OwnedPolicy {
         /// Number of the [`SignupMode`](super::admin::SignupMode).
         signup: u64,
         /// Who may create rooms: 0 for everybody, 1 for administrators only.
@@ -381,7 +381,7 @@ messages! {
     }
 
     /// Content of [`Reply::Health`].
-    Health<'a> {
+    Health<'a> as OwnedHealth {
         /// All members of the cluster.
         nodes: List<'a, NodeHealth<'a>>,
         /// Problems that need an operator, such as a full disk.
@@ -392,12 +392,6 @@ messages! {
 }
 
 impl Policy {
-    /// The value of a setting.
-    #[must_use]
-    pub const fn value(mut self, setting: Setting) -> u64 {
-        *self.value_mut(setting)
-    }
-
     /// The key that holds a setting.
     pub const fn value_mut(&mut self, setting: Setting) -> &mut u64 {
         match setting {
@@ -409,6 +403,18 @@ impl Policy {
             Setting::FileMaxMb => &mut self.file_mb,
             Setting::FileQuotaMb => &mut self.quota_mb,
         }
+    }
+}
+
+#[cfg(feature = "alloc")]
+impl Copy for OwnedPolicy {}
+
+#[cfg(feature = "alloc")]
+impl OwnedPolicy {
+    /// The value of a setting.
+    #[must_use]
+    pub fn value(&self, setting: Setting) -> u64 {
+        *self.wire().value_mut(setting)
     }
 }
 

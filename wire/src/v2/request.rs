@@ -421,7 +421,7 @@ messages! {
     }
 
     /// Content of [`Request::Search`]. A message must pass all filters.
-    Search<'a> {
+    Search<'a> as OwnedSearch {
         /// Words that must all occur, as docs/wire.md describes in section 25. If empty, every message matches.
         pattern: &'a str,
         /// Filter: the id of a conversation; 0 for all.

@@ -17,7 +17,7 @@ messages! {
 
     /// Settings of a room.
     #[derive(Copy, Eq)]
-    Room<'a> {
+    Room<'a> as OwnedRoom {
         /// Name, at most [`crate::limits::NAME_CHARS_MAX`] characters. It need not be unique.
         name: &'a str,
         /// Topic, one line of at most [`crate::limits::TOPIC_BYTES_MAX`] bytes.
@@ -44,7 +44,7 @@ messages! {
 
     /// An event in a room's timeline, such as "Ann removed Bob". Clients supply the wording.
     #[derive(Copy, Eq)]
-    Notice {
+    Notice as OwnedNotice {
         /// Number of an [`Act`]. Clients hide a notice whose act they do not know.
         act: u64,
         /// Id of the user who acted.
@@ -120,3 +120,6 @@ numbered! {
         SetRetention = 17,
     }
 }
+
+#[cfg(feature = "alloc")]
+impl Copy for OwnedNotice {}

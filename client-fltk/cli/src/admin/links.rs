@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal};
 
 use client_core::admin::Invitation;
+use client_core::admin::invitation_warning;
 use client_core::command::Command;
 use client_core::model::Person;
 use client_core::qr;
@@ -30,7 +31,7 @@ pub(super) fn run(command: InviteCommand, client: &mut Client, out: &mut Output)
             let policy = retention::policy(client, 0, 0)?;
             let usage = format!("This link creates {}: `chat --connect 'LINK' signup NAME`", count(uses, "account"));
             write_and_print(client, Command::invite(&code, uses, valid_ms, rooms), |client| {
-                policy.invitation_warning().into_iter().for_each(warn);
+                invitation_warning(&policy).into_iter().for_each(warn);
                 print_link(client, &code, &usage, out);
             })?;
         }
@@ -89,7 +90,7 @@ fn qr_lines(text: &str) -> Vec<String> {
 }
 
 fn list_row(invitation: &Invitation, out: &mut Output) {
-    let Invitation { digest, by, person, admin, uses, expires_ms, rooms } = invitation;
+    let Invitation { digest, by, person, admin, uses, expires_ms, conversations: rooms } = invitation;
     let [by, person] = [by, person].map(|person| person.as_ref().map(|person| &*person.username));
     let purpose = match person {
         Some(name) => format!("password reset for {}", for_line(name)),

@@ -1,8 +1,9 @@
 //! Reads the lists of administration, and finds the accounts and rooms that arguments name.
 
-use client_core::admin::{AccountInfo, AuditEntry, Invitation, Page, Query, Report};
+use client_core::admin::{AccountInfo, AuditEntry, Invitation, Page, Report};
 use client_core::command::{Answer, Command, ListedRoom};
 use client_core::model::{Delta, Model};
+use wire::v2::{Request, request};
 
 use crate::CliError;
 use crate::client::{Client, unexpected_answer};
@@ -10,15 +11,15 @@ use crate::output::warn;
 use crate::who::{self, Who};
 
 /// Reads pages until the list ends or has `count_max` items. `query` gets the items so far.
-fn paged<T>(
+fn paged<'r, T>(
     client: &mut Client,
     count_max: usize,
-    query: impl Fn(&[T]) -> Query,
+    query: impl Fn(&[T]) -> Request<'r>,
     page_of: impl Fn(Answer) -> Option<Page<T>>,
 ) -> Result<Vec<T>, CliError> {
     let (mut all, mut is_stale) = (Vec::new(), false);
     loop {
-        let page = page_of(client.ask(Command::Query(query(&all)))?).ok_or_else(unexpected_answer)?;
+        let page = page_of(client.ask(Command::read(query(&all)))?).ok_or_else(unexpected_answer)?;
         let is_last = !page.more || page.items.is_empty();
         is_stale |= page.stale;
         all.extend(page.items);
@@ -34,33 +35,33 @@ fn paged<T>(
 }
 
 pub(super) fn accounts(client: &mut Client, pattern: &str) -> Result<Vec<AccountInfo>, CliError> {
-    let query = |all: &[_]| Query::Accounts { pattern: pattern.to_owned(), skip: all.len() as u64, limit: 0 };
+    let query = |all: &[_]| Request::Accounts(request::Users { pattern, skip: all.len() as u64, limit: 0 });
     paged(client, usize::MAX, query, |answer| if let Answer::Accounts(page) = answer { Some(page) } else { None })
 }
 
 pub(super) fn invitations(client: &mut Client) -> Result<Vec<Invitation>, CliError> {
-    let query = |all: &[_]| Query::Invitations { skip: all.len() as u64 };
+    let query = |all: &[_]| Request::Invitations(request::Skip { skip: all.len() as u64 });
     paged(client, usize::MAX, query, |answer| if let Answer::Invitations(page) = answer { Some(page) } else { None })
 }
 
 pub(super) fn reports(client: &mut Client) -> Result<Vec<Report>, CliError> {
-    let query = |all: &[Report]| Query::Reports { before: all.last().map_or(0, |last| last.id), limit: 0 };
+    let query =
+        |all: &[Report]| Request::Reports(request::Before { before: all.last().map_or(0, |last| last.id), limit: 0 });
     paged(client, usize::MAX, query, |answer| if let Answer::Reports(page) = answer { Some(page) } else { None })
 }
 
 /// Up to `number` entries below the id `before`, newest first.
 pub(super) fn audit(client: &mut Client, number: u64, before: u64) -> Result<Vec<AuditEntry>, CliError> {
-    let query = |all: &[AuditEntry]| Query::Audit { before: all.last().map_or(before, |last| last.id), limit: 0 };
+    let query = |all: &[AuditEntry]| {
+        Request::Audit(request::Before { before: all.last().map_or(before, |last| last.id), limit: 0 })
+    };
     let count_max = usize::try_from(number).unwrap_or(usize::MAX);
     paged(client, count_max, query, |answer| if let Answer::Audit(page) = answer { Some(page) } else { None })
 }
 
 pub(super) fn rooms(client: &mut Client, pattern: &str) -> Result<Vec<ListedRoom>, CliError> {
-    let query = |all: &[_]| Query::Rooms { pattern: pattern.to_owned(), skip: all.len() as u64, limit: 0 };
-    paged(client, usize::MAX, query, |answer| match answer {
-        Answer::Rooms { rooms, more, stale } => Some(Page { items: rooms, more, stale }),
-        _ => None,
-    })
+    let query = |all: &[_]| Request::Rooms(request::Rooms { pattern, skip: all.len() as u64, limit: 0, all: true });
+    paged(client, usize::MAX, query, |answer| if let Answer::Rooms(page) = answer { Some(page) } else { None })
 }
 
 /// Finds an account by user name, by the same rules as the recipient of a message.

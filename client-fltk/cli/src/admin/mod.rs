@@ -6,11 +6,12 @@ mod links;
 mod lookup;
 mod policy;
 
-use client_core::admin::{AuditEntry, NodeHealth, Query, Report};
+use client_core::admin::{AuditEntry, NodeHealth, Report};
 use client_core::command::{Answer, Command};
 use client_core::model::Role;
 use client_core::sanitize::{for_line, for_terminal};
 use serde_json::json;
+use wire::v2::{Request, request};
 
 pub(crate) use args::AdminCommand;
 use args::ReportCommand;
@@ -57,7 +58,7 @@ pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -
 fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
     let reports = lookup::reports(client)?;
     for report in reports.iter().rev() {
-        let Report { id, time_ms, by, sender, conversation, room, number, text, reason } = report;
+        let Report { id, time_ms, by, person: sender, conversation, name: room, number, text, reason } = report;
         let value = json!({
             "type": "report", "id": id, "time_ms": time_ms, "by": by.username, "by_id": by.user,
             "sender": sender.username, "sender_id": sender.user, "conversation": conversation,
@@ -74,7 +75,7 @@ fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
 }
 
 /// Describes a reported message, and quotes it on further lines.
-fn quote(Report { sender, room, text, .. }: &Report) -> String {
+fn quote(Report { person: sender, name: room, text, .. }: &Report) -> String {
     let place = if room.is_empty() { String::new() } else { format!(" in {}", room_label(room)) };
     // Every line is marked, so that the text cannot pass for a reason or for another report.
     let lines: Vec<_> = for_terminal(text).split('\n').map(|line| format!("      > {line}")).collect();
@@ -90,7 +91,8 @@ fn delete_reported(client: &mut Client, id: u64, yes: bool) -> Result<(), CliErr
     client.write(Command::resolve_report(id, true)).map(drop)
 }
 
-fn audit_row(AuditEntry { id, time_ms, act, by, person, conversation, text }: &AuditEntry, out: &mut Output) {
+fn audit_row(entry: &AuditEntry, out: &mut Output) {
+    let (AuditEntry { id, time_ms, act, by, person, conversation, .. }, text) = (entry, &entry.wire().to_string());
     let [by, user] = [by, person].map(|person| person.as_ref().map(|person| &person.username));
     let value = json!({
         "type": "audit", "id": id, "time_ms": time_ms, "act": act, "by": by, "user": user,
@@ -100,7 +102,9 @@ fn audit_row(AuditEntry { id, time_ms, act, by, person, conversation, text }: &A
 }
 
 fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
-    let Answer::Health(health) = client.ask(Command::Query(Query::Health))? else { return Err(unexpected_answer()) };
+    let Answer::Health(health) = client.ask(Command::read(Request::Health(request::Nothing {})))? else {
+        return Err(unexpected_answer());
+    };
     let (mut nodes, mut lines) = (Vec::new(), Vec::new());
     for node @ NodeHealth { name, address, leader, voter, online } in &health.nodes {
         nodes.push(json!({"name": name, "address": address, "leader": leader, "voter": voter, "online": online}));

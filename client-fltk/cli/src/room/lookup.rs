@@ -1,7 +1,9 @@
 //! Finds the rooms and the people that the arguments of `chat room` name.
 
-use client_core::command::{Answer, Command, ListedRoom, MemberFilter};
+use client_core::admin::Page;
+use client_core::command::{Answer, Command, ListedRoom};
 use client_core::model::{Delta, Model, Person, Role, Room};
+use wire::v2::{Request, request};
 
 use crate::CliError;
 use crate::client::Client;
@@ -57,8 +59,9 @@ pub(super) fn no_public_room(name: &str) -> CliError {
 pub(super) fn directory(client: &mut Client, pattern: &str) -> Result<Vec<ListedRoom>, CliError> {
     let mut all = Vec::new();
     loop {
-        let ask = Command::Rooms { pattern: pattern.to_owned(), skip: all.len() as u64, limit: 0 };
-        let Answer::Rooms { rooms, more, .. } = client.ask(ask)? else { return Ok(all) };
+        let ask =
+            Command::read(Request::Rooms(request::Rooms { pattern, skip: all.len() as u64, limit: 0, all: false }));
+        let Answer::Rooms(Page { items: rooms, more, .. }) = client.ask(ask)? else { return Ok(all) };
         let is_last = !more || rooms.is_empty();
         all.extend(rooms);
         if is_last {
@@ -95,8 +98,13 @@ pub(crate) fn person(client: &mut Client, name: &str) -> Result<Person, CliError
 
 /// Whether a user is in a room, or with `role` has that role in it.
 pub(super) fn is_listed(client: &mut Client, room: u64, user: u64, role: Option<Role>) -> Result<bool, CliError> {
-    let filter = MemberFilter { role, ..MemberFilter::default() };
-    let answer =
-        client.ask(Command::Members { conversation: room, filter, after: user.saturating_sub(1), limit: 1 })?;
+    let (role, after) = (role.map_or(0, Role::number), user.saturating_sub(1));
+    let answer = client.ask(Command::read(Request::Members(request::Members {
+        conversation: room,
+        role,
+        after,
+        limit: 1,
+        ..Default::default()
+    })))?;
     Ok(matches!(answer, Answer::Members { members, .. } if members.iter().any(|member| member.person.user == user)))
 }

@@ -4,10 +4,11 @@ mod args;
 mod lookup;
 
 use client_core::app::conversations::in_order;
-use client_core::command::{Answer, Command, MemberFilter};
+use client_core::command::{Answer, Command};
 use client_core::model::{Person, Role, Room, RoomSettings};
 use client_core::sanitize::for_line;
 use wire::v2::Code;
+use wire::v2::{Request, request};
 
 pub(crate) use args::RoomCommand;
 use args::{RoomArg, SettingsArgs, UsersArgs, room_name};
@@ -42,8 +43,8 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
         }
         RoomCommand::Members { room: RoomArg { room }, pattern, role, banned, read } => {
             let role = if banned { Some(Role::Banned) } else { role.map(Role::from) };
-            let filter =
-                MemberFilter { pattern: pattern.unwrap_or_default(), role, read: read.unwrap_or(0), reaction: None };
+            let (pattern, role) = (&pattern.unwrap_or_default(), role.map_or(0, Role::number));
+            let filter = request::Members { pattern, role, read: read.unwrap_or(0), ..Default::default() };
             members(client, &room, &filter, out)
         }
         RoomCommand::Set { name: None, days: None, settings, .. } if settings == SettingsArgs::default() => {
@@ -266,11 +267,11 @@ fn ids(people: &[Person]) -> Vec<u64> {
     people.iter().map(|person| person.user).collect()
 }
 
-fn members(client: &mut Client, room: &str, filter: &MemberFilter, out: &mut Output) -> Result<(), CliError> {
+fn members(client: &mut Client, room: &str, filter: &request::Members<'_>, out: &mut Output) -> Result<(), CliError> {
     let (conversation, _) = joined_room(client, room)?;
     let mut after = 0;
     loop {
-        let ask = Command::Members { conversation, filter: filter.clone(), after, limit: 0 };
+        let ask = Command::read(Request::Members(request::Members { conversation, after, ..*filter }));
         let Answer::Members { members, more, .. } = client.ask(ask)? else { return Ok(()) };
         for member in &members {
             let text = format!("{:<10} {}", json::role(member.role), listed(&member.person));

@@ -1,7 +1,9 @@
 //! Problems of the servers, for the administrators' banner. Most sites have no other monitoring.
 
+use wire::v2::{Request, request};
+
 use super::{Cmd, Purpose, strings};
-use crate::admin::{Health, Query};
+use crate::admin::Health;
 use crate::command::Command;
 use crate::model::Model;
 
@@ -46,7 +48,7 @@ impl Alerts {
     /// Returns the request, if an administrator has just connected or the interval has passed.
     pub(super) fn poll(&mut self, model: &Model, now_ms: u64) -> Option<Cmd> {
         is_due(&mut self.due_ms, POLL_MS, model, now_ms)
-            .then(|| Cmd::Ask(Command::Query(Query::Health), Purpose::Alerts))
+            .then(|| Cmd::Ask(Command::read(Request::Health(request::Nothing {})), Purpose::Alerts))
     }
 }
 

@@ -3,10 +3,11 @@
 use wire::limits::{NAME_CHARS_MAX, SMALL_ROOM_MEMBERS_MAX};
 use wire::names::{Pattern, found_by};
 use wire::v2::item::MENTION_ALL;
+use wire::v2::{Request, request};
 
 use super::chat::{Candidate, Completion};
 use super::{App, Cmd, Purpose, composer, rooms, strings};
-use crate::command::{Command, ListedMember, MemberFilter};
+use crate::command::{Command, ListedMember};
 use crate::format::mention_starts;
 use crate::mentions::ALL;
 use crate::model::Role;
@@ -74,8 +75,12 @@ pub(super) fn typed(app: &mut App, text: &str, caret: usize) -> Option<Cmd> {
         list.candidates.truncate(SHOWN_MAX - 1);
         list.offer(MENTION_ALL, ALL, strings::EVERYBODY);
     }
-    let filter = MemberFilter { pattern: typed.to_owned(), ..MemberFilter::default() };
-    let members = Command::Members { conversation: found.id, filter, after: 0, limit: FETCHED_MAX };
+    let members = Command::read(Request::Members(request::Members {
+        conversation: found.id,
+        pattern: typed,
+        limit: FETCHED_MAX,
+        ..Default::default()
+    }));
     let ask = room.map(|_| Cmd::Ask(members, Purpose::Completion { conversation: found.id, typed: typed.to_owned() }));
     app.chat.as_mut()?.completion = Some(list);
     ask

@@ -1,6 +1,7 @@
 //! Opening and closing conversations, and the search field of the list.
 
 use wire::names::found_by;
+use wire::v2::{Request, request};
 
 use super::chat::Composing;
 use super::{App, Chat, Cmd, Listed, Msg, PEOPLE_PAGE, Purpose, Search, Tab, composer, sending, strings};
@@ -96,5 +97,8 @@ pub(super) fn poll_submitted(app: &mut App) -> Option<Msg> {
 pub(super) fn ask_people(app: &App) -> Cmd {
     let (skip, serial) = (app.search.people.len() as u64, app.search.serial);
     let pattern = strings::pattern(&app.search.text);
-    Cmd::Ask(Command::Users { pattern, skip, limit: PEOPLE_PAGE }, Purpose::People { serial })
+    Cmd::Ask(
+        Command::read(Request::Users(request::Users { pattern: &pattern, skip, limit: PEOPLE_PAGE })),
+        Purpose::People { serial },
+    )
 }

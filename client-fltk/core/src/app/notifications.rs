@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wire::v2::event::OwnedEdited;
 use wire::v2::item::is_mentioned;
 use wire::v2::notify::NotifyLevel;
 use wire::v2::request::Notify;
@@ -161,7 +162,14 @@ impl Notifier {
             }
             // An edit makes nothing unread, so the mention in a message that was read is known only from its event.
             if let Delta::Revised { conversation, ref revision } = *delta
-                && let Revision::Edited { number, sender, ref text, ref mentions, ref added, .. } = *revision
+                && let Revision::Edited(OwnedEdited {
+                    number,
+                    sender,
+                    ref text,
+                    ref mentions,
+                    new_mentions: ref added,
+                    ..
+                }) = *revision
             {
                 let earlier: Vec<_> = mentions.iter().copied().filter(|user| !added.contains(user)).collect();
                 let is_new =
@@ -189,7 +197,7 @@ impl Notifier {
             }
             let held = found.messages.get(&number).or(found.newest().filter(|newest| newest.number == number));
             let edited = edited_text.filter(|(which, _)| *which == (conversation, number)).map(|(_, content)| content);
-            let body = match held.map(|message| (message.sender, &message.text)).or(edited) {
+            let body = match held.map(|message| (message.sender, &message.text.0)).or(edited) {
                 Some((sender, text)) if !preferences.hides_text => app.preview(conversation, Some(sender), text),
                 _ => if is_mention { strings::NEW_MENTION } else { strings::NEW_MESSAGE }.to_owned(),
             };
@@ -218,7 +226,9 @@ impl Notifier {
 fn outdated(delta: &Delta) -> Option<(u64, u64)> {
     match *delta {
         Delta::Deleted { conversation, number }
-        | Delta::Revised { conversation, revision: Revision::Edited { number, .. } } => Some((conversation, number)),
+        | Delta::Revised { conversation, revision: Revision::Edited(OwnedEdited { number, .. }) } => {
+            Some((conversation, number))
+        }
         Delta::Revised { conversation, revision: Revision::Current(ref message) } => {
             (message.details().edited_ms != 0).then_some((conversation, message.number))
         }

@@ -1,8 +1,10 @@
 //! Number of open reports, for the administrators' tab. Nodes do not push reports, so it is polled.
 
+use wire::v2::{Request, request};
+
 use super::alerts::is_due;
 use super::{Cmd, Purpose, strings};
-use crate::admin::{Page, Query, Report};
+use crate::admin::{Page, Report};
 use crate::command::Command;
 use crate::model::Model;
 
@@ -42,7 +44,7 @@ impl ReportCount {
 
     /// Returns the request, if an administrator has just connected or the interval has passed.
     pub(super) fn poll(&mut self, model: &Model, now_ms: u64) -> Option<Cmd> {
-        let query = Query::Reports { before: 0, limit: COUNT_MAX as u64 + 1 };
-        is_due(&mut self.due_ms, POLL_MS, model, now_ms).then(|| Cmd::Ask(Command::Query(query), Purpose::ReportCount))
+        let query = Request::Reports(request::Before { before: 0, limit: COUNT_MAX as u64 + 1 });
+        is_due(&mut self.due_ms, POLL_MS, model, now_ms).then(|| Cmd::Ask(Command::read(query), Purpose::ReportCount))
     }
 }

@@ -216,7 +216,7 @@ pub fn account_loss(model: &Model, unread: Option<u64>) -> String {
 
 /// Name of a device in the settings, and the line below it.
 pub fn device(device: &ListedDevice, now_ms: u64) -> (String, String) {
-    let name = if device.name.is_empty() { "Unnamed device" } else { &device.name };
+    let name = if device.device_name.is_empty() { "Unnamed device" } else { &device.device_name };
     let name = if device.own { format!("{name} (this device)") } else { name.to_owned() };
     (name, format!("last seen {}", short(device.seen_ms, now_ms)))
 }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 use wire::v2::Code;
+use wire::v2::{Request, request};
 
 use super::chat::RowId;
 use super::drafts::SAVE_AFTER_MS;
@@ -158,7 +159,7 @@ fn people_list_reloads_after_a_search_and_after_an_outage() {
     let mut app = with_messages(1);
     let asked = |cmds: &[Cmd]| {
         let patterns = commands(cmds).into_iter().filter_map(|one| match one {
-            Command::Users { pattern, .. } => Some(pattern.clone()),
+            command if let Some(Request::Users(users)) = command.as_read() => Some(users.pattern.to_owned()),
             _ => None,
         });
         patterns.collect::<Vec<_>>()
@@ -435,14 +436,14 @@ fn back_closes_prompt_then_selection_then_conversation() {
 fn an_answer_to_an_older_search_is_not_shown() {
     let mut app = app();
     let serial = |cmds: &[Cmd]| match cmds {
-        [Cmd::Ask(Command::Users { .. }, Purpose::People { serial }), ..] => *serial,
+        [Cmd::Ask(Command::Read(_), Purpose::People { serial }), ..] => *serial,
         other => panic!("{other:?}"),
     };
     update(&mut app, Msg::Tab(Tab::People), NOW);
     let first = serial(&update(&mut app, Msg::Search("s".into()), NOW));
     let cmds = update(&mut app, Msg::Search("sa".into()), NOW);
     let second = serial(&cmds);
-    assert!(matches!(commands(&cmds)[..], [Command::Users { pattern, .. }] if pattern == "*sa*"));
+    assert!(matches!(reads(&cmds)[..], [Request::Users(request::Users { pattern, .. })] if pattern == "*sa*"));
     let people = |names: &[&str], total| {
         let people =
             names.iter().zip(10..).map(|(name, user)| Person { username: name.to_string(), ..person(user) }).collect();
@@ -453,9 +454,12 @@ fn an_answer_to_an_older_search_is_not_shown() {
     update(&mut app, Msg::Answered(Purpose::People { serial: second }, people(&["sal", "sam"], 3)), NOW);
     assert!(matches!(app.listed()[..], [Listed::Person(_), Listed::Person(_), Listed::More(1)]));
     let cmds = update(&mut app, Msg::MorePeople, NOW);
-    assert!(matches!(commands(&cmds)[..], [Command::Users { skip: 2, .. }]));
+    assert!(matches!(reads(&cmds)[..], [Request::Users(request::Users { skip: 2, .. })]));
     let cmds = update(&mut app, Msg::Search("s?m".into()), NOW);
-    assert!(matches!(commands(&cmds)[..], [Command::Users { pattern, .. }] if pattern == "s?m"), "wildcards are kept");
+    assert!(
+        matches!(reads(&cmds)[..], [Request::Users(request::Users { pattern, .. })] if pattern == "s?m"),
+        "wildcards are kept"
+    );
 }
 
 #[test]
@@ -664,4 +668,9 @@ fn each_back_reduces_the_depth_by_one() {
         update(&mut app, Msg::Back, NOW);
     }
     assert_eq!((app.depth(), app.on_top()), (0, None));
+}
+
+/// The reads among `cmds`.
+pub(super) fn reads(cmds: &[Cmd]) -> Vec<Request<'_>> {
+    commands(cmds).into_iter().filter_map(Command::as_read).collect()
 }

@@ -119,7 +119,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
             if tab == Tab::Settings {
                 app.settings.result = None;
                 app.settings.loss = None;
-                cmds.push(Cmd::Ask(Command::Devices, Purpose::Devices));
+                cmds.push(Cmd::Ask(Command::devices(), Purpose::Devices));
                 cmds.push(Cmd::ClearSettings);
             } else {
                 cmds.extend(search(app));
@@ -434,7 +434,7 @@ fn ask_again(app: &mut App) -> Vec<Cmd> {
         cmds.extend(search(app));
     }
     if app.tab == Tab::Settings && app.settings.devices.is_empty() {
-        cmds.push(Cmd::Ask(Command::Devices, Purpose::Devices));
+        cmds.push(Cmd::Ask(Command::devices(), Purpose::Devices));
     }
     cmds
 }
@@ -699,12 +699,12 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         },
         (Purpose::Setting(Setting::Password), Ok(_)) => {
             app.settings.show_result(Setting::Password, true, strings::PASSWORD_CHANGED);
-            return vec![Cmd::ClearSettings, Cmd::Ask(Command::Devices, Purpose::Devices)];
+            return vec![Cmd::ClearSettings, Cmd::Ask(Command::devices(), Purpose::Devices)];
         }
         (Purpose::Setting(setting), Ok(_)) => app.settings.show_result(setting, true, strings::SAVED),
         (Purpose::Setting(setting), Err(failure)) => app.settings.show_result(setting, false, refusal(&failure)),
         (Purpose::Devices, Ok(Answer::Devices(devices))) => app.settings.devices = devices,
-        (Purpose::Devices, Ok(_)) => return vec![Cmd::Ask(Command::Devices, Purpose::Devices)],
+        (Purpose::Devices, Ok(_)) => return vec![Cmd::Ask(Command::devices(), Purpose::Devices)],
         // An empty list shows that the devices are not known.
         (Purpose::Devices, Err(_)) => {}
         (Purpose::CountUnread, Ok(Answer::Count(loss))) => {

@@ -8,6 +8,7 @@ use std::mem;
 
 use wire::limits::MESSAGES_PER_REPLY_MAX;
 use wire::time::Millis;
+use wire::v2::event::OwnedEdited;
 use wire::v2::reply;
 
 use crate::command::{Answer, Command, Event, Failure, Ticket};
@@ -87,7 +88,7 @@ impl Local {
             Delta::Revised { conversation, revision: Revision::Current(message) } => {
                 self.want_names(*conversation, message.users())
             }
-            Delta::Revised { conversation, revision: Revision::Edited { sender, mentions, .. } } => {
+            Delta::Revised { conversation, revision: Revision::Edited(OwnedEdited { sender, mentions, .. }) } => {
                 self.want_names(*conversation, mentions.iter().chain([sender]).copied().filter(|&user| user != 0));
             }
             Delta::Typing { conversation, user, .. } => self.want_names(*conversation, [*user]),

@@ -3,20 +3,19 @@
 use std::collections::{HashMap, VecDeque};
 use std::mem;
 
-use wire::limits::PEOPLE_PER_REPLY_MAX;
+use wire::limits::REQUEST_BYTES_MAX;
 use wire::time::Millis;
+use wire::v2::rule::{Effect, Rule, Stage};
 use wire::v2::{Reply, Request, reply, request};
 
 use super::fetch::Fetch;
 use super::local::Local;
 use super::wire::Wire;
-use crate::admin::{Page, Query};
-use crate::command::{
-    Answer, Command, Failure, ListedDevice, ListedMember, ListedRoom, MessageSearch, Password, Ticket,
-};
+use crate::admin::Page;
+use crate::command::{Answer, Command, Failure, ListedDevice, ListedMember, ListedRoom, Password, Ticket};
 use crate::limits::{FIELD_BYTES_MAX, PENDING_MAX};
 use crate::model::delta::{of_history, of_history_after, of_next, role_of};
-use crate::model::{Delta, LinkState, Message, Person, Receipts, Role, Summary, Target, Write};
+use crate::model::{Delta, LinkState, Message, Person, Receipts, Summary, Target, Write};
 
 /// Requests and commands that the node has not answered.
 #[derive(Debug, Default)]
@@ -192,28 +191,12 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
         &Command::History { conversation, before, limit } => {
             Request::History(request::History { conversation, after: 0, before, limit, ..Default::default() })
         }
-        &Command::Users { ref pattern, skip, limit } => Request::Users(request::Users { pattern, skip, limit }),
-        &Command::Rooms { ref pattern, skip, limit } => {
-            Request::Rooms(request::Rooms { pattern, skip, limit, all: false })
-        }
-        Command::Query(query) => query.request(),
-        &Command::Members { conversation, ref filter, after, limit } => {
-            let (pattern, role, read) = (&*filter.pattern, filter.role.map_or(0, Role::number), filter.read);
-            let (number, emoji) = filter.reaction.as_ref().map_or((0, ""), |(number, emoji)| (*number, emoji));
-            Request::Members(request::Members { conversation, after, limit, pattern, role, read, number, emoji })
-        }
+        Command::Read(request) => request.decode()?,
         &Command::Locate { conversation, time_ms } => {
             Request::History(request::History { conversation, time_ms: time_ms.max(1), limit: 1, ..Default::default() })
         }
-        &Command::Search(MessageSearch { ref pattern, conversation, sender, since_ms, until_ms, before }) => {
-            Request::Search(request::Search { pattern, conversation, sender, since_ms, until_ms, before, limit: 0 })
-        }
-        Command::People(users) => {
-            Request::People(request::People { users: users.iter().copied().take(PEOPLE_PER_REPLY_MAX).collect() })
-        }
         Command::OpenConversation { username } => Request::Open(request::Open { username }),
         &Command::Fetch { file } => Request::Fetch(request::Fetch { file }),
-        Command::Devices => Request::Devices(Default::default()),
         Command::Revoke { device } => Request::Revoke(request::Revoke { device: *device }),
         Command::ChangePassword { old, new } => {
             Request::Password(request::Password { password: old.wire(), new_password: new.wire() })
@@ -227,39 +210,46 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
 
 /// Converts a reply into the command's answer and applies the changes in it. `None` is an unknown reply type.
 pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Reply<'_>>) -> Result<Answer, Failure> {
-    Ok(match (command, reply) {
-        // The device forgets the account, whatever the node says.
-        (Command::LogOut, _) => Answer::Done,
-        (_, Some(Reply::Error(error))) => return Err(Failure::Refused(error.into())),
-        (Command::DeleteAccount { .. }, Some(Reply::Lost(lost))) => Answer::Count(lost.count),
-        (&Command::History { conversation, before, .. }, Some(Reply::Messages(messages))) => {
-            local.add_page(conversation, before, messages);
-            page(conversation, messages)
-        }
-        (&Command::Locate { conversation, .. }, Some(Reply::Messages(messages))) => page(conversation, messages),
-        (_, Some(Reply::Found(found))) => {
+    let unexpected = || Failure::NotNow("the server sent an unexpected reply".to_owned());
+    // The device forgets the account, whatever the node says.
+    if *command == Command::LogOut {
+        return Ok(Answer::Done);
+    }
+    Ok(match reply.ok_or_else(unexpected)? {
+        Reply::Error(error) => return Err(Failure::Refused(error.into())),
+        Reply::Done(_) => Answer::Done,
+        &Reply::Lost(reply::Lost { count, .. }) | &Reply::Unread(reply::Unread { count, .. }) => Answer::Count(count),
+        Reply::Messages(messages) => match *command {
+            Command::History { conversation, before, .. } => {
+                local.add_page(conversation, before, messages);
+                page(conversation, messages)
+            }
+            Command::Locate { conversation, .. } => page(conversation, messages),
+            _ => return Err(unexpected()),
+        },
+        Reply::Found(found) => {
             let hits: Vec<(u64, Message)> = found.messages.iter().map(|hit| (hit.conversation, hit.into())).collect();
             local.want_people(hits.iter().map(|(_, message)| message.sender));
             Answer::Found { hits, before: found.before, indexing: found.indexing, stale: found.stale }
         }
-        (_, Some(Reply::Opened(opened))) => {
+        Reply::Opened(opened) => {
             local.change(Delta::Opened(Summary::from(opened)));
             Answer::Opened(opened.conversation)
         }
-        (_, Some(Reply::Users(users))) => {
+        Reply::Users(users) => {
             let people: Vec<_> = users.people.iter().map(Person::from).collect();
-            if matches!(command, Command::People(_)) && !users.stale {
+            if matches!(command.as_read(), Some(Request::People(_))) && !users.stale {
                 local.add_people(people.iter().cloned());
             }
             Answer::People { people, total: users.total, stale: users.stale }
         }
-        (_, Some(Reply::Conversations(list))) => {
+        Reply::Conversations(list) => {
             let rooms = list.conversations.iter().map(Summary::from).filter_map(|summary| {
                 Some(ListedRoom { conversation: summary.conversation, settings: summary.room?, role: summary.role? })
             });
-            Answer::Rooms { rooms: rooms.collect(), more: list.more, stale: list.stale }
+            Answer::Rooms(Page { items: rooms.collect(), more: list.more, stale: list.stale })
         }
-        (_, Some(Reply::Members(list))) => {
+        Reply::Members(list) => {
             let members = list.members.iter();
             let members: Vec<_> = members
                 .map(|member| ListedMember { person: (&member.person).into(), role: role_of(member.role) })
@@ -269,15 +259,22 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
             }
             Answer::Members { members, total: list.total, more: list.more, stale: list.stale }
         }
-        (_, Some(Reply::Devices(devices))) => Answer::Devices(devices.devices.iter().map(ListedDevice::from).collect()),
-        (_, Some(Reply::Transfer(transfer))) => Answer::Location(Box::new(local.location(transfer))),
-        (_, Some(Reply::Policy(policy))) => Answer::Policy(policy.into()),
-        (_, Some(Reply::Accounts(list))) => Answer::Accounts(Page::of(&list.accounts, list.more, list.stale)),
-        (_, Some(Reply::Invitations(list))) => Answer::Invitations(Page::of(&list.invitations, list.more, list.stale)),
-        (_, Some(Reply::Reports(list))) => Answer::Reports(Page::of(&list.reports, list.more, list.stale)),
-        (_, Some(Reply::Audit(list))) => Answer::Audit(Page::of(&list.audit, list.more, list.stale)),
-        (_, Some(Reply::Health(health))) => Answer::Health(health.into()),
-        _ => Answer::Done,
+        Reply::Devices(devices) => Answer::Devices(devices.devices.iter().map(ListedDevice::from).collect()),
+        Reply::Transfer(transfer) => Answer::Location(Box::new(local.location(transfer))),
+        Reply::Policy(policy) => Answer::Policy(policy.into()),
+        Reply::Accounts(list) => Answer::Accounts(Page::of(&list.accounts, list.more, list.stale)),
+        Reply::Invitations(list) => Answer::Invitations(Page::of(&list.invitations, list.more, list.stale)),
+        Reply::Reports(list) => Answer::Reports(Page::of(&list.reports, list.more, list.stale)),
+        Reply::Audit(list) => Answer::Audit(Page::of(&list.audit, list.more, list.stale)),
+        Reply::Health(health) => Answer::Health(health.into()),
+        // These answer the engine's own requests.
+        Reply::Welcome(_)
+        | Reply::Session(_)
+        | Reply::Profile(_)
+        | Reply::Changes(_)
+        | Reply::Revisions(_)
+        | Reply::Sent(_)
+        | Reply::Removed(_) => return Err(unexpected()),
     })
 }
 
@@ -309,6 +306,13 @@ fn page(conversation: u64, messages: &reply::Messages<'_>) -> Answer {
     Answer::Messages { conversation, messages: list, more: messages.more, stale: messages.stale }
 }
 
+/// Whether a request changes neither the cluster nor the session.
+pub(super) fn is_read(request: &Request<'_>) -> bool {
+    let Rule { stage, effect, .. } = request.rule();
+    (stage, effect) == (Stage::LoggedIn, Effect::None)
+        && !matches!(request, Request::Sync(_) | Request::Next(_) | Request::Watch(_) | Request::Typing(_))
+}
+
 /// Whether a name or pattern is longer than any node accepts.
 pub(super) fn has_long_field(command: &Command) -> bool {
     let fields: [&str; 2] = match command {
@@ -319,11 +323,7 @@ pub(super) fn has_long_field(command: &Command) -> bool {
         Command::Send { to: Target::Username(username), .. }
         | Command::Write(Write::Send { to: Target::Username(username), .. })
         | Command::Resend { write: Write::Send { to: Target::Username(username), .. }, .. } => [username, ""],
-        Command::Users { pattern, .. }
-        | Command::Rooms { pattern, .. }
-        | Command::Query(Query::Accounts { pattern, .. } | Query::Rooms { pattern, .. }) => [pattern, ""],
-        Command::Search(search) => [&search.pattern, ""],
-        Command::Members { filter, .. } => [&filter.pattern, ""],
+        Command::Read(request) => return request.encoded_len() > REQUEST_BYTES_MAX,
         _ => return false,
     };
     fields.iter().any(|field| field.len() > FIELD_BYTES_MAX)
@@ -339,7 +339,7 @@ mod tests {
     #[test]
     fn disconnect_returns_in_flight_commands_in_order() {
         let (mut requests, mut wire, mut local) = (PendingRequests::default(), ready(), Local::default());
-        let commands = [Command::Devices, Command::Next { conversation: 3 }, Command::Revoke { device: 1 }];
+        let commands = [Command::devices(), Command::Next { conversation: 3 }, Command::Revoke { device: 1 }];
         for (ticket, command) in (1..).map(Ticket).zip(&commands) {
             requests.add(&mut local, ticket, command.clone());
         }
@@ -354,7 +354,7 @@ mod tests {
     fn command_queue_is_bounded() {
         let (mut requests, mut local) = (PendingRequests::default(), Local::default());
         for ticket in 0..=PENDING_MAX as u64 {
-            requests.add(&mut local, Ticket(ticket), Command::Devices);
+            requests.add(&mut local, Ticket(ticket), Command::devices());
         }
         let answers = local.take_answers();
         assert!(matches!(&answers[..], [(ticket, Err(Failure::Busy(_)))] if *ticket == PENDING_MAX as u64));
@@ -365,7 +365,7 @@ mod tests {
         let (mut requests, mut local) = (PendingRequests::default(), Local::default());
         local.record_error("no route".into(), false);
         let failure = local.offline(1);
-        requests.add(&mut local, Ticket(1), Command::Devices);
+        requests.add(&mut local, Ticket(1), Command::devices());
         assert_eq!(local.take_answers(), [(1, Err(failure))]);
     }
 }

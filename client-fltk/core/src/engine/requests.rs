@@ -49,9 +49,15 @@ impl Engine {
             Command::Next { conversation }
             | Command::After { conversation, .. }
             | Command::Locate { conversation, .. }
-            | Command::Members { conversation, .. }
                 if is_orphaned(conversation) =>
             {
+                return self.local.reject(ticket, GONE);
+            }
+            // Other programs share this connection, and must not change its login.
+            Command::Read(ref request) if !request.decode().is_some_and(|request| pending::is_read(&request)) => {
+                return self.local.reject(ticket, "this request is not a read");
+            }
+            Command::Read(ref request) if request.conversation().is_some_and(is_orphaned) => {
                 return self.local.reject(ticket, GONE);
             }
             Command::MarkRead { conversation, upto } => {

@@ -3,7 +3,6 @@
 use serde::{Deserialize, Serialize};
 use wire::limits::TYPING_TTL_MS;
 use wire::v2::Event;
-use wire::v2::event::{Edited, Reacted};
 use wire::v2::room::Role;
 use wire::v2::{item, reply};
 
@@ -293,25 +292,13 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
                 Delta::Revised { conversation: deleted.conversation, revision: Revision::Deleted(deleted.id) };
             vec![Delta::deleted(deleted), revised, cursor(deleted.id)]
         }
-        &Event::Edited(Edited {
-            id,
-            conversation,
-            number,
-            sender,
-            text,
-            length,
-            ref mentions,
-            ref new_mentions,
-            edited_ms,
-        }) => {
-            let (text, mentions, added) = (text.into(), mentions.clone(), new_mentions.clone());
-            let revision = Revision::Edited { id, number, sender, text, length, mentions, added, edited_ms };
-            vec![Delta::Revised { conversation, revision }, cursor(id)]
+        Event::Edited(it) => {
+            vec![Delta::Revised { conversation: it.conversation, revision: Revision::Edited(it.into()) }, cursor(it.id)]
         }
-        &Event::Reacted(Reacted { id, conversation, number, user, emoji, on, count }) => {
-            let revision = Revision::Reacted { id, number, user, emoji: emoji.to_owned(), on, count };
-            vec![Delta::Revised { conversation, revision }, cursor(id)]
-        }
+        Event::Reacted(it) => vec![
+            Delta::Revised { conversation: it.conversation, revision: Revision::Reacted(it.into()) },
+            cursor(it.id),
+        ],
         Event::Room(changed) if changed.room.gone => {
             let (conversation, role) = (changed.conversation, Some(Role::Out));
             let summary = Summary { conversation, role, gone: true, ..Summary::default() };

@@ -1,31 +1,10 @@
 //! Attachments, as the model holds them.
 
 use serde::{Deserialize, Serialize};
-use wire::v2::file::{self, FallbackLine};
+use wire::v2::file;
+pub use wire::v2::file::{OwnedAttachment as Attachment, OwnedBlob as Blob};
 
-use super::{Message, References, Text};
-
-/// The bytes of a file. [`file::Blob`] describes the fields.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs)]
-pub struct Blob {
-    pub file: u64,
-    pub key: u64,
-    pub size: u64,
-    pub digest: String,
-}
-
-/// A file in a message. [`file::Attachment`] describes the fields.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-#[expect(missing_docs)]
-pub struct Attachment {
-    pub name: Text,
-    pub media_type: String,
-    pub content: Blob,
-    pub preview: Option<Blob>,
-    pub width: u64,
-    pub height: u64,
-}
+use super::{Message, References};
 
 /// Progress of the upload that is under way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,44 +15,6 @@ pub struct UploadProgress {
     pub sent: u64,
     /// Bytes of all its files.
     pub total: u64,
-}
-
-impl Blob {
-    pub(crate) fn wire(&self) -> file::Blob<'_> {
-        file::Blob { file: self.file, key: self.key, size: self.size, digest: &self.digest }
-    }
-}
-
-impl From<file::Blob<'_>> for Blob {
-    fn from(file::Blob { file, key, size, digest }: file::Blob<'_>) -> Self {
-        Self { file, key, size, digest: digest.to_owned() }
-    }
-}
-
-impl Attachment {
-    pub(crate) fn wire(&self) -> file::Attachment<'_> {
-        let Self { name, media_type, content, preview, width, height } = self;
-        let (content, preview) = (content.wire(), preview.as_ref().map(Blob::wire));
-        file::Attachment { name, media_type, content, preview, width: *width, height: *height }
-    }
-
-    /// The preview if there is one, and the content.
-    pub(crate) fn blobs(&self) -> impl Iterator<Item = &Blob> {
-        self.preview.iter().chain([&self.content])
-    }
-
-    /// The line that stands for this attachment in the text of its message.
-    #[must_use]
-    pub fn fallback_line(&self) -> FallbackLine<'_> {
-        FallbackLine(&self.name, self.content.size)
-    }
-}
-
-impl From<&file::Attachment<'_>> for Attachment {
-    fn from(&file::Attachment { name, media_type, content, preview, width, height }: &file::Attachment<'_>) -> Self {
-        let (content, preview) = (content.into(), preview.map(Blob::from));
-        Self { name: name.into(), media_type: media_type.to_owned(), content, preview, width, height }
-    }
 }
 
 impl References {

@@ -37,7 +37,7 @@ impl Model {
             hash.number(conversation.cleared);
             hash.number(conversation.unread(self.me()));
             if let Some(room) = &conversation.room {
-                let RoomSettings { name, topic, public, history, announce, archived, size: _, changed, days } =
+                let RoomSettings { name, topic, public, history, announce, archived, size: _, gone: _, changed, days } =
                     &room.settings;
                 hash.number(room.role.number());
                 hash.text(name);

@@ -5,7 +5,9 @@ use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{ATTACHMENTS_MAX, REACTIONS_MAX};
-use wire::v2::{item, reply, room};
+pub use wire::v2::item::{OwnedNode as Node, OwnedPerson as Person, OwnedReaction as Reaction, OwnedRecord as Record};
+pub use wire::v2::room::OwnedNotice as Notice;
+use wire::v2::{item, reply};
 
 use super::Attachment;
 
@@ -36,23 +38,6 @@ impl From<String> for Text {
 impl fmt::Debug for Text {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Text({} bytes)", self.0.len())
-    }
-}
-
-/// Row of a small table that is synced between the devices of the user.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Record {
-    /// Name of the table.
-    pub table: String,
-    /// Key of the row. The table defines its meaning.
-    pub key: u64,
-    /// Value of the row; 0 if there is no such row.
-    pub value: u64,
-}
-
-impl From<&item::Record<'_>> for Record {
-    fn from(record: &item::Record<'_>) -> Self {
-        Self { table: record.table.to_owned(), key: record.key, value: record.value }
     }
 }
 
@@ -95,57 +80,6 @@ impl From<&reply::Session<'_>> for Account {
             view_limit: session.view_limit,
             admin: session.admin,
             revoked: false,
-        }
-    }
-}
-
-/// Person who has an account, or had one.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Person {
-    /// User id of the person.
-    pub user: u64,
-    /// User name of the person.
-    pub username: String,
-    /// Name that the person has chosen; never empty.
-    pub nickname: String,
-    /// True if the account was deleted.
-    pub gone: bool,
-    /// True for a bot account.
-    pub bot: bool,
-}
-
-impl Person {
-    /// Whether this is the account of a webhook (wire.md, section 28).
-    #[must_use]
-    pub fn is_webhook(&self) -> bool {
-        self.bot && self.username.starts_with(wire::names::WEBHOOK_PREFIX)
-    }
-
-    /// Name to show. It ends in "(deleted)" for a deleted account, and otherwise in "(bot)" for a bot.
-    #[must_use]
-    pub fn shown(&self) -> String {
-        format!("{}{}", self.nickname, self.suffix())
-    }
-
-    /// What follows the name wherever it is shown: " (deleted)", " (bot)" or nothing.
-    #[must_use]
-    pub fn suffix(&self) -> &'static str {
-        match self {
-            Self { gone: true, .. } => " (deleted)",
-            Self { bot: true, .. } => " (bot)",
-            Self { .. } => "",
-        }
-    }
-}
-
-impl From<&item::Person<'_>> for Person {
-    fn from(person: &item::Person<'_>) -> Self {
-        Self {
-            user: person.user,
-            username: person.username.to_owned(),
-            nickname: nickname(person.nickname, person.username),
-            gone: person.gone,
-            bot: person.bot,
         }
     }
 }
@@ -212,17 +146,6 @@ impl Details {
     }
 }
 
-/// The reactions to a message that have the same emoji.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Reaction {
-    /// The emoji.
-    pub emoji: String,
-    /// Number of users who have reacted with it, at least 1.
-    pub count: u64,
-    /// Whether the user is one of them.
-    pub own: bool,
-}
-
 impl Message {
     /// Reply, mentions, edit and reactions, as the cluster has reported them.
     #[must_use]
@@ -258,14 +181,12 @@ impl Message {
 
 impl From<&item::Message<'_>> for Message {
     fn from(message: &item::Message<'_>) -> Self {
-        let reaction =
-            |one: &item::Reaction<'_>| Reaction { emoji: one.emoji.to_owned(), count: one.count, own: one.own };
         let files = message.files.iter().take(ATTACHMENTS_MAX).map(Attachment::from).collect();
         let details = Details {
             references: References { reply_to: message.reply_to, mentions: message.mentions.clone(), files },
             changed: message.changed,
             edited_ms: message.edited_ms,
-            reactions: message.reactions.iter().take(REACTIONS_MAX).map(reaction).collect(),
+            reactions: message.reactions.iter().take(REACTIONS_MAX).map(Reaction::from).collect(),
         };
         Self {
             number: message.number,
@@ -276,24 +197,11 @@ impl From<&item::Message<'_>> for Message {
             // Servers refuse empty texts, so an empty one means that the message was deleted.
             deleted: message.text.is_empty() && message.notice.is_none(),
             seq: message.seq,
-            notice: message.notice.map(|room::Notice { act, by, user, count }| Notice { act, by, user, count }),
+            notice: message.notice.as_ref().map(Notice::from),
             length: message.length,
             details: details.boxed(),
         }
     }
-}
-
-/// Event in a room's timeline. [`Model::notice_text`](super::Model::notice_text) words it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Notice {
-    /// Number of an [`Act`](room::Act). Unknown ones are kept, because a later release may know them.
-    pub act: u64,
-    /// Id of the user who acted.
-    pub by: u64,
-    /// Id of the first user who was affected; 0 for none.
-    pub user: u64,
-    /// Number of users who were affected, including `user`.
-    pub count: u64,
 }
 
 /// One member's delivery and read receipts in a conversation.
@@ -311,22 +219,5 @@ impl Receipts {
     pub fn max(self, other: Self) -> Self {
         let read = self.read.max(other.read);
         Self { delivered: self.delivered.max(other.delivered).max(read), read }
-    }
-}
-
-/// Node of the cluster, as clients see it.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Node {
-    /// Name that the operator gave to the node.
-    pub name: String,
-    /// Address for clients, as `HOST:PORT`.
-    pub address: String,
-    /// True if the node leads the cluster.
-    pub leader: bool,
-}
-
-impl From<&item::Node<'_>> for Node {
-    fn from(node: &item::Node<'_>) -> Self {
-        Self { name: node.name.to_owned(), address: node.address.to_owned(), leader: node.leader }
     }
 }

@@ -65,7 +65,7 @@ pub enum Write {
 pub struct EncodedRequest(pub(crate) Vec<u8>);
 
 impl EncodedRequest {
-    fn new(mut request: Request<'_>) -> Self {
+    pub(crate) fn new(mut request: Request<'_>) -> Self {
         request.set_seq(0);
         let (message, mut bytes) = (FromClient { id: 0, request: Some(request) }, Vec::new());
         Codec::Samira2.encode_to_vec(&message, &mut bytes).expect("every request has a form in SAMIRA/2");

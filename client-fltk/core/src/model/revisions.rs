@@ -9,9 +9,10 @@
 use serde::{Deserialize, Serialize};
 use wire::limits::{REACTIONS_MAX, UNREAD_MENTIONS_MAX};
 use wire::v2::Request;
+use wire::v2::event::{OwnedEdited, OwnedReacted};
 use wire::v2::item::is_mentioned;
 
-use super::{Conversation, Message, MessageSource, Model, Reaction, Text, Write, WriteState, is_orphaned};
+use super::{Conversation, Message, MessageSource, Model, Reaction, Write, WriteState, is_orphaned};
 
 /// How current the cached messages of a conversation are, in change numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -61,30 +62,21 @@ impl Revisions {
 
 /// News about the revisions of a conversation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "the fields are those of the events `edited` and `reacted`")]
 pub enum Revision {
     /// There is a revision with this change number, and perhaps earlier ones, which have to be pulled.
     Missed(u64),
     /// A deletion with this change number was pushed.
     Deleted(u64),
-    /// An edit was pushed. `added` are the mentions that are new.
-    Edited {
-        id: u64,
-        number: u64,
-        sender: u64,
-        text: Text,
-        length: u64,
-        mentions: Vec<u64>,
-        added: Vec<u64>,
-        edited_ms: u64,
-    },
+    /// An edit was pushed.
+    Edited(OwnedEdited),
     /// A reaction was pushed.
-    Reacted { id: u64, number: u64, user: u64, emoji: String, on: bool, count: u64 },
+    Reacted(OwnedReacted),
     /// A revised message was pulled. It replaces a cached one, and is not stored otherwise.
     Current(Message),
     /// The messages before this change were read at this change number.
     ReadAt(u64),
     /// The changes before this one are all revisions above `after` and up to `cursor`.
+    #[expect(missing_docs)]
     Pulled { after: u64, cursor: u64 },
 }
 
@@ -93,9 +85,9 @@ impl Revision {
     #[must_use]
     pub fn number(&self) -> Option<u64> {
         match *self {
-            Self::Edited { number, .. } | Self::Reacted { number, .. } | Self::Current(Message { number, .. }) => {
-                Some(number)
-            }
+            Self::Edited(OwnedEdited { number, .. })
+            | Self::Reacted(OwnedReacted { number, .. })
+            | Self::Current(Message { number, .. }) => Some(number),
             Self::Missed(_) | Self::Deleted(_) | Self::ReadAt(_) | Self::Pulled { .. } => None,
         }
     }
@@ -151,7 +143,7 @@ impl Conversation {
         Some(message)
     }
 
-    fn set_preview(&mut self, number: u64, text: &Text) {
+    fn set_preview(&mut self, number: u64, text: &str) {
         if let Some(preview) = self.preview.as_mut().filter(|preview| preview.number == number) {
             preview.text = text[..text.floor_char_boundary(wire::limits::PREVIEW_BYTES_MAX)].into();
         }
@@ -167,14 +159,14 @@ impl Model {
             Revision::Deleted(id) => found.revisions.pushed(id),
             Revision::ReadAt(cursor) => found.revisions.read_at(cursor),
             Revision::Pulled { after, cursor } => found.revisions.pulled(after, cursor),
-            Revision::Reacted { id, number, user, ref emoji, on, count } => {
+            Revision::Reacted(OwnedReacted { id, number, user, ref emoji, on, count, .. }) => {
                 if let Some(details) = found.revise(id, number).and_then(|message| message.details.as_mut()) {
                     set_reaction(&mut details.reactions, emoji, count, (user == me).then_some(on));
                 }
             }
-            Revision::Edited { id, number, sender, ref text, length, ref mentions, edited_ms, added: _ } => {
+            Revision::Edited(OwnedEdited { id, number, sender, ref text, length, ref mentions, edited_ms, .. }) => {
                 if let Some(message) = found.revise(id, number) {
-                    (message.text, message.length) = (text.clone(), length);
+                    (message.text, message.length) = (text.as_str().into(), length);
                     let details = message.details.get_or_insert_default();
                     (details.references.mentions, details.edited_ms) = (mentions.clone(), edited_ms);
                 } else if found.messages.contains_key(&number) {

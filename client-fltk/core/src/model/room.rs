@@ -7,47 +7,10 @@
 
 use serde::{Deserialize, Serialize};
 use wire::limits::ROOM_UNREAD_MAX;
-use wire::v2::room::{self, Role};
+pub use wire::v2::room::OwnedRoom as RoomSettings;
+use wire::v2::room::Role;
 
-use super::{Conversation, Message, Model, Summary, Text, is_orphaned};
-
-/// Settings of a room. [`room::Room`] describes the fields.
-#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct RoomSettings {
-    /// Name, which need not be unique.
-    pub name: String,
-    /// Topic, one line.
-    pub topic: Text,
-    /// Whether the directory lists the room, and anybody may join it.
-    pub public: bool,
-    /// Whether new members can read earlier messages.
-    pub history: bool,
-    /// Whether only moderators and owners may post.
-    pub announce: bool,
-    /// Whether the room is read-only.
-    pub archived: bool,
-    /// Number of members. It may lag above [`wire::limits::SMALL_ROOM_MEMBERS_MAX`].
-    pub size: u64,
-    /// Change number of these settings.
-    pub changed: u64,
-    /// Days after which messages are deleted, unless the cluster's period is shorter; 0 for no period of the room's own.
-    /// Only `set_policy` changes it.
-    pub days: u64,
-}
-
-impl From<&room::Room<'_>> for RoomSettings {
-    fn from(room: &room::Room<'_>) -> Self {
-        let room::Room { name, topic, public, history, announce, archived, size, changed, days, gone: _ } = *room;
-        Self { name: name.to_owned(), topic: topic.into(), public, history, announce, archived, size, changed, days }
-    }
-}
-
-impl<'a> From<&'a RoomSettings> for room::Room<'a> {
-    fn from(settings: &'a RoomSettings) -> Self {
-        let RoomSettings { ref name, ref topic, public, history, announce, archived, changed, .. } = *settings;
-        Self { name, topic, public, history, announce, archived, changed, ..Self::default() }
-    }
-}
+use super::{Conversation, Message, Model, Summary, is_orphaned};
 
 /// The part of a conversation that only rooms have.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

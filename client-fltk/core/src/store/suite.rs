@@ -7,6 +7,7 @@ use std::fmt::Debug;
 
 use fastrand::Rng;
 use wire::limits::ROOM_UNREAD_MAX;
+use wire::v2::event::{OwnedEdited, OwnedReacted};
 use wire::v2::item::Token;
 use wire::v2::{Code, Request, request};
 
@@ -388,21 +389,30 @@ fn random_delta(rng: &mut Rng) -> Delta {
         }
         15..17 => notice(in_room, number, rng.u64(0..4)),
         17 => {
-            let (id, mentions, text) = (rng.u64(0..300), vec![user], Text::from(format!("edit {unread}")));
+            let (id, mentions, text) = (rng.u64(0..300), vec![user], format!("edit {unread}"));
             let revision = match rng.u64(0..4) {
                 0 => Revision::Missed(id),
                 1 => Revision::ReadAt(id),
-                2 => Revision::Reacted { id, number, user, emoji: "👍".into(), on: flag, count: unread % 3 },
-                _ => Revision::Edited {
+                2 => Revision::Reacted(OwnedReacted {
+                    id,
+                    conversation,
+                    number,
+                    user,
+                    emoji: "👍".into(),
+                    on: flag,
+                    count: unread % 3,
+                }),
+                _ => Revision::Edited(OwnedEdited {
                     id,
                     number,
                     sender: user,
                     text,
                     length: 0,
-                    added: Vec::new(),
+                    new_mentions: Vec::new(),
+                    conversation,
                     mentions,
                     edited_ms: 7,
-                },
+                }),
             };
             Delta::Revised { conversation: if flag { in_room } else { conversation }, revision }
         }

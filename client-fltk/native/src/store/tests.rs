@@ -4,7 +4,6 @@ use client_core::model::{MessageSource, Record};
 use client_core::store::suite::{self, Subject};
 use client_core::store::{Contents, block_on};
 use tempfile::TempDir;
-use wire::v2::Code;
 
 use super::*;
 

@@ -110,6 +110,7 @@ pub(crate) fn compare_list(rooms: &Rooms, model: &Model) -> Result<()> {
 /// The settings of a room as clients hold them.
 pub(crate) fn settings(RoomHistory { row, .. }: &RoomHistory) -> RoomSettings {
     RoomSettings {
+        gone: false,
         name: row.name.clone(),
         topic: row.topic.as_str().into(),
         public: row.public,

@@ -366,7 +366,7 @@ fn is_room(conversation: u64) -> bool {
 fn is_refusable(write: &Write) -> bool {
     let is_to_room =
         matches!(*write, Write::Send { to: Target::Conversation(id), .. } if is_room(id) || is_orphaned(id));
-    is_to_room || has_references(write)
+    is_to_room || matches!(write, Write::Send { references, .. } if *references != Default::default())
 }
 
 /// Checks that `user` may see a message or a deletion in a room.
@@ -391,14 +391,6 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
     let may_be_refused = is_refusable(&outgoing.write);
     let status = match &outgoing.state {
         WriteState::Refused(refusal) if may_be_refused && REFUSALS.contains(&refusal.code) => WriteStatus::Refused,
-        // The answer `not_yet` was lost, and the log does not keep its reason.
-        WriteState::Refused(refusal)
-            if has_references(&outgoing.write)
-                && refusal.text.contains("refused before")
-                && has_counted("fault Upgrade") =>
-        {
-            WriteStatus::Refused
-        }
         WriteState::Refused(refusal) if refusal.text.contains("disk") && has_counted("fault FullDisk") => {
             WriteStatus::Refused
         }
@@ -424,8 +416,4 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
         _ => WriteStatus::Queued,
     };
     messages().set_status(text, status)
-}
-
-fn has_references(write: &Write) -> bool {
-    matches!(write, Write::Send { references, .. } if *references != Default::default())
 }

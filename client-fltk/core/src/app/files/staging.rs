@@ -224,7 +224,7 @@ pub(in crate::app) fn put_back(app: &mut App, conversation: u64, files: Vec<Atta
         app.files.staged.push(Staged {
             source,
             conversation,
-            name,
+            name: name.into(),
             prepared: Some(Prepared { file, picture: None }),
             as_file: false,
         });

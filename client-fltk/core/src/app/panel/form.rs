@@ -277,7 +277,7 @@ fn name_field(settings: &RoomSettings) -> FormField {
 }
 
 fn topic_field(settings: &RoomSettings) -> FormField {
-    FormField { field: Field::Topic, label: strings::TOPIC, hint: strings::OPTIONAL, value: settings.topic.0.clone() }
+    FormField { field: Field::Topic, label: strings::TOPIC, hint: strings::OPTIONAL, value: settings.topic.clone() }
 }
 
 fn switches(settings: &RoomSettings) -> Vec<Row> {
@@ -338,7 +338,7 @@ fn members(model: &Model, page: &Page, room: &Room) -> Vec<Row> {
         let moderates = room.role >= Role::Moderator;
         let link = |label, screen| Row::link(label, Input::Push(screen));
         // The header of the conversation shortens a long topic.
-        rows.extend((!room.settings.topic.is_empty()).then(|| Row::text(strings::topic_line(&room.settings.topic.0))));
+        rows.extend((!room.settings.topic.is_empty()).then(|| Row::text(strings::topic_line(&room.settings.topic))));
         rows.push(match rooms::may_add(room) {
             true => link(strings::ADD_PEOPLE, Screen::Add),
             false if room.settings.archived => Row::text(strings::READ_ONLY_ARCHIVED),

@@ -4,6 +4,7 @@ mod admin;
 mod search;
 
 use wire::v2::Code;
+use wire::v2::{Request, request};
 
 use super::{Change, Field, Input, Screen, form};
 use crate::app::chat::{RowContent, RowId};
@@ -137,7 +138,7 @@ fn directory_ignores_old_answers_reloads_after_an_outage_and_joins() {
     let mut app = app();
     let listed = || {
         let rooms = vec![ListedRoom { conversation: CHAT, settings: lab(), role: Role::Out }];
-        Ok(Answer::Rooms { rooms, more: true, stale: false })
+        Ok(Answer::Rooms(crate::admin::Page { items: rooms, more: true, stale: false }))
     };
     let link = |state| Msg::Changed(vec![Delta::Link(Link { state, ..Link::default() })]);
     let old = input(&mut app, Input::Show(Screen::Directory));
@@ -149,7 +150,7 @@ fn directory_ignores_old_answers_reloads_after_an_outage_and_joins() {
     assert_eq!(labels(&app)[1], "Try again");
     let cmds = update(&mut app, link(LinkState::Online), NOW);
     answer(&mut app, &cmds, listed());
-    let next = Command::Rooms { pattern: "*la*".into(), skip: 1, limit: 50 };
+    let next = Command::read(Request::Rooms(request::Rooms { pattern: "*la*", skip: 1, limit: 50, all: false }));
     assert_eq!(commands(&choose(&mut app, "Show more")), [&next]);
     let cmds = choose(&mut app, "Lab");
     assert_eq!(commands(&cmds), [&Command::set_role(CHAT, Vec::new(), Role::Member)]);
@@ -347,5 +348,9 @@ fn pasted_mention_looks_up_the_member() {
     let mut app = in_room(Role::Member);
     let (conversation, text) = (app.chat.as_ref().unwrap().id, "ask @hal please".to_owned());
     let cmds = update(&mut app, Msg::Typed { conversation, caret: text.len(), text }, NOW);
-    assert!(commands(&cmds).iter().any(|it| matches!(it, Command::Members { filter, .. } if filter.pattern == "hal*")));
+    assert!(
+        commands(&cmds)
+            .iter()
+            .any(|it| matches!(it.as_read(), Some(Request::Members(filter)) if filter.pattern == "hal*"))
+    );
 }

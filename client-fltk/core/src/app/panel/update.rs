@@ -6,11 +6,12 @@ pub(in crate::app) mod search;
 use wire::limits::{NAME_CHARS_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX, TOPIC_BYTES_MAX};
 use wire::names::found_by;
 use wire::v2::Code;
+use wire::v2::{Request, request};
 
 use super::admin::AdminScreen;
 use super::state::{Change, Field, Input, Listing, Scope, Screen, Status, Switch};
 use crate::app::{App, Chat, Cmd, Msg, Purpose, Tab, Top, messages, rooms, strings};
-use crate::command::{Answer, Command, Failure, MemberFilter};
+use crate::command::{Answer, Command, Failure};
 use crate::emoji;
 use crate::model::{Role, RoomSettings};
 
@@ -188,13 +189,27 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
     }
     let skip = |held: usize| if is_next { held as u64 } else { 0 };
     let after = listing.members.last().filter(|_| is_next).map_or(0, |member| member.person.user);
-    let members = |role, read| {
-        let filter = MemberFilter { pattern: pattern.clone(), role, read, reaction: None };
-        Command::Members { conversation, filter, after, limit: MEMBERS_PAGE }
+    let page_of_members = request::Members { conversation, after, limit: MEMBERS_PAGE, ..Default::default() };
+    let members = |role: Option<Role>, read| {
+        Command::read(Request::Members(request::Members {
+            pattern: &pattern,
+            role: role.map_or(0, Role::number),
+            read,
+            ..page_of_members
+        }))
     };
-    let users = Command::Users { pattern: pattern.clone(), skip: skip(listing.people.len()), limit: PAGE };
+    let users = Command::read(Request::Users(request::Users {
+        pattern: &pattern,
+        skip: skip(listing.people.len()),
+        limit: PAGE,
+    }));
     let commands = match page.screen {
-        Screen::Directory => vec![Command::Rooms { pattern, skip: skip(listing.rooms.len()), limit: PAGE }],
+        Screen::Directory => vec![Command::read(Request::Rooms(request::Rooms {
+            pattern: &pattern,
+            skip: skip(listing.rooms.len()),
+            limit: PAGE,
+            all: false,
+        }))],
         Screen::Members => vec![members(None, 0)],
         Screen::Banned => vec![members(Some(Role::Banned), 0)],
         Screen::Readers(number) => vec![members(None, number)],
@@ -205,8 +220,7 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
             None => return Vec::new(),
         },
         Screen::Reactors(number, ref emoji) if app.model.room(conversation).is_some() => {
-            let filter = MemberFilter { reaction: Some((number, emoji.clone())), ..MemberFilter::default() };
-            vec![Command::Members { conversation, filter, after, limit: MEMBERS_PAGE }]
+            vec![Command::read(Request::Members(request::Members { number, emoji, ..page_of_members }))]
         }
         Screen::Search(_) if let Some(search) = search => vec![search],
         Screen::Create
@@ -254,9 +268,9 @@ pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome:
                 (before, indexing, before != 0, false);
             return if goes_on && listing.hits.len() < SEARCH_HITS_MAX { load(app, true) } else { Vec::new() };
         }
-        Ok(Answer::Rooms { rooms, more, .. }) => {
-            store(&mut listing.rooms, rooms, is_next);
-            listing.more = more;
+        Ok(Answer::Rooms(rooms)) => {
+            store(&mut listing.rooms, rooms.items, is_next);
+            listing.more = rooms.more;
         }
         Ok(Answer::People { people, total, .. }) => {
             store(&mut listing.people, people, is_next);

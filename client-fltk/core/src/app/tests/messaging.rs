@@ -1,5 +1,6 @@
 //! Replies, edits, reactions, mentions and notifications.
 
+use wire::v2::event::OwnedEdited;
 use wire::v2::notify::NotifyLevel;
 use wire::v2::request::Notify;
 
@@ -21,7 +22,17 @@ fn posted(number: u64, text: &str, reply_to: u64, mentions: &[u64]) -> Delta {
 /// A pushed edit of Bo's first message.
 fn edited(id: u64, text: &str, mentions: &[u64], added: &[u64]) -> Delta {
     let (text, mentions, added) = (text.into(), mentions.into(), added.into());
-    let revision = Revision::Edited { id, number: 1, sender: BO, text, length: 0, mentions, added, edited_ms: NOW };
+    let revision = Revision::Edited(OwnedEdited {
+        id,
+        number: 1,
+        sender: BO,
+        text,
+        length: 0,
+        mentions,
+        new_mentions: added,
+        conversation: CHAT,
+        edited_ms: NOW,
+    });
     Delta::Revised { conversation: CHAT, revision }
 }
 

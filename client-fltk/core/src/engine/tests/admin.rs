@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::rooms::{BO, Client, ME, ROOM, message, summary};
 use super::*;
-use crate::admin::{Query, Setting};
+use crate::admin::Setting;
 use crate::model::{ReadOnly, Refusal};
 use crate::secret::{Secret, hex_sha256};
 
@@ -214,10 +214,10 @@ fn writes_carry_only_digests_of_secrets() {
 #[test]
 fn retention_of_a_room_is_answered_once_the_model_shows_it() {
     let mut client = logged_in();
-    client.command(Command::Query(Query::Policy { days: 7, conversation: ROOM }));
+    client.command(Command::read(Request::Policy(request::Policy { days: 7, conversation: ROOM })));
     client.answer("policy", "policy", json!({"days": 30, "count": 4}));
     let Some(Ok(Answer::Policy(policy))) = client.answers.pop() else { panic!("no policy") };
-    assert_eq!((policy.value(Setting::MessageDays), policy.expiring), (30, 4));
+    assert_eq!((policy.value(Setting::MessageDays), policy.count), (30, 4));
     client.command(Command::set_room_days(ROOM, 7));
     client.answer("set_policy", "done", json!({}));
     assert!(client.answers.is_empty());
@@ -252,4 +252,14 @@ fn own_password_change_whose_reply_is_lost_erases_nothing() {
     client.answer("resume", "error", error(Code::Revoked));
     assert!(matches!(client.model.link.state, LinkState::LogInNeeded { .. }));
     assert!(!client.model.conversations.is_empty() && client.engine.identity().token.is_none());
+}
+
+#[test]
+fn read_cannot_change_the_login_and_is_not_done_by_an_unknown_reply() {
+    let mut client = Client::in_room(json!({}));
+    client.command(Command::read(Request::Logout(request::Nothing {})));
+    client.assert_quiet();
+    client.command(Command::devices());
+    client.answer("devices", "from_the_future", json!({}));
+    assert!(matches!(client.answers[..], [Err(Failure::NotNow(_)), Err(Failure::NotNow(_))]), "{:?}", client.answers);
 }

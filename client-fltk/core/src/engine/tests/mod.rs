@@ -8,7 +8,7 @@ use ::wire::frame::{self, Splitter};
 use ::wire::samira2::PREFACE;
 use ::wire::v2::item::Token;
 use ::wire::v2::reply::Changes;
-use ::wire::v2::{FromClient, FromNode};
+use ::wire::v2::{FromClient, FromNode, request};
 
 use super::*;
 

@@ -6,7 +6,8 @@ use std::task::{Context, Waker};
 use serde_json::{Value, json};
 
 use super::*;
-use crate::command::{ListedRoom, MemberFilter};
+use crate::admin::Page;
+use crate::command::ListedRoom;
 use crate::model::orphaned::ORPHANED_ID_MIN;
 use crate::model::{Conversation, Delivery, Message, ReadOnly, Refusal, Role, RoomSettings, Target, WriteState};
 
@@ -225,21 +226,27 @@ fn small_room_is_neither_notes_nor_a_direct_conversation() {
 #[test]
 fn directory_is_answered_without_adding_its_rooms_to_the_model() {
     let mut client = Client::in_room(json!({}));
-    client.command(Command::Rooms { pattern: "op".into(), skip: 3, limit: 1 });
+    client.command(Command::read(Request::Rooms(request::Rooms { pattern: "op", skip: 3, limit: 1, all: false })));
     let listed = json!({"conversation": 6, "role": 2, "room": {"name": "Open", "public": true, "size": 4}});
     let asked = client.answer("rooms", "conversations", json!({"conversations": [listed], "more": true}));
     assert_eq!(asked, json!({"pattern": "op", "skip": 3, "limit": 1}));
     let settings = RoomSettings { name: "Open".into(), public: true, size: 4, ..RoomSettings::default() };
     let rooms = vec![ListedRoom { conversation: 6, settings, role: Role::Out }];
-    assert_eq!(client.answers, [Ok(Answer::Rooms { rooms, more: true, stale: false })]);
+    assert_eq!(client.answers, [Ok(Answer::Rooms(Page { items: rooms, more: true, stale: false }))]);
     assert!(!client.model.conversations.contains_key(&6));
 }
 
 #[test]
 fn members_are_answered_with_their_roles_and_their_names_are_kept() {
     let mut client = Client::in_room(json!({}));
-    let filter = MemberFilter { role: Some(Role::Moderator), ..MemberFilter::default() };
-    client.command(Command::Members { conversation: ROOM, filter, after: 7, limit: 1 });
+    let filter = request::Members {
+        conversation: ROOM,
+        role: Role::Moderator.number(),
+        after: 7,
+        limit: 1,
+        ..Default::default()
+    };
+    client.command(Command::read(Request::Members(filter)));
     let ann = json!({"person": {"user": 8, "username": "ann"}, "role": 4});
     let asked = client.answer("members", "members", json!({"members": [ann], "total": 9, "more": true}));
     assert_eq!(asked, json!({"conversation": ROOM, "after": 7, "limit": 1, "role": 4}));
@@ -480,7 +487,7 @@ fn stale_sync_after_a_write_is_repeated_after_any_fresh_reply() {
     client.answer("sync", "changes", json!({"cursor": 100, "stale": true}));
     client.assert_quiet();
     // This reply ends the probes for a majority, which would have repeated the sync.
-    client.command(Command::Users { pattern: String::new(), skip: 0, limit: 1 });
+    client.command(Command::read(Request::Users(request::Users { pattern: "", skip: 0, limit: 1 })));
     client.answer("users", "users", json!({}));
     assert!(matches!(client.answers[..], [Ok(Answer::People { .. })]));
     client.answer("sync", "changes", json!({"cursor": 101}));

@@ -276,7 +276,7 @@ fn invalid_token_requires_login_and_keeps_the_outbox() {
     al.stores("bo", "hello", 1);
     al.lose_token(&node);
     let later = al.send("bo", "later");
-    assert!(matches!(al.ask(Command::Devices), Err(Failure::LogInNeeded(_))));
+    assert!(matches!(al.ask(Command::devices()), Err(Failure::LogInNeeded(_))));
     assert!(
         matches!(al.ask(log_in("al", "wrong")), Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials)
     );

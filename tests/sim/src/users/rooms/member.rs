@@ -128,16 +128,12 @@ impl Member {
                 let marks = vec![Mark { conversation, read: upto, ..Mark::default() }];
                 self.session.ask(Request::Mark(Receipts { marks }), |_| Ok(()))
             }
-            Command::Search(search) => {
-                let search =
-                    Search { pattern: &search.pattern, conversation: search.conversation, ..Search::default() };
-                self.session.ask(Request::Search(search), |reply| {
-                    if let Reply::Found(found) = reply {
-                        count("search hits", found.messages.len());
-                    }
-                    Ok(())
-                })
-            }
+            Command::Read(request) => self.session.ask(request.decode().expect("this build has encoded it"), |reply| {
+                if let Reply::Found(found) = reply {
+                    count("search hits", found.messages.len());
+                }
+                Ok(())
+            }),
             write => self.session.write(write),
         }
     }

@@ -3,6 +3,7 @@
 use client_core::command::{Command, MessageSearch};
 use client_core::model::{References, Target, Write};
 use fastrand::Rng;
+use wire::v2::Request;
 use wire::v2::item::MENTION_ALL;
 use wire::v2::notify::NotifyLevel;
 
@@ -33,7 +34,9 @@ impl Actor {
             0 => Command::notify(id, pick(rng, &[NotifyLevel::All, NotifyLevel::Mentions]), pick(rng, &[0, 1 << 42])),
             1 | 2 => {
                 let (pattern, conversation) = (pick(rng, &["from", "to", self.device]).into(), pick(rng, &[0, id]));
-                Command::Search(MessageSearch { pattern, conversation, ..MessageSearch::default() })
+                Command::read(Request::Search(
+                    MessageSearch { pattern, conversation, ..MessageSearch::default() }.wire(),
+                ))
             }
             3..7 => {
                 let text = messages().write(self.device, [self.account, peer], 0).into();

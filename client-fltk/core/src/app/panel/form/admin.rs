@@ -179,7 +179,7 @@ fn audit(app: &App, listing: &Listing) -> Vec<Row> {
         if above.replace(entry.time_ms).is_none_or(|above_ms| strings::is_other_day(above_ms, entry.time_ms)) {
             rows.push(Row::new(RowKind::Heading, strings::day(entry.time_ms, app.now_ms)));
         }
-        rows.push(Row::text(&entry.text).tagged(strings::clock(entry.time_ms), false));
+        rows.push(Row::text(entry.wire().to_string()).tagged(strings::clock(entry.time_ms), false));
     }
     with_state(rows, listing, strings::AUDIT_EMPTY)
 }
@@ -260,7 +260,7 @@ fn confirm(model: &Model, listing: &Listing, action: &Action) -> Vec<Row> {
     let (mut is_ready, mut button) = (true, Row::new(RowKind::Button { is_danger }, button));
     if let &Action::SetPeriod(_, days) = action {
         // Nobody may confirm without having seen a count that a majority has confirmed.
-        let count = listing.admin.policy.as_ref().filter(|policy| !policy.stale).map(|policy| policy.expiring);
+        let count = listing.admin.policy.as_ref().filter(|policy| !policy.stale).map(|policy| policy.count);
         is_ready = count.is_some();
         if count == Some(0) {
             button = Row::new(

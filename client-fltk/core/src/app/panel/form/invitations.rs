@@ -1,6 +1,7 @@
 //! Describes the screens about invitations, and the one that shows a link or token.
 
 use super::{FormField, Row, RowKind, with_state};
+use crate::admin::invitation_warning;
 use crate::admin::{Invitation, Setting, SignupMode};
 use crate::app::panel::admin::{Action, AdminScreen, DAYS_DEFAULT, SecretKind, SecretView, USES_DEFAULT};
 use crate::app::panel::state::{Field, Input, Listing, Page};
@@ -10,7 +11,7 @@ use crate::model::Role;
 /// Explains that sign-up is open or closed, and offers to switch it to invitations. Empty if it needs one already.
 pub(super) fn signup_switch(app: &App) -> Vec<Row> {
     let Some(policy) = &app.policy else { return Vec::new() };
-    let (text, label) = match policy.invitation_warning() {
+    let (text, label) = match invitation_warning(policy) {
         Some(warning) => (warning, strings::ALLOW_SIGN_UP_BY_INVITATION),
         None if policy.value(Setting::Signup) == SignupMode::Open.number() => {
             (strings::SIGNUP_IS_OPEN, strings::REQUIRE_AN_INVITATION)
@@ -33,7 +34,7 @@ fn summary(app: &App, invitation: &Invitation) -> Row {
     let name = |&id: &u64| {
         app.model.room(id).map_or_else(|| strings::unknown_room_lower(&id), |room| room.settings.name.clone())
     };
-    let rooms = invitation.rooms.iter().map(name).collect::<Vec<_>>().join(", ");
+    let rooms = invitation.conversations.iter().map(name).collect::<Vec<_>>().join(", ");
     Row { detail: strings::dotted([&*rooms, &by, &until]), ..Row::text(label) }.tagged("", false)
 }
 
@@ -117,7 +118,7 @@ pub(super) fn secret_view(app: &App, view: &SecretView, is_copied: bool) -> Vec<
     ];
     rows.extend(view.warning.map(|warning| Row::new(RowKind::Warning, warning)));
     if let SecretKind::Invitation { .. } = view.kind
-        && app.policy.as_ref().is_some_and(|policy| policy.invitation_warning().is_some())
+        && app.policy.as_ref().is_some_and(|policy| invitation_warning(policy).is_some())
     {
         rows.extend(signup_switch(app));
     }

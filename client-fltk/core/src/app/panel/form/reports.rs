@@ -13,9 +13,9 @@ const EXCERPT_CHARS: usize = 80;
 
 /// Who has sent a reported message, and where.
 fn origin(report: &Report) -> String {
-    match report.room.as_str() {
-        "" => format!("@{}", report.sender.username),
-        room => strings::sender_in_room(&report.sender.username, &room),
+    match report.name.as_str() {
+        "" => format!("@{}", report.person.username),
+        room => strings::sender_in_room(&report.person.username, &room),
     }
 }
 
@@ -32,19 +32,19 @@ pub(super) fn list(app: &App, listing: &Listing) -> Vec<Row> {
 }
 
 pub(super) fn one(app: &App, report: &Report) -> Vec<Row> {
-    let (model, sender) = (&app.model, &report.sender);
-    let place = match report.room.as_str() {
+    let (model, sender) = (&app.model, &report.person);
+    let place = match report.name.as_str() {
         "" => strings::REPORTED_DIRECT.to_owned(),
         room => strings::reported_room(&room),
     };
     let facts = strings::report_facts(&place, &report.by.username, &strings::exact(report.time_ms));
-    let reason = (!report.reason.is_empty()).then(|| strings::report_reason(&report.reason.0));
-    let message = strings::reported_message_from(&sender.username, &report.text.0);
+    let reason = (!report.reason.is_empty()).then(|| strings::report_reason(&report.reason));
+    let message = strings::reported_message_from(&sender.username, &report.text);
     let record =
         [Some(facts.as_str()), reason.as_deref(), Some(&message)].into_iter().flatten().collect::<Vec<_>>().join("\n");
     let mut rows = vec![
         Row::person(model, sender, strings::SENDER, false),
-        Row::new(RowKind::Quote(report.text.clone()), strings::REPORTED_MESSAGE),
+        Row::new(RowKind::Quote(report.text.as_str().into()), strings::REPORTED_MESSAGE),
         Row::text(facts),
     ];
     rows.extend(reason.map(Row::text));

@@ -1,10 +1,13 @@
 //! Tests of administration, blocks and reports in the view model.
 
+use wire::v2::{Request, request};
+
 use super::*;
 use crate::admin::Health;
-use crate::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, Page, Policy, Query, Report, Setting, SignupMode};
+use crate::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, Page, Policy, Report, Setting, SignupMode};
 use crate::app::panel::{AdminScreen, RowKind};
 use crate::app::tests::opened;
+use crate::app::tests::reads;
 use crate::app::{Tab, blocks};
 use crate::limits::DAY_MS;
 use crate::model::{Account, BLOCKED_MESSAGE, Record};
@@ -45,7 +48,7 @@ fn page<T>(items: Vec<T>, more: bool) -> Page<T> {
 }
 
 fn policy(signup: SignupMode, room_creation: u64) -> Policy {
-    Policy { values: [signup.number(), room_creation, 0, 0, 0, 1024, 4096], ..Policy::default() }
+    Policy { signup: signup.number(), room_creation, file_mb: 1024, quota_mb: 4096, ..Policy::default() }
 }
 
 fn set_policy(app: &mut App, policy: Policy) {
@@ -146,7 +149,7 @@ fn suspension_needs_a_confirmation_and_returns_to_a_fresh_list() {
     assert_eq!(status(&app).as_deref(), Some("Only an operator can do that."));
     let cmds = choose_at(&mut app, "Suspend", LATER);
     let cmds = answer(&mut app, &cmds, Ok(Answer::Done));
-    assert!(matches!(commands(&cmds)[..], [Command::Query(Query::Accounts { .. })]));
+    assert!(matches!(reads(&cmds)[..], [Request::Accounts(_)]));
     assert_eq!(status(&app).as_deref(), Some("U2 is suspended."));
 }
 
@@ -181,14 +184,17 @@ fn each_action_sends_its_write_and_reports_the_result() {
     let settings = |archived| RoomSettings { archived, ..lab() };
     let room = |archived| {
         let rooms = vec![ListedRoom { conversation: CHAT, settings: settings(archived), role: Role::Out }];
-        listed("Rooms", Answer::Rooms { rooms, more: false, stale: false }, "Lab")
+        listed("Rooms", Answer::Rooms(Page { items: rooms, more: false, stale: false }), "Lab")
     };
-    let report = Report { id: 4, sender: person(BO), ..Report::default() };
+    let report = Report { id: 4, person: person(BO), ..Report::default() };
     let report = listed("Reports", Answer::Reports(page(vec![report], false)), "@u2");
     // Messages are kept for 30 days.
     let period = |row, days| {
-        let mut app =
-            listed("Policy", Answer::Policy(Policy { values: [1, 0, 30, 0, 0, 1024, 4096], ..Policy::default() }), row);
+        let mut app = listed(
+            "Policy",
+            Answer::Policy(Policy { signup: 1, days: 30, file_mb: 1024, quota_mb: 4096, ..Policy::default() }),
+            row,
+        );
         type_in(&mut app, Field::Days, days);
         app
     };
@@ -283,9 +289,9 @@ fn retention_cannot_be_confirmed_without_a_current_count() {
     choose(&mut app, "Message retention");
     type_in(&mut app, Field::Days, "30");
     let cmds = input(&mut app, Input::Submit);
-    assert_eq!(commands(&cmds), [&Command::Query(Query::Policy { days: 30, conversation: CHAT })]);
+    assert_eq!(commands(&cmds), [&Command::read(Request::Policy(request::Policy { days: 30, conversation: CHAT }))]);
     assert!(!has(&app, "Delete old messages"));
-    let counted = |stale| Ok(Answer::Policy(Policy { expiring: 12, stale, ..Policy::default() }));
+    let counted = |stale| Ok(Answer::Policy(Policy { count: 12, stale, ..Policy::default() }));
     answer(&mut app, &cmds, counted(true));
     assert!(!has(&app, "Delete old messages"));
     let cmds = choose(&mut app, "Try again");
@@ -303,19 +309,22 @@ fn audit_log_has_loading_offline_and_further_pages() {
     assert_eq!(labels(&app), ["Loading…"]);
     answer(&mut app, &cmds, Err(Failure::Offline("refused".into())));
     assert_eq!(labels(&app), ["This list loads when the connection is back.", "Try again"]);
-    let entry = |id| AuditEntry { id, time_ms: NOW, text: format!("act {id}"), ..AuditEntry::default() };
+    let entry = |id| AuditEntry { id, time_ms: NOW, act: 90 + id, ..AuditEntry::default() };
     let cmds = choose(&mut app, "Try again");
     answer(&mut app, &cmds, Ok(Answer::Audit(page(vec![entry(9), entry(8)], true))));
     let cmds = choose(&mut app, "Show more");
-    assert!(matches!(commands(&cmds)[..], [Command::Query(Query::Audit { before: 8, .. })]));
+    assert!(matches!(reads(&cmds)[..], [Request::Audit(request::Before { before: 8, .. })]));
     answer(&mut app, &cmds, Ok(Answer::Audit(page(vec![entry(7)], false))));
-    assert_eq!(labels(&app), ["Today", "act 9", "act 8", "act 7"]);
+    assert_eq!(
+        labels(&app),
+        ["Today", "An operator did action 99", "An operator did action 98", "An operator did action 97"]
+    );
 }
 
 #[test]
 fn report_stays_open_when_its_sender_is_suspended() {
     let (mut app, cmds) = at("Reports");
-    let report = Report { id: 4, sender: person(BO), text: "rude".into(), ..Report::default() };
+    let report = Report { id: 4, person: person(BO), text: "rude".into(), ..Report::default() };
     answer(&mut app, &cmds, Ok(Answer::Reports(page(vec![report], false))));
     choose(&mut app, "@u2");
     let [Cmd::Copy(record)] = &choose(&mut app, "Copy report")[..] else { panic!("nothing was copied") };

@@ -1,7 +1,10 @@
 //! The search for messages.
 
+use wire::v2::Request;
+
 use super::super::RowKind;
 use super::*;
+use crate::app::tests::reads;
 
 fn search(typed: &str) -> (App, Vec<Cmd>) {
     let mut app = in_room(Role::Member);
@@ -12,8 +15,8 @@ fn search(typed: &str) -> (App, Vec<Cmd>) {
 
 /// The pattern, sender and conversation of the only command, if that is a search.
 fn asked(cmds: &[Cmd]) -> Option<(&str, u64, u64)> {
-    let [Command::Search(search)] = commands(cmds)[..] else { return None };
-    Some((&search.pattern, search.sender, search.conversation))
+    let [Request::Search(ref search)] = reads(cmds)[..] else { return None };
+    Some((search.pattern, search.sender, search.conversation))
 }
 
 #[test]

@@ -5,9 +5,10 @@ use wire::limits::{
     REPORT_REASON_BYTES_MAX, RESET_VALID_MS_MAX,
 };
 use wire::v2::Code;
+use wire::v2::{Request, request};
 
 use super::{PAGE, focus_and_load, load, push};
-use crate::admin::{self, AdminAct, Health, Invitation, Query, Setting};
+use crate::admin::{self, AdminAct, Health, Invitation, Setting};
 use crate::app::chat::RowId;
 use crate::app::panel::admin::{
     AccountAction, Action, AdminScreen, DAYS_DEFAULT, Period, QrCode, RoomAction, SecretKind, SecretView, USES_DEFAULT,
@@ -28,7 +29,7 @@ const DEVICE_DAYS_MIN: u64 = 7;
 
 /// Asks for the policy, of which [`App::policy`] is a copy.
 pub(in crate::app) fn ask_policy() -> Cmd {
-    Cmd::Ask(Command::Query(Query::Policy { days: 0, conversation: 0 }), Purpose::Policy)
+    Cmd::Ask(Command::read(Request::Policy(request::Policy { days: 0, conversation: 0 })), Purpose::Policy)
 }
 
 /// Requests for what the screen on top needs besides its list.
@@ -39,7 +40,9 @@ pub(super) fn prefetch(app: &App) -> Vec<Cmd> {
         Screen::Admin(AdminScreen::Blocked) => {
             let mut unknown = Vec::from_iter(app.model.blocked());
             unknown.retain(|user| !app.model.people.contains_key(user));
-            let ask = |users: &[u64]| Cmd::Ask(Command::People(users.to_vec()), Purpose::Nothing);
+            let ask = |users: &[u64]| {
+                Cmd::Ask(Command::read(Request::People(request::People { users: users.to_vec() })), Purpose::Nothing)
+            };
             unknown.chunks(PEOPLE_PER_REPLY_MAX).map(ask).collect()
         }
         Screen::Admin(screen) => Vec::from_iter(screen.needs_policy().then(ask_policy)),
@@ -71,19 +74,27 @@ pub(super) fn query(
     let (held, limit) = (&listing.admin, PAGE);
     let skip = |held: usize| if is_next { held as u64 } else { 0 };
     let before = |last: Option<u64>| last.filter(|_| is_next).unwrap_or(0);
-    Some(Command::Query(match *screen {
-        AdminScreen::People => Query::Accounts { pattern, skip: skip(held.accounts.len()), limit },
-        AdminScreen::Invitations => Query::Invitations { skip: skip(held.invitations.len()) },
-        AdminScreen::Rooms => Query::Rooms { pattern, skip: skip(listing.rooms.len()), limit },
-        AdminScreen::DefaultRoom => return Some(Command::Rooms { pattern, skip: skip(listing.rooms.len()), limit }),
-        AdminScreen::Home | AdminScreen::Reports => {
-            Query::Reports { before: before(held.reports.last().map(|report| report.id)), limit }
+    Some(Command::read(match *screen {
+        AdminScreen::People => {
+            Request::Accounts(request::Users { pattern: &pattern, skip: skip(held.accounts.len()), limit })
         }
-        AdminScreen::Audit => Query::Audit { before: before(held.audit.last().map(|entry| entry.id)), limit },
-        AdminScreen::Health => Query::Health,
-        AdminScreen::Policy => Query::Policy { days: 0, conversation: 0 },
+        AdminScreen::Invitations => Request::Invitations(request::Skip { skip: skip(held.invitations.len()) }),
+        AdminScreen::Rooms => {
+            Request::Rooms(request::Rooms { pattern: &pattern, skip: skip(listing.rooms.len()), limit, all: true })
+        }
+        AdminScreen::DefaultRoom => {
+            Request::Rooms(request::Rooms { pattern: &pattern, skip: skip(listing.rooms.len()), limit, all: false })
+        }
+        AdminScreen::Home | AdminScreen::Reports => {
+            Request::Reports(request::Before { before: before(held.reports.last().map(|report| report.id)), limit })
+        }
+        AdminScreen::Audit => {
+            Request::Audit(request::Before { before: before(held.audit.last().map(|entry| entry.id)), limit })
+        }
+        AdminScreen::Health => Request::Health(request::Nothing {}),
+        AdminScreen::Policy => Request::Policy(request::Policy { days: 0, conversation: 0 }),
         AdminScreen::Confirm(Action::SetPeriod(period, days)) => {
-            Query::Policy { days, conversation: if period == Period::Room { open } else { 0 } }
+            Request::Policy(request::Policy { days, conversation: if period == Period::Room { open } else { 0 } })
         }
         AdminScreen::Account(_)
         | AdminScreen::NewBot
@@ -126,7 +137,7 @@ pub(super) fn store(listing: &mut Listing, answer: Answer, is_next: bool) {
         | Answer::Opened(_)
         | Answer::Messages { .. }
         | Answer::After { .. }
-        | Answer::Rooms { .. }
+        | Answer::Rooms(_)
         | Answer::Members { .. }
         | Answer::People { .. }
         | Answer::Devices(_)

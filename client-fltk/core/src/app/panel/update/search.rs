@@ -3,11 +3,14 @@
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::names::{Pattern, collide};
 use wire::search::{QUOTES, Query};
+use wire::v2::event::OwnedEdited;
+use wire::v2::{Request, request};
 
 use super::super::state::{Field, Page, Screen, Status};
 use crate::app::{App, Cmd, Purpose, conversations, strings};
 use crate::command::{Command, MessageSearch};
 use crate::format::Formatted;
+use crate::model::Text;
 use crate::model::{Delta, Message, Model, Person, Revision};
 
 /// Bytes of a hit that are shown before its first match, and in all.
@@ -111,11 +114,15 @@ pub(super) fn request(app: &mut App, is_here: bool, is_next: bool) -> Option<Com
             let here = app.chat.as_ref().filter(|_| is_here && search.conversation == 0).map(|chat| chat.id);
             let (conversation, before) =
                 (here.unwrap_or(search.conversation), if is_next { page.listing.before } else { 0 });
-            return Some(Command::Search(MessageSearch { conversation, before, ..search }));
+            return Some(Command::read(Request::Search(MessageSearch { conversation, before, ..search }.wire())));
         }
         Ok(_) => {}
         Err(Invalid::Sender(name)) => {
-            return Some(Command::Users { pattern: name + "*", skip: 0, limit: PEOPLE_PER_REPLY_MAX as u64 });
+            return Some(Command::read(Request::Users(request::Users {
+                pattern: &(name + "*"),
+                skip: 0,
+                limit: PEOPLE_PER_REPLY_MAX as u64,
+            })));
         }
         Err(Invalid::Filter(why)) => page.status = Some(Status::info(why)),
     }
@@ -133,7 +140,9 @@ pub(in crate::app) fn changed(app: &mut App, deltas: &[Delta]) {
                 }
                 Delta::Revised {
                     conversation,
-                    revision: Revision::Edited { number, text, .. } | Revision::Current(Message { number, text, .. }),
+                    revision:
+                        Revision::Edited(OwnedEdited { number, text, .. })
+                        | Revision::Current(Message { number, text: Text(text), .. }),
                 } => {
                     let query = query(&app.model, page);
                     let same =
