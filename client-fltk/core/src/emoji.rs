@@ -37,7 +37,7 @@ pub fn search(typed: &str) -> Vec<&str> {
     let has = |name: &str, start: &str| name.split([' ', '-']).any(|word| word.to_lowercase().starts_with(start));
     let mut found: Vec<_> =
         groups().flatten().filter(|(_, name)| wanted.split_whitespace().all(|start| has(name, start))).collect();
-    crate::sort::by_key(&mut found, |&(emoji, name)| (!COMMON.contains(emoji), name.len()));
+    found.sort_by_key(|&(emoji, name)| (!COMMON.contains(emoji), name.len()));
     found.into_iter().map(|(emoji, _)| emoji).collect()
 }
 
@@ -46,7 +46,7 @@ pub fn search(typed: &str) -> Vec<&str> {
 pub fn recent(model: &Model) -> Vec<&str> {
     let messages = model.conversations.values().flat_map(|found| found.messages.values());
     let mut revised: Vec<_> = messages.filter_map(|message| message.details.as_deref()).collect();
-    crate::sort::by_key(&mut revised, |details| Reverse(details.changed));
+    revised.sort_by_key(|details| Reverse(details.changed));
     let own = revised.into_iter().flat_map(|details| details.reactions.iter().rev()).filter(|reaction| reaction.own);
     let mut recent = Vec::new();
     for emoji in own.map(|reaction| &*reaction.emoji).chain(COMMON.split(' ')) {

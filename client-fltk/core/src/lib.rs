@@ -37,6 +37,5 @@ pub mod picture;
 pub mod qr;
 pub mod sanitize;
 pub mod secret;
-mod sort;
 pub mod store;
 mod writes;

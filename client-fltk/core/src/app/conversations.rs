@@ -34,7 +34,7 @@ pub fn toggle_pin(model: &Model, conversation: u64) -> Option<(&'static str, Msg
 /// else, so that a new room is easy to find.
 pub fn in_order(model: &Model) -> Vec<u64> {
     let mut all: Vec<_> = model.conversations.values().collect();
-    crate::sort::by_key(&mut all, |found| {
+    all.sort_by_cached_key(|found| {
         let newest = found.newest().or_else(|| found.messages.values().rfind(|message| message.notice.is_some()));
         Reverse((is_pinned(model, found.id), newest.map_or(0, |message| message.id), found.id))
     });

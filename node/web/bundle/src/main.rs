@@ -10,8 +10,6 @@
 //! | `{{built}}` | a number that orders builds: the time of the commit, in seconds since 1970 |
 //! | `{{files}}` | a JSON object with the SHA-256 of each URL that the service worker caches: all but its own, with `/` for the page |
 
-mod reorder;
-
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
@@ -65,12 +63,8 @@ fn generate_bindings(wasm: &Path) -> Result<PathBuf> {
             fs::remove_dir_all(&out)?;
         }
         let mut bindgen = Bindgen::new();
-        bindgen.input_path(wasm).web(true)?.typescript(false).omit_default_module_path(false);
+        bindgen.input_path(wasm).remove_name_section(true).web(true)?.typescript(false).omit_default_module_path(false);
         bindgen.generate(&out)?;
-        if cfg!(feature = "compress") {
-            let module = out.join("web_bg.wasm");
-            fs::write(&module, reorder::sort_functions(&fs::read(&module)?)?)?;
-        }
         fs::write(stamp, "generated")?;
     }
     Ok(out)

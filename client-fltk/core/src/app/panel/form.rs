@@ -359,7 +359,7 @@ fn listed(model: &Model, page: &Page, if_empty: &str) -> Vec<Row> {
     let mut members: Vec<_> = page.listing.members.iter().collect();
     // Sorting would scatter each further page among the rows that the user has passed.
     if page.listing.total <= wire::limits::PEOPLE_PER_REPLY_MAX as u64 {
-        crate::sort::by_key(&mut members, |member| (Reverse(member.role), member.person.nickname.to_lowercase()));
+        members.sort_by_cached_key(|member| (Reverse(member.role), member.person.nickname.to_lowercase()));
     }
     let entries = members.into_iter().map(|member| {
         let tag = if member.role > Role::Member { rooms::role_name(member.role) } else { "" };

@@ -197,7 +197,7 @@ fn health(health: &Health) -> Vec<Row> {
     });
     rows.extend(health.problems.iter().map(|problem| warning(strings::sentence(problem))));
     let mut nodes = Vec::from_iter(&health.nodes);
-    crate::sort::by_key(&mut nodes, |node| &node.name);
+    nodes.sort_by_key(|node| &node.name);
     rows.extend(nodes.into_iter().map(|node| {
         Row { detail: strings::dotted([node.address.as_str(), node.role()]), ..Row::text(&node.name) }
             .tagged(if node.online { strings::ONLINE_LOWER } else { strings::UNREACHABLE_LOWER }, !node.online)

@@ -76,7 +76,7 @@ pub(super) fn new(app: &App, page: &Page) -> (Vec<FormField>, Vec<Row>) {
         let may_admit = room.settings.public || room.role >= Role::Moderator;
         rooms::joined(model, id).is_some() && may_admit && !room.settings.archived && id != default
     }));
-    crate::sort::by_key(&mut offered, |(_, room)| room.settings.name.to_lowercase());
+    offered.sort_by_key(|(_, room)| room.settings.name.to_lowercase());
     let mut rows = vec![Row::new(RowKind::Heading, strings::ROOMS_THAT_THEY_JOIN)];
     rows.extend(model.room(default).map(|room| Row::text(strings::everybody_joins(&room.settings.name))));
     if offered.is_empty() {
