@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
+use admin_cli::{audit, invitations, policy};
 use clap::Parser;
 use node::backup::archive::Options;
 use node::backup::input::Input;
@@ -207,10 +208,10 @@ fn administer(command: AdminCommand) -> Outcome {
             remove_member(&node, member, (wait, now), yes)
         }
         AdminCommand::Files { command } => manage_files(command),
-        AdminCommand::Account { command, node } => print(&Manager::from(node).account(command)?),
-        AdminCommand::Invite { command, node } => print(&Manager::from(node).invite(command)?),
-        AdminCommand::Policy { command, node } => print(&Manager::from(node).policy(command)?),
-        AdminCommand::Audit { limit, node } => print(&Manager::from(node).audit(limit.get())?),
+        AdminCommand::Account { command, node } => print(&Manager::from(node).run(Manager::accounts_command, command)?),
+        AdminCommand::Invite { command, node } => print(&Manager::from(node).run(invitations::run, command)?),
+        AdminCommand::Policy { command, node } => print(&Manager::from(node).run(policy::run, command)?),
+        AdminCommand::Audit { args, node } => print(&Manager::from(node).run(audit::run, args)?),
         AdminCommand::Web { command: WebCommand::Show, node } => ask_and_show(&node, &Request::Web, web::report),
         AdminCommand::Web { command: WebCommand::Rotate { yes }, node } => {
             show_sanitized(node.json, &web::rotate(&data_dir(node.data_dir), yes)?, web::report)

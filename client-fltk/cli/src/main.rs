@@ -20,7 +20,7 @@ mod json;
 mod messaging;
 mod output;
 mod password;
-mod retention;
+mod remote;
 mod room;
 mod secrets;
 mod show;

@@ -40,6 +40,15 @@ impl Output {
         if self.json { self.object(value) } else { self.line(text) }
     }
 
+    /// Appends the result of a command that `node` has too.
+    pub(crate) fn show(&mut self, admin_cli::Output { text, note, objects, list: _ }: admin_cli::Output) {
+        if self.json {
+            return objects.iter().for_each(|object| self.object(object));
+        }
+        note.lines().for_each(to_stderr);
+        text.lines().for_each(|line| self.line(line));
+    }
+
     /// Appends the confirmation of a command that has no other result.
     pub(crate) fn done(&mut self, text: &str) {
         self.either(&json::done(), text);

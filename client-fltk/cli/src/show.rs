@@ -2,6 +2,7 @@
 
 use std::io::{self, IsTerminal};
 
+pub(crate) use admin_cli::terminal::count;
 use chrono::{DateTime, Local, NaiveDate};
 use client_core::model::{BLOCKED_MESSAGE, Delivery, Message, Model, Person, RoomSettings};
 use client_core::sanitize::{for_line, for_terminal};
@@ -146,11 +147,6 @@ pub(crate) fn room_state(settings: &RoomSettings) -> String {
     format!("{access}, {}{announce}{archived}", count(settings.size, "member"))
 }
 
-/// A number with a noun whose plural ends in s.
-pub(crate) fn count(number: u64, noun: &str) -> String {
-    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
-}
-
 /// A person as lists show them: the user name, and the nickname in brackets if it differs. A user name with a bracket is
 /// quoted, or it could look like that of somebody else.
 pub(crate) fn listed(person: &Person) -> String {
@@ -254,11 +250,6 @@ fn pieces(paragraph: &str) -> Vec<&str> {
 pub(crate) fn local(time_ms: u64) -> Option<DateTime<Local>> {
     let time = DateTime::from_timestamp_millis(i64::try_from(time_ms).ok()?)?;
     Some(time.with_timezone(&Local))
-}
-
-/// A local date as YYYY-MM-DD.
-pub(crate) fn date(time_ms: u64) -> String {
-    local(time_ms).map_or_else(String::new, |time| time.format("%Y-%m-%d").to_string())
 }
 
 /// A local time as YYYY-MM-DD HH:MM.

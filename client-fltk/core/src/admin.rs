@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 pub use wire::v2::admin::{
     AdminAct, OwnedAccountInfo as AccountInfo, OwnedAuditEntry as AuditEntry, OwnedInvitation as Invitation,
-    OwnedNodeHealth as NodeHealth, OwnedReport as Report, Setting, SignupMode,
+    OwnedNodeHealth as NodeHealth, OwnedReport as Report, Setting, SignupMode, shortens_retention,
 };
 pub use wire::v2::reply::{OwnedHealth as Health, OwnedPolicy as Policy};
 
@@ -25,13 +25,6 @@ impl<T> Page<T> {
     {
         Self { items: items.iter().map(T::from).collect(), more, stale }
     }
-}
-
-/// Whether a new retention period deletes messages sooner; 0 days keeps them for ever. If so, a program shows
-/// [`Policy::count`] and asks before it sets the period.
-#[must_use]
-pub fn shortens_retention(old_days: u64, new_days: u64) -> bool {
-    new_days != 0 && (old_days == 0 || new_days < old_days)
 }
 
 /// Warning for whoever creates an invitation, if sign-up is closed.

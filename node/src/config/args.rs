@@ -2,21 +2,21 @@
 
 use std::fmt::Display;
 use std::net::IpAddr;
-use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
+use admin_cli::args::{AuditArgs, InviteCommand, PolicyCommand};
+use admin_cli::time::{self, Time};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use ipnet::IpNet;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use wire::v2::admin::SignupMode;
 
-use super::manage::{AccountCommand, InviteCommand, PolicyCommand};
+use super::manage::AccountCommand;
 use super::serial::Serial;
 use super::size::Size;
-use super::time::{self, Time};
 use super::transfer::ImportArgs;
 use crate::fairness::rate::Rate;
 use crate::host::valid_name;
@@ -130,9 +130,9 @@ pub enum AdminCommand {
     },
     /// Show the audit log: what administrators and operators have done
     Audit {
-        /// Number of entries to show; the newest are chosen
-        #[arg(long, value_name = "N", default_value = "100")]
-        limit: NonZeroUsize,
+        /// Which entries to show.
+        #[command(flatten)]
+        args: AuditArgs,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,

@@ -1,5 +1,6 @@
 //! The settings as a list, for `node check` and `node reload`.
 
+use admin_cli::time::Time;
 use clap::{CommandFactory as _, ValueEnum};
 use serde::{Deserialize, Serialize};
 use wire::replication::rpc::NodeSettings;
@@ -7,7 +8,6 @@ use wire::replication::rpc::NodeSettings;
 use super::args::{Cli, LOG_FILTER};
 use super::resolved::{BackupPlan, CodeSource, Config};
 use super::size::Size;
-use super::time::Time;
 use crate::fairness::rate::Rates;
 
 /// One setting with its value as text.

@@ -16,6 +16,5 @@ pub mod manage;
 pub mod resolved;
 pub mod serial;
 pub mod size;
-pub mod time;
 pub mod transfer;
 pub mod web;

@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use admin_cli::time::Time;
 use clap::Parser as _;
 use sha2::{Digest as _, Sha256};
 use wire::v2::admin::Setting;
@@ -13,7 +14,6 @@ use super::args::{Cli, LegacyGrpc, LogFormat, Plaintext, RunArgs};
 use super::error::ConfigError;
 use super::serial::Serial;
 use super::size::Size;
-use super::time::Time;
 use super::web::WebConfig;
 use crate::causes::causes;
 use crate::fairness::rate::{Rate, Rates};

@@ -53,7 +53,7 @@ const ADMIN_IDLE_TIMEOUT: Duration = Duration::from_secs(2);
 const ADMIN_DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Requests of an administrator.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "command", rename_all = "kebab-case")]
 pub enum Request {
     /// State of the node and its cluster. The answer is a [`Status`].

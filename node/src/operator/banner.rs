@@ -3,9 +3,9 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use admin_cli::qr;
 use serde_json::{Value, json};
 
-use super::qr;
 use crate::web::WebStatus;
 
 /// Facts about a node that has started.

@@ -1,9 +1,9 @@
 //! Safeguards of destructive commands: each shows what will be lost and asks for confirmation, or needs `--yes`.
 
 use std::collections::BTreeSet;
-use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
 use std::thread;
 
+use admin_cli::terminal::read_answer;
 use wire::replication::entry::Member;
 
 use super::admin::Status;
@@ -12,9 +12,6 @@ use super::report::moment;
 use crate::backup::Takeover;
 use crate::files::census::counted;
 use crate::os::terminal;
-
-/// Longest answer that is read, in bytes.
-const ANSWER_BYTES_MAX: u64 = 64;
 
 /// Consequences of `--trust-data`.
 pub const TRUST_DATA: &str = "--trust-data accepts this data directory even if it is an old copy. Acknowledged messages that it \
@@ -34,25 +31,18 @@ pub struct Declined(pub String);
 /// Prints the `consequences` of a command to standard error, and asks whether to go on, unless `yes` is set.
 ///
 /// # Errors
-/// The answer is not `yes`, or standard input is not a terminal. Piped input is never taken for an answer, because it may be
-/// a backup or a passphrase.
+/// The answer is not `yes`, or standard input is not a terminal.
 pub fn ask(consequences: &str, yes: bool) -> Result<(), Declined> {
     terminal::print_error(consequences);
     if yes {
         return Ok(());
     }
-    if !io::stdin().is_terminal() {
-        return Err(Declined(
-            "nothing was changed: this needs confirmation, and standard input is not a terminal. Add --yes to confirm"
-                .into(),
-        ));
-    }
-    terminal::print_error("Type yes to continue:");
-    let mut answer = String::new();
-    match io::stdin().lock().take(ANSWER_BYTES_MAX).read_line(&mut answer) {
-        Ok(_) if answer.trim() == "yes" => Ok(()),
-        _ => Err(Declined("nothing was changed: not confirmed".into())),
-    }
+    let reason = match read_answer(|| terminal::print_error("Type yes to continue:")).as_deref() {
+        Some("yes") => return Ok(()),
+        Some(_) => "not confirmed",
+        None => "this needs confirmation, and standard input is not a terminal. Add --yes to confirm",
+    };
+    Err(Declined(format!("nothing was changed: {reason}")))
 }
 
 /// Consequences of `node members remove`. `who` is a name or an id.

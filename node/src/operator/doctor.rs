@@ -10,6 +10,7 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
+use admin_cli::time::Time;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
 
@@ -20,7 +21,6 @@ use super::web;
 use crate::backup::archive;
 use crate::backup::schedule::BackupStatus;
 use crate::causes::causes;
-use crate::config::time::Time;
 use crate::env::{Clock, day};
 use crate::limits::REMOTE_TIMEOUT;
 use crate::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;

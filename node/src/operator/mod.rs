@@ -28,7 +28,6 @@ pub mod manual;
 mod metrics;
 pub mod monitoring;
 pub mod notice;
-mod qr;
 pub mod remote;
 pub mod report;
 pub mod running;

@@ -3,15 +3,15 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use admin_cli::Link;
+use admin_cli::qr;
 use serde_json::{Value, json};
 
 use crate::cluster::bootstrap::Progress;
 use crate::config::args::LogFormat;
 use crate::operator::banner::Banner;
-use crate::operator::qr;
 use crate::operator::report::moment;
 use crate::os::terminal;
-use crate::service::admin::protocol::NewInvitation;
 
 /// A message for the operator.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub enum Notice {
     /// The start is complete.
     Started(Box<Banner>),
     /// The cluster is new, and this link creates its first administrator.
-    Welcome(Box<NewInvitation>),
+    Welcome(Box<Link>),
 }
 
 impl Notice {
@@ -77,8 +77,8 @@ impl Notice {
             Notice::Welcome(new) => format!(
                 "\nWelcome to Samira. Open this link in a browser or a Samira client to create the administrator's account:\n{}\
                  It works once, until {}, so keep it secret. `node invite create --admin` replaces it.\n",
-                qr::with_link(&new.link.0),
-                moment(new.invitation.expires_ms)
+                qr::with_link(&new.link),
+                moment(new.expires_ms)
             ),
         }
     }
@@ -101,7 +101,7 @@ impl Notice {
             Notice::Waiting { missing } => json!({ "event": "waiting", "missing": missing }),
             Notice::Started(banner) => banner.json(),
             Notice::Welcome(new) => {
-                json!({ "event": "welcome", "link": new.link, "expires_ms": new.invitation.expires_ms })
+                json!({ "event": "welcome", "link": new.link, "expires_ms": new.expires_ms })
             }
         }
     }

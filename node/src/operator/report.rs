@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
 
+use admin_cli::time::Time;
 use wire::v2::file::Size;
 
 use crate::backup::BackupError;
@@ -16,7 +17,6 @@ use crate::causes::causes;
 use crate::cluster::export::Exported;
 use crate::config::listed::{Setting, settings, unknown_variables};
 use crate::config::resolved::Config;
-use crate::config::time::Time;
 use crate::env::utc;
 use crate::files::census::{Census, counted};
 use crate::operator::admin::{

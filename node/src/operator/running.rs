@@ -9,6 +9,8 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use admin_cli::Link;
+use admin_cli::time::Time;
 use chat_state::features::ForgetFiles;
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
@@ -31,7 +33,6 @@ use crate::cluster::identity::{DataDir, Identity};
 use crate::config::args::LogFormat;
 use crate::config::listed::{self, changed};
 use crate::config::resolved::Config;
-use crate::config::time::Time;
 use crate::env::{Clock, Entropy};
 use crate::files::census::{Census, NOT_COUNTED};
 use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX};
@@ -44,7 +45,7 @@ use crate::raft::membership::removal::{Removal, RemovedMember};
 use crate::raft::monitor::forks::Fork;
 use crate::service::AdminHandle;
 use crate::service::admin::Operator;
-use crate::service::admin::protocol::{Action, NewInvitation};
+use crate::service::admin::protocol::Action;
 use crate::storage::{OpenFiles, free_space};
 use crate::telemetry;
 use crate::transport::Stats;
@@ -273,7 +274,7 @@ impl RunningNode {
 
     /// Sets up a cluster that this node has bootstrapped and that has never had an account. The state decides, so a
     /// start that crashed before it printed the link is followed by one that makes a new link.
-    async fn first_run(&self) -> Option<NewInvitation> {
+    async fn first_run(&self) -> Option<Link> {
         self.web.wait_for_ca().await;
         let is_on = self.config.lock().unwrap_or_else(PoisonError::into_inner).first_run;
         if !is_on || !self.identity.bootstrapped {

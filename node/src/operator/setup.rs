@@ -12,12 +12,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io, thread};
 
+use admin_cli::Link;
+use admin_cli::qr;
 use serde::{Deserialize, Serialize};
 use wire::v2::file::Size;
 
 use super::admin::{self, NewCode, Readiness, Request, Status};
 use super::notice::Notice;
-use super::{banner, doctor, manual, qr, remote, report};
+use super::{banner, doctor, manual, remote, report};
 use crate::backup::chown_to_directory_owner;
 use crate::causes::causes;
 use crate::cluster::bootstrap::bootstrap_or_join;
@@ -31,7 +33,7 @@ use crate::files::census::Census;
 use crate::listen::{self, Bound};
 use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
 use crate::os::{program, terminal};
-use crate::service::admin::protocol::{Action, NewInvitation};
+use crate::service::admin::protocol::Action;
 use crate::trust::join_code::JoinLink;
 use crate::web::WebStatus;
 
@@ -116,10 +118,10 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     let status = wait_until_ready()?;
 
     let ask = Path::new(DATA_DIR);
-    let set_up = || admin::ask::<NewInvitation>(ask, &Request::Manage(Action::SetUp { valid_s: ADMIN_LINK_VALID_S }));
+    let set_up = || admin::ask::<Link>(ask, &Request::Manage(Action::SetUp { valid_s: ADMIN_LINK_VALID_S }));
     let join_code = || admin::ask(ask, &Request::JoinCode { valid_s: Some(JOIN_LINK_VALID_S) });
     Ok(Ready {
-        admin_link: (status.needs_administrator && args.join.is_none()).then(set_up).transpose()?.map(|new| new.link.0),
+        admin_link: (status.needs_administrator && args.join.is_none()).then(set_up).transpose()?.map(|new| new.link),
         next: (status.quorum.voters < 3).then(join_code).transpose()?,
         web: admin::ask(ask, &Request::Web)?,
         recovery_passphrase,

@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
+use admin_cli::qr;
+
 use super::admin::{self, Request};
 use super::banner::trust_facts;
 use super::confirm::{self, Declined};
 use super::manage::CommandError;
-use super::qr;
 use crate::env::day;
 use crate::os::terminal;
 use crate::web::WebStatus;

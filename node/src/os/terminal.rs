@@ -4,11 +4,12 @@
 //! through [`sanitize`] here, even if it was validated before.
 
 use std::borrow::Cow;
-use std::fmt::{Display, Write as _};
+use std::fmt::Display;
 use std::io::{self, Write};
 use std::sync::{Mutex, OnceLock, PoisonError, mpsc};
 use std::time::Duration;
 
+use admin_cli::terminal::escaped;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -86,19 +87,8 @@ fn is_unsafe(c: char) -> bool {
 
 /// Escapes terminal control characters, like `\u{1b}`.
 pub fn sanitize(text: &str) -> Cow<'_, str> {
-    if text.contains(is_unsafe) { Cow::Owned(escape(text, is_unsafe)) } else { Cow::Borrowed(text) }
-}
-
-fn escape(text: &str, hidden: impl Fn(char) -> bool) -> String {
-    let mut shown = String::with_capacity(text.len());
-    for c in text.chars() {
-        if hidden(c) {
-            write!(shown, "{}", c.escape_unicode()).expect("text grows");
-        } else {
-            shown.push(c);
-        }
-    }
-    shown
+    let shown = |c: char| if is_unsafe(c) { c.escape_unicode().to_string() } else { c.into() };
+    if text.contains(is_unsafe) { text.chars().map(shown).collect() } else { Cow::Borrowed(text) }
 }
 
 /// Escapes line feeds and control characters in every string of `answer`, so that a name cannot forge a line of a list.
@@ -110,7 +100,7 @@ pub fn sanitize_fields<T: Serialize + DeserializeOwned>(answer: &T) -> T {
 
 fn sanitize_value(answer: &mut Value) {
     match answer {
-        Value::String(text) => *text = escape(text, |c| c == '\n' || is_unsafe(c)),
+        Value::String(text) => *text = escaped(text),
         Value::Array(values) => values.iter_mut().for_each(sanitize_value),
         Value::Object(fields) => fields.values_mut().for_each(sanitize_value),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}

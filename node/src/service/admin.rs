@@ -1,34 +1,33 @@
 //! The service as an operator uses it: login statistics, reloaded settings, and administration without a password.
 //!
-//! * [`protocol`]: the requests and answers.
-//! * [`accounts`], [`invitations`], [`policy`]: their handlers, which propose the same ops as an administrator's requests.
+//! * [`protocol`]: the requests.
+//! * [`accounts`], [`invitations`]: their handlers, which propose the same ops as an administrator's requests.
 //! * [`import`]: the batches of `node import`.
 
 mod accounts;
 pub mod import;
 mod invitations;
-mod policy;
 pub mod protocol;
 
-use chat_state::features::admin::Administer;
-use chat_state::op::EncodedOp;
+use admin_cli::Rooms;
+use chat_state::op::{EncodedOp, Prepare};
 use data_encoding::BASE32_NOPAD;
 use serde::Serialize;
 use serde_json::Value;
 use wire::limits::INVITATIONS_MAX;
-use wire::names::{Pattern, search_key};
+use wire::names::Pattern;
 use wire::replication::command::{AdminRefusal, Command, Outcome, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
+use wire::v2::owned::Twin as _;
+use wire::v2::request;
 
-use self::protocol::{Account, Action, AuditLog, AuditRow, Secret};
+use self::protocol::{Action, Secret};
 use super::backend::{Backend, Cluster};
 use super::v2::render;
 use super::{LoginFailureCounts, RealCluster};
 use crate::fairness::rate::Rates;
 use crate::raft::io::propose::ProposeError;
 use crate::raft::io::read::Freshness;
-use crate::storage::query::admin::ListedAuditRow;
-use crate::storage::query::rooms::ListedRoom;
 use crate::storage::query::{QueryError, StateReader};
 
 /// Rows of a list in one answer, which then stays far below the size limit of the admin socket.
@@ -50,7 +49,7 @@ impl AdminHandle {
         self.0.login_throttle.counts()
     }
 
-    /// Replaces the reloadable settings.
+    /// Replaces the rate limits.
     pub(crate) fn set_rates(&self, rates: Rates) {
         self.0.rate_limits.set_rates(rates);
     }
@@ -143,42 +142,29 @@ impl Operator<'_> {
             Action::ListAccounts { pattern, skip } => json(self.accounts(&pattern, skip).await?),
             Action::ShowAccount { account } => json(self.account(&account).await?),
             Action::AddAccount(new) => json(self.add_account(new).await?),
-            Action::SetAdmin { account, admin } => {
-                json(Account { admin, ..self.administer(&account, |user| Administer::SetAdmin { user, admin }).await? })
-            }
-            Action::SetSuspended { account, suspended } => {
-                self.administer(&account, |user| Administer::SetSuspended { user, suspended }).await?;
-                json(self.account(&account).await?)
-            }
+            Action::Administer(request) => json(self.request(request).await?),
             Action::Reset { account, valid_s } => json(self.reset(&account, valid_s).await?),
             Action::TemporaryPassword { account } => json(self.temporary_password(&account).await?),
-            Action::DeleteAccount { account, with_messages } => {
-                json(self.administer(&account, |user| Administer::Delete { user, with_messages }).await?)
-            }
-            Action::Invite { uses, valid_s, rooms } => json(self.invite(uses, valid_s, &rooms).await?),
+            Action::Invite { uses, valid_s, rooms } => json(self.invite(uses, valid_s, rooms).await?),
             Action::SetUp { valid_s } => json(self.set_up(valid_s).await?),
             Action::ListInvitations { skip } => json(self.invitations(skip).await?),
-            Action::Revoke { id } => json(self.revoke(&id).await?),
-            Action::Policy => json(self.policy().await?),
-            Action::SetPolicy { setting, value, room, confirmed } => {
-                json(self.set_policy(&setting, &value, room.as_deref(), confirmed).await?)
+            Action::Revoke { ref digest } => {
+                json(self.request(request::Invite { digest, ..Default::default() }).await?)
             }
-            Action::Audit { before, limit } => json(self.audit(before, limit).await?),
+            Action::Rooms => {
+                let (rooms, _) = self.query(|reader| reader.all_rooms(0, &Pattern::parse(""), 0, usize::MAX)).await?;
+                json(Rooms(rooms.iter().map(|listed| (listed.id, render::room(&listed.room).to_twin())).collect()))
+            }
+            Action::Policy(request) => {
+                let now_ms = self.backend.cluster.now_ms();
+                json(self.query(move |reader| super::policy::read(reader, &request, now_ms)).await?)
+            }
+            Action::SetPolicy(request) => json(self.request(request).await?),
+            Action::Audit { before } => {
+                let (rows, _) = self.query(move |reader| reader.audit_log(before, PAGE_ROWS_MAX)).await?;
+                json(Vec::from_iter(rows.iter().map(render::audit_entry)).to_twin())
+            }
         })
-    }
-
-    async fn audit(&self, before: u64, limit: usize) -> Result<AuditLog, String> {
-        let (rows, more) = self.query(move |reader| reader.audit_log(before, limit.min(PAGE_ROWS_MAX))).await?;
-        let describe = |row: ListedAuditRow| AuditRow {
-            text: render::audit_entry(&row).to_string(),
-            id: row.id,
-            time_ms: row.time_ms,
-            act: row.act,
-            by: row.by.map(|by| by.username),
-            account: row.person.map(|person| person.username),
-            room: (row.room != 0).then_some(row.room_name),
-        };
-        Ok(AuditLog { entries: rows.into_iter().map(describe).collect(), more })
     }
 
     async fn query<T: Send + 'static>(
@@ -196,48 +182,14 @@ impl Operator<'_> {
         Ok(())
     }
 
-    async fn rooms(&self) -> Result<Rooms, String> {
-        self.query(|reader| Ok(Rooms(reader.all_rooms(0, &Pattern::parse(""), 0, usize::MAX)?.0))).await
+    /// Applies the request of an administrator.
+    async fn request(&self, request: impl Prepare) -> Result<(), String> {
+        self.write(request.prepare().map_err(|invalid| invalid.text)?).await
     }
 
     /// A random code or token, in lowercase base32.
     fn new_code(&self) -> Result<Secret, String> {
         let bytes = self.backend.entropy.bytes::<CODE_BYTES>().map_err(|error| error.to_string())?;
         Ok(Secret(BASE32_NOPAD.encode(&bytes).to_lowercase()))
-    }
-}
-
-/// All rooms that are not deleted.
-struct Rooms(Vec<ListedRoom>);
-
-impl Rooms {
-    fn name(&self, id: u64) -> Option<String> {
-        self.0.iter().find(|listed| listed.id == id).map(|listed| listed.room.name.clone())
-    }
-
-    /// The only room with this name or id. Case and accents do not matter, and `#7` is always an id.
-    fn find(&self, text: &str) -> Result<&ListedRoom, String> {
-        let (only_id, key) = (text.strip_prefix('#').and_then(|id| id.parse::<u64>().ok()), search_key(text));
-        let is_meant = |listed: &&ListedRoom| match only_id {
-            Some(id) => listed.id == id,
-            None => text.parse() == Ok(listed.id) || listed.room.search == key,
-        };
-        let named: Vec<_> = self.0.iter().filter(is_meant).collect();
-        match named[..] {
-            [room] => Ok(room),
-            [] => Err(format!("no room has the name or id {text}")),
-            _ => {
-                let describe = |it: &&ListedRoom| {
-                    format!(
-                        "#{} ({}, {} members)",
-                        it.id,
-                        if it.room.public { "public" } else { "private" },
-                        it.room.size
-                    )
-                };
-                let ids: Vec<_> = named.iter().map(describe).collect();
-                Err(format!("several rooms match {text}; give the id of one, with its #: {}", ids.join(", ")))
-            }
-        }
     }
 }

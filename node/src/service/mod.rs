@@ -12,7 +12,7 @@
 //! * [`applied`]: the queue by which applied changes reach the sessions.
 //! * [`v2`]: the v2 dialect, in SAMIRA/2 and JSON/2, with pipelined requests and pushed events.
 //! * [`legacy`]: the dialect of the original system, for legacy clients.
-//! * [`policy`]: the check of the sign-up mode.
+//! * [`policy`]: reads of the policy.
 //! * [`rate_limits`]: per-account and per-subnet rate limits.
 //! * [`auth::bearer`]: bearer tokens in gRPC calls.
 //! * [`auth::passwords`]: Argon2id on a dedicated thread.

@@ -1,12 +1,26 @@
-//! The check of the sign-up mode, before a password is hashed for a new account (docs/adr/0049).
+//! Reads of the policy (docs/adr/0049).
 
+use chat_state::features::retention::expired_before_ms;
 use chat_state::state::Lookup;
 use wire::replication::command::AdminRefusal;
 use wire::v2::admin::{Setting, SignupMode};
+use wire::v2::{reply, request};
 
 use super::backend::{Backend, Cluster};
 use crate::raft::io::read::Freshness;
-use crate::storage::query::QueryError;
+use crate::storage::query::{QueryError, StateReader};
+
+/// The answer to the request `policy`, whose permission the caller has checked.
+pub(super) fn read(reader: &StateReader, request: &request::Policy, now_ms: u64) -> Result<reply::Policy, QueryError> {
+    let mut policy = reply::Policy::default();
+    for setting in Setting::ALL {
+        *policy.value_mut(setting) = reader.setting(setting)?;
+    }
+    if request.days != 0 {
+        policy.count = reader.count_older(request.conversation, expired_before_ms(now_ms, request.days, 0))?;
+    }
+    Ok(policy)
+}
 
 impl<C: Cluster> Backend<C> {
     /// The reason why the sign-up mode refuses a sign-up, if it does.

@@ -29,7 +29,7 @@ use crate::operator::files;
 use crate::os::progress::ProgressBar;
 use crate::os::terminal;
 use crate::service::admin::import::BatchAnswer;
-use crate::service::admin::protocol::{Action, Credentials, Secret};
+use crate::service::admin::protocol::{Action, Secret};
 use crate::service::hash_password;
 use crate::storage::query::{QueryError, StateReader};
 
@@ -273,8 +273,8 @@ impl Target<'_> {
             };
             if self.state.account(&user.name)?.is_some_and(|account| account.password_hash == TOKEN_PREFIX) {
                 let reset = Action::Reset { account: user.name.clone(), valid_s: RESET_VALID_S };
-                let Credentials { account, link, .. } = self.ask(&Request::Manage(reset))?;
-                links.extend(link.map(|Secret(link)| ResetLink { account, link }));
+                let admin_cli::Link { link, .. } = self.ask(&Request::Manage(reset))?;
+                links.push(ResetLink { username: user.name.clone(), link });
                 bar.set(number);
             }
         }

@@ -45,7 +45,7 @@ impl Changes {
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ResetLink {
     /// User name of the account.
-    pub account: String,
+    pub username: String,
     /// The link. It is a secret until it is used.
     pub link: String,
 }
@@ -105,7 +105,7 @@ impl Imported {
         if !self.reset_links.is_empty() {
             text.push_str("\nThese people have no password. Give each their own link, which works once, for 30 days:");
         }
-        text.extend(self.reset_links.iter().map(|reset| format!("\n  {}  {}", reset.account, reset.link)));
+        text.extend(self.reset_links.iter().map(|reset| format!("\n  {}  {}", reset.username, reset.link)));
         text
     }
 }

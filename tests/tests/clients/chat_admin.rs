@@ -1,5 +1,8 @@
 //! Administration in the `chat` command line, with the real binaries.
 
+use std::process::Command;
+
+use harness::cluster::{bare_command, run_to_end};
 use harness::wait_until;
 use serde_json::Value;
 
@@ -109,5 +112,29 @@ fn users_block_report_and_export() {
     assert_eq!(column(&ann, "admin rooms", "room", "days"), [60]);
     run(&ann, "admin owner lab ann").done();
     assert_eq!(column(&ann, "room show lab", "room", "role"), ["owner"]);
+    cluster.finish();
+}
+
+#[test]
+fn node_and_chat_print_the_same_and_leave_names_alone() {
+    const NICKNAME: &str = "the `node guy` on `chat x`";
+    let (cluster, [ann]) = signed_up(1, ["ann"]);
+    let packaged = cluster.profile("samira-node");
+    std::os::unix::fs::symlink(bare_command().get_program(), &packaged).unwrap();
+    let node = |command: &str| {
+        let output =
+            run_to_end(Command::new(&packaged).args(command.split(' ')).arg("--data-dir").arg(&cluster.nodes[0].dir));
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    };
+    node("account promote ann");
+    node("invite create");
+    ann.chat(&["nickname", NICKNAME]).done();
+    for command in ["account list", "invite list", "policy get", "policy get --json", "audit"] {
+        assert_eq!(run(&ann, &format!("admin {command}")).done(), node(command));
+    }
+    assert_eq!(run(&ann, "admin account show ann --json").done(), node("account show ann --json"));
+    assert!(node("account show ann --json").contains(NICKNAME));
+    assert!(node("invite create --admin").starts_with("samira-node: "));
+    assert!(node("account logout-all --yes").contains("`samira-node account revoke-all`"));
     cluster.finish();
 }

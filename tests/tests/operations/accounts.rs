@@ -26,7 +26,7 @@ fn operator_resets_a_password_and_deletes_an_account() {
     let [here, there] = [&cluster.nodes[0], &cluster.nodes[1]];
     let mut ann = Client::logged_in(there.address(), Codec::Samira2, "ann").unwrap();
     let answer = account(here, &["password", "Ann"]).unwrap();
-    assert_eq!(answer["account"], "ann");
+    assert_eq!(answer["username"], "ann");
     let typed = answer["password"].as_str().unwrap();
     let ended = ann.event(|event| match event {
         Event::Bye(bye) => Ok(bye.code),
@@ -37,7 +37,7 @@ fn operator_resets_a_password_and_deletes_an_account() {
     assert_eq!(log_in(there, "ann", &HEXLOWER.encode(&Sha256::digest(typed))), None);
     assert!(!cluster.nodes.iter().any(|node| node.printed().contains(typed)), "a password is in a log");
 
-    assert_eq!(account(here, &["delete", "ann"]).unwrap()["account"], "ann");
+    assert_eq!(account(here, &["delete", "ann"]).unwrap()["username"], "ann");
     assert_eq!(log_in(there, "ann", &HEXLOWER.encode(&Sha256::digest(typed))), Some(Code::BadCredentials));
     let error = account(here, &["delete", "ann"]).unwrap_err();
     assert!(error.contains("nobody has the user name ann") && !error.contains("This deletes"), "{error}");
@@ -108,7 +108,7 @@ fn revoke_all_shuts_a_thief_out_and_lists_the_administrators() {
     let revoked = account(node, &["revoke-all", "--yes"]).unwrap();
     assert_eq!(refusals(), [Some(Code::BadCredentials); 2]);
     assert_eq!(
-        [&revoked["administrators"][0], &revoked["reset_links"][0]["account"], &revoked["bots"][0]],
+        [&revoked["administrators"][0], &revoked["reset_links"][0]["username"], &revoked["bots"][0]],
         ["thief", "thief", "spy"]
     );
 }

@@ -68,7 +68,7 @@ fn export_import_and_export_give_the_same_lines() {
     assert_eq!(export(target), empty);
 
     let answer = import(target, &file, &["--from", "samira", "--yes"]).unwrap();
-    assert_eq!((&answer["changes"], &answer["reset_links"][0]["account"]), (&json!({}), &json!("dee")));
+    assert_eq!((&answer["changes"], &answer["reset_links"][0]["username"]), (&json!({}), &json!("dee")));
     assert_eq!(export(target), lines);
     let mut ann = legacy_client::Client::connect(target.address(), Codec::Json).unwrap();
     ann.login("ann").unwrap();

@@ -124,14 +124,18 @@ fn every_command_of_the_manual_works() {
     page.run(&first, "node invite create --admin", &[]);
     v2_client::Client::logged_in(first.address(), Codec::Json2, "ann").unwrap();
     let reset = page.run(&first, "node account password ann", &[]);
-    assert!(reset.contains("ann has a new password"), "{reset}");
+    assert!(reset.contains("ann has this password"), "{reset}");
     let invited = page.run(&first, "node invite create --uses 30 --valid 2d --room General", &[]);
-    page.run(&first, "node invite revoke ID", &[("ID", after(&invited, "Its id is ").trim_end_matches('.'))]);
+    page.run(
+        &first,
+        "node invite revoke ID",
+        &[("ID", after(&invited, "(id ").trim_end_matches([')', '.', ',', ':']))],
+    );
     for (command, expected) in [
         ("node invite list", "first administrator"),
         ("node account promote ann", "ann is an administrator"),
         ("node account add bob", "/#"),
-        ("node account add alerts --bot", "alerts has a new token"),
+        ("node account add alerts --bot", "alerts uses this token"),
         ("node account reset ann", "/#"),
         ("node account suspend bob", "bob is suspended"),
         ("node account list", "user, suspended"),

@@ -301,6 +301,13 @@ impl Setting {
     }
 }
 
+/// Whether a new retention period deletes messages sooner; 0 days keeps them for ever. If so, a program shows
+/// [`count`](super::reply::Policy::count) and asks before it sets the period.
+#[must_use]
+pub fn shortens_retention(old_days: u64, new_days: u64) -> bool {
+    new_days != 0 && (old_days == 0 || new_days < old_days)
+}
+
 /// Whoever has acted, at the beginning of a sentence.
 #[derive(Clone, Copy)]
 struct Actor<'a>(Option<Person<'a>>);

@@ -1,12 +1,10 @@
 //! `chat admin`: the commands of administrators. The cluster checks the role, and writes the audit log.
 
-mod accounts;
 mod args;
-mod links;
-mod lookup;
-mod policy;
+mod bots;
 
-use client_core::admin::{AuditEntry, NodeHealth, Report};
+use admin_cli::{Cluster as _, accounts, audit, invitations, policy};
+use client_core::admin::{NodeHealth, Report};
 use client_core::command::{Answer, Command};
 use client_core::model::Role;
 use client_core::sanitize::{for_line, for_terminal};
@@ -18,16 +16,17 @@ use args::ReportCommand;
 
 use crate::client::{Client, unexpected_answer};
 use crate::output::{Output, warn};
+use crate::remote::{self, Remote};
 use crate::show::{date_and_time, room_label};
 use crate::{CliError, confirm, room};
 
 pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let client = &mut client;
     match command {
-        AdminCommand::Account(command) => accounts::run(command, client, out)?,
-        AdminCommand::Invite(command) => links::run(command, client, out)?,
-        AdminCommand::Bot(command) => accounts::run_bot(command, client, out)?,
-        AdminCommand::Policy(command) => policy::run(command, client, out)?,
+        AdminCommand::Account(command) => shared(client, out, |remote| accounts::run(remote, command))?,
+        AdminCommand::Invite(command) => shared(client, out, |remote| invitations::run(remote, command))?,
+        AdminCommand::Bot(command) => bots::run(command, client, out)?,
+        AdminCommand::Policy(command) => shared(client, out, |remote| policy::run(remote, command))?,
         AdminCommand::Reports { command: None } => list_reports(client, out)?,
         AdminCommand::Reports { command: Some(ReportCommand::Dismiss { id }) } => {
             client.write(Command::resolve_report(id, false))?;
@@ -37,26 +36,36 @@ pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -
             delete_reported(client, id, yes)?;
             out.done("deleted the message, and removed the report");
         }
-        AdminCommand::Audit { number, before } => {
-            lookup::audit(client, number, before)?.iter().rev().for_each(|entry| audit_row(entry, out));
-        }
+        AdminCommand::Audit(args) => shared(client, out, |remote| audit::run(remote, args))?,
         AdminCommand::Health => health(client, out)?,
         AdminCommand::Rooms { pattern } => {
-            for room in lookup::rooms(client, &pattern)? {
+            for room in remote::rooms(client, &pattern)? {
                 room::list_row(room.conversation, &room.settings, room.role, out);
             }
         }
         AdminCommand::Owner { room, user } => {
-            let (room, person) = (lookup::room(client, &room)?, lookup::account(client, &user)?.person);
-            client.write(Command::set_role(room.conversation, vec![person.user], Role::Owner))?;
-            out.done(&format!("{} is an owner of {}", for_line(&person.username), room_label(&room.settings.name)));
+            let (rooms, person) = (Remote::new(client).rooms()?, remote::account(client, &user)?.person);
+            let (id, room) = rooms.find(&room).map_err(CliError::Refused)?;
+            client.write(Command::set_role(id, vec![person.user], Role::Owner))?;
+            out.done(&format!("{} is an owner of {}", for_line(&person.username), room_label(&room.name)));
         }
     }
     Ok(())
 }
 
+/// Runs a command that `node` has too.
+fn shared(
+    client: &mut Client,
+    out: &mut Output,
+    run: impl FnOnce(&mut Remote<'_>) -> Result<admin_cli::Output, CliError>,
+) -> Result<(), CliError> {
+    let mut remote = Remote::new(client);
+    out.show(run(&mut remote)?);
+    remote.outcome
+}
+
 fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
-    let reports = lookup::reports(client)?;
+    let reports = remote::reports(client)?;
     for report in reports.iter().rev() {
         let Report { id, time_ms, by, person: sender, conversation, name: room, number, text, reason } = report;
         let value = json!({
@@ -85,20 +94,10 @@ fn quote(Report { person: sender, name: room, text, .. }: &Report) -> String {
 fn delete_reported(client: &mut Client, id: u64, yes: bool) -> Result<(), CliError> {
     if !yes {
         let unknown = || CliError::Refused(format!("there is no report {id}: `chat admin reports` lists them"));
-        let report = lookup::reports(client)?.into_iter().find(|report| report.id == id).ok_or_else(unknown)?;
+        let report = remote::reports(client)?.into_iter().find(|report| report.id == id).ok_or_else(unknown)?;
         confirm::by_yes(&format!("{}\nThis deletes it for everybody", quote(&report)), "delete it")?;
     }
     client.write(Command::resolve_report(id, true)).map(drop)
-}
-
-fn audit_row(entry: &AuditEntry, out: &mut Output) {
-    let (AuditEntry { id, time_ms, act, by, person, conversation, .. }, text) = (entry, &entry.wire().to_string());
-    let [by, user] = [by, person].map(|person| person.as_ref().map(|person| &person.username));
-    let value = json!({
-        "type": "audit", "id": id, "time_ms": time_ms, "act": act, "by": by, "user": user,
-        "conversation": (*conversation != 0).then_some(conversation), "text": text,
-    });
-    out.either(&value, &format!("{id:<5} {}  {}", date_and_time(*time_ms), for_line(text)));
 }
 
 fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {

@@ -3,6 +3,7 @@
 mod args;
 mod lookup;
 
+use admin_cli::policy::set_retention;
 use client_core::app::conversations::in_order;
 use client_core::command::{Answer, Command};
 use client_core::model::{Person, Role, Room, RoomSettings};
@@ -17,8 +18,9 @@ pub(crate) use lookup::{not_a_member, person};
 
 use crate::client::Client;
 use crate::output::{Output, warn};
+use crate::remote::Remote;
 use crate::show::{count, listed, room_label, room_state};
-use crate::{CliError, confirm, json, retention, secrets, who};
+use crate::{CliError, confirm, json, secrets, who};
 
 pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let client = &mut client;
@@ -56,7 +58,7 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
         RoomCommand::Set { room: RoomArg { room }, name, days, yes, settings } => {
             if let Some(days) = days {
                 let (id, found) = joined_room(client, &room)?;
-                retention::set(client, Some((id, &found.settings)), days, yes)?;
+                set_retention(&mut Remote::new(client), Some((id, &found.settings)), days, yes)?;
             }
             configure(client, &room, out, |old| {
                 let name = name.map_or(old.name, |name| room_name(&name));

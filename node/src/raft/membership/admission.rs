@@ -4,6 +4,7 @@
 //! leader reach each other. So nothing is dialled without a valid code, and an operator who fixes the problem can reuse
 //! the code.
 
+use admin_cli::time::Time;
 use wire::replication::command::Command;
 use wire::replication::decode;
 use wire::replication::entry::Member;
@@ -13,7 +14,6 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 use super::changes::{MemberAdmission, answers};
 use super::key_distribution::key_of_member;
 use crate::cluster::takes_place_of;
-use crate::config::time::Time;
 use crate::limits::{CALL_TIMEOUT, GONE_AFTER, JOIN_CODE_LIFETIME};
 use crate::quic::peer::Lane;
 use crate::quic::probe::ProbeError;

@@ -1,5 +1,6 @@
 //! An operator's changes to accounts.
 
+use admin_cli::Credential;
 use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::admin::{Administer, ResetPassword, SetBot};
@@ -8,11 +9,14 @@ use chat_state::features::signup::{Register, Signup};
 use chat_state::op::EncodedOp;
 use wire::names::{self, Pattern};
 use wire::replication::op::Auth;
+use wire::v2::admin::OwnedAccountInfo as Account;
+use wire::v2::item::OwnedPerson as Person;
+use wire::v2::owned::Twin as _;
 
-use super::protocol::{Account, Accounts, Credentials, NewAccount, Secret};
+use super::protocol::{NewAccount, Secret};
 use super::{Operator, PAGE_ROWS_MAX, WEEK_S};
 use crate::service::auth::passwords;
-use crate::storage::query::admin::ListedAccount;
+use crate::service::v2::render;
 
 /// Letters of a temporary password. With login throttling 50 bits are impractical to guess, and ten letters can be read
 /// out on the telephone.
@@ -21,29 +25,11 @@ const PASSWORD_LETTERS: usize = 10;
 /// Validity of the reset link behind a temporary password, in seconds. It is used at once, and nobody sees it.
 const HIDDEN_LINK_VALID_S: u64 = 60 * 60;
 
-impl From<ListedAccount> for Account {
-    fn from(ListedAccount { person, admin, suspended, created_ms, seen_ms, devices }: ListedAccount) -> Account {
-        let (id, account, nickname, bot) = (person.user, person.username, person.nickname, person.bot);
-        Account {
-            id,
-            account,
-            nickname,
-            admin,
-            bot,
-            suspended,
-            created_ms,
-            seen_ms: (seen_ms != 0).then_some(seen_ms),
-            devices,
-        }
-    }
-}
-
 impl Operator<'_> {
-    pub(super) async fn accounts(&self, pattern: &str, skip: u64) -> Result<Accounts, String> {
+    pub(super) async fn accounts(&self, pattern: &str, skip: u64) -> Result<Vec<Account>, String> {
         let pattern = Pattern::parse(pattern);
-        let (page, total) = self.query(move |reader| reader.accounts(pattern, skip, PAGE_ROWS_MAX)).await?;
-        let more = skip.saturating_add(PAGE_ROWS_MAX as u64) < total;
-        Ok(Accounts { accounts: page.into_iter().map(Account::from).collect(), more })
+        let (page, _) = self.query(move |reader| reader.accounts(pattern, skip, PAGE_ROWS_MAX)).await?;
+        Ok(Vec::from_iter(page.iter().map(render::account_info)).to_twin())
     }
 
     /// The live account with this user name.
@@ -51,22 +37,18 @@ impl Operator<'_> {
         let wanted = name.to_owned();
         let found =
             self.query(move |reader| reader.found(&wanted)?.map_or(Ok(None), |(id, _)| reader.listed_account(id)));
-        match found.await?.map(Account::from) {
+        match found.await?.map(|row| render::account_info(&row).to_twin()) {
             // Some commands cannot be undone, so a look-alike is only suggested.
-            Some(Account { account, .. }) if names::found_by(&account) != names::found_by(name) => {
+            Some(Account { person: Person { username: account, .. }, .. })
+                if names::found_by(&account) != names::found_by(name) =>
+            {
                 Err(format!("nobody has the user name {name}; if you mean {account}, use that spelling"))
             }
             found => found.ok_or_else(|| format!("nobody has the user name {name}; a nickname is not enough")),
         }
     }
 
-    /// Applies the op that `op` makes for the id of an account, and returns the account as it was.
-    pub(super) async fn administer(&self, name: &str, op: impl FnOnce(u64) -> Administer) -> Result<Account, String> {
-        let account = self.account(name).await?;
-        self.write(EncodedOp::new(&op(account.id))).await.map(|()| account)
-    }
-
-    pub(super) async fn add_account(&self, new: NewAccount) -> Result<Credentials, String> {
+    pub(super) async fn add_account(&self, new: NewAccount) -> Result<Option<Credential>, String> {
         let NewAccount { account, nickname, password_digest, admin, bot } = new;
         let nickname = nickname.as_deref().unwrap_or(&account);
         names::check(&account).map_err(|reason| format!("this user name {reason}"))?;
@@ -75,7 +57,7 @@ impl Operator<'_> {
             let (token, hash) = self.new_token()?;
             self.write(Signup::with_keys_in(&account, nickname, &hash, |signup| EncodedOp::new(&SetBot::Add(signup))))
                 .await?;
-            return Ok(Credentials { account, token: Some(token), ..Credentials::default() });
+            return Ok(Some(Credential::Token { token: token.0 }));
         }
         let needs_link = password_digest.is_none();
         let hash = match password_digest {
@@ -88,34 +70,29 @@ impl Operator<'_> {
         let unfinished = |error| format!("the account {account} was created, but the next step failed: {error}");
         // Before the link, which a promotion would void.
         if admin {
-            self.administer(&account, |user| Administer::SetAdmin { user, admin }).await.map_err(unfinished)?;
+            let user = self.account(&account).await.map_err(unfinished)?.person.user;
+            self.write(EncodedOp::new(&Administer::SetAdmin { user, admin })).await.map_err(unfinished)?;
         }
         if needs_link {
-            return self.reset(&account, WEEK_S).await.map_err(unfinished);
+            return self.reset(&account, WEEK_S).await.map(Some).map_err(unfinished);
         }
-        Ok(Credentials { account, ..Credentials::default() })
+        Ok(None)
     }
 
     /// Makes a password reset link, or replaces the token of a bot.
-    pub(super) async fn reset(&self, name: &str, valid_s: u64) -> Result<Credentials, String> {
-        let Account { id: user, account, bot, .. } = self.account(name).await?;
+    pub(super) async fn reset(&self, name: &str, valid_s: u64) -> Result<Credential, String> {
+        let Person { user, bot, .. } = self.account(name).await?.person;
         if bot {
             let (token, hash) = self.new_token()?;
             self.write(EncodedOp::new(&SetBot::SetToken { user, password_hash: &hash })).await?;
-            return Ok(Credentials { account, token: Some(token), ..Credentials::default() });
+            return Ok(Credential::Token { token: token.0 });
         }
-        let new = self.reset_link(&self.new_code()?, user, valid_s).await?;
-        Ok(Credentials {
-            account,
-            link: Some(new.link),
-            expires_ms: Some(new.invitation.expires_ms),
-            ..Credentials::default()
-        })
+        self.reset_link(&self.new_code()?, user, valid_s).await.map(Credential::Link)
     }
 
     /// Sets a random password by using a reset link, so that the owner is told and the audit log has it.
-    pub(super) async fn temporary_password(&self, name: &str) -> Result<Credentials, String> {
-        let Account { id: user, account, .. } = self.account(name).await?;
+    pub(super) async fn temporary_password(&self, name: &str) -> Result<Credential, String> {
+        let Person { user, .. } = self.account(name).await?.person;
         let (code, Secret(letters)) = (self.new_code()?, self.new_code()?);
         let (first, second) = letters[..PASSWORD_LETTERS].split_at(PASSWORD_LETTERS / 2);
         let password = Secret(format!("{first}-{second}"));
@@ -123,7 +100,7 @@ impl Operator<'_> {
         self.reset_link(&code, user, HIDDEN_LINK_VALID_S).await?;
         let reset = EncodedOp::new(&ResetPassword { digest: code_digest(&code.0), password_hash: &hash });
         self.backend.manage(&reset.command(Auth::Anonymous)).await?;
-        Ok(Credentials { account, password: Some(password), ..Credentials::default() })
+        Ok(Credential::Password { password: password.0 })
     }
 
     async fn hash(&self, Secret(digest): Secret) -> Result<String, String> {

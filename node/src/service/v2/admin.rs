@@ -2,12 +2,10 @@
 //! because apply authorizes them.
 
 use chat_state::features::admin::invitations::code_digest;
-use chat_state::features::retention::expired_before_ms;
-use chat_state::state::Lookup as _;
 use wire::limits::{PEOPLE_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX, REPORT_REASON_BYTES_MAX, REPORT_TEXT_BYTES_MAX};
 use wire::names::Pattern;
 use wire::replication::command::{AdminRefusal, RoomRefusal};
-use wire::v2::admin::{Invitation, NodeHealth, Setting};
+use wire::v2::admin::{Invitation, NodeHealth};
 use wire::v2::room::Role;
 use wire::v2::{Reply, reply, request};
 
@@ -125,24 +123,20 @@ fn needs_admin(stale: bool) -> Rejection {
 /// [`Rejection`] when the request asks for a count and the user may not set that period, or when a read fails.
 pub(super) async fn policy<C: Cluster>(
     backend: &Backend<C>,
-    request::Policy { days, conversation }: request::Policy,
+    request @ request::Policy { days, conversation }: request::Policy,
     requester: Requester,
 ) -> Result<Done, Rejection> {
-    let (user, before_ms) = (requester.who.user, expired_before_ms(backend.cluster.now_ms(), days, 0));
+    let (user, now_ms) = (requester.who.user, backend.cluster.now_ms());
     if days != 0 {
         backend.rate_limits.request(user, COUNT_UNITS)?;
     }
     let read = backend.read(requester.who, move |reader, stale| {
-        let mut policy = reply::Policy { stale, ..reply::Policy::default() };
-        for setting in Setting::ALL {
-            *policy.value_mut(setting) = reader.setting(setting)?;
+        if days != 0
+            && let Some(rejection) = retention_refusal(reader, user, conversation, stale)?
+        {
+            return Ok(Err(rejection));
         }
-        if days != 0 {
-            if let Some(rejection) = retention_refusal(reader, user, conversation, stale)? {
-                return Ok(Err(rejection));
-            }
-            policy.count = reader.count_older(conversation, before_ms)?;
-        }
+        let policy = reply::Policy { stale, ..crate::service::policy::read(reader, &request, now_ms)? };
         Ok(Ok(requester.reply(Reply::Policy(policy))))
     });
     read.await?.value

@@ -47,7 +47,7 @@ pub(super) fn summary(summary: &Summary, has_backlog: bool, device: u64) -> Conv
     }
 }
 
-pub(super) fn room(room: &chat_state::room::Room) -> Room<'_> {
+pub(crate) fn room(room: &chat_state::room::Room) -> Room<'_> {
     if room.state == RoomState::Gone {
         return Room { gone: true, ..Room::default() };
     }

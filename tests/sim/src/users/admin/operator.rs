@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use contract::client::password;
 use fastrand::Rng;
 use serde_json::{Value, json};
-use wire::v2::admin::AdminAct;
+use wire::v2::admin::{AdminAct, Setting};
 
 use super::{accounts, actions, import, links};
 use crate::servers::{self, Server};
@@ -35,7 +35,7 @@ pub(super) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
 fn choose(has_admin: bool, rng: &mut Rng) -> Option<Value> {
     let name = |user| accounts::credentials(user).0;
     Some(match rng.u8(..12) {
-        _ if !has_admin && rng.bool() => on_account(AdminAct::Promote, &name(accounts::prefer(rng, |_| true)?)),
+        _ if !has_admin && rng.bool() => on_account(AdminAct::Promote, accounts::prefer(rng, |_| true)?),
         0 => {
             let (account, admin) = (accounts::new_name(), rng.bool());
             let digest = password(&account);
@@ -46,32 +46,22 @@ fn choose(has_admin: bool, rng: &mut Rng) -> Option<Value> {
             let account = name(accounts::prefer(rng, |it| it.flags.admin)?);
             json!({ "action": "reset", "account": account, "valid_s": VALID_S })
         }
-        3 => json!({ "action": "revoke", "id": actions::any_digest(rng)? }),
+        3 => json!({ "action": "revoke", "digest": actions::any_digest(rng)? }),
         4 | 5 => {
             let (setting, value) = actions::policy(rng);
-            let word = setting.named_values().iter().find(|(_, number)| *number == value);
-            let value = word.map_or(value.to_string(), |(word, _)| (*word).to_owned());
-            json!({ "action": "set-policy", "setting": setting.name(), "value": value, "confirmed": true })
+            json!({ "action": "set-policy", "key": setting.number(), "value": value })
         }
         6 => {
-            let (room, days) = (actions::any_room(rng)?.to_string(), actions::room_days(rng).to_string());
-            json!({ "action": "set-policy", "setting": "message-days", "value": days, "room": room, "confirmed": true })
+            let (room, days) = (actions::any_room(rng)?, actions::room_days(rng));
+            json!({ "action": "set-policy", "key": Setting::MessageDays.number(), "value": days, "conversation": room })
         }
-        7 => on_account(AdminAct::Demote, &name(accounts::prefer(rng, |it| it.flags.admin)?)),
-        _ => actions::on_account(rng).map(|(act, user)| on_account(act, &name(user)))?,
+        7 => on_account(AdminAct::Demote, accounts::prefer(rng, |it| it.flags.admin)?),
+        _ => actions::on_account(rng).map(|(act, user)| on_account(act, user))?,
     })
 }
 
-fn on_account(act: AdminAct, account: &str) -> Value {
-    match act {
-        AdminAct::Promote | AdminAct::Demote => {
-            json!({ "action": "set-admin", "account": account, "admin": act == AdminAct::Promote })
-        }
-        AdminAct::Suspend | AdminAct::Unsuspend => {
-            json!({ "action": "set-suspended", "account": account, "suspended": act == AdminAct::Suspend })
-        }
-        _ => json!({ "action": "delete-account", "account": account, "with_messages": act == AdminAct::EraseAccount }),
-    }
+fn on_account(act: AdminAct, user: u64) -> Value {
+    json!({ "action": "administer", "act": act.number(), "user": user })
 }
 
 /// Sends an action, and passes the code of a new link on to the guests.

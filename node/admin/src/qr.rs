@@ -8,14 +8,13 @@ use qrcodegen::{QrCode, QrCodeEcc};
 const QUIET_ZONE: i32 = 2;
 
 /// A link on an indented line, followed by its QR code if standard output is a terminal.
-pub(super) fn with_link(link: &str) -> String {
+pub fn with_link(link: &str) -> String {
     format!("  {link}\n{}", if io::stdout().is_terminal() { draw(link) } else { String::new() })
 }
 
 /// Draws `text` with two modules per character, each line ending with a line feed. Empty if `text` is too long.
 ///
-/// Light modules are drawn and dark ones are blank, as `qrencode` does, because most terminals are dark. Colours would
-/// not pass [`crate::os::terminal::sanitize`].
+/// Light modules are drawn and dark ones are blank, as `qrencode` does, because most terminals are dark.
 fn draw(text: &str) -> String {
     let Ok(code) = QrCode::encode_text(text, QrCodeEcc::Low) else { return String::new() };
     let span = -QUIET_ZONE..code.size() + QUIET_ZONE;

@@ -1,4 +1,4 @@
-//! Parsing and formatting of durations in settings.
+//! Parsing and formatting of durations .
 
 use std::fmt;
 use std::str::FromStr;
@@ -38,7 +38,10 @@ impl fmt::Display for Time {
 }
 
 /// Parses the lifetime of a code or link, from 1 s to `max`.
-pub(super) fn lifetime(text: &str, max: Duration) -> Result<Duration, String> {
+///
+/// # Errors
+/// The text says what is expected.
+pub fn lifetime(text: &str, max: Duration) -> Result<Duration, String> {
     match text.parse() {
         Ok(Time(lifetime)) if (Duration::from_secs(1)..=max).contains(&lifetime) => Ok(lifetime),
         _ => Err(format!("give a number and a unit, like 90s, 15m or 2h, from 1s to {}", Time(max))),

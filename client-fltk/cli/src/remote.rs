@@ -1,0 +1,193 @@
+//! The cluster as the commands of administration reach it: its lists, and [`Remote`] for those that `node` has too.
+
+use std::time::Duration;
+
+use admin_cli::{Cluster, Credential, Link, Rooms};
+use client_core::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, Page, Policy, Report, Setting};
+use client_core::command::{Answer, Command, ListedRoom};
+use client_core::model::{Delta, Model, Person};
+use client_core::secret::Secret;
+use client_native::env::Clock;
+use wire::v2::{Request, request};
+
+use crate::CliError;
+use crate::client::{Client, unexpected_answer};
+use crate::output::warn;
+use crate::secrets::{new_secret, write_and_print};
+
+/// Reads pages until the list ends or has `count_max` items. `query` gets the items so far.
+fn paged<'r, T>(
+    client: &mut Client,
+    count_max: usize,
+    query: impl Fn(&[T]) -> Request<'r>,
+    page_of: impl Fn(Answer) -> Option<Page<T>>,
+) -> Result<Vec<T>, CliError> {
+    let (mut all, mut is_stale) = (Vec::new(), false);
+    loop {
+        let page = page_of(client.ask(Command::read(query(&all)))?).ok_or_else(unexpected_answer)?;
+        let is_last = !page.more || page.items.is_empty();
+        is_stale |= page.stale;
+        all.extend(page.items);
+        if is_last || all.len() >= count_max {
+            break;
+        }
+    }
+    if is_stale {
+        warn("this server reaches no majority, so the list may be outdated");
+    }
+    all.truncate(count_max);
+    Ok(all)
+}
+
+pub(crate) fn accounts(client: &mut Client, pattern: &str) -> Result<Vec<AccountInfo>, CliError> {
+    let query = |all: &[_]| Request::Accounts(request::Users { pattern, skip: all.len() as u64, limit: 0 });
+    paged(client, usize::MAX, query, |answer| if let Answer::Accounts(page) = answer { Some(page) } else { None })
+}
+
+pub(crate) fn reports(client: &mut Client) -> Result<Vec<Report>, CliError> {
+    let query =
+        |all: &[Report]| Request::Reports(request::Before { before: all.last().map_or(0, |last| last.id), limit: 0 });
+    paged(client, usize::MAX, query, |answer| if let Answer::Reports(page) = answer { Some(page) } else { None })
+}
+
+pub(crate) fn rooms(client: &mut Client, pattern: &str) -> Result<Vec<ListedRoom>, CliError> {
+    let query = |all: &[_]| Request::Rooms(request::Rooms { pattern, skip: all.len() as u64, limit: 0, all: true });
+    paged(client, usize::MAX, query, |answer| if let Answer::Rooms(page) = answer { Some(page) } else { None })
+}
+
+/// Finds an account by user name, by the same rules as the recipient of a message.
+pub(crate) fn account(client: &mut Client, name: &str) -> Result<AccountInfo, CliError> {
+    let name = name.strip_prefix('@').unwrap_or(name);
+    let matches = accounts(client, name)?;
+    let mut people = Model::default();
+    matches.iter().for_each(|account| people.apply(&Delta::Person(account.person.clone())));
+    let person = people.person_typed(name);
+    matches.into_iter().find(|account| Some(&account.person) == person).ok_or_else(|| {
+        CliError::Refused(format!("there is no user called {name}: `chat admin account list` lists them"))
+    })
+}
+
+/// Runs the commands of [`admin_cli`] as the user.
+pub(crate) struct Remote<'c> {
+    client: &'c mut Client,
+    /// The error with which the command ends, after it has printed a secret whose write may still apply.
+    pub(crate) outcome: Result<(), CliError>,
+}
+
+impl<'c> Remote<'c> {
+    pub(crate) fn new(client: &'c mut Client) -> Self {
+        Remote { client, outcome: Ok(()) }
+    }
+
+    /// Sends the write that `command` makes for a new secret.
+    fn write_secret(&mut self, command: impl FnOnce(&Secret) -> Command) -> Result<Secret, CliError> {
+        let (secret, mut is_needed) = (new_secret()?, false);
+        match write_and_print(self.client, command(&secret), |_| is_needed = true) {
+            outcome if is_needed => self.outcome = outcome,
+            failed => failed?,
+        }
+        Ok(secret)
+    }
+
+    fn link(&mut self, valid: Duration, invite: request::Invite<'_>) -> Result<Link, CliError> {
+        let valid_ms = valid.as_millis() as u64;
+        let code = self.write_secret(|code| {
+            Command::write(Request::Invite(request::Invite { digest: &code.digest(), valid_ms, ..invite }), None)
+        })?;
+        let link = self.client.model.share_link(&code);
+        link.loopback_warning().into_iter().for_each(warn);
+        Ok(Link { link: link.to_string(), digest: code.digest(), expires_ms: Clock::start().unix_ms() + valid_ms })
+    }
+}
+
+impl Cluster for Remote<'_> {
+    type Error = CliError;
+
+    fn usage(text: String) -> CliError {
+        CliError::Usage(text)
+    }
+
+    fn not_found(text: String) -> CliError {
+        CliError::Refused(text)
+    }
+
+    fn confirm(&mut self, consequences: &str, yes: bool) -> Result<(), CliError> {
+        if yes { Ok(()) } else { crate::confirm::by_yes(consequences, "continue") }
+    }
+
+    fn accounts(&mut self, pattern: &str) -> Result<Vec<AccountInfo>, CliError> {
+        accounts(self.client, pattern)
+    }
+
+    fn account(&mut self, name: &str) -> Result<AccountInfo, CliError> {
+        account(self.client, name)
+    }
+
+    fn administer(&mut self, act: AdminAct, user: u64) -> Result<(), CliError> {
+        self.client.write(Command::administer(act, user)).map(drop)
+    }
+
+    fn reset(&mut self, &Person { user, bot, .. }: &Person, valid: Duration) -> Result<Credential, CliError> {
+        if bot {
+            let token = self.write_secret(|token| Command::set_bot_token(user, Some(token)))?;
+            return Ok(Credential::Token { token: token.as_str().to_owned() });
+        }
+        self.link(valid, request::Invite { user, uses: 1, ..Default::default() }).map(Credential::Link)
+    }
+
+    fn invitations(&mut self) -> Result<Vec<Invitation>, CliError> {
+        let query = |all: &[_]| Request::Invitations(request::Skip { skip: all.len() as u64 });
+        paged(
+            self.client,
+            usize::MAX,
+            query,
+            |answer| if let Answer::Invitations(page) = answer { Some(page) } else { None },
+        )
+    }
+
+    fn invite(&mut self, uses: u64, valid: Duration, conversations: Vec<u64>) -> Result<Link, CliError> {
+        self.link(valid, request::Invite { uses, conversations, ..Default::default() })
+    }
+
+    fn invite_first_admin(&mut self, _: Duration) -> Result<Link, CliError> {
+        Err(CliError::Usage(
+            "--admin works only on a server; `chat admin account promote` adds an administrator".into(),
+        ))
+    }
+
+    fn revoke(&mut self, digest: &str) -> Result<(), CliError> {
+        self.client.write(Command::revoke_invitation(digest)).map(drop)
+    }
+
+    fn rooms(&mut self) -> Result<Rooms, CliError> {
+        Ok(Rooms(match self.client.model.is_admin() {
+            true => rooms(self.client, "")?.into_iter().map(|room| (room.conversation, room.settings)).collect(),
+            false => self.client.model.rooms().map(|(id, room)| (id, room.settings.clone())).collect(),
+        }))
+    }
+
+    fn policy(&mut self, days: u64, conversation: u64) -> Result<Policy, CliError> {
+        let answer = self.client.ask(Command::read(Request::Policy(request::Policy { days, conversation })))?;
+        let Answer::Policy(policy) = answer else { return Err(unexpected_answer()) };
+        if policy.stale && days != 0 {
+            let text = "nothing was changed: no majority answers, so the messages that this deletes cannot be counted";
+            return Err(CliError::Unreachable(text.to_owned()));
+        }
+        if policy.stale {
+            warn("this server reaches no majority, so these settings may be outdated");
+        }
+        Ok(policy)
+    }
+
+    fn set_policy(&mut self, setting: Setting, value: u64, conversation: u64) -> Result<(), CliError> {
+        let request = request::SetPolicy { key: setting.number(), value, conversation, seq: 0 };
+        self.client.write(Command::write(Request::SetPolicy(request), None)).map(drop)
+    }
+
+    fn audit(&mut self, before: u64, count_max: usize) -> Result<Vec<AuditEntry>, CliError> {
+        let query = |all: &[AuditEntry]| {
+            Request::Audit(request::Before { before: all.last().map_or(before, |last| last.id), limit: 0 })
+        };
+        paged(self.client, count_max, query, |answer| if let Answer::Audit(page) = answer { Some(page) } else { None })
+    }
+}

@@ -1,0 +1,122 @@
+//! The arguments. Doc comments are the text of `--help`.
+
+#![expect(missing_docs, reason = "clap would show that of a type in place of its command's")]
+
+use std::num::NonZeroUsize;
+use std::time::Duration;
+
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Args, Subcommand, value_parser};
+use wire::limits::{INVITATION_USES_MAX, INVITATION_VALID_MS_MAX};
+use wire::v2::admin::Setting;
+
+#[derive(Debug, Subcommand)]
+pub enum AccountCommand {
+    /// List accounts
+    List {
+        /// Part of a name, or a pattern with `*` and `?`
+        #[arg(default_value = "")]
+        pattern: String,
+    },
+    /// Show an account
+    Show(UserArg),
+    /// Make somebody an administrator
+    Promote(UserArg),
+    /// Make an administrator an ordinary user. Administrators can demote only themselves
+    Demote(UserArg),
+    /// Log out all devices of an account, and refuse its logins
+    Suspend(UserArg),
+    /// End a suspension
+    Unsuspend(UserArg),
+    /// Print a one-time link with which the owner chooses a new password. For a bot, replace its token
+    Reset {
+        #[command(flatten)]
+        user: UserArg,
+        /// Lifetime of the link: 15m, 2h or 7d. Administrators can choose at most 4h, and operators 90d
+        #[arg(long, value_name = "TIME", default_value = "4h", value_parser = lifetime)]
+        valid: Duration,
+    },
+    /// Permanently delete an account. By default its messages stay in the conversations of others
+    Delete {
+        #[command(flatten)]
+        user: UserArg,
+        /// Also delete all messages that it has sent
+        #[arg(long)]
+        with_messages: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct UserArg {
+    /// The user name
+    pub name: String,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum InviteCommand {
+    /// Create an invitation, and print its link. A terminal also shows a QR code
+    Create {
+        /// Number of accounts that the link can create
+        #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u64).range(1..=INVITATION_USES_MAX))]
+        uses: u64,
+        /// Lifetime of the link: 15m, 2h or 7d, at most 90d
+        #[arg(long, value_name = "TIME", default_value = "7d", value_parser = lifetime)]
+        valid: Duration,
+        /// Name or id of a room that the new accounts join; can be repeated
+        #[arg(long = "room", value_name = "ROOM")]
+        rooms: Vec<String>,
+        /// For operators: make a link that creates the first administrator, in place of an earlier one
+        #[arg(long, conflicts_with_all = ["uses", "rooms"])]
+        admin: bool,
+    },
+    /// List the invitations and password reset links that can still be used
+    List,
+    /// Revoke an invitation or a password reset link
+    Revoke {
+        /// Its id, as `invite list` shows it
+        id: String,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub enum PolicyCommand {
+    /// Show the settings in effect
+    Get,
+    /// Change a setting
+    Set {
+        /// The setting
+        #[arg(value_parser = setting())]
+        setting: Setting,
+        /// The new value; --help lists those of each setting
+        value: String,
+        /// Set message-days only for the room with this name or id
+        #[arg(long)]
+        room: Option<String>,
+        /// Do not ask before a shorter message-days deletes messages
+        #[arg(long)]
+        yes: bool,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct AuditArgs {
+    /// Number of entries to show; the newest are chosen
+    #[arg(short = 'n', long, value_name = "N", default_value = "100")]
+    pub limit: NonZeroUsize,
+    /// Show only entries before the one with this id
+    #[arg(long, value_name = "ID")]
+    pub before: Option<u64>,
+}
+
+fn setting() -> impl TypedValueParser<Value = Setting> {
+    let named = |name: String| Setting::ALL.into_iter().find(|setting| setting.name() == name).ok_or("unknown setting");
+    PossibleValuesParser::new(Setting::ALL.map(|setting| PossibleValue::new(setting.name()).help(setting.accepted())))
+        .try_map(named)
+}
+
+fn lifetime(text: &str) -> Result<Duration, String> {
+    crate::time::lifetime(text, Duration::from_millis(INVITATION_VALID_MS_MAX))
+}
