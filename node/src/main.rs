@@ -12,7 +12,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use admin_cli::{audit, invitations, policy};
-use clap::Parser;
+use clap::FromArgMatches;
 use node::backup::archive::Options;
 use node::backup::input::Input;
 use node::backup::restore::CaChoice;
@@ -27,11 +27,13 @@ use node::files::census::counted;
 use node::operator::admin::{self, AskError, Barrier, Request, Rotated, Status};
 use node::operator::manage::Manager;
 use node::operator::{commands, confirm, doctor, files, manual, remote, report, setup, web};
-use node::os::{arguments, program, service, terminal};
+use node::os::{arguments, service, terminal};
 use node::storage::files::Directory;
 use node::storage::query::StateReader;
 use node::transfer::report::Imported;
 use node::{run, storage, telemetry, transfer};
+use node_base::program;
+use node_base::program::NODE;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zeroize::Zeroizing;
@@ -83,12 +85,12 @@ type Outcome = Result<u8, Failure>;
 
 fn main() -> ExitCode {
     arguments::without_core_dumps();
-    let outcome = match Cli::try_parse() {
+    let outcome = match manual::command().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(Cli { command: Some(command), .. }) => administer(command),
         Ok(Cli { command: None, run }) => serve(run),
         Err(usage) if usage.use_stderr() => usage.exit(),
         // clap itself would exit with 0 even if the help or the version cannot be written.
-        Err(help) => print(&help.to_string()),
+        Err(help) => print(&manual::with_name(&help.to_string(), &NODE.to_string())),
     };
     let code = outcome.unwrap_or_else(|Failure { reason, code }| {
         terminal::complain(reason);
@@ -306,7 +308,8 @@ fn rotate(node: &RunningNode, finish: bool, yes: bool) -> Outcome {
             return show_sanitized(node.json, &answer, |answer| report::rotated(answer, &same_server));
         }
         if clock.monotonic() - began >= CA_ROTATION_TIMEOUT {
-            let reason = "the new CA is not active yet. The rotation continues in the background: see `node status`";
+            let reason =
+                format!("the new CA is not active yet. The rotation continues in the background: see `{NODE} status`");
             return Err(Failure { reason: reason.into(), code: FAILED });
         }
         if answer.waits_for != printed {
@@ -375,7 +378,7 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
     show(node.json, &counts, |_| text)?;
     if missing > 0 {
         let reason =
-            format!("the export lacks {}, which this server does not have: see `node status`", counted(missing));
+            format!("the export lacks {}, which this server does not have: see `{NODE} status`", counted(missing));
         return Err(Failure { reason, code: FAILED });
     }
     Ok(code)
@@ -433,8 +436,9 @@ fn show_sanitized<T: Serialize + DeserializeOwned>(json: bool, answer: &T, text:
 fn serve(args: RunArgs) -> Outcome {
     arguments::hide_join_code();
     if program::is_packaged() && std::env::args_os().len() == 1 {
-        let reason =
-            "the server runs as a system service. `node setup` installs it, and `node --help` lists all commands";
+        let reason = format!(
+            "the server runs as a system service. `{NODE} setup` installs it, and `{NODE} --help` lists all commands"
+        );
         return Err(Failure { reason: reason.into(), code: USAGE });
     }
     act_as_service(&args)?;

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use chat_state::state::Lookup as _;
+use node_base::program::NODE;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use wire::replication::command::Command;
@@ -126,10 +127,10 @@ pub enum RunError {
     Removed(#[from] RemovedError),
     /// A recovered or restored server has removed this node, which reaches no majority of its old cluster.
     #[error(
-        "this server was removed from cluster {cluster} by `node recover` or `node restore` on {} at {}, and reaches no majority \
+        "this server was removed from cluster {cluster} by `{NODE} recover` or `{NODE} restore` on {} at {}, and reaches no majority \
          of its old cluster. Nothing was deleted. If the recovery was a mistake, stop that server, then start the old ones again. \
          Otherwise move {} away, keep it until nobody misses a message, and let this machine join with the line that \
-         `node join-code` prints there",
+         `{NODE} join-code` prints there",
         .by.name, .by.address, .directory.display()
     )]
     Superseded {
@@ -161,7 +162,7 @@ pub enum RunError {
     /// The databases are missing or damaged, and automatic rejoin is disabled.
     #[error(
         "{damage}; with `--auto-rejoin false` this server does not rejoin. Start it once without that flag to rejoin automatically, if the \
-         other servers have a majority. Otherwise recover from one of them: `node recover --plan` shows what each holds"
+         other servers have a majority. Otherwise recover from one of them: `{NODE} recover --plan` shows what each holds"
     )]
     RejoinDisabled {
         /// Description of the damage.
@@ -660,8 +661,8 @@ async fn wait_for_end(
         }),
         () = data_dir_gone(running.data.clone()) => Err(RunError::Fenced(format!(
             "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. If it was \
-             moved, put it back and start again. If it is lost, start here with the line that `node join-code` prints on \
-             another server. If `node members list` still shows the old one then, remove it with `node members remove {:016x}`",
+             moved, put it back and start again. If it is lost, start here with the line that `{NODE} join-code` prints on \
+             another server. If `{NODE} members list` still shows the old one then, remove it with `{NODE} members remove {:016x}`",
             running.data.path().display(),
             running.identity.node
         ))),

@@ -23,7 +23,7 @@ pub fn start(format: LogFormat) {
     let stderr = terminal::make_non_blocking();
     let logs = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
-        .with_writer(move || terminal::LogWriter(stderr.clone()))
+        .with_writer(move || stderr.clone())
         // Internal errors would bypass the queue, and panic if standard error is closed.
         .log_internal_errors(false);
     match format {

@@ -16,6 +16,7 @@ use wire::v2::Code;
 use wire::v2::{Request, request};
 
 use crate::CliError;
+use crate::output::CHAT;
 use crate::output::warn;
 use crate::who::{Who, own_room, room_hint};
 
@@ -112,10 +113,10 @@ impl Client {
             Event::Changed(deltas) => {
                 self.model.apply_all(&deltas);
                 if deltas.contains(&Delta::OrphanHistory) && self.model.orphaned().next().is_some() {
-                    warn(
-                        "the servers were restored from an older state, or have split into two clusters. `chat \
-                         conversations` lists what this device had as \"(kept here)\": send again what is missing",
-                    );
+                    warn(format!(
+                        "the servers were restored from an older state, or have split into two clusters. `{CHAT} \
+                         conversations` lists what this device had as \"(kept here)\": send again what is missing"
+                    ));
                 }
                 return Ok(deltas);
             }
@@ -310,7 +311,7 @@ impl Client {
                 Err(CliError::Refused(format!(
                     "{}. If the password was changed or reset, use the new one. If the servers were restored from an \
                      older backup, they may not know {name} any more: then sign up again with another profile \
-                     (`chat --profile NEW --connect LINK signup {name}`). This one stays readable",
+                     (`{CHAT} --profile NEW --connect LINK signup {name}`). This one stays readable",
                     refusal.text
                 )))
             }
@@ -387,7 +388,8 @@ impl Client {
         };
         found.ok_or_else(|| {
             let hint = room_hint(&self.model, who);
-            let hint = hint.as_deref().unwrap_or("send something first, or use its #NUMBER from `chat conversations`");
+            let hint =
+                hint.unwrap_or_else(|| format!("send something first, or use its #NUMBER from `{CHAT} conversations`"));
             CliError::Refused(format!("there is no conversation with {who}: {hint}"))
         })
     }
@@ -412,12 +414,12 @@ pub(crate) fn unexpected_answer() -> CliError {
 fn failed_logins(count: u64) -> String {
     let plural = if count == 1 { "" } else { "s" };
     format!(
-        "{count} failed login{plural} since your last visit; if that was not you, change your password (`chat passwd`)"
+        "{count} failed login{plural} since your last visit; if that was not you, change your password (`{CHAT} passwd`)"
     )
 }
 
 fn hint(why: &str) -> String {
-    format!("{why} (`chat login NAME`, or `chat signup NAME`)")
+    format!("{why} (`{CHAT} login NAME`, or `{CHAT} signup NAME`)")
 }
 
 fn error_of(failure: Failure) -> CliError {

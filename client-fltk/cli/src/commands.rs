@@ -18,6 +18,7 @@ use wire::limits::{MESSAGES_PER_REPLY_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;
 
 use crate::client::Client;
+use crate::output::CHAT;
 use crate::output::{Output, warn};
 use crate::password::Source;
 use crate::show::{self, Screen, listed, local};
@@ -88,17 +89,24 @@ pub(crate) fn run(
                 }
                 let count = unsent(&client.model);
                 if count > 0 {
-                    return Err(CliError::Refused(format!("{count} {UNSENT}")));
+                    return Err(CliError::Refused(format!(
+                        "{count} not sent yet, and a logout would delete them: `{CHAT} outbox` lists them, `{CHAT} logout --discard` logs out anyway"
+                    )));
                 }
                 let count = client.model.orphaned().count();
                 if count > 0 {
-                    return Err(CliError::Refused(format!("{count} {KEPT}")));
+                    return Err(CliError::Refused(format!(
+                        "{count} conversations marked \"(kept here)\" may be on this device alone, and a logout would delete them: `{CHAT} \
+                    conversations` lists them, `{CHAT} history '#NUMBER'` prints one, `{CHAT} logout --discard` logs out anyway"
+                    )));
                 }
             }
             let is_revoked = client.model.is_revoked();
             client.ask(Command::LogOut)?;
             if !reached && !is_revoked {
-                warn("no server was reached: log this device out from another one with `chat devices revoke`");
+                warn(format!(
+                    "no server was reached: log this device out from another one with `{CHAT} devices revoke`"
+                ));
             }
             out.done("logged out; local data deleted");
         }
@@ -200,7 +208,7 @@ pub(crate) fn run(
         ChatCommand::Outbox { command: Some(OutboxCommand::Send { number }) } => {
             let mut client = connected()?;
             let refused = client.model.outbox.get(&number).filter(|it| matches!(it.state, WriteState::Refused(_)));
-            let missing = || CliError::Refused("there is no such refused message: `chat outbox` lists them".to_owned());
+            let missing = || CliError::Refused(format!("there is no such refused message: `{CHAT} outbox` lists them"));
             let write = refused.ok_or_else(missing)?.write.clone();
             let ticket = client.send(Command::Resend { key: number, write })?;
             // It is not cancelled after a timeout, because the outbox has the only copy.
@@ -224,18 +232,6 @@ pub(crate) fn run(
 
 const NO_RESET_LINK: &str =
     "this needs a reset link: ask an administrator for one, and paste it at the prompt or set SAMIRA_CONNECT";
-
-/// Warning at a login, after the number of messages.
-const UNCONFIRMED: &str = "could not be sent because this device was logged out: `chat outbox` lists them, `chat outbox \
-                           send NUMBER` sends one";
-
-/// Reason not to log out, after the number of messages.
-const UNSENT: &str =
-    "not sent yet, and a logout would delete them: `chat outbox` lists them, `chat logout --discard` logs out anyway";
-
-/// Reason not to log out, after the number of conversations that only this device has.
-const KEPT: &str = "conversations marked \"(kept here)\" may be on this device alone, and a logout would delete them: `chat \
-                    conversations` lists them, `chat history '#NUMBER'` prints one, `chat logout --discard` logs out anyway";
 
 /// Number of messages in the outbox that may still be sent.
 fn unsent(model: &Model) -> usize {
@@ -295,7 +291,7 @@ fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliEr
     client.ask(ask).map_err(|error| match error {
         // A node was reached, so the request may still commit.
         CliError::Unreachable(why) if signs_up && !client.model.link.address.is_empty() => CliError::Unreachable(
-            format!("{why}. The account may still be created: if its name is taken next time, use `chat login`"),
+            format!("{why}. The account may still be created: if its name is taken next time, use `{CHAT} login`"),
         ),
         other => other,
     })?;
@@ -305,7 +301,11 @@ fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliEr
     client.connect()?;
     let waiting = client.model.outbox.values().filter(|outgoing| outgoing.needs_confirmation()).count();
     if waiting > 0 {
-        warn(format_args!("{} {UNCONFIRMED}", show::count(waiting as u64, "message")));
+        warn(format_args!(
+            "{} could not be sent because this device was logged out: `{CHAT} outbox` lists them, `{CHAT} outbox \
+                           send NUMBER` sends one",
+            show::count(waiting as u64, "message")
+        ));
     }
     if out.json {
         out.object(&json::status(&client.model));
@@ -334,7 +334,7 @@ fn refused(model: &Model, who: &str, why: String) -> CliError {
     CliError::Refused(match room_hint(model, who) {
         Some(hint) if why.is_empty() => format!("there is no user called {who}: {hint}"),
         Some(hint) => format!("{why}; {hint}"),
-        None if why.is_empty() => format!("there is no user called {who}: `chat users` lists them"),
+        None if why.is_empty() => format!("there is no user called {who}: `{CHAT} users` lists them"),
         None => why,
     })
 }
@@ -380,7 +380,7 @@ fn send(
     }
     let answered = files::wait_for_upload(&mut client, ticket, |client| match &client.model.link.state {
         LinkState::LogInNeeded { why } if !client.has_answer(ticket) => {
-            Err(CliError::NotLoggedIn(format!("{why}; the message waits in the outbox until `chat login NAME`")))
+            Err(CliError::NotLoggedIn(format!("{why}; the message waits in the outbox until `{CHAT} login NAME`")))
         }
         _ => Ok(client.has_answer(ticket)),
     })?;

@@ -9,13 +9,14 @@ use wire::v2::Code;
 
 use crate::CliError;
 use crate::client::{Client, unexpected_answer};
+use crate::output::CHAT;
 
 /// Checks that a code is that of an invitation, before the user is asked for a password.
 pub(crate) fn check_invitation(client: &mut Client, code: &Secret) -> Result<(), CliError> {
     match look_up(client, code)?.person {
         Some(person) => {
             let name = for_line(&person.username);
-            Err(CliError::Usage(format!("this link resets the password of {name}: use it with `chat reset`")))
+            Err(CliError::Usage(format!("this link resets the password of {name}: use it with `{CHAT} reset`")))
         }
         None => Ok(()),
     }
@@ -30,7 +31,7 @@ pub(crate) fn prompt_for_link() -> Result<Link, CliError> {
 
 /// User name of the account whose password a code resets.
 pub(crate) fn account_to_reset(client: &mut Client, code: &Secret) -> Result<String, CliError> {
-    let is_invitation = || CliError::Usage("this link is an invitation: use it with `chat signup NAME`".to_owned());
+    let is_invitation = || CliError::Usage(format!("this link is an invitation: use it with `{CHAT} signup NAME`"));
     look_up(client, code)?.person.map(|person| person.username).ok_or_else(is_invitation)
 }
 
@@ -45,7 +46,7 @@ fn look_up(client: &mut Client, code: &Secret) -> Result<Invitation, CliError> {
         Ok(Answer::Invitation(invitation)) => Ok(*invitation),
         Ok(_) => Err(unexpected_answer()),
         Err(CliError::Refused(text)) if may_have_applied => {
-            Err(CliError::Refused(format!("{text}. If you have used it yourself, log in with `chat login NAME`")))
+            Err(CliError::Refused(format!("{text}. If you have used it yourself, log in with `{CHAT} login NAME`")))
         }
         Err(error) => Err(error),
     }

@@ -321,8 +321,7 @@ impl CliError {
             | Self::NotLoggedIn(text)
             | Self::OutputFailed(text) => text,
             Self::Detached => {
-                "the program that owns this profile has ended before the answer came; check `chat outbox` and \
-                 `chat history` before you send a message again"
+                "the program that owns this profile exited without an answer; check the outbox and the history before you resend"
             }
             Self::OutputClosed => "",
         }
@@ -345,7 +344,7 @@ fn main() -> ExitCode {
         }
         // clap itself would exit with 0 even if the help or the version cannot be written.
         Err(help) => {
-            out.line(output::in_commands(&help.to_string()).trim_end());
+            out.line(help.to_string().replace("`chat ", &format!("`{} ", output::CHAT)).trim_end());
             Ok(())
         }
     };

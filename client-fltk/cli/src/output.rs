@@ -89,18 +89,20 @@ pub(crate) fn is_closed() -> bool {
 
 /// Prints a diagnostic on standard error.
 pub(crate) fn warn(text: impl Display) {
-    to_stderr(&format!("{}: {}", program(), sanitize::for_terminal(&in_commands(&text.to_string()))));
+    to_stderr(&format!("{CHAT}: {}", sanitize::for_terminal(&text.to_string())));
 }
 
-/// The name under which this program was started. Packages call it `samira-chat`, because ppp has taken `chat`.
-fn program() -> String {
-    let started_as = PathBuf::from(std::env::args_os().next().unwrap_or_default());
-    started_as.file_name().and_then(|name| name.to_str()).unwrap_or("chat").to_owned()
-}
+/// The name of this program, for messages that quote a command.
+pub(crate) const CHAT: Program = Program;
 
-/// Gives the commands that one of our own texts quotes the name of this program.
-pub(crate) fn in_commands(text: &str) -> String {
-    text.replace("`chat ", &format!("`{} ", program()))
+/// Displays as `chat`, or as `samira-chat` if it was started so. Packages use that name, because ppp has taken `chat`.
+pub(crate) struct Program;
+
+impl Display for Program {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let started_as = PathBuf::from(std::env::args_os().next().unwrap_or_default());
+        f.write_str(if started_as.ends_with("samira-chat") { "samira-chat" } else { "chat" })
+    }
 }
 
 fn to_stderr(line: &str) {

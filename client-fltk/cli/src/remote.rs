@@ -12,6 +12,7 @@ use wire::v2::{Request, request};
 
 use crate::CliError;
 use crate::client::{Client, unexpected_answer};
+use crate::output::CHAT;
 use crate::output::warn;
 use crate::secrets::{new_secret, write_and_print};
 
@@ -63,7 +64,7 @@ pub(crate) fn account(client: &mut Client, name: &str) -> Result<AccountInfo, Cl
     matches.iter().for_each(|account| people.apply(&Delta::Person(account.person.clone())));
     let person = people.person_typed(name);
     matches.into_iter().find(|account| Some(&account.person) == person).ok_or_else(|| {
-        CliError::Refused(format!("there is no user called {name}: `chat admin account list` lists them"))
+        CliError::Refused(format!("there is no user called {name}: `{CHAT} admin account list` lists them"))
     })
 }
 
@@ -150,9 +151,9 @@ impl Cluster for Remote<'_> {
     }
 
     fn invite_first_admin(&mut self, _: Duration) -> Result<Link, CliError> {
-        Err(CliError::Usage(
-            "--admin works only on a server; `chat admin account promote` adds an administrator".into(),
-        ))
+        Err(CliError::Usage(format!(
+            "--admin works only on a server; `{CHAT} admin account promote` adds an administrator"
+        )))
     }
 
     fn revoke(&mut self, digest: &str) -> Result<(), CliError> {

@@ -5,6 +5,7 @@ use client_core::sanitize::for_line;
 use wire::names::found_by;
 
 use crate::CliError;
+use crate::output::CHAT;
 
 /// Marks a room in WHO. Unlike `#`, it needs no quotes in a shell.
 const ROOM_PREFIX: &str = "room:";
@@ -64,7 +65,7 @@ pub(crate) fn own_room(model: &Model, name: &str) -> Result<u64, CliError> {
 /// Error for a name or id that matches none of the user's rooms.
 pub(crate) fn no_such_room(name: &str) -> CliError {
     CliError::Refused(format!(
-        "you are not in a room \"{name}\": `chat room list` shows yours, `chat room list --public` those you can join"
+        "you are not in a room \"{name}\": `{CHAT} room list` shows yours, `{CHAT} room list --public` those you can join"
     ))
 }
 

@@ -3,6 +3,7 @@
 pub mod causes;
 pub mod env;
 pub mod histogram;
+pub mod program;
 pub mod task;
 pub mod trace_hooks;
 pub mod tunables;

@@ -485,9 +485,7 @@ pub fn manifest(file: &Path) -> Result<Manifest, BackupError> {
         Ok(manifest.filter(|manifest| manifest.offset() == tail_at - length && manifest.has_valid_names()))
     };
     let manifest = read().map_err(BackupError::file(file))?;
-    manifest.ok_or_else(|| {
-        BackupError::unusable(file, "it is no backup of `node backup`, or its end is missing or damaged")
-    })
+    manifest.ok_or_else(|| BackupError::unusable(file, "it is not a Samira backup, or it is truncated"))
 }
 
 /// The bytes before their SHA-256, if it is right.

@@ -17,6 +17,7 @@ use std::os::unix::fs::{MetadataExt, chown};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use node_base::program::NODE;
 use wire::replication::entry::{Member, Membership};
 
 use crate::causes::causes;
@@ -129,7 +130,7 @@ pub enum BackupError {
     },
     /// No majority has confirmed that this server's state is up to date.
     #[error(
-        "this server may lack acknowledged messages, because it has no majority or is behind it: see `node status`"
+        "this server may lack acknowledged messages, because it has no majority or is behind it: see `{NODE} status`"
     )]
     Stale,
     /// This node has no state yet.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use data_encoding::HEXLOWER;
+use node_base::program::NODE;
 use rcgen::KeyPair;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
@@ -220,7 +221,7 @@ fn check_count(directory: &Directory, manifest: &Manifest, intact: u64) -> Resul
     }
     let why = format!(
         "{} of the backup's {expected} attached files are missing or damaged there. Put this directory beside the backup, or \
-         go on with --without-files and add what is left with `node files import`",
+         go on with --without-files and add what is left with `{NODE} files import`",
         expected - intact
     );
     Err(BackupError::unusable(directory.path(), &why))

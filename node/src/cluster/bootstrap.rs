@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use node_base::program::NODE;
 use rustls::pki_types::CertificateDer;
 use wire::replication::entry::Member;
 use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
@@ -32,7 +33,7 @@ pub enum BootstrapError {
     Identity(#[from] IdentityError),
     /// `--peers` was given without a join code, and the data directory holds no member.
     #[error(
-        "this server is not a member of a cluster yet, and --peers needs a --join-code for that: run `node join-code` \
+        "this server is not a member of a cluster yet, and --peers needs a --join-code for that: run `{NODE} join-code` \
          on a server of the cluster, or take the code it printed when it started"
     )]
     NoCode,
@@ -45,7 +46,7 @@ pub enum BootstrapError {
     /// The directory holds no member, and `--expect-cluster` names a cluster.
     #[error(
         "{directory} holds no server, and --expect-cluster says that it belongs to cluster {expected}: no cluster was created. \
-         Check that the right disk is mounted and the right --data-dir is given. If the disk is lost: run `node join-code` on \
+         Check that the right disk is mounted and the right --data-dir is given. If the disk is lost: run `{NODE} join-code` on \
          a server of that cluster and start here with --peers and --join-code, as it prints them. To bootstrap a new cluster, \
          start without --expect-cluster",
         directory = .directory.display()
@@ -59,8 +60,8 @@ pub enum BootstrapError {
     /// The directory holds no member, and the node may not bootstrap a cluster by itself.
     #[error(
         "{directory} holds no server, and --bootstrap is false: no cluster was created. If this server had data, check that its \
-         disk is mounted. If the data is lost, join with the line that `node join-code` prints on another server, or use \
-         `node restore` if none is left. For the first server of a new cluster, run `node setup`, or `node init` with the \
+         disk is mounted. If the data is lost, join with the line that `{NODE} join-code` prints on another server, or use \
+         `{NODE} restore` if none is left. For the first server of a new cluster, run `{NODE} setup`, or `{NODE} init` with the \
          same --config and --data-dir",
         directory = .directory.display()
     )]
@@ -85,7 +86,7 @@ pub enum BootstrapError {
     /// The directory belongs to a node that has not finished joining. Without `--peers` it would bootstrap a cluster.
     #[error(
         "{directory} belongs to a server that has not finished joining a cluster: no cluster was created. Start it again with \
-         --peers and --join-code, as `node join-code` prints them on a server of that cluster. To bootstrap a new cluster on this \
+         --peers and --join-code, as `{NODE} join-code` prints them on a server of that cluster. To bootstrap a new cluster on this \
          machine, choose another --data-dir",
         directory = .directory.display()
     )]
@@ -114,8 +115,8 @@ pub enum BootstrapError {
     RejoinRefused(JoinRefusal),
     /// The cluster does not know a node that has lost its data and wants to rejoin.
     #[error(
-        "the cluster does not know this server any more: it was removed, or the others went on without it (`node recover` or \
-         `node restore`). Move {} away, and join as a new server with the line that `node join-code` prints there",
+        "the cluster does not know this server any more: it was removed, or the others went on without it (`{NODE} recover` or \
+         `{NODE} restore`). Move {} away, and join as a new server with the line that `{NODE} join-code` prints there",
         .directory.display()
     )]
     Forgotten {
@@ -148,7 +149,7 @@ const NO_ADDRESS: &str = "this machine has only link-local addresses, which cann
 #[error(
     "this server ({name}, id {node:016x}) was removed from cluster {cluster} on {by} and takes no part in it any more. It has deleted \
      its copy of the cluster's key. Its data directory {directory} still holds the messages: move it away, and delete it when they are no longer needed. To let this machine \
-     join as a new server: run `node join-code` on a server of the cluster, and start `node` here with the line it prints",
+     join as a new server: run `{NODE} join-code` on a server of the cluster, and start `{NODE}` here with the line it prints",
     directory = .directory.display()
 )]
 pub struct RemovedError {
@@ -408,11 +409,11 @@ async fn ask_all(
 fn explain(refusal: &JoinRefusal) -> String {
     match refusal {
         JoinRefusal::CodeUnknown => {
-            "it does not know this join code; run `node join-code` there for a new one".to_owned()
+            format!("it does not know this join code; run `{NODE} join-code` there for a new one")
         }
-        JoinRefusal::CodeExpired => "this join code has expired; run `node join-code` there for a new one".to_owned(),
+        JoinRefusal::CodeExpired => format!("this join code has expired; run `{NODE} join-code` there for a new one"),
         JoinRefusal::CodeUsed => {
-            "this join code was used by another server already; run `node join-code` there for a new one".to_owned()
+            format!("this join code was used by another server already; run `{NODE} join-code` there for a new one")
         }
         JoinRefusal::BadRequest => "the request is malformed; check that both servers run the same release".to_owned(),
         JoinRefusal::Busy { reason } => reason.clone(),

@@ -31,6 +31,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use node_base::program::NODE;
 use rcgen::{KeyPair, PublicKeyData};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -167,12 +168,14 @@ fn advice_for(path: &Path, error: &io::Error) -> String {
 }
 
 /// Advice for a damaged file. Without its identity a server cannot rejoin automatically.
-fn advice(damaged: &Path) -> &'static str {
+fn advice(damaged: &Path) -> String {
     if is_database(damaged) {
-        DAMAGED
+        DAMAGED.into()
     } else {
-        "put a copy of this file back, if you have one. Otherwise move this data directory away, and start with the line that \
-         `node join-code` prints on another server, or with a backup (`node restore`) if there is none"
+        format!(
+            "put a copy of this file back, if you have one. Otherwise move this data directory away, and start with the line that \
+         `{NODE} join-code` prints on another server, or with a backup (`{NODE} restore`) if there is none"
+        )
     }
 }
 

@@ -44,9 +44,13 @@ pub struct Cli {
 /// Commands of an administrator.
 #[derive(Debug, Subcommand)]
 pub enum AdminCommand {
-    /// Check this machine, create or join a cluster, and start the server as a system service. It can be run again safely
+    /// Create or join a cluster, and start the server as a system service
+    ///
+    /// Checks this machine first. It is safe to run again.
     Setup(SetupArgs),
-    /// Show the status of a running node and its cluster; exits with code 4 if there is no majority
+    /// Show the status of a running node and its cluster
+    ///
+    /// Exits with code 4 if there is no majority.
     Status {
         /// Data directory of the node to ask.
         #[command(flatten)]
@@ -55,7 +59,9 @@ pub enum AdminCommand {
         #[arg(long, value_name = "HOST:PORT")]
         connect: Option<String>,
     },
-    /// Check a server, its machine and its connectivity to the other servers; exits with code 1 if there is a problem
+    /// Check a server, its machine and its connectivity to the other servers
+    ///
+    /// Exits with code 1 if there is a problem.
     Doctor {
         /// Data directory of the server.
         #[command(flatten)]
@@ -64,10 +70,9 @@ pub enum AdminCommand {
         #[arg(long, value_name = "FILE")]
         bundle: Option<PathBuf>,
     },
-    /// Change the log filter until the next restart: a level with per-module levels, like info,node::quic=debug, or
-    /// `default`
+    /// Change the log filter until the next restart
     LogLevel {
-        /// Level, and levels for single modules
+        /// A level with optional per-module levels, like info,node::quic=debug; or `default`
         #[arg(value_name = "LEVEL")]
         filter: String,
         /// Data directory of the node to ask.
@@ -119,7 +124,7 @@ pub enum AdminCommand {
         #[command(flatten)]
         node: RunningNode,
     },
-    /// Show or change the settings of the whole cluster: sign-up, room creation, retention and the default room
+    /// Show or change cluster-wide settings, such as sign-up and retention
     Policy {
         /// Command for the settings.
         #[command(subcommand)]
@@ -138,13 +143,12 @@ pub enum AdminCommand {
         node: RunningNode,
     },
     /// Export or rotate the cluster's certificate authority (CA)
-    #[command(alias = "authority")]
     Ca {
         /// Command for the cluster's CA.
         #[command(subcommand)]
         command: CaCommand,
     },
-    /// Show the address and the certificate for browsers, or replace the root that devices install
+    /// Show the address and certificate for browsers, or replace the root certificate
     Web {
         /// Command for the web certificate.
         #[command(subcommand)]
@@ -162,7 +166,9 @@ pub enum AdminCommand {
         #[command(flatten)]
         node: RunningNode,
     },
-    /// Add the accounts and messages of an export, of the original system or of Slack. Run it again to resume
+    /// Add the accounts and messages of an export, of the original system or of Slack
+    ///
+    /// Run it again to resume.
     Import {
         /// The file and its format.
         #[command(flatten)]
@@ -171,7 +177,9 @@ pub enum AdminCommand {
         #[command(flatten)]
         node: RunningNode,
     },
-    /// Back up all cluster data into one file, and the attachments into a directory beside it, while the server runs
+    /// Back up the cluster while the server runs
+    ///
+    /// The data goes into one file, and the attachments into a directory beside it.
     Backup {
         /// File to write, or `-` for standard output. An older backup is replaced when the new one is complete and checked
         #[arg(value_name = "FILE")]
@@ -189,11 +197,10 @@ pub enum AdminCommand {
         /// Leave out the attached files. A backup to standard output cannot hold them
         #[arg(long)]
         without_files: bool,
-        /// Has no effect, because every backup is checked. Existing scripts give it.
-        #[arg(long, hide = true)]
-        verify: bool,
     },
-    /// Restore a backup as a new server that others can join. All servers of the old cluster must be permanently gone
+    /// Restore a backup as a new server that others can join
+    ///
+    /// All servers of the old cluster must be permanently gone.
     Restore {
         /// File that `node backup` has written, or `-` for standard input
         #[arg(value_name = "FILE")]
@@ -211,7 +218,7 @@ pub enum AdminCommand {
         #[arg(long, value_name = "FILE")]
         passphrase_file: Option<PathBuf>,
         /// Create a new CA even if the backup contains the old one: all clients then need a new link
-        #[arg(long, alias = "new-authority")]
+        #[arg(long)]
         new_ca: bool,
         /// Check the backup and its passphrase, and restore nothing
         #[arg(long, conflicts_with_all = ["name", "new_ca"])]
@@ -223,7 +230,7 @@ pub enum AdminCommand {
         #[arg(long)]
         yes: bool,
     },
-    /// Turn a stopped server into a single-server cluster after a majority of the servers is permanently lost
+    /// Continue from one stopped server after a majority is permanently lost
     Recover {
         /// Show what this server holds, and recover nothing
         #[arg(long)]
@@ -244,7 +251,7 @@ pub enum AdminCommand {
         #[arg(value_name = "DIR")]
         directory: PathBuf,
     },
-    /// Bootstrap a new cluster in an empty data directory and exit, for a server that runs with `--bootstrap false`
+    /// Bootstrap a new cluster and exit, for a server with `--bootstrap false`
     Init {
         /// The settings with which the server will run.
         #[command(flatten)]
@@ -427,7 +434,7 @@ pub struct RunArgs {
     #[arg(long, env = "SAMIRA_NAME")]
     pub name: Option<String>,
     /// Name of the cluster, if this server bootstraps one [default: samira]
-    #[arg(long, env = "SAMIRA_CLUSTER_NAME", value_name = "NAME")]
+    #[arg(long, env = "SAMIRA_CLUSTER_NAME", value_name = "NAME", help_heading = "Cluster")]
     pub cluster_name: Option<String>,
     /// Address to listen on, TCP for clients and UDP for servers.
     #[arg(
@@ -444,124 +451,124 @@ pub struct RunArgs {
     #[arg(long, env = "SAMIRA_DATA_DIR", value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
     /// Servers of the cluster to join, with a join code; a server that has joined finds the others there if all have moved
-    #[arg(long, env = "SAMIRA_PEERS", value_name = "HOST:PORT", value_delimiter = ',')]
+    #[arg(long, env = "SAMIRA_PEERS", value_name = "HOST:PORT", value_delimiter = ',', help_heading = "Cluster")]
     pub peers: Option<Vec<String>>,
     /// One-time code to join with, as another server printed it
-    #[arg(long, env = "SAMIRA_JOIN_CODE", value_name = "CODE", hide_env_values = true)]
+    #[arg(long, env = "SAMIRA_JOIN_CODE", value_name = "CODE", hide_env_values = true, help_heading = "Cluster")]
     #[serde(skip)]
     pub join_code: Option<String>,
     /// File with that code, so that the command line does not show it; `-` reads it from standard input
-    #[arg(long, env = "SAMIRA_JOIN_CODE_FILE", value_name = "FILE")]
+    #[arg(long, env = "SAMIRA_JOIN_CODE_FILE", value_name = "FILE", help_heading = "Cluster")]
     pub join_code_file: Option<PathBuf>,
     /// Id of this server's cluster, as `node status` shows it. The server then refuses to bootstrap, join or open the
     /// data directory of any other
-    #[arg(long, env = "SAMIRA_EXPECT_CLUSTER", value_name = "ID")]
+    #[arg(long, env = "SAMIRA_EXPECT_CLUSTER", value_name = "ID", help_heading = "Cluster")]
     pub expect_cluster: Option<String>,
     /// Whether an empty data directory without --peers becomes a new cluster. With false only `node init` does that, so a
     /// restart after a loss of data cannot [default: true]
-    #[arg(long, env = "SAMIRA_BOOTSTRAP", value_name = "BOOL")]
+    #[arg(long, env = "SAMIRA_BOOTSTRAP", value_name = "BOOL", help_heading = "Cluster")]
     pub bootstrap: Option<bool>,
     /// Clients that may connect without TLS [default: loopback]
-    #[arg(long, env = "SAMIRA_PLAINTEXT", value_enum)]
+    #[arg(long, env = "SAMIRA_PLAINTEXT", value_enum, help_heading = "Clients")]
     pub plaintext: Option<Plaintext>,
     /// PEM file with a certificate chain for browsers; `node reload` reads it again [default: from the cluster's web CA]
-    #[arg(long, env = "SAMIRA_WEB_CERT", value_name = "FILE")]
+    #[arg(long, env = "SAMIRA_WEB_CERT", value_name = "FILE", help_heading = "Browsers")]
     pub web_cert: Option<PathBuf>,
     /// PEM file with the key of that certificate
-    #[arg(long, env = "SAMIRA_WEB_KEY", value_name = "FILE")]
+    #[arg(long, env = "SAMIRA_WEB_KEY", value_name = "FILE", help_heading = "Browsers")]
     pub web_key: Option<PathBuf>,
     /// URL at which browsers reach this server, like `https://n1.example.org:5555` [default: from its address]
-    #[arg(long, env = "SAMIRA_WEB_URL", value_name = "URL")]
+    #[arg(long, env = "SAMIRA_WEB_URL", value_name = "URL", help_heading = "Browsers")]
     pub web_url: Option<String>,
     /// DNS names that lead to all servers. The web CA takes them from the server that creates or rotates it [default: none]
-    #[arg(long, env = "SAMIRA_WEB_NAME", value_name = "NAME", value_delimiter = ',')]
+    #[arg(long, env = "SAMIRA_WEB_NAME", value_name = "NAME", value_delimiter = ',', help_heading = "Browsers")]
     pub web_name: Option<Vec<String>>,
     /// Networks of the servers that are not private, like 192.0.2.0/24, for the web CA [default: none]
-    #[arg(long, env = "SAMIRA_WEB_NETWORK", value_name = "CIDR", value_delimiter = ',')]
+    #[arg(long, env = "SAMIRA_WEB_NETWORK", value_name = "CIDR", value_delimiter = ',', help_heading = "Browsers")]
     pub web_network: Option<Vec<IpNet>>,
     /// Whether to announce the cluster's name samira-XXXX.local with multicast DNS [default: true]
-    #[arg(long, env = "SAMIRA_WEB_MDNS", value_name = "BOOL")]
+    #[arg(long, env = "SAMIRA_WEB_MDNS", value_name = "BOOL", help_heading = "Browsers")]
     pub web_mdns: Option<bool>,
     /// Directory with the browser client, as `cargo xtask web` builds it [default: the one in this program]
-    #[arg(long, env = "SAMIRA_WEB_FILES", value_name = "DIR")]
+    #[arg(long, env = "SAMIRA_WEB_FILES", value_name = "DIR", help_heading = "Browsers")]
     pub web_files: Option<PathBuf>,
     /// IP addresses of reverse proxies, whose X-Forwarded-For and X-Forwarded-Proto are trusted [default: none]
-    #[arg(long, env = "SAMIRA_WEB_PROXY", value_name = "ADDR", value_delimiter = ',')]
+    #[arg(long, env = "SAMIRA_WEB_PROXY", value_name = "ADDR", value_delimiter = ',', help_heading = "Browsers")]
     pub web_proxy: Option<Vec<IpAddr>>,
     /// Serial links to boards: a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, or tcp:ADDR:PORT [default: none]
-    #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINK", value_delimiter = ',')]
+    #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINK", value_delimiter = ',', help_heading = "Clients")]
     pub serial: Option<Vec<Serial>>,
     /// Who may sign up in a new cluster; `policy set` changes it later [default: open]
-    #[arg(long, env = "SAMIRA_SIGNUP", value_enum)]
+    #[arg(long, env = "SAMIRA_SIGNUP", value_enum, help_heading = "Policy of a new cluster")]
     pub signup: Option<Signup>,
     /// How a legacy gRPC caller without a token is recognised: by the connection on which it logged in, and on this machine also
     /// by the next one after a server has died; by the address from which it logged in; or not at all [default: failover]
-    #[arg(long, env = "SAMIRA_LEGACY_GRPC", value_enum)]
+    #[arg(long, env = "SAMIRA_LEGACY_GRPC", value_enum, help_heading = "Clients")]
     pub legacy_grpc: Option<LegacyGrpc>,
     /// Days after which a new cluster logs an unused device out, 0 for never; `policy set` changes it later [default: 90]
-    #[arg(long, env = "SAMIRA_DEVICE_DAYS", value_name = "DAYS")]
+    #[arg(long, env = "SAMIRA_DEVICE_DAYS", value_name = "DAYS", help_heading = "Policy of a new cluster")]
     pub device_days: Option<u64>,
     /// Days after which a new cluster deletes messages, 0 for never; `policy set` changes it later [default: 0]
-    #[arg(long, env = "SAMIRA_MESSAGE_DAYS", value_name = "DAYS")]
+    #[arg(long, env = "SAMIRA_MESSAGE_DAYS", value_name = "DAYS", help_heading = "Policy of a new cluster")]
     pub message_days: Option<u64>,
     /// Maximum concurrent client connections [default: 10000]
-    #[arg(long, env = "SAMIRA_MAX_CLIENTS", value_name = "N")]
+    #[arg(long, env = "SAMIRA_MAX_CLIENTS", value_name = "N", help_heading = "Limits")]
     pub max_clients: Option<usize>,
     /// Rate limit of signups per address: burst, then sustained rate [default: 500,10/m]
-    #[arg(long, env = "SAMIRA_SIGNUP_RATE", value_name = "RATE")]
+    #[arg(long, env = "SAMIRA_SIGNUP_RATE", value_name = "RATE", help_heading = "Limits")]
     #[serde(deserialize_with = "written")]
     pub signup_rate: Option<Rate>,
     /// Rate limit of new conversations per account [default: 300,30/m]
-    #[arg(long, env = "SAMIRA_CONVERSATION_RATE", value_name = "RATE")]
+    #[arg(long, env = "SAMIRA_CONVERSATION_RATE", value_name = "RATE", help_heading = "Limits")]
     #[serde(deserialize_with = "written")]
     pub conversation_rate: Option<Rate>,
     /// Rate limit of writes per account, each 4 KiB of text counted as one; `off` for no limit [default: 150,100/s]
-    #[arg(long, env = "SAMIRA_WRITE_RATE", value_name = "RATE")]
+    #[arg(long, env = "SAMIRA_WRITE_RATE", value_name = "RATE", help_heading = "Limits")]
     #[serde(deserialize_with = "written")]
     pub write_rate: Option<Rate>,
     /// Rate limit per account of other requests that every server handles, such as typing [default: 1000,100/s]
-    #[arg(long, env = "SAMIRA_REQUEST_RATE", value_name = "RATE")]
+    #[arg(long, env = "SAMIRA_REQUEST_RATE", value_name = "RATE", help_heading = "Limits")]
     #[serde(deserialize_with = "written")]
     pub request_rate: Option<Rate>,
     /// Disk space to keep free: with less no server takes messages [default: 256M, on a small disk an eighth of it]
-    #[arg(long, env = "SAMIRA_DISK_RESERVE", value_name = "SIZE")]
+    #[arg(long, env = "SAMIRA_DISK_RESERVE", value_name = "SIZE", help_heading = "Limits")]
     #[serde(deserialize_with = "written")]
     pub disk_reserve: Option<Size>,
     /// Quota of stored text per account; deleted messages do not count [default: 1G]
-    #[arg(long, env = "SAMIRA_ACCOUNT_QUOTA", value_name = "SIZE")]
+    #[arg(long, env = "SAMIRA_ACCOUNT_QUOTA", value_name = "SIZE", help_heading = "Limits")]
     #[serde(deserialize_with = "written")]
     pub account_quota: Option<Size>,
     /// Directory for scheduled backups; each server uses its own subdirectory [default: no backups]
-    #[arg(long, env = "SAMIRA_BACKUP_DIR", value_name = "DIR")]
+    #[arg(long, env = "SAMIRA_BACKUP_DIR", value_name = "DIR", help_heading = "Backups")]
     pub backup_dir: Option<PathBuf>,
     /// Interval between scheduled backups: 90s, 15m, 2h or 7d [default: 24h]
-    #[arg(long, env = "SAMIRA_BACKUP_EVERY", value_name = "TIME")]
+    #[arg(long, env = "SAMIRA_BACKUP_EVERY", value_name = "TIME", help_heading = "Backups")]
     #[serde(deserialize_with = "written")]
     pub backup_every: Option<Time>,
     /// Number of scheduled backups to keep; each further one replaces one older backup [default: 7]
-    #[arg(long, env = "SAMIRA_BACKUP_KEEP", value_name = "N")]
+    #[arg(long, env = "SAMIRA_BACKUP_KEEP", value_name = "N", help_heading = "Backups")]
     pub backup_keep: Option<usize>,
     /// File with a passphrase: the backups then contain the CA key, encrypted, so that client links stay valid after a
     /// restore
-    #[arg(long, env = "SAMIRA_BACKUP_PASSPHRASE_FILE", value_name = "FILE")]
+    #[arg(long, env = "SAMIRA_BACKUP_PASSPHRASE_FILE", value_name = "FILE", help_heading = "Backups")]
     pub backup_passphrase_file: Option<PathBuf>,
     /// Address for monitoring over HTTP, like 127.0.0.1:9555: /livez, /readyz and /metrics. Any but a loopback address
     /// needs --admin-http-token-file [default: none]
-    #[arg(long, env = "SAMIRA_ADMIN_HTTP", value_name = "ADDR:PORT")]
+    #[arg(long, env = "SAMIRA_ADMIN_HTTP", value_name = "ADDR:PORT", help_heading = "Monitoring")]
     pub admin_http: Option<String>,
     /// File with a bearer token of at least 16 characters, which every monitoring request must then have [default: none]
-    #[arg(long, env = "SAMIRA_ADMIN_HTTP_TOKEN_FILE", value_name = "FILE")]
+    #[arg(long, env = "SAMIRA_ADMIN_HTTP_TOKEN_FILE", value_name = "FILE", help_heading = "Monitoring")]
     pub admin_http_token_file: Option<PathBuf>,
     /// Whether a server whose databases are lost or damaged rejoins its cluster automatically [default: true]
-    #[arg(long, alias = "heal", env = "SAMIRA_AUTO_REJOIN", value_name = "BOOL")]
+    #[arg(long, env = "SAMIRA_AUTO_REJOIN", value_name = "BOOL", help_heading = "Recovery")]
     pub auto_rejoin: Option<bool>,
     /// Start although the data directory looks like an older copy, and give up what it lacks of what this server has
     /// acknowledged. Only when nothing newer is left
-    #[arg(long)]
+    #[arg(long, help_heading = "Recovery")]
     #[serde(skip)]
     pub trust_data: bool,
     /// Do not ask for confirmation of --trust-data
-    #[arg(long, requires = "trust_data")]
+    #[arg(long, requires = "trust_data", help_heading = "Recovery")]
     #[serde(skip)]
     pub yes: bool,
     /// Whether a new cluster gets its default room and a link for its first administrator. Most tests turn it off.
@@ -569,7 +576,7 @@ pub struct RunArgs {
     #[serde(skip)]
     pub test_first_run: Option<bool>,
     /// How to log [default: pretty]
-    #[arg(long, env = "SAMIRA_LOG", value_enum)]
+    #[arg(long, env = "SAMIRA_LOG", value_enum, help_heading = "Monitoring")]
     pub log: Option<LogFormat>,
 }
 

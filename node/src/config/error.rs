@@ -4,6 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use crate::trust::join_code::CodeError;
+use node_base::program::NODE;
 use wire::v2::admin::Setting;
 
 /// Errors in the configuration.
@@ -85,7 +86,7 @@ pub enum ConfigError {
         source: CodeError,
     },
     /// `--expect-cluster` is not a cluster id.
-    #[error("--expect-cluster {value:?} is not a cluster id: give the 16 digits that `node status` shows")]
+    #[error("--expect-cluster {value:?} is not a cluster id: give the 16 digits that `{NODE} status` shows")]
     Cluster {
         /// Value as given.
         value: String,

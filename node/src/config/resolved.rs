@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use admin_cli::time::Time;
 use clap::Parser as _;
+use node_base::program;
 use sha2::{Digest as _, Sha256};
 use wire::v2::admin::Setting;
 
@@ -19,7 +20,7 @@ use crate::causes::causes;
 use crate::fairness::rate::{Rate, Rates};
 use crate::host::{host_of, is_host_port, is_link_local, valid_name};
 use crate::limits::MAX_CLIENTS_DEFAULT;
-use crate::os::{program, service};
+use crate::os::service;
 use crate::trust::join_code::JoinCode;
 use crate::tunables::test_switch;
 

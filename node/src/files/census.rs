@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use chat_state::file::is_majority;
 use futures_util::future::join_all;
+use node_base::program::NODE;
 use serde::{Deserialize, Serialize};
 use wire::limits::ITEMS_PER_REQUEST_MAX;
 use wire::replication::rpc::{Inventory, PeerReply, PeerRequest};
@@ -66,8 +67,8 @@ impl Census {
         let mut warnings = Vec::new();
         if let count @ 1.. = self.files_unavailable {
             warnings.push(format!(
-                "no reachable server has {}. Start the servers that are down, or copy from a backup with `node files \
-                 import`; `node files forget` gives up",
+                "no reachable server has {}. Start the servers that are down, or copy from a backup with `{NODE} files \
+                 import`; `{NODE} files forget` gives up",
                 counted(count)
             ));
         }

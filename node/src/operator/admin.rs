@@ -16,6 +16,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use node_base::program::NODE;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader as AsyncBufReader};
 use tokio::net::{UnixListener, UnixStream};
@@ -275,7 +276,7 @@ impl MemberStatus {
         let note = stuck.then(|| {
             format!(
                 "it gets no vote while it is not reached at this address: start it, open UDP port {port} there, start it with \
-                 --advertise HOST:PORT, or give it up with `node members remove {id}`"
+                 --advertise HOST:PORT, or give it up with `{NODE} members remove {id}`"
             )
         });
         let note = note.or(skewed);
@@ -507,10 +508,10 @@ pub(super) fn to_line<T: Serialize>(reply: Result<T, String>) -> String {
 pub(super) const DISK_HANGS: &str = "this server's disk has not finished a write to state.db for seconds, and reads are refused \
     until it does. Look at the disk and at other programs that use it; if it stays so, stop this server";
 
-fn how_to_start(directory: &Path) -> &'static str {
+fn how_to_start(directory: &Path) -> String {
     match crate::os::service::runs_in(directory) {
-        true => "`sudo systemctl start samira` starts the service, and `node setup` installs it",
-        false => "start one, or say which with --data-dir",
+        true => format!("`sudo systemctl start samira` starts the service, and `{NODE} setup` installs it"),
+        false => "start one, or say which with --data-dir".into(),
     }
 }
 
@@ -545,7 +546,7 @@ pub enum AskError {
     },
     /// The node closed the connection without answering.
     #[error(
-        "the node on {directory} ended before it answered, and may have done what was asked: look with `node status` on another \
+        "the node on {directory} ended before it answered, and may have done what was asked: look with `{NODE} status` on another \
          server. The end of its log says why it ended"
     )]
     Ended {

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use admin_cli::qr;
+use node_base::program::NODE;
 use serde_json::{Value, json};
 
 use crate::web::WebStatus;
@@ -86,7 +87,7 @@ impl Banner {
                 lines
                     .push(format!("  {program} --listen {listen} --data-dir {data} --peers {peer} --join-code {code}"));
             }
-            lines.push("The code lets one server in, within 15 minutes; `node join-code` makes another.".to_owned());
+            lines.push(format!("The code lets one server in, within 15 minutes; `{NODE} join-code` makes another."));
         } else {
             let (program, data) = (shell_word(&self.program), shell_word(&self.data_dir.display().to_string()));
             lines.push(format!(

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::thread;
 
 use admin_cli::terminal::read_answer;
+use node_base::program::NODE;
 use wire::replication::entry::Member;
 
 use super::admin::Status;
@@ -101,11 +102,13 @@ fn judge(takeover: &Takeover, answers: &[Option<PublicStatus>]) -> Result<String
     });
     let instead = match survivor {
         Some(_) if is_removed => {
-            "This server is not a member there, as after `node recover` on another one. Move its data directory \
-             away, and let it join with a new `node join-code`"
+            format!(
+                "This server is not a member there, as after `{NODE} recover` on another one. Move its data directory \
+             away, and let it join with a new `{NODE} join-code`"
+            )
         }
-        Some(_) => "Start this server normally, or let its machine rejoin",
-        None => "To test the backup, add --drill. To replace one server, use `node join-code`",
+        Some(_) => "Start this server normally, or let its machine rejoin".into(),
+        None => format!("To test the backup, add --drill. To replace one server, use `{NODE} join-code`"),
     };
     if alive.iter().any(|(_, status)| status.has_leader())
         || !alive.is_empty() && membership.configs.iter().all(is_majority)
@@ -123,7 +126,7 @@ fn judge(takeover: &Takeover, answers: &[Option<PublicStatus>]) -> Result<String
     );
     if *files_missing > 0 {
         text += &format!(
-            "\nIt LACKS {}. `node files import` adds files from another disk or backup.",
+            "\nIt LACKS {}. `{NODE} files import` adds files from another disk or backup.",
             counted(*files_missing)
         );
     }
@@ -137,7 +140,7 @@ fn judge(takeover: &Takeover, answers: &[Option<PublicStatus>]) -> Result<String
     }
     if !running.is_empty() {
         text.push_str(&format!(
-            "\nStill running without a majority: {running}. They may have newer data: stop them, and compare `node recover --plan`."
+            "\nStill running without a majority: {running}. They may have newer data: stop them, and compare `{NODE} recover --plan`."
         ));
     }
     Ok(text)

@@ -11,6 +11,7 @@ use std::thread;
 use std::time::Duration;
 
 use admin_cli::time::Time;
+use node_base::program::NODE;
 use serde::{Deserialize, Serialize};
 use wire::replication::command::CLUSTER_VERSION;
 
@@ -169,7 +170,7 @@ impl Findings {
             (_, Some(fault)) => Err(fault),
             (Ok(other), None) if other.cluster_id != status.cluster_id => Err(format!(
                 "a server of another cluster answers there, with the id {}. If its data directory was lost, it has bootstrapped that \
-                 one by itself: stop it, move the new directory away, and start it with the line that `node join-code` prints here",
+                 one by itself: stop it, move the new directory away, and start it with the line that `{NODE} join-code` prints here",
                 other.cluster_id
             )),
             (Err(RemoteError::Unreached { is_closed: true, .. }), None) => Err(
@@ -183,7 +184,7 @@ impl Findings {
             }
             (_, None) if is_behind => Err(format!(
                 "it did not store a test write within {} s. It may be frozen, have a full or hung disk, or still be \
-                 catching up. Run `node doctor` there",
+                 catching up. Run `{NODE} doctor` there",
                 WRITE_CHECK_TIMEOUT.as_secs()
             )),
             (Err(error), None) => {
@@ -240,9 +241,10 @@ fn redundancy(cluster: &Members) -> Result<String, String> {
         // A restored or rejoined server is listed as removed under its former id.
         let had_others = cluster.members.len() > 1 || cluster.removed.iter().any(|former| former.name != only.name);
         return match had_others {
-            true => Err("only one voter is left, so the loss of its disk loses all messages. Add two servers with \
-                         `node join-code`"
-                .to_owned()),
+            true => Err(format!(
+                "only one voter is left, so the loss of its disk loses all messages. Add two servers with \
+                         `{NODE} join-code`"
+            )),
             false => Ok("this is a single server. Three would survive the failure of one".to_owned()),
         };
     }

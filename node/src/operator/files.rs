@@ -5,6 +5,7 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
+use node_base::program::NODE;
 use wire::v2::file::Size;
 
 use super::admin::{self, AskError, Request};
@@ -37,7 +38,7 @@ pub fn checked(Checked { intact, damaged, missing }: &Checked) -> String {
         return text;
     }
     format!(
-        "{text} Damaged: {}. Missing: {}.\nThe running server copies them from the others; `node status` shows how far it is.",
+        "{text} Damaged: {}. Missing: {}.\nThe running server copies them from the others; `{NODE} status` shows how far it is.",
         damaged.len(),
         missing.len()
     )
@@ -73,7 +74,7 @@ pub fn forget(data: &Path, yes: bool) -> Result<Census, Box<dyn Error>> {
     let mut left = census.files_unavailable;
     if left > 0 {
         let text = format!(
-            "This gives up {} that no server has, for good: `node files import` can no longer bring them back. Their messages \
+            "This gives up {} that no server has, for good: `{NODE} files import` can no longer bring them back. Their messages \
              stay.",
             counted(left)
         );

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use admin_cli::terminal::{count, escaped, table};
 use admin_cli::{Cluster, Credential, Link, Output, Rooms, accounts};
+use node_base::program::NODE;
 use serde::de::DeserializeOwned;
 use serde_json::json;
 use wire::v2::admin::{AdminAct, OwnedAccountInfo as Account, OwnedAuditEntry, OwnedInvitation, Setting};
@@ -93,7 +94,7 @@ impl Manager {
                 confirm::ask(&logout_warning(log_out(false)?.devices), yes)?;
                 let done = log_out(true)?;
                 let devices = count(done.devices, "device");
-                let text = format!("Logged out {devices}. After a theft, also run `node account revoke-all`.");
+                let text = format!("Logged out {devices}. After a theft, also run `{NODE} account revoke-all`.");
                 Ok(Output::line(json!(done), &text))
             }
         }
@@ -122,9 +123,9 @@ impl Manager {
             text += "\nGive each link only to the person whose account it is. They are valid for 7 days.\n";
         }
         text += &format!(
-            "Bots, which get a new token from `node account reset NAME`: {bots}\nAdministrators: {administrators}\n\
-             Demote those who should not be. Look for other changes with `node audit`, `node account list` and \
-             `node policy get`."
+            "Bots, which get a new token from `{NODE} account reset NAME`: {bots}\nAdministrators: {administrators}\n\
+             Demote those who should not be. Look for other changes with `{NODE} audit`, `{NODE} account list` and \
+             `{NODE} policy get`."
         );
         Ok(Output { text, objects: vec![object], ..Output::default() })
     }

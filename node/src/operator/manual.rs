@@ -1,20 +1,59 @@
-//! Man pages, completions for shells, and an example configuration, all made from the command line's definition.
+//! `--help`, man pages, completions for shells, and an example configuration, all made from the command line's definition.
 
 use std::fmt::Write as _;
 use std::fs;
 use std::io;
 use std::path::Path;
 
-use clap::CommandFactory;
+use clap::{Command, CommandFactory};
 use clap_complete::Shell;
 
 use crate::config::args::Cli;
-use crate::os::program::{PACKAGED, with_name};
+use node_base::program::{NODE, PACKAGED};
 
 /// Settings that belong to one start and have no key in the configuration file.
 const OF_ONE_START: [&str; 4] = ["config", "join-code", "trust-data", "yes"];
 
-/// Writes all of it into a directory, for a program of this name.
+/// Headings of `--help`, with their commands.
+const GROUPS: [(&str, &[&str]); 5] = [
+    ("Install", &["setup", "init", "check", "manual"]),
+    ("People and policy", &["account", "invite", "policy", "audit"]),
+    ("Monitor", &["status", "doctor", "log-level"]),
+    ("Servers and certificates", &["join-code", "members", "reload", "ca", "web"]),
+    ("Data", &["backup", "restore", "recover", "files", "export", "import"]),
+];
+
+const EXAMPLES: &str = "\
+Examples:
+  Start the first server, which prints the command for the next one:
+    $ node
+  Add a server:
+    $ node --peers 192.168.1.5:5555 --join-code CODE
+  Invite a class:
+    $ node invite create --uses 30 --valid 2d
+  Make a backup:
+    $ node backup samira.backup
+";
+
+/// The command line, with its commands under headings in `--help`. clap has headings only for options.
+pub fn command() -> Command {
+    let command = Cli::command();
+    let mut commands = String::new();
+    for (heading, names) in GROUPS {
+        writeln!(commands, "{heading}:").expect("a string grows");
+        for name in names {
+            let about = command.find_subcommand(name).and_then(Command::get_about).expect("a documented command");
+            writeln!(commands, "  {name:10} {about}").expect("a string grows");
+        }
+        commands.push('\n');
+    }
+    command
+        .mut_subcommands(|command| command.hide(true))
+        .override_usage(format!("{NODE} [OPTIONS]\n       {NODE} <COMMAND>"))
+        .help_template(format!("{{about}}\n\n{{usage-heading}} {{usage}}\n\n{commands}{EXAMPLES}\n{{all-args}}"))
+}
+
+/// Writes the man pages, completions and example into a directory, for a program of this name.
 ///
 /// # Errors
 /// A file cannot be written.
@@ -30,7 +69,7 @@ pub fn write(directory: &Path, program: &'static str) -> io::Result<()> {
     fs::read_dir(directory)?.try_for_each(|entry| {
         let path = entry?.path();
         let is_ours = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(program));
-        if is_ours { fs::write(&path, &*with_name(&fs::read_to_string(&path)?, program)) } else { Ok(()) }
+        if is_ours { fs::write(&path, with_name(&fs::read_to_string(&path)?, program)) } else { Ok(()) }
     })
 }
 
@@ -42,12 +81,26 @@ pub(super) fn example() -> String {
         let help = argument.get_help().map(ToString::to_string).unwrap_or_default();
         writeln!(text, "\n# {help}\n#{} = ", flag.replace('-', "_")).expect("text grows");
     }
-    with_name(&text, PACKAGED).into_owned()
+    with_name(&text, PACKAGED)
+}
+
+/// Puts the name of the program into the commands that a help text quotes. These texts are doc comments, so they cannot
+/// be formatted like other messages.
+pub fn with_name(help: &str, program: &str) -> String {
+    help.replace("`node ", &format!("`{program} ")).replace("$ node", &format!("$ {program}"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn help_lists_every_command() {
+        let help = command().render_help().to_string();
+        for command in Cli::command().get_subcommands() {
+            assert!(help.contains(&format!("\n  {:10} ", command.get_name())), "{command}");
+        }
+    }
     use crate::config::args::RunArgs;
 
     #[test]

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use admin_cli::Link;
 use admin_cli::qr;
+use node_base::program::NODE;
 use serde_json::{Value, json};
 
 use crate::cluster::bootstrap::Progress;
@@ -76,7 +77,7 @@ impl Notice {
             Notice::Started(banner) => banner.text(),
             Notice::Welcome(new) => format!(
                 "\nWelcome to Samira. Open this link in a browser or a Samira client to create the administrator's account:\n{}\
-                 It works once, until {}, so keep it secret. `node invite create --admin` replaces it.\n",
+                 It works once, until {}, so keep it secret. `{NODE} invite create --admin` replaces it.\n",
                 qr::with_link(&new.link),
                 moment(new.expires_ms)
             ),

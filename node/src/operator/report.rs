@@ -5,6 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use admin_cli::time::Time;
+use node_base::program;
+use node_base::program::NODE;
 use wire::v2::file::Size;
 
 use crate::backup::BackupError;
@@ -24,7 +26,7 @@ use crate::operator::admin::{
 };
 use crate::operator::banner::{no_administrator, shell_word};
 use crate::operator::remote::{PublicMember, PublicStatus};
-use crate::os::{program, service};
+use crate::os::service;
 use crate::raft::election::leader::TWO_VOTERS;
 use crate::service::LoginFailureCounts;
 use crate::storage::fault;
@@ -239,9 +241,9 @@ pub fn removed(removed: &MemberRemoved, same_server: &str) -> String {
          messages up to now are there in both cases. Whoever gets that disk can read them, and with the key can pose as a server \
          to clients on your network.\n\
          If somebody else may have that disk, or a copy of it, rotate the CA{where_to}. Clients and servers stay connected:\n  \
-         node ca rotate{same_server}\n\
+         {NODE} ca rotate{same_server}\n\
          After that, follow the remaining steps under \"A stolen machine\" in \
-         docs/operations/disaster-recovery.md, which include `node account revoke-all`."
+         docs/operations/disaster-recovery.md, which include `{NODE} account revoke-all`."
     )
     .expect("text grows");
     if *voters == 2 {
@@ -257,15 +259,15 @@ pub fn rotated(rotated: &Rotated, same_server: &str) -> String {
         false => format!(
             "The cluster has a new CA, with the pin {pin}. The client link is now\n  {client_link}\n\
              Clients that connect learn it by themselves. Once all of them have, retire the old one:\n  \
-             node ca rotate --finish{same_server}\n\
+             {NODE} ca rotate --finish{same_server}\n\
              Until then whoever has the old key can still pose as a server to clients that have not connected since. A client that \
              connects for the first time after that needs the new link.\n"
         ),
         true => format!(
             "The CA with the pin {pin} is the only one now: the old key is no longer trusted. A client that has not \
              connected since the new one came needs the new link, with the profile that it has:\n  {client_link}\n\
-             Join codes from before are void: `node join-code` makes new ones. Backups from before hold the old CA, which \
-             devices refuse now: make a new one with `node backup`.\n"
+             Join codes from before are void: `{NODE} join-code` makes new ones. Backups from before hold the old CA, which \
+             devices refuse now: make a new one with `{NODE} backup`.\n"
         ),
     }
 }
@@ -288,8 +290,8 @@ pub(super) fn next_machine(NewCode { code, expires_in_s, peers }: &NewCode) -> S
 /// The command that starts the server in a data directory.
 fn start_command(data_dir: &Path) -> String {
     match service::runs_in(data_dir) {
-        true => "node setup".to_owned(),
-        false => format!("node --data-dir {}", data_dir.display()),
+        true => format!("{NODE} setup"),
+        false => format!("{NODE} --data-dir {}", data_dir.display()),
     }
 }
 
@@ -322,7 +324,7 @@ pub fn backup(manifest: &Manifest, file: &Path) -> String {
 pub fn backup_may_be_old(doubt: &str) -> String {
     format!(
         "warning: {doubt}, so the backup may lack newer messages. If the cluster runs, make a backup on a server whose \
-         `node status` has no complaint"
+         `{NODE} status` has no complaint"
     )
 }
 
@@ -344,7 +346,7 @@ fn attached_files(manifest: &Manifest, file: &Path) -> String {
         (
             files_missing,
             format!(
-                "INCOMPLETE: it lacks {}, which the server did not have. See `node status`.",
+                "INCOMPLETE: it lacks {}, which the server did not have. See `{NODE} status`.",
                 counted(files_missing)
             ),
         ),
@@ -354,9 +356,13 @@ fn attached_files(manifest: &Manifest, file: &Path) -> String {
 }
 
 /// What an operator has to redo after a restore or a recovery.
-const UNDONE: &str = "All invitations, reset links and join codes are revoked. Everything else is as it was at that time, so \
+fn undone() -> String {
+    format!(
+        "All invitations, reset links and join codes are revoked. Everything else is as it was at that time, so \
     redo any later suspensions, bans, blocks, demotions, removals from rooms, deletions and changes of the policy. Old passwords, \
-    bot tokens, webhooks and logged-out devices may work again: if one was stolen, run `node account revoke-all`.";
+    bot tokens, webhooks and logged-out devices may work again: if one was stolen, run `{NODE} account revoke-all`."
+    )
+}
 
 /// Output of `node restore`.
 pub fn restored(restored: &Restored) -> String {
@@ -366,20 +372,24 @@ pub fn restored(restored: &Restored) -> String {
         return format!(
             "The backup of cluster {cluster} from {} is restored for a drill, as a separate cluster with its own id and CA. The \
              real servers and their clients do not accept it.\n\nStart it on a free port, and log in with the client link that it \
-             prints and a new profile:\n  node --data-dir {directory} --listen 127.0.0.1:5556\nThen stop it and delete the \
+             prints and a new profile:\n  {NODE} --data-dir {directory} --listen 127.0.0.1:5556\nThen stop it and delete the \
              directory, which holds everybody's messages.",
             moment(backup.time_ms)
         );
     }
     let links = match same_ca {
         true => {
-            "Client links from the time of the backup are good, at the addresses of the old servers. If the CA was rotated \
-             after the backup, devices refuse the one in it: run `node ca rotate` once the server runs, and give everybody \
+            format!(
+                "Client links from the time of the backup are good, at the addresses of the old servers. If the CA was rotated \
+             after the backup, devices refuse the one in it: run `{NODE} ca rotate` once the server runs, and give everybody \
              the new link."
+            )
         }
         false => {
-            "The cluster has a new CA. Clients need the new link from `node status`, and browsers the new certificate \
-             from the page that `node web show` names."
+            format!(
+                "The cluster has a new CA. Clients need the new link from `{NODE} status`, and browsers the new certificate \
+             from the page that `{NODE} web show` names."
+            )
         }
     };
     let maker = backup.name.as_deref().unwrap_or("the server that made the backup");
@@ -394,10 +404,11 @@ pub fn restored(restored: &Restored) -> String {
     format!(
         "Cluster {cluster} is restored from a backup made on {}, at entry {}.\n\nStart its first server, with --listen as before if \
          that was given:\n  {}\nThen start the others with empty data directories, each with the line of\n  \
-         node join-code --data-dir {directory}\n\n{links} Never start a server of the old cluster again.{fence}\n\n{UNDONE}",
+         {NODE} join-code --data-dir {directory}\n\n{links} Never start a server of the old cluster again.{fence}\n\n{}",
         moment(backup.time_ms),
         backup.index,
         start_command(data_dir),
+        undone(),
     )
 }
 
@@ -408,7 +419,10 @@ pub fn recovery_plan(plan: &RecoveryPlan) -> String {
     let files = match plan.files_missing {
         0 => String::new(),
         count => {
-            format!("  lacks           {}; add them later from another disk with `node files import`\n", counted(count))
+            format!(
+                "  lacks           {}; add them later from another disk with `{NODE} files import`\n",
+                counted(count)
+            )
         }
     };
     let advice = match plan.recovered {
@@ -423,7 +437,7 @@ pub fn recovery_plan(plan: &RecoveryPlan) -> String {
     };
     format!(
         "{name} of cluster {cluster} ({})\n  term            {term}\n  last entry      {index}\n  newest message  {newest}\n{files}\n{advice} \
-         Copy its directory first, and let it go on alone:\n  node recover --data-dir {}",
+         Copy its directory first, and let it go on alone:\n  {NODE} recover --data-dir {}",
         plan.members.join(", "),
         data_dir.display()
     )
@@ -439,16 +453,19 @@ pub fn recovered(recovered: &Recovered) -> String {
     };
     let links = match same_ca {
         true => {
-            "Client links stay valid, unless the CA was rotated while this server was down. In that case run \
-            `node ca rotate` again, and give everybody the new link."
+            format!(
+                "Client links stay valid, unless the CA was rotated while this server was down. In that case run \
+            `{NODE} ca rotate` again, and give everybody the new link."
+            )
         }
-        false => "Clients need the new link from `node status`: this server had no key of the old CA.",
+        false => format!("Clients need the new link from `{NODE} status`: this server had no key of the old CA."),
     };
     format!(
         "{name} is the only server of its cluster now. {removed} {links}\n\nStart it as before, with the same --listen:\n  \
-         {}\nThen let the others join with empty data directories, each with the line of\n  node join-code \
-         --data-dir {directory}\nNever start a removed server again, and keep its directory until nobody misses a message.\n\n{UNDONE}",
-        start_command(data_dir)
+         {}\nThen let the others join with empty data directories, each with the line of\n  {NODE} join-code \
+         --data-dir {directory}\nNever start a removed server again, and keep its directory until nobody misses a message.\n\n{}",
+        start_command(data_dir),
+        undone()
     )
 }
 

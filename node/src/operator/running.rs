@@ -14,6 +14,7 @@ use admin_cli::time::Time;
 use chat_state::features::ForgetFiles;
 use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
+use node_base::program::NODE;
 use wire::limits::LINK_ADDRESSES_MAX;
 use wire::replication::command::{CaStage, Command, Outcome};
 use wire::replication::entry::Member;
@@ -247,7 +248,7 @@ impl RunningNode {
                 && value != flag
             {
                 let (name, flag, value) = (setting.name(), setting.display(flag), setting.display(value));
-                warnings.push(format!("--{name} {flag} is ignored, because the policy has {value}. Remove it, or run `node policy set {name} {flag}`"));
+                warnings.push(format!("--{name} {flag} is ignored, because the policy has {value}. Remove it, or run `{NODE} policy set {name} {flag}`"));
             }
         }
         warnings
@@ -506,13 +507,15 @@ impl RunningNode {
         let roster = self.consensus.roster();
         let text = match roster.known_cas.last()?.stage {
             CaStage::Sole => return None,
-            CaStage::Offered => "a new CA is being distributed to every server",
+            CaStage::Offered => "a new CA is being distributed to every server".into(),
             CaStage::Adopted => {
-                "the cluster's old CA is still valid alongside the new one, for clients that have not connected since. End \
-                 that with `node ca rotate --finish`"
+                format!(
+                    "the cluster's old CA is still valid alongside the new one, for clients that have not connected since. End \
+                 that with `{NODE} ca rotate --finish`"
+                )
             }
         };
-        Some(text.to_owned())
+        Some(text)
     }
 
     fn say(&self, notice: &Notice) {

@@ -14,6 +14,8 @@ use std::{fs, io, thread};
 
 use admin_cli::Link;
 use admin_cli::qr;
+use node_base::program;
+use node_base::program::NODE;
 use serde::{Deserialize, Serialize};
 use wire::v2::file::Size;
 
@@ -32,7 +34,7 @@ use crate::env::{Clock, Entropy, utc};
 use crate::files::census::Census;
 use crate::listen::{self, Bound};
 use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
-use crate::os::{program, terminal};
+use crate::os::terminal;
 use crate::service::admin::protocol::Action;
 use crate::trust::join_code::JoinLink;
 use crate::web::WebStatus;
@@ -201,7 +203,7 @@ fn check_machine(config: &Config, link: Option<&JoinLink>) -> Result<Bound, Fail
     if let Some(id) = &config.expect_cluster {
         return Err(format!(
             "{CONFIG} belongs to the cluster {id}, but {DATA_DIR} holds no server. Mount its disk, or join again with the line \
-             that `node join-code` prints on another server. To create a new cluster instead, delete {CONFIG} first"
+             that `{NODE} join-code` prints on another server. To create a new cluster instead, delete {CONFIG} first"
         )
         .into());
     }
@@ -350,7 +352,9 @@ fn wait_until_ready() -> Result<Status, Failure> {
         } else if last.replace(status.applied) != Some(status.applied) {
             progressed = now;
         } else if now - progressed > TIMEOUT {
-            return Err(format!("the service runs, and goes on waiting: {reason}. Watch it with `node status`").into());
+            return Err(
+                format!("the service runs, and goes on waiting: {reason}. Watch it with `{NODE} status`").into()
+            );
         }
         thread::sleep(POLL_INTERVAL);
     }
@@ -365,7 +369,8 @@ pub fn text(ready: &Ready) -> String {
         3 | 4 => format!("There are {voters} servers, and chat goes on if one of them fails."),
         _ => format!("There are {voters} servers, and chat goes on if {} of them fail.", (voters - 1) / 2),
     };
-    let finished = "The installation is finished. If you want another server, `node join-code` prints its line.";
+    let finished =
+        format!("The installation is finished. If you want another server, `{NODE} join-code` prints its line.");
     let next = next.as_ref().map_or_else(|| finished.to_owned(), report::next_machine);
     let mut text = format!("\n{name} is ready. {redundancy}\n\n{next}\n\n");
     text += &match &ready.admin_link {

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use admin_cli::qr;
+use node_base::program::NODE;
 
 use super::admin::{self, Request};
 use super::banner::trust_facts;
@@ -19,7 +20,9 @@ use crate::web::WebStatus;
 pub fn rotate(directory: &Path, yes: bool) -> Result<WebStatus, CommandError> {
     let before: WebStatus = terminal::sanitize_fields(&admin::ask(directory, &Request::Web)?);
     if before.root_sha256.is_none() {
-        return Err(Declined("nothing was changed: this server uses no web root. See `node web show`".into()).into());
+        return Err(
+            Declined(format!("nothing was changed: this server uses no web root. See `{NODE} web show`")).into()
+        );
     }
     let consequences = format!(
         "This replaces the web root on all servers. EVERY DEVICE must remove the old root and install the new one, and shows a \
@@ -50,7 +53,11 @@ pub(super) fn certificate(status: &WebStatus) -> String {
     };
     let Some(expires_ms) = status.expires_ms else {
         let is_needed = status.url.starts_with("https:");
-        return if is_needed { "none yet: see `node status`" } else { "none, and plain HTTP needs none" }.to_owned();
+        return if is_needed {
+            format!("none yet: see `{NODE} status`")
+        } else {
+            "none, and plain HTTP needs none".into()
+        };
     };
     let text = format!("valid until {}, from {source}", day(expires_ms));
     match status.uncovered.is_empty() {

@@ -1,7 +1,6 @@
 //! Operating system integration: the program's name and arguments, signals, systemd and the standard streams.
 
 pub mod arguments;
-pub mod program;
 pub(crate) mod progress;
 pub mod service;
 pub mod signals;

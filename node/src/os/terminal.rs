@@ -16,7 +16,7 @@ use serde_json::Value;
 use tracing_appender::non_blocking::{NonBlocking, NonBlockingBuilder, WorkerGuard};
 use wire::text::{is_control, is_direction, is_separator, json_for_terminal};
 
-use super::program;
+use node_base::program::NODE;
 
 /// Lines that may wait for each stream, about 1 MB. Further lines are dropped.
 const QUEUED_LINES_MAX: usize = 4096;
@@ -45,19 +45,6 @@ pub fn make_non_blocking() -> NonBlocking {
         Queues { stdout, stderr, workers: Mutex::new(vec![stderr_worker, stdout_worker]) }
     });
     queues.stderr.clone()
-}
-
-/// A writer for the log, which gives the commands in each line the name of this program.
-pub struct LogWriter(pub NonBlocking);
-
-impl Write for LogWriter {
-    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        self.0.write_all(program::in_commands(&String::from_utf8_lossy(line)).as_bytes()).map(|()| line.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.0.flush()
-    }
 }
 
 /// Number of lines that were dropped since the start, because their stream was blocked.
@@ -118,7 +105,7 @@ pub fn json<T: Serialize>(object: &T) -> String {
 /// The system's error when the text cannot be written. A reader that has closed its end (`| head -1`) causes none.
 pub fn answer(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    match writeln!(out, "{}", sanitize(&program::in_commands(text))).and_then(|()| out.flush()) {
+    match writeln!(out, "{}", sanitize(text)).and_then(|()| out.flush()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         written => written,
     }
@@ -136,12 +123,12 @@ pub fn print_error(text: impl Display) {
 
 /// Prints a warning or an error on standard error, after the name of this program.
 pub fn complain(text: impl Display) {
-    print_error(format_args!("{}: {text}", program::name()));
+    print_error(format_args!("{NODE}: {text}"));
 }
 
 /// Writes to `queue` if there is one, and otherwise to `stream`. A closed or full stream is ignored.
 fn write_line(queue: Option<&NonBlocking>, mut stream: impl Write, text: impl Display) {
-    let line = format!("{}\n", sanitize(&program::in_commands(&text.to_string())));
+    let line = format!("{}\n", sanitize(&text.to_string()));
     let _ = match queue {
         Some(queue) => queue.clone().write_all(line.as_bytes()),
         None => stream.write_all(line.as_bytes()),

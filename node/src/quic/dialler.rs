@@ -4,6 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use node_base::program::NODE;
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{Connection, ConnectionError, VarInt};
 use tokio::sync::watch;
@@ -115,8 +116,7 @@ impl Dialler {
             rejection.close(connection);
             io::Error::other(match rejection {
                 HelloRejection::RolledBack => {
-                    "this server or that one lacks entries that it has acknowledged: `node status` says what to do"
-                        .to_owned()
+                    format!("this server or that one lacks entries that it has acknowledged: `{NODE} status` says what to do")
                 }
                 HelloRejection::Clone(first) => {
                     format!("another process with the same identity still answers at {first}: stop the copy")

@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use node_base::program::NODE;
 use quinn::{Connection, ConnectionError, VarInt};
 use rustls::pki_types::CertificateDer;
 use wire::limits::PEER_FRAME_BYTES_MAX;
@@ -188,7 +189,7 @@ pub enum JoinError {
     /// The server there is not of the cluster that the code is for. Nothing was sent to it.
     #[error(
         "the server there does not belong to the cluster this join code is for ({0}). If the cluster has rotated its CA since \
-         the code was made, `node join-code` there prints a valid one"
+         the code was made, `{NODE} join-code` there prints a valid one"
     )]
     WrongCluster(String),
     /// The server there is of another cluster than `--expect-cluster` names. Nothing was sent to it.

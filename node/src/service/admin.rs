@@ -12,6 +12,7 @@ pub mod protocol;
 use admin_cli::Rooms;
 use chat_state::op::{EncodedOp, Prepare};
 use data_encoding::BASE32_NOPAD;
+use node_base::program::NODE;
 use serde::Serialize;
 use serde_json::Value;
 use wire::limits::INVITATIONS_MAX;
@@ -77,7 +78,7 @@ impl<C: Cluster> Backend<C> {
 
     async fn require_majority(&self) -> Result<(), String> {
         if self.cluster.barrier().await == Freshness::Stale {
-            return Err("this command needs a majority of the servers: see `node status`".to_owned());
+            return Err(format!("this command needs a majority of the servers: see `{NODE} status`"));
         }
         Ok(())
     }
@@ -87,7 +88,7 @@ impl<C: Cluster> Backend<C> {
             Ok(Outcome::Refused(refusal)) => Err(format!("nothing was changed: {}", explain(&refusal))),
             Ok(_) => Ok(()),
             Err(error @ (ProposeError::Unknown { .. } | ProposeError::Stopping)) => {
-                Err(format!("{error}; `node audit` on a running server shows whether the change was made"))
+                Err(format!("{error}; `{NODE} audit` on a running server shows whether the change was made"))
             }
             Err(error) => Err(format!("nothing was changed: {error}")),
         }
@@ -101,10 +102,12 @@ fn explain(refusal: &Refusal) -> String {
         Refusal::Admin(AdminRefusal::LastAdmin) => "this is the last administrator; promote another account first",
         // Of an operator's ops, only `SetUp` is refused so.
         Refusal::Admin(AdminRefusal::NeedsAdmin) => {
-            "the cluster has an administrator already; `node account promote NAME` makes another"
+            return format!("the cluster already has an administrator; `{NODE} account promote NAME` adds another");
         }
         Refusal::Admin(AdminRefusal::IsBot) => {
-            "a bot has no password and cannot be an administrator; `node account reset` replaces its token"
+            return format!(
+                "a bot has no password and cannot be an administrator; `{NODE} account reset` replaces its token"
+            );
         }
         Refusal::Admin(AdminRefusal::DefaultRoomPrivate) => "the default room must be public",
         Refusal::Admin(AdminRefusal::TooManyInvitations) => {

@@ -70,7 +70,6 @@ use crate::fairness::rate::Rates;
 use crate::files::replicate::Progress;
 use crate::files::ticket::Grant;
 use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
-use crate::os::program;
 use crate::query_pool::Queries;
 use crate::raft::Consensus;
 use crate::raft::election::leader::Leadership;
@@ -270,10 +269,7 @@ impl Cluster for RealCluster {
             .chain(quorum.warning().filter(|_| quorum.reached == quorum.voters))
             .chain(leadership.slow_disks())
             .chain(leadership.slow_links());
-        Health {
-            members: self.members().collect(),
-            warnings: warnings.map(|text| program::in_commands(&text).into_owned()).collect(),
-        }
+        Health { members: self.members().collect(), warnings: warnings.collect() }
     }
 
     fn pin(&self) -> watch::Receiver<String> {

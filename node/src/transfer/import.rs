@@ -11,6 +11,7 @@ use chat_state::features::Import;
 use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::state::Lookup as _;
 use data_encoding::BASE64;
+use node_base::program::NODE;
 use serde::de::DeserializeOwned;
 use sha2::{Digest as _, Sha256};
 use wire::v2::admin::Setting;
@@ -113,7 +114,7 @@ fn copy_files(directory: &Path, from: &Path) -> Result<(), ImportError> {
     match files::wait_for_majority(directory)?.files_unavailable {
         0 => {}
         count => terminal::print_error(format_args!(
-            "node: warning: no server has {}. Those of the export belong in {}; add them with `node files import`",
+            "node: warning: no server has {}. Those of the export belong in {}; add them with `{NODE} files import`",
             counted(count),
             from.display()
         )),
@@ -176,7 +177,7 @@ fn describe(data: &mut Dataset, had_accounts: bool) -> Imported {
         };
         let shown = format!("{} = {}", setting.name(), named.unwrap_or(&value.to_string()));
         if had_accounts {
-            changes.note("Policy omitted, because this cluster has accounts; see `node policy set`", shown);
+            changes.note("Policy omitted, because this cluster has accounts; change it with `policy set`", shown);
         } else {
             policy.push(shown);
         }
@@ -232,7 +233,7 @@ impl Target<'_> {
         retry(|| match admin::ask(self.directory, &Request::Barrier)? {
             Barrier { is_current: true } => Ok(()),
             Barrier { is_current: false } => {
-                Err(AskError::Refused("this server has no majority: see `node status`".into()))
+                Err(AskError::Refused(format!("this server has no majority: see `{NODE} status`")))
             }
         })?;
         Ok(self.state.import(&self.digest)?)

@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use data_encoding::{BASE32_NOPAD, BASE32_NOPAD_NOCASE};
+use node_base::program::NODE;
 use sha2::{Digest, Sha256};
 
 use crate::env::Entropy;
@@ -51,7 +52,7 @@ impl fmt::Display for JoinCode {
 /// Error for text that is no join code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this is not a join code: two groups of letters and digits with a dash between them are expected, as `node join-code` prints them"
+    "this is not a join code: two groups of letters and digits with a dash between them are expected, as `{NODE} join-code` prints them"
 )]
 pub struct CodeError;
 

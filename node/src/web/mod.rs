@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use node_base::program::NODE;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -230,7 +231,7 @@ impl Web {
         let root = |record: &Record| record.ca.as_ref().map(|ca| sha256(&ca.public.root));
         if view.record.ca.is_some() && root(&view.record) != root(&next) {
             tracing::warn!(
-                "the keys of the web CA were lost with the old cluster CA. Every device needs the new root: see `node web show`"
+                "the keys of the web CA were lost with the old cluster CA. Every device needs the new root: see `{NODE} web show`"
             );
         }
         Ok(())
@@ -242,7 +243,7 @@ impl Web {
         match consensus.proposer.propose(&Command::SetWeb { replaces, value: &value }).await {
             Ok(Outcome::Done) => {}
             Ok(_) => return Err("nothing was changed: another server was changing the certificate. Try again".into()),
-            Err(error) => return Err(format!("{error}. See `node web show` for the outcome")),
+            Err(error) => return Err(format!("{error}. See `{NODE} web show` for the outcome")),
         }
         let mut roster = consensus.watch_roster();
         // The write is committed either way.

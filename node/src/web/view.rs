@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use node_base::program::NODE;
 use rustls::sign::CertifiedKey;
 
 use super::mdns::Announcement;
@@ -159,8 +160,8 @@ impl View {
         let valid = validity_ms(leaf)?;
         if !(valid.start..valid.end.saturating_sub(margin_ms)).contains(&self.now_ms) {
             let remedy = match self.provided {
-                Some(_) => "Check the clock. If it is right, renew --web-cert and run `node reload`",
-                None => "Set the clocks of all servers; the leader then renews it",
+                Some(_) => format!("Check the clock. If it is right, renew --web-cert and run `{NODE} reload`"),
+                None => "Set the clocks of all servers; the leader then renews it".into(),
             };
             let [from, until, now] = [valid.start, valid.end, self.now_ms].map(day);
             return Some(format!(
@@ -186,7 +187,7 @@ impl View {
         missing.retain(|wanted| permitted.as_ref().is_some_and(|permitted| !permitted.contains(wanted)));
         if !missing.is_empty() {
             warnings.push(format!(
-                "the web root was made without {}. Run `node web rotate` on this server; every device then needs the new root",
+                "the web root was made without {}. Run `{NODE} web rotate` on this server; every device then needs the new root",
                 missing.join(", ")
             ));
         }

@@ -19,7 +19,7 @@ use node_base::task;
 
 /// Advice for corrupt data.
 pub const DAMAGED: &str = "restart this server: it rejoins its cluster automatically if the other servers have a majority. \
-                           If it does not, move this data directory away, and start with the command that `node join-code` prints \
+                           If it does not, move this data directory away, and start with the command that `join-code` prints \
                            on another server, or with a backup (`node restore`) if there is none";
 
 /// Advice for a full disk.

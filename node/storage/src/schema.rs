@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
+use node_base::program::NODE;
 use rusqlite::config::DbConfig;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 
@@ -91,7 +92,7 @@ pub enum OpenError {
     /// A pre-release build wrote the file.
     #[error(
         "{path} has format {found} of a pre-release build, and was not changed. Make a backup with the build that \
-         wrote it (`node backup`), then run `node restore` of this release into an empty directory. See \
+         wrote it (`{NODE} backup`), then run `{NODE} restore` of this release into an empty directory. See \
          docs/operations/upgrade.md"
     )]
     PreRelease {

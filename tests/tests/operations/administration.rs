@@ -95,7 +95,7 @@ fn first_run_creates_the_administrator_and_the_default_room_once() {
     assert_eq!(sign_up(first, "ann", &link), None);
     assert_eq!(sign_up(second, "eve", &link), Some(Code::BadInvitation));
     assert_eq!(run(second, "account show ann")["admin"], true);
-    check_refused(first, "invite create --admin", "has an administrator already");
+    check_refused(first, "invite create --admin", "already has an administrator");
 
     first.kill();
     first.start(None);

@@ -66,7 +66,7 @@ impl Page {
         keyboard.write_all(b"yes\n").unwrap();
         let output = run_to_end(program("node").args(&words[1..]).env("SAMIRA_DATA_DIR", &node.dir).stdin(stdin));
         assert!(output.status.success(), "{words:?}: {output:?}");
-        String::from_utf8(output.stdout).unwrap()
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
     }
 
     /// Starts a server with a command, and waits until it serves. It keeps the port of its first start.

@@ -8,6 +8,7 @@ use wire::names::nfc;
 
 use super::args::BotCommand;
 use crate::client::Client;
+use crate::output::CHAT;
 use crate::output::Output;
 use crate::remote;
 use crate::{CliError, secrets};
@@ -27,7 +28,7 @@ pub(super) fn run(command: BotCommand, client: &mut Client, out: &mut Output) ->
         BotCommand::Revoke(UserArg { name }) => {
             let bot = remote::account(client, &name)?.person;
             client.write(Command::set_bot_token(bot.user, None))?;
-            out.done("revoked; `chat admin bot token` makes a new token");
+            out.done(&format!("revoked; `{CHAT} admin bot token` makes a new token"));
         }
     }
     Ok(())

@@ -15,6 +15,7 @@ pub(crate) use args::AdminCommand;
 use args::ReportCommand;
 
 use crate::client::{Client, unexpected_answer};
+use crate::output::CHAT;
 use crate::output::{Output, warn};
 use crate::remote::{self, Remote};
 use crate::show::{date_and_time, room_label};
@@ -93,7 +94,7 @@ fn quote(Report { person: sender, name: room, text, .. }: &Report) -> String {
 
 fn delete_reported(client: &mut Client, id: u64, yes: bool) -> Result<(), CliError> {
     if !yes {
-        let unknown = || CliError::Refused(format!("there is no report {id}: `chat admin reports` lists them"));
+        let unknown = || CliError::Refused(format!("there is no report {id}: `{CHAT} admin reports` lists them"));
         let report = remote::reports(client)?.into_iter().find(|report| report.id == id).ok_or_else(unknown)?;
         confirm::by_yes(&format!("{}\nThis deletes it for everybody", quote(&report)), "delete it")?;
     }

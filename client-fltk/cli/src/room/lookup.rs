@@ -7,6 +7,7 @@ use wire::v2::{Request, request};
 
 use crate::CliError;
 use crate::client::Client;
+use crate::output::CHAT;
 use crate::who::{self, Who};
 
 /// Finds a room on this device, which the user may have left.
@@ -30,7 +31,7 @@ pub(crate) fn not_a_member(id: u64, room: &Room) -> CliError {
     CliError::Refused(match room.role {
         _ if room.is_deleted() => format!("#{name} was deleted"),
         Role::Banned => format!("you are banned from #{name}: only a moderator can lift the ban"),
-        _ if room.settings.public => format!("you are no longer in #{name}: `chat room join {id}` joins it again"),
+        _ if room.settings.public => format!("you are no longer in #{name}: `{CHAT} room join {id}` joins it again"),
         _ => format!("you are no longer in #{name}: ask a moderator to add you again"),
     })
 }
@@ -50,7 +51,7 @@ pub(super) fn public_room(client: &mut Client, room: &str) -> Result<u64, CliErr
 /// Error for a room that does not exist or is private. The cluster does not reveal which.
 pub(super) fn no_public_room(name: &str) -> CliError {
     CliError::Refused(format!(
-        "there is no public room \"{name}\": `chat room list --public` lists them. To enter a private room, ask one of \
+        "there is no public room \"{name}\": `{CHAT} room list --public` lists them. To enter a private room, ask one of \
          its moderators to add you"
     ))
 }
@@ -92,7 +93,7 @@ pub(crate) fn person(client: &mut Client, name: &str) -> Result<Person, CliError
     if !name.is_empty() {
         client.users(name)?.into_iter().for_each(|person| found.apply(&Delta::Person(person)));
     }
-    let unknown = || CliError::Refused(format!("there is no user called {name}: `chat users` lists them"));
+    let unknown = || CliError::Refused(format!("there is no user called {name}: `{CHAT} users` lists them"));
     found.person_typed(name).cloned().ok_or_else(unknown)
 }
 

@@ -17,6 +17,7 @@ use lookup::{joined_room, known_room};
 pub(crate) use lookup::{not_a_member, person};
 
 use crate::client::Client;
+use crate::output::CHAT;
 use crate::output::{Output, warn};
 use crate::remote::Remote;
 use crate::show::{count, listed, room_label, room_state};
@@ -50,10 +51,9 @@ pub(crate) fn run(command: RoomCommand, mut client: Client, out: &mut Output) ->
             members(client, &room, &filter, out)
         }
         RoomCommand::Set { name: None, days: None, settings, .. } if settings == SettingsArgs::default() => {
-            Err(CliError::Usage(
-                "nothing to change: `chat room set --help` lists the settings, and `chat room show` prints them"
-                    .to_owned(),
-            ))
+            Err(CliError::Usage(format!(
+                "nothing to change: `{CHAT} room set --help` lists the settings, and `{CHAT} room show` prints them"
+            )))
         }
         RoomCommand::Set { room: RoomArg { room }, name, days, yes, settings } => {
             if let Some(days) = days {
@@ -87,14 +87,14 @@ fn create(
     let settings = args.applied_to(defaults);
     let users = ids(&lookup::people(client, users)?);
     let Answer::Stored { conversation, .. } = client.write(Command::create_room(&settings, users))? else {
-        out.done("created; `chat room list` shows its id");
+        out.done(&format!("created; `{CHAT} room list` shows its id"));
         return Ok(());
     };
     report(client, conversation, "created", out);
     if who::own_room(&client.model, &settings.name).is_err() {
         warn(format_args!(
             "you are in another room of that name: use the id, as in room:{conversation}, or rename this one with \
-             `chat room set {conversation} --name NAME`"
+             `{CHAT} room set {conversation} --name NAME`"
         ));
     }
     Ok(())
@@ -105,7 +105,7 @@ fn add_webhook(client: &mut Client, room: &str, name: &str, out: &mut Output) ->
     secrets::write_and_print(client, Command::add_webhook(id, name, &code), |client| {
         let (url, username) = (client.model.webhook_url(&code), wire::names::of_webhook(&code.digest()));
         if !out.json {
-            warn(format_args!("this URL is shown only now. `chat room remove {id} {username}` revokes it"));
+            warn(format_args!("this URL is shown only now. `{CHAT} room remove {id} {username}` revokes it"));
         }
         out.either(&serde_json::json!({"type": "webhook", "url": url, "username": username}), &url);
     })
@@ -130,7 +130,9 @@ fn list_own(client: &Client, out: &mut Output) -> Result<(), CliError> {
         list_row(*id, &room.settings, room.role, out);
     }
     if rooms.is_empty() && !out.json {
-        warn("you are in no room: `chat room list --public` lists those you can join, `chat room create` makes one");
+        warn(format!(
+            "you are in no room: `{CHAT} room list --public` lists those you can join, `{CHAT} room create` makes one"
+        ));
     }
     Ok(())
 }
@@ -141,7 +143,7 @@ fn list_public(client: &mut Client, pattern: &str, out: &mut Output) -> Result<(
         list_row(room.conversation, &room.settings, room.role, out);
     }
     if rooms.is_empty() && !out.json {
-        warn("no public room found: `chat room create NAME --public` makes one");
+        warn(format!("no public room found: `{CHAT} room create NAME --public` makes one"));
     }
     Ok(())
 }
@@ -200,7 +202,7 @@ fn leave(client: &mut Client, room: &str, yes: bool, out: &mut Output) -> Result
     let is_last_owner = room.role == Role::Owner && client.is_refused_with(ticket, Code::NotAllowed);
     client.answer(ticket).map_err(|error| match error {
         CliError::Refused(text) if is_last_owner => {
-            CliError::Refused(format!("{text} (`chat room role {id} USER owner`)"))
+            CliError::Refused(format!("{text} (`{CHAT} room role {id} USER owner`)"))
         }
         error => error,
     })?;
@@ -233,13 +235,13 @@ fn set_role(
     for Person { user, username, .. } in &people {
         let problem = match change {
             Change::Remove | Change::Ban if *user == client.model.me() => {
-                format!("you cannot remove yourself: use `chat room leave {id}`")
+                format!("you cannot remove yourself: use `{CHAT} room leave {id}`")
             }
             Change::Remove | Change::Appoint(_) if !lookup::is_listed(client, id, *user, None)? => {
-                format!("{username} is not in {name}: `chat room members {id}` lists who is")
+                format!("{username} is not in {name}: `{CHAT} room members {id}` lists who is")
             }
             Change::Unban if !lookup::is_listed(client, id, *user, Some(Role::Banned))? => {
-                format!("{username} is not banned from {name}: `chat room members {id} --banned` lists who is")
+                format!("{username} is not banned from {name}: `{CHAT} room members {id} --banned` lists who is")
             }
             _ => continue,
         };
@@ -313,13 +315,13 @@ fn delete(client: &mut Client, room: &str, yes: bool, out: &mut Output) -> Resul
     let name = room_label(&settings.name);
     // The cluster checks this too, but only after the question.
     if role != Role::Owner {
-        return Err(CliError::Refused(format!("only an owner can delete {name}: `chat room leave {id}` leaves it")));
+        return Err(CliError::Refused(format!("only an owner can delete {name}: `{CHAT} room leave {id}` leaves it")));
     }
     // Notices and deleted messages have numbers too, so this is an upper bound.
     let messages = count(client.model.conversations.get(&id).map_or(0, |found| found.last_number), "message");
     let contents = format!("{name} (id {id}) with up to {messages}, for {}", count(settings.size, "member"));
     if !yes {
-        let loss = format!("this permanently deletes {contents}; `chat room archive {id}` would keep it readable");
+        let loss = format!("this permanently deletes {contents}; `{CHAT} room archive {id}` would keep it readable");
         confirm(&loss, "delete it", &settings.name)?;
     }
     client.write(Command::delete_room(id, &settings))?;

@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use node_base::program::NODE;
 use proto::replication as pb;
 use tonic::{Request, Response, Status};
 
@@ -84,10 +85,10 @@ impl pb::replication_service_server::ReplicationService for Observer {
         let pb::JoinRequest { server_id, address } = request.into_inner();
         let (servers, leader_id, term) = self.state();
         if !servers.iter().any(|server| server.server_id == server_id && server.address == address) {
-            return Err(Status::permission_denied(
-                "servers join this cluster with `node --peers HOST:PORT --join-code CODE`; \
-                 a member of it prints the line",
-            ));
+            return Err(Status::permission_denied(format!(
+                "servers join this cluster with `{NODE} --peers HOST:PORT --join-code CODE`; \
+                 a member of it prints the line"
+            )));
         }
         let server_addresses: HashMap<_, _> =
             servers.iter().map(|server| (server.server_id.clone(), server.address.clone())).collect();

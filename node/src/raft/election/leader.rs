@@ -17,6 +17,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
+use node_base::program::NODE;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::metrics::{RaftDataMetrics, RaftServerMetrics};
@@ -469,13 +470,13 @@ impl Leadership {
         } else if !self.reaches_majority() && is_hopeless {
             format!(
                 "{missing}. To start {faulty} is of no use before what the warnings say is done. If that cannot be done, stop this \
-                 server and let it go on alone: `node recover --plan` shows what it holds"
+                 server and let it go on alone: `{NODE} recover --plan` shows what it holds"
             )
         } else if !self.reaches_majority() {
             format!(
                 "{missing}. Start them{except}; if they run and have moved, start this server again with --peers HOST:PORT, the \
                  address of one of them now (UDP and TCP have to get through). If they never come back, stop this server and let it go on alone: \
-                 `node recover --plan` shows what it holds"
+                 `{NODE} recover --plan` shows what it holds"
             )
         } else if !self.reached_by_majority() {
             format!(

@@ -5,6 +5,7 @@
 //! the code.
 
 use admin_cli::time::Time;
+use node_base::program::NODE;
 use wire::replication::command::Command;
 use wire::replication::decode;
 use wire::replication::entry::Member;
@@ -71,7 +72,7 @@ impl MemberAdmission {
         let name = &self.identity.name;
         format!(
             "{missing}. That one has lost its data, and of two servers the other cannot decide alone: stop {name}, let it go on \
-             alone with `node recover` there, and start it again. Then this server says how to join it"
+             alone with `{NODE} recover` there, and start it again. Then this server says how to join it"
         )
     }
 

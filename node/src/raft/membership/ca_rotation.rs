@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use chat_state::state::KnownCa;
+use node_base::program::NODE;
 use tokio::sync::watch;
 use wire::replication::command::{CaStage, Command, Outcome};
 use wire::replication::rpc::{PeerReply, PeerRequest};
@@ -72,11 +73,10 @@ impl Rotator {
         match known.last().map(|newest| newest.stage) {
             _ if replaces.is_some() => {}
             Some(CaStage::Adopted) => {
-                return Err(
+                return Err(format!(
                     "the cluster has a new CA already, and the old one is still valid: finish that rotation first, \
-                            with `node ca rotate --finish`"
-                        .into(),
-                );
+                            with `{NODE} ca rotate --finish`"
+                ));
             }
             // Another call has made a CA, and its rotation continues by itself.
             Some(CaStage::Offered) => {}
@@ -99,9 +99,9 @@ impl Rotator {
         let newest = match known.last() {
             Some(newest) if newest.stage == CaStage::Adopted => newest,
             Some(newest) if newest.stage == CaStage::Offered => {
-                return Err("the new CA is not active yet: `node status` says when it is".into());
+                return Err(format!("the new CA is not active yet: `{NODE} status` says when it is"));
             }
-            _ => return Err("there is only one CA: begin with `node ca rotate`".into()),
+            _ => return Err(format!("there is only one CA: begin with `{NODE} ca rotate`")),
         };
         let pin = pin_of(newest).ok_or("the certificate of the new CA is damaged")?;
         self.set(&newest.certificate, CaStage::Sole).await?;
@@ -157,7 +157,7 @@ impl Rotator {
     async fn set(&self, certificate: &[u8], stage: CaStage) -> Result<(), String> {
         match self.proposer.propose(&Command::SetCaStage { certificate, stage }).await {
             Ok(Outcome::Done) => Ok(()),
-            Ok(_) => Err("another CA rotation is in progress: see `node status`".into()),
+            Ok(_) => Err(format!("another CA rotation is in progress: see `{NODE} status`")),
             Err(error) => Err(error.to_string()),
         }
     }

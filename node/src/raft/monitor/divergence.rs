@@ -10,6 +10,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use node_base::program::NODE;
 use tokio::time::Instant;
 use wire::replication::rpc::PeerRequest;
 
@@ -172,7 +173,7 @@ pub(in crate::raft) async fn run_divergence_check(
             rollback_guard.self_fence().trip(format!(
                 "its state at entry {index} differs from that of the leader, and no majority says which of them is right. \
                  Keep the data directories of both. If what the leader shows is right, move this one away, let this server \
-                 join as a new one with the line that `node join-code` prints there, and remove the old one with `node \
+                 join as a new one with the line that `{NODE} join-code` prints there, and remove the old one with `{NODE} \
                  members remove`"
             ));
             return;

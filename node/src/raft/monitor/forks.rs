@@ -13,6 +13,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use node_base::program::NODE;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -56,7 +57,7 @@ impl Fork {
     /// Warning for an operator, with the next step.
     pub fn warning(&self) -> String {
         format!(
-            "FORK: {} at {} serves a different history of this cluster, because `node recover` or `node restore` was run \
+            "FORK: {} at {} serves a different history of this cluster, because `{NODE} recover` or `{NODE} restore` was run \
              while other servers survived. Users of one side do not see the messages of the other. Choose the side to keep, \
              stop the servers of the other side and keep their data directories; see \"Resolve a fork\" in \
              docs/operations/disaster-recovery.md",

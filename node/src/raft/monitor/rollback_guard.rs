@@ -25,6 +25,7 @@ use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use node_base::program::NODE;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 use wire::replication::encode;
@@ -499,7 +500,7 @@ impl PeerRegistry for RollbackGuard {
                 };
                 let fault = format!(
                     "its data directory is older than what it has acknowledged: {found}. Its requests are refused. Put its newest data \
-                     directory back there; if that is lost, remove it with `node members remove {:016x}` and let its machine \
+                     directory back there; if that is lost, remove it with `{NODE} members remove {:016x}` and let its machine \
                      join as a new one",
                     hello.node
                 );
@@ -579,7 +580,7 @@ impl PeerRegistry for RollbackGuard {
         self.0.self_fence.trip_as_stale(format!(
             "another server uses this identity now: {other} is connected to {name} at {first}. Was this data directory \
              copied? Two servers must never run from one directory and its copy. Let that one run; for a further server \
-             start with an empty data directory and a line that `node join-code` prints"
+             start with an empty data directory and a line that `{NODE} join-code` prints"
         ));
     }
 }

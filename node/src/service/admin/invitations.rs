@@ -5,6 +5,7 @@ use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::admin::{Invite, SetUp};
 use chat_state::features::rooms::settings::Settings;
 use chat_state::op::{EncodedOp, Op as _};
+use node_base::program::NODE;
 use wire::limits::{INVITATION_ROOMS_MAX, INVITATION_USES_MAX};
 use wire::names::search_key;
 use wire::v2::admin::OwnedInvitation;
@@ -60,7 +61,7 @@ impl Operator<'_> {
         let digest = code_digest(&code.0);
         let stored = self.query(move |reader| reader.valid_invitation(&digest, 0)).await?;
         let ListedInvitation { digest, invitation, .. } =
-            stored.ok_or("the new link cannot be read back; check `node status`, and make another")?;
+            stored.ok_or(format!("the new link cannot be read back; check `{NODE} status`, and make another"))?;
         Ok(Link { link: format!("{}/{}", self.client_link, code.0), digest, expires_ms: invitation.expires_ms })
     }
 

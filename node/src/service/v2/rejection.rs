@@ -267,9 +267,7 @@ impl From<&AdminRefusal> for Rejection {
         let limit = |text| (Code::LimitReached, text);
         let (code, text) = match refusal {
             AdminRefusal::NeedsAdmin => not_allowed("only administrators can do this"),
-            AdminRefusal::NeedsOperator => {
-                not_allowed("this account is an administrator's: only `node account` on a server can do this")
-            }
+            AdminRefusal::NeedsOperator => not_allowed("only the server's operator can do this to an administrator"),
             AdminRefusal::LastAdmin => {
                 (Code::LastAdmin, "there would be no administrator left: make somebody else one first".into())
             }

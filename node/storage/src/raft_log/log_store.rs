@@ -152,7 +152,7 @@ pub enum OpenError {
 }
 
 /// Advice for a server whose newest data is gone. The text continues a condition.
-pub const LOST: &str = "and a majority of the other servers runs, remove this one there with `node members remove` and let \
+pub const LOST: &str = "and a majority of the other servers runs, remove this one there with `members remove` and let \
                         this machine join as a new one with an empty data directory. Keep the old directory until the \
                         cluster serves again. `--trust-data` starts from it all the same. It gives up what this directory lacks, and what only \
                         this directory has, so copy it before";
