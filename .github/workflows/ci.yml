@@ -25,7 +25,7 @@ jobs:
       - uses: actions/cache@v4
         with:
           path: ~/.cache/samira-ci
-          key: ci-${{ hashFiles('Cargo.lock', 'node/web/Cargo.lock') }}
+          key: ci-${{ hashFiles('Cargo.lock', 'client-fltk/web/Cargo.lock') }}
           restore-keys: ci-
       # Git and Firefox refuse directories that belong to another user.
       - run: chown -R root . "$HOME"

@@ -76,7 +76,7 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
 
     let name = format!("samira-{}-linux-{}", env!("CARGO_PKG_VERSION"), processor.name());
     write_sbom("node", &format!("{}-unknown-linux-musl", processor.name()), &out.join(format!("{name}.cdx.json")))?;
-    write_sbom("node/web", web::WASM, &out.join(format!("{name}-web.cdx.json")))?;
+    write_sbom("client-fltk/web", web::WASM, &out.join(format!("{name}-web.cdx.json")))?;
     run("dpkg-deb", Command::new("dpkg-deb").arg("--extract").arg(&server).arg(stage.join(&name)))?;
     let mut tar = Command::new("tar");
     tar.current_dir(&stage).args(["--owner=0", "--group=0", "-czf"]).arg(out.join(format!("{name}.tar.gz")));

@@ -80,7 +80,7 @@ const OWNED: &[Owned] = &[
             "tests/tests/security/web_certificates.rs",
         ],
     },
-    Owned { name: "tachys", owners: &["node/web/src"] },
+    Owned { name: "tachys", owners: &["client-fltk/web/src"] },
     Owned { name: "axum", owners: &["node/src/http"] },
     Owned { name: "tokio_tungstenite", owners: &["node/src/http/websocket.rs"] },
     Owned { name: "openraft", owners: &["node/src/raft"] },
@@ -134,8 +134,12 @@ const FORBIDDEN: &[Forbidden] = &[
 ];
 
 /// Manifests that declare dependencies. The other crates inherit theirs from the first.
-const MANIFESTS: [&str; 4] =
-    ["Cargo.toml", "node/web/Cargo.toml", "node/web/worker/Cargo.toml", "node/web/bundle/Cargo.toml"];
+const MANIFESTS: [&str; 4] = [
+    "Cargo.toml",
+    "client-fltk/web/Cargo.toml",
+    "client-fltk/web/worker/Cargo.toml",
+    "client-fltk/web/bundle/Cargo.toml",
+];
 
 /// Folders with code that nobody here has written.
 const NOT_OURS: [&str; 3] = ["generated", "node_modules", "target"];

@@ -1,4 +1,4 @@
-//! `cargo xtask web`: builds the browser client, which is a workspace of its own in `node/web`. Also its lints and its
+//! `cargo xtask web`: builds the browser client, which is a workspace of its own in `client-fltk/web`. Also its lints and its
 //! tests in real browsers.
 
 use std::path::PathBuf;
@@ -16,7 +16,7 @@ use crate::system::{BROWSERS, DESKTOP, SCREEN};
 pub(crate) const WASM: &str = "wasm32-unknown-unknown";
 
 /// Manifest of its workspace, relative to the root.
-pub(crate) const MANIFEST: &str = "node/web/Cargo.toml";
+pub(crate) const MANIFEST: &str = "client-fltk/web/Cargo.toml";
 
 /// Selects the crates that run in the browser.
 const MODULE: [&str; 6] = ["--package", "web", "--package", "web-worker", "--target", WASM];
@@ -86,7 +86,10 @@ pub(crate) fn build(profile: Profile, features: &[&str]) -> Result<()> {
     add_target(WASM)?;
     step("browser client", cargo_web("build", &MODULE).args(optimise).args(features))?;
     let module = target_dir().join(WASM).join(directory).join("web.wasm");
-    step("bundle", cargo_web("run", &BUNDLER).args(compress).arg("--").arg(module).arg("node/web/assets").arg(files()))
+    step(
+        "bundle",
+        cargo_web("run", &BUNDLER).args(compress).arg("--").arg(module).arg("client-fltk/web/assets").arg(files()),
+    )
 }
 
 /// Starts the longest part of [`test()`] in the background.
