@@ -13,9 +13,9 @@
 //! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
 //! * [`files`]: replicated storage for the bytes of attachments.
 //! * [`backup`]: backups and disaster recovery.
-//! * [`transfer`]: export, and import from other systems.
+//! * [`import_export`]: export, and import from other systems.
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
-//! * [`web`]: names and certificates for browsers.
+//! * [`web_identity`]: names and certificates for browsers.
 //! * [`operator`], [`config`], [`telemetry`], [`histogram`]: admin commands, configuration, logs and metrics.
 //! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
 //! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
@@ -37,6 +37,7 @@ pub mod files;
 pub mod grpc;
 pub mod host;
 pub mod http;
+pub mod import_export;
 pub mod limits;
 pub mod listen;
 pub mod operator;
@@ -53,10 +54,9 @@ pub mod service;
 mod slack;
 pub mod slot_pool;
 pub mod telemetry;
-pub mod transfer;
 pub mod transport;
 pub mod trust;
-pub mod web;
+pub mod web_identity;
 
 pub use node_base::{causes, env, histogram, task, trace_hooks, tunables};
 pub use node_storage as storage;

@@ -24,14 +24,14 @@ use node::config::args::{
 use node::config::resolved::{Config, data_dir};
 use node::env::Clock;
 use node::files::census::counted;
+use node::import_export::report::Imported;
 use node::operator::admin::{self, AskError, Barrier, Request, Rotated, Status};
 use node::operator::manage::Manager;
 use node::operator::{commands, confirm, doctor, files, manual, remote, report, setup, web};
 use node::os::{arguments, service, terminal};
 use node::storage::files::Directory;
 use node::storage::query::StateReader;
-use node::transfer::report::Imported;
-use node::{run, storage, telemetry, transfer};
+use node::{import_export, run, storage, telemetry};
 use node_base::program;
 use node_base::program::NODE;
 use serde::Serialize;
@@ -104,7 +104,7 @@ fn main() -> ExitCode {
 fn resolve(args: RunArgs) -> Result<Config, Failure> {
     let config = Config::resolve(args).map_err(Failure::usage)?;
     usable_data_dir(Some(config.data_dir.clone()))?;
-    node::web::Settings::load(&config.web).map_err(Failure::usage)?;
+    node::web_identity::Settings::load(&config.web).map_err(Failure::usage)?;
     Ok(config)
 }
 
@@ -141,7 +141,8 @@ fn administer(command: AdminCommand) -> Outcome {
             let directory = usable_data_dir(node.data_dir)?;
             // Fails if no node runs, before a large file is read.
             admin::ask::<Barrier>(&directory, &Request::Barrier)?;
-            let imported = transfer::import::run(&args, &directory, &StateReader::open(&directory.join("state.db"))?)?;
+            let imported =
+                import_export::import::run(&args, &directory, &StateReader::open(&directory.join("state.db"))?)?;
             show_sanitized(node.json, &imported, Imported::text)
         }
         AdminCommand::Backup { file, node, passphrase_file, force, without_files, .. } => {
@@ -361,18 +362,18 @@ fn export_state(node: RunningNode, file: &Path) -> Outcome {
         });
         let check_wal = disk.watch();
         let (_, attached) =
-            transfer::export::write(&state, io::stdout().lock(), || disk.check_stdout(1).and(check_wal()))?;
+            import_export::export::write(&state, io::stdout().lock(), || disk.check_stdout(1).and(check_wal()))?;
         if !attached.is_empty() {
             terminal::complain("warning: a pipe cannot hold the attached files. Name a file to export them too");
         }
         return Ok(code);
     }
-    let (counts, attached) = transfer::export::write_file(&state, file, &disk)?;
+    let (counts, attached) = import_export::export::write_file(&state, file, &disk)?;
     let (mut text, mut missing) = (format!("Exported {counts} to {}.", file.display()), 0);
     if !attached.is_empty() {
         let (from, to) =
-            (Directory::of_node(&data, &identity(&data)?.cluster_id), transfer::export::files_beside(file));
-        missing = transfer::export::write_files(&attached, &from, &to)?;
+            (Directory::of_node(&data, &identity(&data)?.cluster_id), import_export::export::files_beside(file));
+        missing = import_export::export::write_files(&attached, &from, &to)?;
         text.push_str(&format!(" The attached files are in {}.", to.display()));
     }
     show(node.json, &counts, |_| text)?;

@@ -49,7 +49,7 @@ use crate::storage::search::start_indexer;
 use crate::storage::tables::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
-use crate::{grpc, http, serial, service, task, transport, tunables, web};
+use crate::{grpc, http, serial, service, task, transport, tunables, web_identity};
 
 /// Interval between checks that the data directory is still in place.
 const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -93,7 +93,7 @@ pub enum RunError {
     Tls(#[from] TlsError),
     /// The operator's certificate for browsers cannot be used.
     #[error(transparent)]
-    WebCertificate(#[from] web::CertificateError),
+    WebCertificate(#[from] web_identity::CertificateError),
     /// The transport did not start.
     #[error(transparent)]
     Transport(#[from] transport::StartError),
@@ -426,8 +426,9 @@ async fn serve(
             .map_err(|error| fault_latch.first().map_or(RunError::Policy(error), RunError::from))?;
     }
     let consensus = Arc::new(consensus);
-    let parts = web::Parts { clock, consensus: consensus.clone(), data: data.clone(), identity: identity.clone() };
-    let web = web::Web::start(parts, web::Settings::load(&config.web)?, &fault_latch);
+    let parts =
+        web_identity::Parts { clock, consensus: consensus.clone(), data: data.clone(), identity: identity.clone() };
+    let web = web_identity::Web::start(parts, web_identity::Settings::load(&config.web)?, &fault_latch);
     let queries = consensus.queries.clone();
     let (disk, removed_texts) = (consensus.space.disk().clone(), consensus.removed_texts.clone());
     let _indexer =

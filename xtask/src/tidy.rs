@@ -66,7 +66,7 @@ const OWNED: &[Owned] = &[
             "node/src/cluster",
             "node/src/grpc",
             "node/src/http",
-            "node/src/web",
+            "node/src/web_identity",
             "node/src/config/web.rs",
             "node/src/backup",
             "client-fltk/native/src/net",

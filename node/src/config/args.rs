@@ -14,10 +14,10 @@ use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};
 use wire::v2::admin::SignupMode;
 
+use super::import::ImportArgs;
 use super::manage::AccountCommand;
 use super::serial::Serial;
 use super::size::Size;
-use super::transfer::ImportArgs;
 use crate::fairness::rate::Rate;
 use crate::host::valid_name;
 use crate::limits::JOIN_CODE_LIFETIME_MAX;

@@ -2,7 +2,7 @@
 //!
 //! * [`args`]: the command line, as clap parses it, and the keys of the configuration file.
 //! * [`manage`]: the subcommands for accounts, invitations and policy.
-//! * [`transfer`]: the arguments of `node import`.
+//! * [`import`]: the arguments of `node import`.
 //! * [`web`]: names and certificates for browsers.
 //! * [`size`], [`time`]: parsing and formatting of byte sizes and durations.
 //! * [`resolved`]: the checked [`Config`](resolved::Config), in which every setting with a default has a value.
@@ -11,10 +11,10 @@
 
 pub mod args;
 pub mod error;
+pub mod import;
 pub mod listed;
 pub mod manage;
 pub mod resolved;
 pub mod serial;
 pub mod size;
-pub mod transfer;
 pub mod web;

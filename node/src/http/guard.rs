@@ -22,7 +22,7 @@ use super::client::{Client, Connection, Rejection};
 use crate::bridge::Security;
 use crate::config::args::Plaintext;
 use crate::host::is_loopback;
-use crate::web::Site;
+use crate::web_identity::Site;
 
 /// Builds the Content Security Policy, which protects the device token from injected scripts. `connect-src` names
 /// schemes and not hosts, because a cached page must reach nodes that joined later.

@@ -51,7 +51,7 @@ use crate::service::NodeNames;
 use crate::service::webhooks::Webhooks;
 use crate::task;
 use crate::trust::setup;
-use crate::web::Site;
+use crate::web_identity::Site;
 
 /// Bytes of a request line with its headers. A browser sends less than a kilobyte. More gets status 431.
 const REQUEST_HEAD_BYTES_MAX: usize = 8 << 10;

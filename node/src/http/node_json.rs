@@ -11,7 +11,7 @@ use tokio::sync::watch;
 
 use crate::raft::election::leader::Leadership;
 use crate::service::NodeNames;
-use crate::web::Site;
+use crate::web_identity::Site;
 
 /// Serves `/node.json`, whose keys are listed in docs/wire.md.
 pub(super) fn routes(site: watch::Receiver<Arc<Site>>, leadership: Leadership, names: NodeNames) -> Router {

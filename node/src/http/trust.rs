@@ -14,7 +14,7 @@ use tokio::sync::watch;
 use super::client::Client;
 use crate::bridge::Security;
 use crate::trust::web_ca::sha256;
-use crate::web::Site;
+use crate::web_identity::Site;
 
 type Sites = watch::Receiver<Arc<Site>>;
 

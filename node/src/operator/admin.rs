@@ -82,9 +82,9 @@ pub enum Request {
         /// starts no other change.
         replaces: Option<String>,
     },
-    /// URLs and certificate for browsers. The answer is a [`WebStatus`](crate::web::WebStatus).
+    /// URLs and certificate for browsers. The answer is a [`WebStatus`](crate::web_identity::WebStatus).
     Web,
-    /// Replaces the web CA. The answer is a [`WebStatus`](crate::web::WebStatus).
+    /// Replaces the web CA. The answer is a [`WebStatus`](crate::web_identity::WebStatus).
     RotateWeb,
     /// Changes the log filter until the process ends. The answer is a [`Logged`].
     Log {

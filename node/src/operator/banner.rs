@@ -7,7 +7,7 @@ use admin_cli::qr;
 use node_base::program::NODE;
 use serde_json::{Value, json};
 
-use crate::web::WebStatus;
+use crate::web_identity::WebStatus;
 
 /// Facts about a node that has started.
 #[derive(Debug, Clone, PartialEq, Eq)]

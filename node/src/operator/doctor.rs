@@ -26,7 +26,7 @@ use crate::env::{Clock, day};
 use crate::limits::REMOTE_TIMEOUT;
 use crate::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
 use crate::storage::free_space;
-use crate::web::WebStatus;
+use crate::web_identity::WebStatus;
 
 /// Number of fsyncs that `node doctor` times. Their median is not affected by a single slow one.
 const FSYNC_SAMPLES: usize = 15;

@@ -53,7 +53,7 @@ use crate::transport::Stats;
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
 use crate::trust::join_code::JoinCode;
-use crate::web::{self, Web};
+use crate::web_identity::Web;
 
 /// Time after the start for links to all members, before a node prints how many servers the cluster can lose.
 const STARTUP_LINKS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -353,7 +353,7 @@ impl RunningNode {
     async fn reload(&self) -> Result<Reloaded, String> {
         let unchanged = |error: &dyn std::fmt::Display| format!("all settings stay as they are: {error}");
         let new = Config::read_again().map_err(|error| unchanged(&error))?;
-        let web = web::Settings::load(&new.web).map_err(|error| unchanged(&error))?;
+        let web = crate::web_identity::Settings::load(&new.web).map_err(|error| unchanged(&error))?;
         self.web.check(&web).map_err(|error| unchanged(&error))?;
         let reloaded = {
             let mut config = self.config.lock().unwrap_or_else(PoisonError::into_inner);

@@ -37,7 +37,7 @@ use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
 use crate::os::terminal;
 use crate::service::admin::protocol::Action;
 use crate::trust::join_code::JoinLink;
-use crate::web::WebStatus;
+use crate::web_identity::WebStatus;
 
 /// Fsync latency at which a disk is refused. An election takes two, and people would wait a second for each message.
 const FSYNC_MAX: Duration = Duration::from_millis(500);

@@ -11,7 +11,7 @@ use super::confirm::{self, Declined};
 use super::manage::CommandError;
 use crate::env::day;
 use crate::os::terminal;
-use crate::web::WebStatus;
+use crate::web_identity::WebStatus;
 
 /// Runs `node web rotate`. It shows the consequences and asks first, unless `yes` is set.
 ///

@@ -80,7 +80,7 @@ use crate::raft::monitor::alerts;
 use crate::storage::tables::usage::Quota;
 use crate::task;
 use crate::trust::chains::Chains;
-use crate::web::Site;
+use crate::web_identity::Site;
 pub use admin::AdminHandle;
 pub use auth::login_throttle::Counts as LoginFailureCounts;
 use auth::login_throttle::LoginThrottle;

@@ -51,7 +51,7 @@ use crate::bridge::{self, Handover, Replies};
 use crate::config::args::Plaintext;
 use crate::env::Clock;
 use crate::limits::{HANDSHAKE_TIMEOUT, MAX_CLIENTS_DEFAULT, STALL_TIMEOUT};
-use crate::web::Site;
+use crate::web_identity::Site;
 
 /// Settings of the transport.
 #[derive(Debug, Clone)]

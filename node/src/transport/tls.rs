@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use super::sniff::Http;
 use crate::limits::TLS_RECORD_BYTES_MAX;
 use crate::trust::setup::{ALPN_CLIENT, ALPN_GRPC, ALPN_WEB};
-use crate::web::Site;
+use crate::web_identity::Site;
 
 /// Bytes that a record adds to its content: header, content type and tag.
 const RECORD_OVERHEAD: usize = 5 + 1 + 16;

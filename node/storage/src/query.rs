@@ -10,6 +10,7 @@ mod codes;
 pub mod conversations;
 pub mod devices;
 pub(crate) mod directory;
+pub mod export;
 mod files;
 pub mod maintenance;
 pub mod people;
@@ -17,7 +18,6 @@ pub mod revisions;
 pub mod rooms;
 pub mod sync;
 pub mod timeline;
-pub mod transfer;
 
 use std::cell::RefCell;
 use std::ops::Range;

@@ -15,7 +15,7 @@ use wire::v2::room::{Act, Role, Room};
 
 use super::{Machine, anonymous, as_device, as_operator, ops, refused};
 use crate::query::StateReader;
-use crate::query::transfer::{Line, MessageLine};
+use crate::query::export::{Line, MessageLine};
 
 const DIGEST: [u8; 32] = [7; 32];
 

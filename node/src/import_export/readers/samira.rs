@@ -18,16 +18,16 @@ use wire::v2::notify::NotifyLevel;
 use wire::v2::request::Notify;
 use wire::v2::room::{Act, Role};
 
-use crate::storage::query::transfer::{
+use crate::import_export::dataset::{Conversation, Dataset, Malformed};
+use crate::storage::query::export::{
     BlobLine, FORMAT_VERSION, FileLine, Line, MemberLine, MessageLine, PersonLine, ROLES,
 };
-use crate::transfer::dataset::{Conversation, Dataset, Malformed};
 
 /// Longest line in bytes. JSON takes up to six for one byte of text.
 const LINE_BYTES_MAX: u64 = 7 * MESSAGE_TEXT_BYTES_MAX as u64;
 
 /// Reads an export.
-pub(in crate::transfer) fn read(mut input: impl BufRead, now_ms: u64) -> Result<Dataset, Malformed> {
+pub(in crate::import_export) fn read(mut input: impl BufRead, now_ms: u64) -> Result<Dataset, Malformed> {
     let mut reader = Reader { data: Dataset::new(now_ms), ..Reader::default() };
     let mut bytes = Vec::new();
     loop {

@@ -8,7 +8,7 @@ use std::marker::PhantomData;
 use serde::de::{self, DeserializeOwned, Deserializer as _, SeqAccess, Visitor};
 use zip::ZipArchive;
 
-use crate::transfer::dataset::Malformed;
+use crate::import_export::dataset::Malformed;
 
 /// Largest entry in bytes. The biggest one is `users.json`, with about 2 KiB per person.
 const ENTRY_BYTES_MAX: u64 = 128 << 20;

@@ -16,9 +16,9 @@ use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
 use self::archive::Archive;
+use crate::import_export::dataset::{Conversation, Dataset, Malformed, printable};
 use crate::slack::markup;
-use crate::storage::query::transfer::{PersonLine, RoomLine};
-use crate::transfer::dataset::{Conversation, Dataset, Malformed, printable};
+use crate::storage::query::export::{PersonLine, RoomLine};
 
 const USERS: &str = "users.json";
 
@@ -89,7 +89,7 @@ struct Post {
 }
 
 /// Reads an export.
-pub(in crate::transfer) fn read(input: impl Read + Seek, now_ms: u64) -> Result<Dataset, Malformed> {
+pub(in crate::import_export) fn read(input: impl Read + Seek, now_ms: u64) -> Result<Dataset, Malformed> {
     let mut archive = Archive::open(input)?;
     if !archive.files.contains_key(USERS) {
         return Err(Malformed(format!("it is not a Slack export: it has no {USERS} at its top level")));

@@ -10,10 +10,10 @@ use wire::limits::VIEW_LIMIT_MAX;
 use wire::v2::room::Role;
 use zeroize::Zeroizing;
 
+use crate::import_export::dataset::{Conversation, Dataset, Malformed};
 use crate::service::is_digest;
 use crate::storage::original::{OriginalDb, OriginalError, User};
-use crate::storage::query::transfer::PersonLine;
-use crate::transfer::dataset::{Conversation, Dataset, Malformed};
+use crate::storage::query::export::PersonLine;
 
 impl From<OriginalError> for Malformed {
     fn from(error: OriginalError) -> Malformed {
@@ -22,7 +22,7 @@ impl From<OriginalError> for Malformed {
 }
 
 /// Parses `UTC`, an offset such as `+02:00`, or the name of a zone in the system's database.
-pub(in crate::transfer) fn parse_zone(name: &str) -> Option<TimeZone> {
+pub(in crate::import_export) fn parse_zone(name: &str) -> Option<TimeZone> {
     if name == "UTC" {
         return Some(TimeZone::utc());
     }
@@ -48,7 +48,7 @@ fn parse_time_ms(timestamp: &str, zone: &TimeZone) -> Option<u64> {
 }
 
 /// Reads the database, whose times are local to `zone`.
-pub(in crate::transfer) fn read(path: &Path, zone: &TimeZone, now_ms: u64) -> Result<Dataset, Malformed> {
+pub(in crate::import_export) fn read(path: &Path, zone: &TimeZone, now_ms: u64) -> Result<Dataset, Malformed> {
     let (database, mut data) = (OriginalDb::open(path)?, Dataset::new(now_ms));
     let mut by_key = BTreeMap::new();
     for user in database.users()? {

@@ -21,7 +21,7 @@ use super::export::files_beside;
 use super::plan::{DatasetKeys, Plan, assign_names};
 use super::readers::{original, samira, slack};
 use super::report::{Imported, ResetLink};
-use crate::config::transfer::{ImportArgs, ImportFormat};
+use crate::config::import::{ImportArgs, ImportFormat};
 use crate::env::{Clock, Entropy};
 use crate::files::census::counted;
 use crate::operator::admin::{self, AskError, Barrier, Request};

@@ -11,7 +11,7 @@ use super::report::Counts;
 use crate::storage::files::Directory;
 use crate::storage::free_space::{DataDisk, NoSpace};
 use crate::storage::query::StateReader;
-use crate::storage::query::transfer::{ExportError, Line, MessageLine};
+use crate::storage::query::export::{ExportError, Line, MessageLine};
 
 /// Bytes of an attached file that are copied at a time.
 const COPY_BYTES: usize = 1 << 20;

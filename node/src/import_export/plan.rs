@@ -174,7 +174,7 @@ mod tests {
     use super::*;
     use crate::storage::machine::state::StateDb;
     use crate::storage::query::StateReader;
-    use crate::storage::query::transfer::PersonLine;
+    use crate::storage::query::export::PersonLine;
     use crate::storage::testing::{Machine, START_MS, as_operator};
 
     fn people(names: &[&str]) -> Dataset {

@@ -15,7 +15,7 @@ use wire::{names, text};
 use zeroize::Zeroizing;
 
 use super::report::{Changes, Counts};
-use crate::storage::query::transfer::{PersonLine, RoomLine};
+use crate::storage::query::export::{PersonLine, RoomLine};
 
 /// How far the clock that wrote a file may have been ahead. A later message would hold up retention until its time.
 const CLOCK_AHEAD_MS_MAX: u64 = 24 * 60 * 60 * 1000;
