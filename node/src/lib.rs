@@ -10,7 +10,8 @@
 //! * [`fairness`], [`slot_pool`]: rate limits, fair queues, per-subnet quotas and the connection limit.
 //! * [`http`](mod@crate::http), [`grpc`], [`serial`]: the same path for browsers, gRPC clients and boards on serial links.
 //! * [`chat_state`], [`storage`], [`query_pool`]: the replicated state machine, its SQLite databases, and their readers.
-//! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and bootstrapping or joining a cluster.
+//! * [`raft`], [`quic`], [`cluster`]: consensus, peer links, and this server's identity.
+//! * [`bootstrap`], [`rejoin`]: creating or joining a cluster, and rejoining it after data loss.
 //! * [`files`]: replicated storage for the bytes of attachments.
 //! * [`backup`]: backups and disaster recovery.
 //! * [`import_export`]: export, and import from other systems.
@@ -29,24 +30,18 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 pub mod backup;
+pub mod bootstrap;
 pub mod bridge;
-pub mod cluster;
 pub mod config;
-pub mod fairness;
-pub mod files;
 pub mod grpc;
-pub mod host;
 pub mod http;
 pub mod import_export;
-pub mod limits;
 pub mod listen;
 pub mod operator;
 pub mod origin;
 pub mod os;
 pub mod payload;
-pub mod query_pool;
-pub mod quic;
-pub mod raft;
+pub mod rejoin;
 mod replayed;
 pub mod run;
 pub mod serial;
@@ -54,9 +49,11 @@ pub mod service;
 mod slack;
 pub mod slot_pool;
 pub mod telemetry;
+#[cfg(test)]
+mod testing;
 pub mod transport;
-pub mod trust;
 pub mod web_identity;
 
-pub use node_base::{causes, env, histogram, task, trace_hooks, tunables};
-pub use node_storage as storage;
+pub use node_base::{causes, env, fairness, histogram, host, limits, task, trace_hooks, tunables};
+pub use node_consensus::{cluster, files, quic, raft, trust};
+pub use node_storage::{self as storage, query_pool};

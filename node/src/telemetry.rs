@@ -1,5 +1,5 @@
 //! Logging to standard error. `SAMIRA_LOG_FILTER`, or else `RUST_LOG`, sets the filter: a level, followed by per-module
-//! levels, like `info,node::quic=debug`.
+//! levels, like `info,node_consensus::quic=debug`.
 
 use std::sync::OnceLock;
 
@@ -35,7 +35,7 @@ pub fn start(format: LogFormat) {
         LogFormat::Json => logs.json().finish().with(changeable(filter)).init(),
     }
     if let Some(error) = error {
-        tracing::warn!(%error, "the filter in SAMIRA_LOG_FILTER or RUST_LOG was ignored; write it like info,node::quic=debug");
+        tracing::warn!(%error, "the filter in SAMIRA_LOG_FILTER or RUST_LOG was ignored; write it like info,node_consensus::quic=debug");
     }
 }
 
@@ -64,7 +64,8 @@ pub fn choose(filter: &str) -> Result<(), String> {
     if let Some(word) = filter.split(',').find(|part| !part.contains('=') && part.parse::<LevelFilter>().is_err()) {
         return Err(format!("{word:?} is not a log level: choose error, warn, info, debug, trace, off or default"));
     }
-    let filter = filter.parse::<Targets>().map_err(|error| format!("{error}; write it like info,node::quic=debug"))?;
+    let filter =
+        filter.parse::<Targets>().map_err(|error| format!("{error}; write it like info,node_consensus::quic=debug"))?;
     let change = CHANGE.get().ok_or("this process does not log")?;
     change(filter).map_err(|error| error.to_string())
 }

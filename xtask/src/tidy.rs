@@ -47,9 +47,9 @@ const OWNED: &[Owned] = &[
     Owned {
         name: "quinn",
         owners: &[
-            "node/src/quic",
+            "node/consensus/src/quic",
             // The TLS settings for QUIC have types from quinn.
-            "node/src/trust",
+            "node/consensus/src/trust",
             "tests/src/impostor.rs",
             "tests/dos/src/attacks/joins.rs",
             "tests/tests/security/join_codes.rs",
@@ -58,12 +58,12 @@ const OWNED: &[Owned] = &[
     Owned {
         name: "rustls",
         owners: &[
-            "node/src/trust",
+            "node/consensus/src/trust",
             "node/src/transport",
             // These folders use only the types of certificates and keys.
-            "node/src/quic",
-            "node/src/raft",
-            "node/src/cluster",
+            "node/consensus/src/quic",
+            "node/consensus/src/raft",
+            "node/consensus/src/cluster",
             "node/src/grpc",
             "node/src/http",
             "node/src/web_identity",
@@ -83,7 +83,7 @@ const OWNED: &[Owned] = &[
     Owned { name: "tachys", owners: &["client-fltk/web/src"] },
     Owned { name: "axum", owners: &["node/src/http"] },
     Owned { name: "tokio_tungstenite", owners: &["node/src/http/websocket.rs"] },
-    Owned { name: "openraft", owners: &["node/src/raft"] },
+    Owned { name: "openraft", owners: &["node/consensus/src/raft"] },
     Owned { name: "fltk", owners: &["client-fltk/src/view", "client-fltk/src/look", "client-fltk/src/main.rs"] },
     Owned { name: "accesskit", owners: &["client-fltk/src/view"] },
     Owned { name: "accesskit_unix", owners: &["client-fltk/src/view/accessibility.rs"] },
@@ -122,9 +122,12 @@ const FORBIDDEN: &[Forbidden] = &[
         under: "node/chat/src",
         names: &["std::fs", "std::net", "std::thread", "Instant", "SystemTime", "HashMap", "HashSet"],
     },
-    Forbidden { under: "node/src/trust", names: &["crate::quic", "crate::raft", "crate::cluster", "crate::config"] },
+    Forbidden {
+        under: "node/consensus/src/trust",
+        names: &["crate::quic", "crate::raft", "crate::cluster", "crate::config"],
+    },
     Forbidden { under: "node/src/transport", names: &["crate::raft", "chat_state", "crate::storage", "crate::quic"] },
-    Forbidden { under: "node/src/raft", names: &["crate::transport", "crate::service"] },
+    Forbidden { under: "node/consensus/src/raft", names: &["crate::transport", "crate::service"] },
     Forbidden { under: "client-fltk", names: &["node"] },
     Forbidden {
         under: "client-fltk/core/src",

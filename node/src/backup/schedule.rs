@@ -329,9 +329,9 @@ fn stamp(ms: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::identity::tests::{bootstrapped, names};
     use crate::storage::machine::state::StateDb;
     use crate::storage::testing::Machine;
+    use crate::testing::{bootstrapped, names};
     use crate::trust::ca::Ca;
 
     fn inner(directory: &Path) -> Inner {

@@ -72,7 +72,7 @@ pub enum AdminCommand {
     },
     /// Change the log filter until the next restart
     LogLevel {
-        /// A level with optional per-module levels, like info,node::quic=debug; or `default`
+        /// A level with optional per-module levels, like info,node_consensus::quic=debug; or `default`
         #[arg(value_name = "LEVEL")]
         filter: String,
         /// Data directory of the node to ask.

@@ -4,7 +4,7 @@ use std::error::Error;
 
 use super::report;
 use crate::backup::{chown_to_directory_owner, schedule};
-use crate::cluster::bootstrap::bootstrap;
+use crate::bootstrap::bootstrap;
 use crate::cluster::identity::{DataDir, IDENTITY};
 use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};

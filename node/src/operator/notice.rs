@@ -8,7 +8,7 @@ use admin_cli::qr;
 use node_base::program::NODE;
 use serde_json::{Value, json};
 
-use crate::cluster::bootstrap::Progress;
+use crate::bootstrap::Progress;
 use crate::config::args::LogFormat;
 use crate::operator::banner::Banner;
 use crate::operator::report::moment;

@@ -23,11 +23,11 @@ use super::poll_loop::PollLoop;
 use super::refusal::Refusal;
 use super::*;
 use crate::bridge::{ConnId, Event, InputBatch, Outgoing};
-use crate::cluster::identity::tests::bootstrapped;
 use crate::limits::{
     CLIENT_DEAD_AFTER, CLIENT_KEEP_ALIVE, CLIENT_KEEP_ALIVE_INTERVAL, CLIENT_SEND_BUFFER_BYTES, OUTBOX_BYTES_MAX,
     REFUSED_WAITING_MAX,
 };
+use crate::testing::bootstrapped;
 use crate::trust::chains::Chains;
 use crate::trust::setup::client_server;
 

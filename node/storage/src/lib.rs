@@ -18,11 +18,11 @@
 //! reader is waiting.
 //!
 //! * [`raft_log`]: the Raft log in `log.db`.
-//! * [`machine`], [`tables`], [`schema`]: the apply thread, and the rows and migrations of `state.db`.
+//! * [`machine`], [`tables`], [`schema`]: the apply thread, and the rows and schema of `state.db`.
 //! * [`files`]: the bytes of attachments, each in a plain file.
 //! * [`old_backup`]: conversion of a pre-release backup.
 //! * [`original`]: reader of a database of the original system.
-//! * [`query`], [`inspect`]: read-only queries.
+//! * [`query`], [`inspect`], [`query_pool`]: read-only queries, and the threads that run them.
 //! * [`search`]: message search, with its index in a third, disposable file.
 //! * [`machine::snapshot`]: Raft snapshot files.
 //! * `sqlite`: helpers for both databases.
@@ -39,6 +39,7 @@ pub mod machine;
 pub mod old_backup;
 pub mod original;
 pub mod query;
+pub mod query_pool;
 pub mod raft_log;
 mod schema;
 pub mod search;

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use node::backup::recover::recover;
-use node::cluster::bootstrap::BootstrapError;
+use node::bootstrap::BootstrapError;
 use node::cluster::identity::IdentityError;
 use node::config::args::RunArgs;
 use node::config::resolved::Config;

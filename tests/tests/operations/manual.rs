@@ -159,7 +159,7 @@ fn every_command_of_the_manual_works() {
     let checked = page.run(&first, "node check", &[("check", &format!("check --config {config}"))]);
     assert!(checked.contains("closed"), "{checked}");
     first.stop();
-    let logged = "SAMIRA_LOG_FILTER=info,node::quic=debug,openraft=off node --data-dir /srv/samira";
+    let logged = "SAMIRA_LOG_FILTER=info,node_consensus::quic=debug,openraft=off node --data-dir /srv/samira";
     page.serve(&mut first, logged, &at_first);
 
     // Backups, and the removal of a server.

@@ -1,0 +1,45 @@
+//! The recovery passphrase, which encrypts the backups of a cluster that `node setup` has installed.
+//!
+//! Each joining server receives it, so the one that the operator wrote down opens the backups of all later servers.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use node_base::env::Entropy;
+
+use super::identity::{DataDir, IdentityError};
+
+/// Name of its file in the data directory.
+pub const FILE: &str = "recovery-passphrase";
+
+/// Crockford's base32, which has no letters that look like digits.
+const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
+
+/// The file with the passphrase in the data directory `data`, if there is one.
+pub fn file(data: &Path) -> Option<PathBuf> {
+    Some(data.join(FILE)).filter(|path| path.exists())
+}
+
+/// Generates a passphrase of 120 bits, in six groups of four characters.
+///
+/// # Errors
+/// The random source failed.
+pub fn generate(entropy: Entropy) -> Result<String, getrandom::Error> {
+    let characters = entropy.bytes::<24>()?.map(|byte| char::from(ALPHABET[usize::from(byte % 32)]));
+    Ok(Vec::from_iter(characters.chunks(4).map(String::from_iter)).join("-"))
+}
+
+impl DataDir {
+    /// The recovery passphrase, if this server has one.
+    pub fn passphrase(&self) -> Option<String> {
+        fs::read_to_string(self.file(FILE)).ok()?.lines().next().map(str::to_owned)
+    }
+
+    /// Stores the recovery passphrase.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn save_passphrase(&self, passphrase: &str) -> Result<(), IdentityError> {
+        self.write(FILE, 0o600, format!("{passphrase}\n").as_bytes())
+    }
+}

@@ -1,0 +1,122 @@
+//! Flow control for the file traffic to one peer, which yields to heartbeats and text.
+//!
+//! Stream priorities order only what is still in this process. To keep the queues of the network short too, the size of a
+//! range follows the round-trip time, as in LEDBAT (RFC 6817).
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use node_base::limits::CALL_TIMEOUT;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use wire::limits::FILE_RANGE_BYTES_MAX;
+use wire::replication::rpc::{PeerReply, PeerRequest};
+
+use crate::quic::endpoint::Linked;
+use crate::quic::peer::{Lane, Peer};
+
+/// Calls in flight to one peer. Their bytes must stay far below quinn's send buffer of 10 MB, which all streams share.
+const CALLS_MAX: usize = 2;
+
+/// Bytes of the first range on a link, and of the smallest: a quarter of a second at 128 kbit/s.
+const RANGE_BYTES_MIN: usize = 4 << 10;
+
+/// Queueing delay at which ranges shrink. The link's congestion controller reacts only at 100 ms, so files back off first.
+const QUEUE_DELAY_MAX: Duration = Duration::from_millis(25);
+
+/// One link to a peer.
+pub(super) struct Link {
+    peer: Arc<Peer>,
+    /// Number of the link. A later one may take another path, and is measured again.
+    number: usize,
+    calls: Semaphore,
+    window: Mutex<Window>,
+}
+
+struct Window {
+    range_bytes: usize,
+    round_trip_min: Duration,
+}
+
+impl Window {
+    /// Adapts the size of a range to the round trip after a call; `None` if the call has failed.
+    fn adapt(&mut self, round_trip: Option<Duration>) {
+        self.round_trip_min = self.round_trip_min.min(round_trip.unwrap_or(Duration::MAX));
+        let is_idle = round_trip.is_some_and(|round_trip| round_trip - self.round_trip_min < QUEUE_DELAY_MAX);
+        let bytes = if is_idle { self.range_bytes + self.range_bytes / 2 } else { self.range_bytes / 2 };
+        self.range_bytes = bytes.clamp(RANGE_BYTES_MIN, FILE_RANGE_BYTES_MAX);
+    }
+}
+
+impl Link {
+    pub(super) fn new(linked: &Linked) -> Link {
+        let window = Mutex::new(Window { range_bytes: RANGE_BYTES_MIN, round_trip_min: linked.peer.round_trip() });
+        Link { peer: linked.peer.clone(), number: linked.link, calls: Semaphore::new(CALLS_MAX), window }
+    }
+
+    pub(super) fn is(&self, linked: &Linked) -> bool {
+        (self.node(), self.number) == (linked.peer.id(), linked.link)
+    }
+
+    /// Node id of the peer.
+    pub(super) fn node(&self) -> u64 {
+        self.peer.id()
+    }
+
+    /// Waits in line for one call. `None` if the peer is not connected by then.
+    pub(super) async fn acquire(&self) -> Option<Permit<'_>> {
+        let permit = self.calls.acquire().await.ok()?;
+        self.peer.is_connected().then_some(Permit { link: self, _permit: permit })
+    }
+
+    fn window(&self) -> MutexGuard<'_, Window> {
+        self.window.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The right to make one call.
+pub(super) struct Permit<'l> {
+    link: &'l Link,
+    _permit: SemaphorePermit<'l>,
+}
+
+impl Permit<'_> {
+    /// Bytes of a file that the request or its reply may carry.
+    pub(super) fn bytes_max(&self) -> usize {
+        self.link.window().range_bytes
+    }
+
+    /// Sends a request. `None` if there is no reply.
+    pub(super) async fn call(self, request: &PeerRequest<'_>) -> Option<PeerReply> {
+        let peer = &self.link.peer;
+        let reply = peer.call(Lane::File, request, CALL_TIMEOUT).await.ok();
+        let carried = match (request, &reply) {
+            (PeerRequest::FileAppend { bytes, .. }, _) => bytes.len(),
+            (_, Some(PeerReply::FileRange(bytes))) => bytes.len(),
+            _ => 0,
+        };
+        // A short range shows nothing about a longer one.
+        let mut window = self.link.window();
+        if reply.is_none() || carried >= window.range_bytes / 2 {
+            window.adapt(reply.as_ref().map(|_| peer.round_trip()));
+        }
+        reply
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ranges_grow_until_a_queue_builds_up() {
+        let ms = |ms| Some(Duration::from_millis(ms));
+        let mut window = Window { range_bytes: RANGE_BYTES_MIN, round_trip_min: Duration::from_millis(400) };
+        (0..20).for_each(|_| window.adapt(ms(300)));
+        assert_eq!(window.range_bytes, FILE_RANGE_BYTES_MAX);
+        window.adapt(ms(325));
+        window.adapt(None);
+        assert_eq!(window.range_bytes, FILE_RANGE_BYTES_MAX / 4);
+        (0..20).for_each(|_| window.adapt(ms(400)));
+        assert_eq!(window.range_bytes, RANGE_BYTES_MIN);
+    }
+}

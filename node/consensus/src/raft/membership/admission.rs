@@ -1,0 +1,171 @@
+//! Checks on a joining node before its join code is consumed.
+//!
+//! In this order: the code is valid, no running member has the same name or address, and the joining node and the
+//! leader reach each other. So nothing is dialled without a valid code, and an operator who fixes the problem can reuse
+//! the code.
+
+use admin_cli::time::Time;
+use node_base::limits::{CALL_TIMEOUT, GONE_AFTER, JOIN_CODE_LIFETIME};
+use node_base::program::NODE;
+use node_storage::query::StateReader;
+use wire::replication::command::Command;
+use wire::replication::decode;
+use wire::replication::entry::Member;
+use wire::replication::join::{CrossSignature, JoinRefusal, JoinRequest};
+use wire::replication::rpc::{PeerReply, PeerRequest};
+
+use super::changes::{MemberAdmission, answers};
+use super::key_distribution::key_of_member;
+use crate::cluster::takes_place_of;
+use crate::quic::peer::Lane;
+use crate::quic::probe::ProbeError;
+use crate::raft::election::leader::Leadership;
+use crate::raft::io::read::Freshness;
+use crate::trust::ca;
+use crate::trust::cross_signature::cross_signer;
+use crate::trust::join_code::JoinCode;
+
+/// Liveness of a member that a joining node would replace.
+enum Liveness {
+    Runs,
+    Gone,
+    /// Not certain yet. The text explains why.
+    Unsure(String),
+}
+
+impl MemberAdmission {
+    /// Checks a joining node, on the leader. Returns the members whose place it takes.
+    pub(in crate::raft) async fn check(&self, request: &JoinRequest) -> Result<Vec<Member>, JoinRefusal> {
+        let joiner = &request.member;
+        let former = self.former_member(request);
+        let again = self.check_code(request, former.is_some()).await?;
+        // Apply would refuse this too, but a removed node could then add a log entry with each replay of its code.
+        if self.roster.borrow().removed.contains_key(&joiner.id) {
+            return Err(JoinRefusal::Removed);
+        }
+        let mut replaced = Vec::new();
+        for (member, _) in self.leadership.members() {
+            let is_former = former == Some(member.id);
+            if !is_former && !takes_place_of(joiner, request.named, &member) {
+                continue;
+            }
+            match check_liveness(&self.leadership, &member, is_former).await {
+                Liveness::Gone => replaced.push(member),
+                // The joining node was admitted at an earlier attempt, when the place was free.
+                Liveness::Runs if again => {}
+                Liveness::Runs => return Err(JoinRefusal::Taken { name: member.name, address: member.address }),
+                Liveness::Unsure(reason) => return Err(JoinRefusal::Busy { reason }),
+            }
+        }
+        if !again {
+            self.probe_joiner(request).await?;
+        }
+        Ok(replaced)
+    }
+
+    /// Explains to a joining node why this cluster cannot decide anything.
+    pub(in crate::raft) fn missing_for(&self, request: &JoinRequest) -> String {
+        let missing = self.leadership.missing();
+        if self.leadership.quorum().voters != 2 || self.former_member(request).is_none() {
+            return missing;
+        }
+        let name = &self.identity.name;
+        format!(
+            "{missing}. That one has lost its data, and of two servers the other cannot decide alone: stop {name}, let it go on \
+             alone with `{NODE} recover` there, and start it again. Then this server says how to join it"
+        )
+    }
+
+    /// The member that this joining node was before it lost its data. In place of a join code it shows a
+    /// cross-signature by that member's key, see `node::rejoin`.
+    fn former_member(&self, request: &JoinRequest) -> Option<u64> {
+        let cross_signature = decode::<CrossSignature>(&request.secret).ok()?;
+        let key = ca::key_of_request(&request.csr)?;
+        let (node, by) = cross_signer(&cross_signature, (request.member.id, &key), &self.identity.cluster_id)?;
+        let known = self.leadership.rollback_guard().keys().of(node);
+        let known = known.or_else(|| key_of_member(&self.leadership, node));
+        if self.roster.borrow().removed.contains_key(&node) {
+            return None;
+        }
+        let is_member = self.leadership.members().iter().any(|(member, _)| member.id == node);
+        (is_member && known == Some(by)).then_some(node)
+    }
+
+    /// Checks the join code without consuming it. Returns true if this node has used it before and is retrying. A
+    /// former member's cross-signature is registered as a code here.
+    async fn check_code(&self, request: &JoinRequest, is_former: bool) -> Result<bool, JoinRefusal> {
+        let busy = |reason: String| JoinRefusal::Busy { reason };
+        if self.reads.barrier().await == Freshness::Stale {
+            return Err(busy(self.missing_for(request)));
+        }
+        if !self.apply.publish().await {
+            return Err(busy("the leader's disk hangs".into()));
+        }
+        let (path, hash) = (self.data.file("state.db"), JoinCode::hash(&request.secret));
+        let code = tokio::task::spawn_blocking(move || {
+            let reader = StateReader::open(&path).map_err(|error| error.to_string())?;
+            reader.join_code(&hash).map_err(|error| error.to_string())
+        });
+        let code = code.await.map_err(|error| busy(error.to_string()))?.map_err(busy)?;
+        let Some(code) = code else {
+            if !is_former {
+                return Err(JoinRefusal::CodeUnknown);
+            }
+            let expires_ms = self.clocks.now_ms().saturating_add(JOIN_CODE_LIFETIME.as_millis() as u64);
+            let add = Command::AddJoinCode { hash: JoinCode::hash(&request.secret), expires_ms };
+            return match self.proposer.propose(&add).await {
+                Ok(_) => Ok(false),
+                Err(error) => Err(busy(error.to_string())),
+            };
+        };
+        if code.expires_ms <= self.clocks.now_ms() {
+            return Err(JoinRefusal::CodeExpired);
+        }
+        match code.used_by {
+            None => Ok(false),
+            Some(node) if node == request.member.id => Ok(true),
+            Some(_) => Err(JoinRefusal::CodeUsed),
+        }
+    }
+
+    async fn probe_joiner(&self, request: &JoinRequest) -> Result<(), JoinRefusal> {
+        let (address, own) = (request.member.address.clone(), self.own.borrow().address.clone());
+        let key = ca::key_of_request(&request.csr).ok_or(JoinRefusal::BadRequest)?;
+        let probed = self.leadership.peers().probe(&address, key.pin(), &own).await;
+        probed.map_err(|error| {
+            let node = format_args!("{:016x}", request.member.id);
+            tracing::warn!(node, name = request.member.name, address, ?error, "cannot admit a joining node");
+            match error {
+                ProbeError::Unreached(reason) => JoinRefusal::Unreached { address, reason },
+                ProbeError::OneWay(reason) => {
+                    JoinRefusal::OneWay { name: self.identity.name.clone(), address: own, reason }
+                }
+            }
+        })
+    }
+}
+
+/// Finds out whether a member runs, as far as this node and its linked members know. One that `says_so` itself need not
+/// have been gone for long.
+async fn check_liveness(leadership: &Leadership, member: &Member, says_so: bool) -> Liveness {
+    if member.id == leadership.node() || answers(leadership, member.id).await {
+        return Liveness::Runs;
+    }
+    let called = format!("a server called {} at {}", member.name, member.address);
+    let gone_after = Time(GONE_AFTER);
+    let away = leadership.peers().find(member.id).and_then(|peer| peer.unreached_for());
+    if !says_so && away.is_none_or(|away| away < GONE_AFTER) {
+        return Liveness::Unsure(format!(
+            "{called} was there a moment ago; its place is free once it is gone for {gone_after}"
+        ));
+    }
+    for (other, _) in leadership.members() {
+        let link = leadership.peers().find(other.id).filter(|peer| peer.is_connected() && other.id != member.id);
+        let Some(link) = link else { continue };
+        let asked = link.call(Lane::Control, &PeerRequest::Reaches { node: member.id }, CALL_TIMEOUT).await;
+        if matches!(asked, Ok(PeerReply::Reaches { linked: true })) {
+            return Liveness::Unsure(format!("{called} is reached by {}, though not by the leader", other.name));
+        }
+    }
+    Liveness::Gone
+}

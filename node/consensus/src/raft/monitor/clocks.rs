@@ -1,0 +1,222 @@
+//! Cluster time: the median of the voters' clocks (docs/adr/0061).
+//!
+//! Ordering never depends on clocks, but timestamps, expiry and certificates do. Each node asks the others for their time,
+//! and extrapolates the answers by its monotonic clock.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use node_base::env::{LogTime, WRITTEN_MS};
+use node_base::limits::CALL_TIMEOUT;
+use node_base::task;
+use wire::replication::rpc::{PeerReply, PeerRequest};
+
+use crate::quic::peer::{Lane, Peer};
+use crate::raft::election::leader::Leadership;
+
+/// Difference up to which two clocks count as equal. An operator is warned of a larger one.
+const CLOCK_SKEW_MAX: Duration = Duration::from_secs(2);
+
+/// Interval at which the other nodes are asked for their time.
+const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Bounds of the true time, in milliseconds since 1970, provided that no majority of the clocks is wrong. Both are the median
+/// if the number of voters is odd and all have answered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Bounds {
+    /// The time that a majority of the clocks has reached. Messages and devices expire by it.
+    pub earliest_ms: u64,
+    /// The time that a majority has not passed. Entries are stamped with it, so that nothing seems older than it is.
+    pub latest_ms: u64,
+}
+
+impl Bounds {
+    /// Computes the bounds from times, each with the id of its node. `None` if these nodes are no majority.
+    fn of(mut times: Vec<(u64, u64)>, is_majority: impl Fn(&BTreeSet<u64>) -> bool) -> Option<Bounds> {
+        let completing_majority = |times: &[(u64, u64)]| {
+            let mut nodes = BTreeSet::new();
+            times.iter().find(|(_, node)| nodes.insert(*node) && is_majority(&nodes)).map(|(ms, _)| *ms)
+        };
+        times.sort_unstable();
+        let latest_ms = completing_majority(&times)?;
+        times.reverse();
+        // Boards without a battery may be a majority.
+        let latest_ms = if latest_ms < WRITTEN_MS { times[0].0 } else { latest_ms };
+        Some(Bounds { earliest_ms: completing_majority(&times)?, latest_ms })
+    }
+}
+
+/// What this node knows about the members' clocks. Clones share it.
+#[derive(Debug, Clone)]
+pub struct Clocks {
+    leadership: Leadership,
+    log_time: LogTime,
+    samples: Arc<Mutex<BTreeMap<u64, Sample>>>,
+}
+
+/// The clocks of another node and of this one at the same instant.
+#[derive(Debug, Clone, Copy)]
+struct Sample {
+    at: Instant,
+    theirs_ms: u64,
+    ours_ms: u64,
+}
+
+impl Sample {
+    /// The sample as it would be at `now`, if neither clock was set meanwhile.
+    fn extrapolated(self, now: Instant) -> Sample {
+        let passed_ms = (now - self.at).as_millis() as u64;
+        Sample { at: now, theirs_ms: self.theirs_ms.saturating_add(passed_ms), ours_ms: self.ours_ms + passed_ms }
+    }
+}
+
+impl Clocks {
+    pub(in crate::raft) fn new(leadership: Leadership, log_time: LogTime) -> Self {
+        Clocks { leadership, log_time, samples: Arc::default() }
+    }
+
+    /// [`Bounds::latest_ms`] as far as it is known, or else the time of this machine. Nothing may be deleted by it.
+    pub fn now_ms(&self) -> u64 {
+        self.estimate().0.map_or_else(|| self.leadership.clock().unix_ms(), |bounds| bounds.latest_ms)
+    }
+
+    /// The cluster time, if a majority has answered since this machine's clock was last set.
+    pub fn known(&self) -> Option<Bounds> {
+        let (bounds, is_confirmed) = self.estimate();
+        bounds.filter(|_| is_confirmed)
+    }
+
+    /// Like [`Clocks::known`], but asks the other nodes if necessary.
+    pub async fn now(&self) -> Option<Bounds> {
+        let mut answers = None;
+        loop {
+            if let Some(bounds) = self.known() {
+                return Some(bounds);
+            }
+            answers.get_or_insert_with(|| self.ask_all()).next().await?;
+        }
+    }
+
+    /// The bounds, and whether a majority has confirmed them.
+    ///
+    /// A clock that was set looks the same as a machine that was suspended, after which all samples are behind.
+    fn estimate(&self) -> (Option<Bounds>, bool) {
+        let (clock, node) = (self.leadership.clock(), self.leadership.node());
+        let (now, own_ms) = (clock.monotonic(), clock.unix_ms());
+        let is_own = |ms| !is_skewed(difference(ms, own_ms));
+        let (mut times, mut confirmed) = (vec![(own_ms, node)], BTreeSet::from([node]));
+        for (&member, sample) in self.lock().iter() {
+            let Sample { theirs_ms, ours_ms, .. } = sample.extrapolated(now);
+            // Otherwise the noise of each measurement would move the time back and forth.
+            times.push((if is_own(theirs_ms) { own_ms } else { theirs_ms }, member));
+            confirmed.extend(is_own(ours_ms).then_some(member));
+        }
+        let bounds = Bounds::of(times, |nodes| self.leadership.is_majority(nodes));
+        let bounds = bounds.map(|it| Bounds { latest_ms: self.log_time.correct(it.latest_ms), ..it });
+        (bounds, self.leadership.is_majority(&confirmed))
+    }
+
+    /// Milliseconds by which a member's clock is ahead of this node's.
+    pub fn ahead_ms(&self, member: u64) -> Option<i64> {
+        let (sample, clock) = (*self.lock().get(&member)?, self.leadership.clock());
+        Some(difference(sample.extrapolated(clock.monotonic()).theirs_ms, clock.unix_ms()))
+    }
+
+    /// Asks all linked members for their time, and waits for their answers.
+    pub async fn measure(&self) {
+        self.ask_all().count().await;
+    }
+
+    /// Keeps the samples up to date.
+    pub(in crate::raft) async fn monitor(self) {
+        let mut links = self.leadership.peers().links();
+        loop {
+            let clocks = self.clone();
+            task::spawn(async move { clocks.measure().await });
+            if let Ok(Err(_)) = tokio::time::timeout(CLOCK_CHECK_INTERVAL, links.changed()).await {
+                return;
+            }
+        }
+    }
+
+    fn ask_all(&self) -> FuturesUnordered<impl Future<Output = ()>> {
+        self.leadership.peers().linked().into_iter().map(|linked| self.ask(linked.peer)).collect()
+    }
+
+    async fn ask(&self, peer: Arc<Peer>) {
+        let (clock, member) = (self.leadership.clock(), peer.id());
+        let asked = clock.monotonic();
+        let Ok(PeerReply::Clock { time_ms }) = peer.call(Lane::Control, &PeerRequest::Clock, CALL_TIMEOUT).await else {
+            return;
+        };
+        let (at, ours_ms) = (clock.monotonic(), clock.unix_ms());
+        // The answer dates from some time in the round trip, which is long after a stall.
+        let theirs_ms = ours_ms.clamp(time_ms, time_ms.saturating_add((at - asked).as_millis() as u64));
+        let before = self.lock().insert(member, Sample { at, theirs_ms, ours_ms });
+        let ahead_ms = difference(theirs_ms, ours_ms);
+        if is_skewed(ahead_ms) && !before.is_some_and(|before| is_skewed(difference(before.theirs_ms, before.ours_ms)))
+        {
+            let name = self
+                .leadership
+                .members()
+                .into_iter()
+                .find(|(other, _)| other.id == member)
+                .map(|(other, _)| other.name);
+            tracing::warn!(
+                peer = format_args!("{member:016x}"),
+                name,
+                ahead_ms,
+                "the clocks of this server and of a peer differ; set them right, for example with NTP"
+            );
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Sample>> {
+        self.samples.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Whether a difference is so large that an operator has to know it.
+pub fn is_skewed(ahead_ms: i64) -> bool {
+    u128::from(ahead_ms.unsigned_abs()) > CLOCK_SKEW_MAX.as_millis()
+}
+
+fn difference(theirs: u64, ours: u64) -> i64 {
+    let bounded = |ms: u64| i64::try_from(ms).unwrap_or(i64::MAX);
+    bounded(theirs).saturating_sub(bounded(ours))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bounds_enclose_the_time_of_the_majority() {
+        let check = |voters: usize, times: &[u64], expected: Option<[u64; 2]>| {
+            let times = times.iter().map(|time| WRITTEN_MS + time).zip(1..).collect();
+            let bounds = Bounds::of(times, |nodes| nodes.len() > voters / 2);
+            assert_eq!(bounds.map(|it| [it.earliest_ms, it.latest_ms].map(|ms| ms - WRITTEN_MS)), expected);
+        };
+        check(1, &[5], Some([5, 5]));
+        check(2, &[9, 5], Some([5, 9]));
+        check(3, &[9, 5, 1], Some([5, 5]));
+        check(3, &[1, 5], Some([1, 5]));
+        check(3, &[5], None);
+        check(4, &[5, 5, 9, 5], Some([5, 5]));
+        check(5, &[1, 5, 1], Some([1, 5]));
+    }
+
+    #[test]
+    fn skew_above_two_seconds_is_reported_in_both_directions() {
+        for (ahead_ms, skewed) in
+            [(0, false), (2000, false), (-2000, false), (2001, true), (-2001, true), (i64::MIN, true)]
+        {
+            assert_eq!(is_skewed(ahead_ms), skewed, "{ahead_ms}");
+        }
+        assert_eq!(difference(5, 7), -2);
+        assert_eq!(difference(u64::MAX, 0), i64::MAX);
+    }
+}

@@ -1,0 +1,444 @@
+//! Startup as a member: bootstrap a new cluster, join an existing one, or restart.
+
+use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use node_base::program::NODE;
+use rustls::pki_types::CertificateDer;
+use wire::replication::entry::Member;
+use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
+
+use crate::cluster::addresses::{address_now, joiner_address, own_address};
+use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
+use crate::cluster::takes_place_of;
+use crate::config::error::ConfigError;
+use crate::config::resolved::{CodeSource, Config};
+use crate::limits::LOSSES_MAX;
+use crate::quic::endpoint::EndpointError;
+use crate::quic::join_client::{JoinError, ask_to_join};
+use crate::quic::probe::ProbeResponder;
+use crate::trust::WRONG_SERVER;
+use crate::trust::fingerprint::{Fingerprint, Pin};
+use crate::trust::join_code::JoinCode;
+
+/// Interval between rounds of join requests.
+const JOIN_RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Reasons why this node cannot become a member.
+#[derive(Debug, thiserror::Error)]
+pub enum BootstrapError {
+    /// The data directory cannot be used.
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+    /// `--peers` was given without a join code, and the data directory holds no member.
+    #[error(
+        "this server is not a member of a cluster yet, and --peers needs a --join-code for that: run `{NODE} join-code` \
+         on a server of the cluster, or take the code it printed when it started"
+    )]
+    NoCode,
+    /// The join code cannot be read.
+    #[error(transparent)]
+    Code(#[from] ConfigError),
+    /// The joining node cannot answer the cluster's probe on its own port.
+    #[error("cannot answer the cluster: {0}")]
+    ProbeResponder(#[from] EndpointError),
+    /// The directory holds no member, and `--expect-cluster` names a cluster.
+    #[error(
+        "{directory} holds no server, and --expect-cluster says that it belongs to cluster {expected}: no cluster was created. \
+         Check that the right disk is mounted and the right --data-dir is given. If the disk is lost: run `{NODE} join-code` on \
+         a server of that cluster and start here with --peers and --join-code, as it prints them. To bootstrap a new cluster, \
+         start without --expect-cluster",
+        directory = .directory.display()
+    )]
+    WouldBootstrap {
+        /// Id of the cluster that the operator expects.
+        expected: String,
+        /// The data directory.
+        directory: PathBuf,
+    },
+    /// The directory holds no member, and the node may not bootstrap a cluster by itself.
+    #[error(
+        "{directory} holds no server, and --bootstrap is false: no cluster was created. If this server had data, check that its \
+         disk is mounted. If the data is lost, join with the line that `{NODE} join-code` prints on another server, or use \
+         `{NODE} restore` if none is left. For the first server of a new cluster, run `{NODE} setup`, or `{NODE} init` with the \
+         same --config and --data-dir",
+        directory = .directory.display()
+    )]
+    BootstrapOff {
+        /// The data directory.
+        directory: PathBuf,
+    },
+    /// The directory belongs to another cluster than `--expect-cluster` names.
+    #[error(
+        "{directory} belongs to cluster {found}, and --expect-cluster says {expected}: choose the right directory with \
+         --data-dir, or start with --expect-cluster {found}",
+        directory = .directory.display()
+    )]
+    OtherCluster {
+        /// Id of the cluster that the operator expects.
+        expected: String,
+        /// Id of the cluster that the directory belongs to.
+        found: String,
+        /// The data directory.
+        directory: PathBuf,
+    },
+    /// The directory belongs to a node that has not finished joining. Without `--peers` it would bootstrap a cluster.
+    #[error(
+        "{directory} belongs to a server that has not finished joining a cluster: no cluster was created. Start it again with \
+         --peers and --join-code, as `{NODE} join-code` prints them on a server of that cluster. To bootstrap a new cluster on this \
+         machine, choose another --data-dir",
+        directory = .directory.display()
+    )]
+    HalfJoined {
+        /// The data directory.
+        directory: PathBuf,
+    },
+    /// The directory belongs to a member, and the join code is of another cluster.
+    #[error(
+        "{directory} belongs to cluster {found}, and the join code is of another cluster: nothing was changed. To join that one, \
+         start with another --data-dir; if this directory was bootstrapped by mistake, move it away. To start the server that it \
+         holds, leave --join-code out",
+        directory = .directory.display()
+    )]
+    CodeOfAnother {
+        /// Id of the cluster that the directory belongs to.
+        found: String,
+        /// The data directory.
+        directory: PathBuf,
+    },
+    /// The cluster refused the joining node, with this explanation.
+    #[error("the cluster refused to admit this server: {}", explain(.0))]
+    Refused(JoinRefusal),
+    /// The cluster refused a node that has lost its data and wants to rejoin.
+    #[error("the cluster refuses it: {}", explain(.0))]
+    RejoinRefused(JoinRefusal),
+    /// The cluster does not know a node that has lost its data and wants to rejoin.
+    #[error(
+        "the cluster does not know this server any more: it was removed, or the others went on without it (`{NODE} recover` or \
+         `{NODE} restore`). Move {} away, and join as a new server with the line that `{NODE} join-code` prints there",
+        .directory.display()
+    )]
+    Forgotten {
+        /// The data directory.
+        directory: PathBuf,
+    },
+    /// The node has lost its databases too often to rejoin automatically.
+    #[error(
+        "this server has lost its data {LOSSES_MAX} times, so it does not rejoin automatically: check its disk first. When nobody \
+         needs the old files any more, delete the directories {}, and it rejoins at its next start", .lost.display()
+    )]
+    TooManyLosses {
+        /// Pattern for the directories with the old files.
+        lost: PathBuf,
+    },
+    /// This node was a member and was removed.
+    #[error(transparent)]
+    Removed(#[from] RemovedError),
+    /// Joining failed permanently, so a retry would not help.
+    #[error(transparent)]
+    Join(#[from] JoinError),
+}
+
+/// Explanation for a machine that has only link-local addresses.
+const NO_ADDRESS: &str = "this machine has only link-local addresses, which cannot be reached by servers \
+    elsewhere; give it another one, or say with --advertise HOST:PORT where the others reach it. The join code is not used up";
+
+/// This node was removed from its cluster.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "this server ({name}, id {node:016x}) was removed from cluster {cluster} on {by} and takes no part in it any more. It has deleted \
+     its copy of the cluster's key. Its data directory {directory} still holds the messages: move it away, and delete it when they are no longer needed. To let this machine \
+     join as a new server: run `{NODE} join-code` on a server of the cluster, and start `{NODE}` here with the line it prints",
+    directory = .directory.display()
+)]
+pub struct RemovedError {
+    /// Name of this node.
+    pub name: String,
+    /// Id of this node: names may repeat.
+    pub node: u64,
+    /// Name of the cluster that it was in.
+    pub cluster: String,
+    /// Name of the server on which an operator asked for the removal.
+    pub by: String,
+    /// Data directory of this node.
+    pub directory: PathBuf,
+}
+
+impl RemovedError {
+    /// Describes the removal of the node in this data directory. `by` is the server on which an operator asked for it.
+    pub fn new(identity: &Identity, by: &str, data: &DataDir) -> Self {
+        RemovedError {
+            name: identity.name.clone(),
+            node: identity.node,
+            cluster: identity.cluster_name.clone(),
+            by: by.to_owned(),
+            directory: data.path().to_owned(),
+        }
+    }
+}
+
+/// Bootstrap and join progress that is shown to the operator.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Progress {
+    /// A cluster was bootstrapped, possibly by mistake: an unmounted disk looks like an empty directory.
+    Bootstrapped {
+        /// Id of the new cluster.
+        cluster_id: String,
+        /// The data directory.
+        directory: PathBuf,
+    },
+    /// This joining node takes the place of a member that is not reached.
+    Replaces {
+        /// Id of that member, hexadecimal.
+        id: String,
+        /// Name of that member.
+        name: String,
+        /// Address of that member.
+        address: String,
+    },
+    /// The databases of this node are lost, and the automatic rejoin begins.
+    Lost {
+        /// Description of the damage, without advice.
+        why: String,
+    },
+    /// The automatic rejoin is complete.
+    Rejoined {
+        /// Directory with the old files.
+        lost_dir: PathBuf,
+    },
+    /// No server has decided yet whether this one may join.
+    Joining {
+        /// Answer or error of each peer, separated by semicolons.
+        missing: String,
+    },
+}
+
+/// Restarts as an existing member, joins a cluster, or bootstraps a new one.
+///
+/// `listen` is the listening address with its real port. `socket` is the UDP socket there, on which the cluster probes
+/// a joining node. `report` receives the progress.
+///
+/// # Errors
+/// See [`BootstrapError`]. Servers that cannot be reached are no error: the node goes on asking them.
+pub async fn bootstrap_or_join(
+    config: &Config,
+    data: &DataDir,
+    listen: SocketAddr,
+    socket: UdpSocket,
+    report: impl Fn(Progress),
+) -> Result<Identity, BootstrapError> {
+    let expected = config.expect_cluster.as_ref();
+    if let Some(mut identity) = data.identity()? {
+        if let Some(expected) = expected.filter(|id| **id != identity.cluster_id) {
+            let (expected, found) = (expected.clone(), identity.cluster_id);
+            return Err(BootstrapError::OtherCluster { expected, found, directory: data.path().to_owned() });
+        }
+        if let Some(by) = &identity.removed_by {
+            // The key is usually deleted when the node learns of its removal, but the process may have been stopped
+            // before.
+            data.erase_ca_keys()?;
+            return Err(RemovedError::new(&identity, by, data).into());
+        }
+        if !config.trust_data {
+            data.refuse_stale(&identity)?;
+        } else if identity.stale.take().is_some() {
+            data.keep(&identity)?;
+        }
+        data.finish_ca_rotation()?;
+        // The code often stays in a service's unit file after the node has joined. One that cannot be read any more is
+        // not needed.
+        let code = config.join_code.as_ref().and_then(CodeSource::without_prompt);
+        if let Some(code) = code
+            && !data.knows_pin(&identity, code.pin)?
+        {
+            let (found, directory) = (identity.cluster_id, data.path().to_owned());
+            return Err(BootstrapError::CodeOfAnother { found, directory });
+        }
+        if config.named && config.name != identity.name {
+            let (name, given) = (&identity.name, &config.name);
+            tracing::warn!(name, given, "a server keeps the name it joined with; the one given now is not used");
+        }
+        let advertise = config.advertise.clone().or_else(|| identity.advertise.clone());
+        let address = advertise.clone().unwrap_or_else(|| address_now(listen, &identity.address, &[]));
+        if identity.recovered || (&address, &advertise) != (&identity.address, &identity.advertise) {
+            (identity.address, identity.advertise, identity.recovered) = (address, advertise, false);
+            data.keep(&identity)?;
+        }
+        return Ok(identity);
+    }
+    if config.peers.is_empty() {
+        if !config.bootstrap {
+            return Err(BootstrapError::BootstrapOff { directory: data.path().to_owned() });
+        }
+        let identity = bootstrap(config, data, listen)?;
+        let (cluster_id, directory) = (identity.cluster_id.clone(), data.path().to_owned());
+        tracing::info!(cluster_id, directory = %directory.display(), "bootstrapped a new cluster");
+        report(Progress::Bootstrapped { cluster_id, directory });
+        return Ok(identity);
+    }
+    let source = config.join_code.clone().ok_or(BootstrapError::NoCode)?;
+    // Reads on another thread: somebody may still have to type the code, and signals have to be handled meanwhile.
+    let read = tokio::task::spawn_blocking(move || source.code());
+    let joiner = JoiningNode {
+        name: &config.name,
+        named: config.named,
+        advertise: config.advertise.as_ref(),
+        peers: &config.peers,
+        expect_cluster: expected.map(String::as_str),
+        code: &read.await.expect("reading does not panic")?,
+    };
+    join(&joiner, data, listen, socket, &report).await
+}
+
+/// Bootstraps a new cluster in a data directory that holds no server.
+///
+/// # Errors
+/// The directory is of a server that was joining, the settings name another cluster, or a file cannot be written.
+pub fn bootstrap(config: &Config, data: &DataDir, listen: SocketAddr) -> Result<Identity, BootstrapError> {
+    if data.is_joining()? {
+        return Err(BootstrapError::HalfJoined { directory: data.path().to_owned() });
+    }
+    if let Some(expected) = &config.expect_cluster {
+        return Err(BootstrapError::WouldBootstrap { expected: expected.clone(), directory: data.path().to_owned() });
+    }
+    let address = config.advertise.clone().unwrap_or_else(|| own_address(listen));
+    let advertise = config.advertise.clone();
+    Ok(data.bootstrap(Names { node: &config.name, cluster: &config.cluster_name, address, advertise })?)
+}
+
+/// A node that wants to join a cluster.
+pub(super) struct JoiningNode<'a> {
+    pub(super) name: &'a str,
+    /// Whether an operator chose the name.
+    pub(super) named: bool,
+    /// Address that an operator chose.
+    pub(super) advertise: Option<&'a String>,
+    /// Addresses of members to ask.
+    pub(super) peers: &'a [String],
+    pub(super) expect_cluster: Option<&'a str>,
+    pub(super) code: &'a JoinCode,
+}
+
+/// Joins a cluster, and stores the new identity in `data`.
+pub(super) async fn join(
+    joiner: &JoiningNode<'_>,
+    data: &DataDir,
+    listen: SocketAddr,
+    socket: UdpSocket,
+    report: &impl Fn(Progress),
+) -> Result<Identity, BootstrapError> {
+    let &JoiningNode { name, named, advertise, code, .. } = joiner;
+    let (node, csr) = data.prepare_to_join()?;
+    let (certificate, key) = data.joiner_credentials()?;
+    let responder = ProbeResponder::start(socket, certificate, key, code.pin)?;
+    let request = |local: IpAddr| {
+        // The cluster can reach this node at the address from which the connection to it leaves. An operator's
+        // `--advertise` and a single listening address go first.
+        let address = advertise.cloned().or_else(|| joiner_address(listen, local)).ok_or(NO_ADDRESS)?;
+        Ok(JoinRequest {
+            secret: code.secret.clone(),
+            csr: csr.clone(),
+            member: Member { id: node, address, name: name.to_owned() },
+            named,
+        })
+    };
+    let asked = ask_all(joiner, &request, report).await;
+    responder.stop().await;
+    let (reply, ca, known_peers) = asked?;
+    match reply {
+        JoinReply::Admitted { cluster_id, cluster_name, certificate, address, members, passphrase } => {
+            let me = Member { id: node, address: address.clone(), name: name.to_owned() };
+            for old in members.into_iter().filter(|old| takes_place_of(&me, named, old)) {
+                report(Progress::Replaces { id: format!("{:016x}", old.id), name: old.name, address: old.address });
+            }
+            // The code may carry the pin of a CA that has been replaced.
+            let is_former = Pin::of_certificate(&ca) != Some(code.pin);
+            let former_pins = if is_former { vec![code.pin.to_string()] } else { Vec::new() };
+            let identity = Identity {
+                node,
+                name: name.to_owned(),
+                cluster_id,
+                cluster_name,
+                address,
+                advertise: advertise.cloned(),
+                former_pins,
+                known_peers: known_peers.keys.into_iter().map(|(node, key)| (node, Fingerprint(key))).collect(),
+                ..Identity::default()
+            };
+            data.save_cross_signatures(known_peers.cross_signature.into_iter().collect())?;
+            passphrase.map(|passphrase| data.save_passphrase(&passphrase)).transpose()?;
+            data.admitted(&identity, &ca, &CertificateDer::from(certificate))?;
+            Ok(identity)
+        }
+        JoinReply::Refused(refusal) => Err(BootstrapError::Refused(refusal)),
+    }
+}
+
+/// Asks the peers round-robin until one admits or refuses this node.
+async fn ask_all(
+    joiner: &JoiningNode<'_>,
+    request: &impl Fn(IpAddr) -> Result<JoinRequest, String>,
+    report: &impl Fn(Progress),
+) -> Result<(JoinReply, CertificateDer<'static>, KnownPeers), BootstrapError> {
+    let mut reported = String::new();
+    loop {
+        let mut waiting = Vec::new();
+        for peer in joiner.peers {
+            match ask_to_join(peer, joiner.code.pin, joiner.expect_cluster, request).await {
+                Ok((JoinReply::Refused(JoinRefusal::Busy { reason }), ..)) => waiting.push(format!("{peer}: {reason}")),
+                Ok(decided) => return Ok(decided),
+                Err(JoinError::Unreachable(error)) => {
+                    let error = error.to_string();
+                    // An error about a literal address begins with that address already.
+                    let is_named = error.starts_with(&format!("{peer}: "));
+                    waiting.push(if is_named { error } else { format!("{peer}: {error}") });
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        let missing = waiting.join("; ");
+        if missing != reported {
+            report(Progress::Joining { missing: missing.clone() });
+            reported = missing;
+        }
+        tokio::time::sleep(JOIN_RETRY_INTERVAL).await;
+    }
+}
+
+fn explain(refusal: &JoinRefusal) -> String {
+    match refusal {
+        JoinRefusal::CodeUnknown => {
+            format!("it does not know this join code; run `{NODE} join-code` there for a new one")
+        }
+        JoinRefusal::CodeExpired => format!("this join code has expired; run `{NODE} join-code` there for a new one"),
+        JoinRefusal::CodeUsed => {
+            format!("this join code was used by another server already; run `{NODE} join-code` there for a new one")
+        }
+        JoinRefusal::BadRequest => "the request is malformed; check that both servers run the same release".to_owned(),
+        JoinRefusal::Busy { reason } => reason.clone(),
+        JoinRefusal::Removed => {
+            "this server was removed from the cluster; delete its data directory to join as a new one".to_owned()
+        }
+        JoinRefusal::Taken { name, address } => format!(
+            "a server called {name} at {address} is running; choose another --name or --listen, or stop it first; the join \
+             code was not used up"
+        ),
+        JoinRefusal::Unreached { address, reason } if reason.contains(WRONG_SERVER) => format!(
+            "another server answers at {address} when the cluster dials it, so this one is not reached there: start again with \
+             --advertise HOST:PORT, the address under which other machines reach this one; the join code was not used up"
+        ),
+        JoinRefusal::Unreached { address, reason } => {
+            let port = address.rsplit(':').next().unwrap_or_default();
+            format!(
+                "nobody reaches this server at {address} {reason}. Look for a firewall, for NAT, or for a wrong --advertise: \
+                 open port {port} for UDP (servers) and TCP (clients), or start again with --advertise HOST:PORT; the join \
+                 code was not used up"
+            )
+        }
+        JoinRefusal::OneWay { name, address, reason } => format!(
+            "this server does not reach the leader {name} at {address} over UDP ({reason}): look for a firewall there, or \
+             start {name} with --advertise HOST:PORT so that all servers reach it; the join code was not used up"
+        ),
+    }
+}
