@@ -90,7 +90,10 @@ pub fn actions(app: &App) -> Vec<Action> {
     }
     if let Some(msg) = super::files::attach(app) {
         actions.insert(0, Action { label: strings::ATTACH_ITEM, shortcut: Some('o'), msg });
-        actions.splice(1..1, super::files::staged_actions(app));
+        actions.splice(
+            1..1,
+            super::files::staged_actions(app).map(|(label, input)| Action { label, shortcut: None, msg: input.into() }),
+        );
     }
     if app.model.is_removable(chat.id) {
         actions.push(Action { label: strings::REMOVE_FROM_LIST_ITEM, shortcut: None, msg: Msg::RemoveRoom });

@@ -128,7 +128,7 @@ pub(crate) fn delete<S: State>(state: &mut S, at: Context, user: u64) -> Result<
     state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
     state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
     state.webhooks(WebhookFilter::MadeBy(user))?.into_iter().try_for_each(|webhook| delete(state, at, webhook))?;
-    rooms::roles::leave_all(state, user)?;
+    rooms::members::leave_all(state, user)?;
     let unsent = state.unsent_files(user)?;
     files::drop_all(state, unsent)?;
     let changed = change_number(state);

@@ -10,7 +10,7 @@ use wire::v2::room::Role;
 
 use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
 use super::audit;
-use super::rooms::roles::admit;
+use super::rooms::members::admit;
 use crate::admin::{Invitation, InvitationFilter, Subject};
 use crate::op::{Cost, EncodedOp, Op};
 use crate::rule::{Context, Rejection, RuleResult, key_is_bounded, name_is_bounded, refuse, require};

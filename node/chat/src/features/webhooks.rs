@@ -16,7 +16,7 @@ use super::accounts::change_flags;
 use super::admin::bots::TOKEN_PREFIX;
 use super::admin::invitations::parse_digest;
 use super::messages::{Recipient, SendMessage};
-use super::rooms::roles::admit;
+use super::rooms::members::admit;
 use super::rooms::timeline::{add_notice, enter};
 use super::settings::check_nickname;
 use super::signup::Signup;

@@ -3,12 +3,14 @@
 //! * `staging`: the files above the composer, until they are sent.
 //! * `downloads`: previews, the picture in the viewer, and files that are being saved.
 //! * `cards`: what a message shows of its attachments.
+//! * `update`: handles the inputs.
 
 mod cards;
 mod downloads;
 mod staging;
 #[cfg(test)]
 mod tests;
+mod update;
 
 pub(super) use cards::actions;
 pub use cards::{Card, Picture, cards, viewed};
@@ -16,14 +18,14 @@ pub use downloads::{Ended, Job, Use, missing_previews};
 pub(super) use downloads::{fetched, retry_offline};
 pub use staging::{Prepared, attach, is_any_staged, picture_choice, staged};
 pub(super) use staging::{in_composer_sources, put_back, staged_actions, take};
+pub(super) use update::{release_unused, update};
 
 use wire::limits::FILE_PREVIEW_BYTES_MAX;
 
 use super::chat::RowId;
-use super::{App, Cmd, Msg, Purpose, messages};
-use crate::command::Command;
+use super::{App, Msg, messages};
 use crate::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
-use crate::model::{Attachment, Blob, Write};
+use crate::model::{Attachment, Blob};
 
 /// State of attachments.
 #[derive(Debug, Default)]
@@ -86,51 +88,6 @@ impl From<Input> for Msg {
     fn from(input: Input) -> Msg {
         Msg::Files(input)
     }
-}
-
-pub(super) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
-    match input {
-        Input::Choose => return vec![Cmd::Files(Action::Choose)],
-        Input::Add { source, name, size } => return staging::add(app, source, &name, size),
-        Input::Prepared(source, outcome) => return staging::prepared(app, source, outcome),
-        Input::Remove(source) => return staging::remove(app, source, true),
-        Input::Detach { key, content } => return Vec::from_iter(detach(app, key, content)),
-        Input::ToggleAsFiles => staging::toggle_as_files(app),
-        Input::NeedPreview(blob) => return downloads::start(app, Use::Preview, &blob, ""),
-        Input::View(row_id, index) => {
-            app.chat.iter_mut().for_each(|chat| chat.viewed = Some((row_id, index)));
-            if let Some(content) = cards::viewed_attachment(app).map(|attachment| attachment.content.clone()) {
-                return downloads::start(app, Use::View, &content, "");
-            }
-        }
-        Input::Save(attachment) => return downloads::start(app, Use::Save, &attachment.content, &attachment.name),
-        Input::Cancel(serial) => return downloads::cancel(app, |job| job.serial == serial),
-        Input::ShowFolder(path) => return vec![Cmd::Files(Action::ShowFolder(path))],
-        Input::Progress(serial, bytes) => downloads::progressed(app, serial, bytes),
-        Input::Ended(serial, ended) => return downloads::ended(app, serial, ended),
-    }
-    Vec::new()
-}
-
-/// Cancels one file of a message in the outbox.
-fn detach(app: &App, key: u64, content: u64) -> Option<Cmd> {
-    let Write::Send { text, .. } = &app.model.outbox.get(&key)?.write else { return None };
-    let purpose = Purpose::Detaching { conversation: app.chat.as_ref()?.id, caption: text.to_string() };
-    Some(Cmd::Ask(Command::Detach { key, content }, purpose))
-}
-
-/// Stops what has lost its purpose: the download for a viewer that is closed, and everything after a logout or on the
-/// server page.
-pub(super) fn release_unused(app: &mut App) -> Vec<Cmd> {
-    // The next driver deletes the bytes that belong to no message.
-    let is_session_over = app.model.account.is_none() || app.model.is_revoked() || app.server.is_some();
-    let viewed = cards::viewed_attachment(app).map(|attachment| id_of(&attachment.content));
-    let mut cmds =
-        downloads::cancel(app, |job| is_session_over || (job.purpose == Use::View && viewed != Some(job.id)));
-    if is_session_over {
-        cmds.extend(staging::remove_all(app));
-    }
-    cmds
 }
 
 /// Number under which a program caches a picture: the id of the file, or the key of one that is still in the outbox.

@@ -6,16 +6,16 @@ use wire::v2::file::Size;
 use super::{Action, Input};
 use crate::admin::Setting;
 use crate::app::panel::update::admin::ask_policy;
-use crate::app::{App, Cmd, Msg, conversations, rooms, sending, strings};
+use crate::app::{App, Cmd, Msg, rooms, strings};
 use crate::files::name_to_send;
 use crate::model::{Attachment, Text};
 
 #[derive(Debug)]
 pub(super) struct Staged {
     pub(super) source: u64,
-    conversation: u64,
-    name: Text,
-    prepared: Option<Prepared>,
+    pub(super) conversation: u64,
+    pub(super) name: Text,
+    pub(super) prepared: Option<Prepared>,
     /// Whether it is sent byte for byte even if it is a picture. That is the same for all files of a message.
     as_file: bool,
 }
@@ -34,7 +34,7 @@ fn release(attachment: &Attachment) -> impl Iterator<Item = Cmd> {
 }
 
 impl Prepared {
-    fn release(&self) -> Vec<Cmd> {
+    pub(super) fn release(&self) -> Vec<Cmd> {
         self.picture.iter().chain([&self.file]).flat_map(release).collect()
     }
 
@@ -49,7 +49,7 @@ impl Prepared {
 
 impl Staged {
     /// Whether it may be a photo, and its metadata cannot be removed.
-    fn keeps_location(&self) -> bool {
+    pub(super) fn keeps_location(&self) -> bool {
         self.prepared.as_ref().is_some_and(|prepared| prepared.picture.is_none()) && is_photo(&self.name)
     }
 }
@@ -140,15 +140,11 @@ pub fn picture_choice(app: &App) -> Option<(bool, &'static str)> {
 }
 
 /// Items for the menu of the conversation, so that the keyboard reaches the staged files.
-pub(in crate::app) fn staged_actions(app: &App) -> impl Iterator<Item = conversations::Action> {
+pub(in crate::app) fn staged_actions(app: &App) -> impl Iterator<Item = (&'static str, Input)> {
     let label = |(as_files, _)| if as_files { strings::SEND_AS_PICTURES } else { strings::SEND_AS_FILES };
     let toggle = picture_choice(app).map(|choice| (label(choice), Input::ToggleAsFiles));
     let remove = shown(app).last().map(|staged| (strings::REMOVE_LAST_FILE, Input::Remove(staged.source)));
-    toggle.into_iter().chain(remove).map(|(label, input)| conversations::Action {
-        label,
-        shortcut: None,
-        msg: input.into(),
-    })
+    toggle.into_iter().chain(remove)
 }
 
 pub(super) fn add(app: &mut App, source: u64, name: &str, size: u64) -> Vec<Cmd> {
@@ -171,39 +167,6 @@ pub(super) fn add(app: &mut App, source: u64, name: &str, size: u64) -> Vec<Cmd>
     };
     // An administrator may have raised the limit since the policy was read.
     vec![release, ask_policy()]
-}
-
-pub(super) fn prepared(app: &mut App, source: u64, outcome: Result<Box<Prepared>, String>) -> Vec<Cmd> {
-    match (app.files.staged.iter_mut().find(|staged| staged.source == source), outcome) {
-        (Some(staged), Ok(prepared)) => {
-            staged.prepared = Some(*prepared);
-            let conversation = staged.conversation;
-            if staged.keeps_location() && app.submitted.iter().any(|one| one.sources.contains(&source)) {
-                app.notice = Some(strings::LOCATION_NOT_REMOVED.to_owned());
-                return sending::drop_file(app, source, false);
-            }
-            if app.submitted.is_empty() { Vec::new() } else { sending::send_ready(app, conversation) }
-        }
-        (Some(staged), Err(why)) => {
-            app.notice = Some(strings::cannot_attach(&&*staged.name, &why));
-            remove(app, source, false)
-        }
-        (None, outcome) => outcome.map_or_else(|_| Vec::new(), |prepared| prepared.release()),
-    }
-}
-
-/// Removes a file because the user `is_cancelling` it, or else because it cannot be sent.
-pub(super) fn remove(app: &mut App, source: u64, is_cancelling: bool) -> Vec<Cmd> {
-    let removed = app.files.staged.extract_if(.., |staged| staged.source == source);
-    let mut cmds: Vec<_> =
-        removed.filter_map(|staged| staged.prepared).flat_map(|prepared| prepared.release()).collect();
-    cmds.extend(sending::drop_file(app, source, is_cancelling));
-    cmds
-}
-
-pub(super) fn remove_all(app: &mut App) -> Vec<Cmd> {
-    let sources: Vec<_> = app.files.staged.iter().map(|staged| staged.source).collect();
-    sources.into_iter().flat_map(|source| remove(app, source, false)).collect()
 }
 
 /// Takes the files of a message, and adds the commands that release their other forms.

@@ -1,4 +1,5 @@
 use super::*;
+use crate::app::Cmd;
 use crate::app::tests::{NOW, commands, opened, receive, typed};
 use crate::app::update;
 use crate::command::{Command, Failure};

@@ -1,13 +1,14 @@
 //! Roles in a room: joining and leaving, and adding, removing, banning and promoting others.
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{ITEMS_PER_REQUEST_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX};
 use wire::replication::command::{Outcome, Reach, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
-use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::admin::AdminAct;
 use wire::v2::room::{Act, Role};
 use wire::v2::{Code, request};
 
+use super::members::{is_small, new_member, resize};
 use super::timeline::{add_notice, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
@@ -15,8 +16,8 @@ use crate::features::audit::{self, is_admin};
 use crate::features::blocks::refuse_if_blocked;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Room, RoomState};
-use crate::rule::{Context, Rejection, RuleResult, change_number, require};
-use crate::state::{Change, Lookup, Rows, State};
+use crate::rule::{Context, Rejection, RuleResult, require};
+use crate::state::{Lookup, Rows, State};
 
 /// Gives users a role in a room, either all of them or none. Users who have the role already are skipped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -241,54 +242,4 @@ pub(super) fn check_new_member<S: State>(
     accounts::refuse_webhook(state, user)?;
     require(was != Role::Banned, RoomRefusal::Banned(name.clone()))?;
     require((state.rooms_of(user)?.len() as u64) < ROOMS_PER_USER_MAX, RoomRefusal::TooManyRooms(name))
-}
-
-/// The membership of a user who joins with the next change. Nothing earlier is unread.
-///
-/// A returning user gets a new floor like anybody else, so the visible messages are always one interval.
-pub(super) fn new_member<S: State>(state: &S, id: u64, room: &Room, was: Membership) -> Result<Membership, S::Error> {
-    let last = state.last_number(id)?;
-    let floor = room.history_from.unwrap_or(last).max(was.floor).max(room.retention.floor);
-    Ok(Membership { role: Role::Member, floor, read: last, joined: change_number(state) })
-}
-
-fn is_small(room: &Room, new_size: u64) -> bool {
-    room.size.min(new_size) <= SMALL_ROOM_MEMBERS_MAX
-}
-
-/// Stores the new size of a room. An empty room is archived, because it has no owner, unless it is the default room.
-fn resize<S: State>(state: &mut S, id: u64, room: &Room, size: u64) -> Result<(), S::Error> {
-    if size == room.size {
-        return Ok(());
-    }
-    let touched = is_small(room, size).then(|| change_number(state));
-    let stage =
-        if size == 0 && state.policy(Setting::DefaultRoom)? != Some(id) { RoomState::Archived } else { room.state };
-    state.write(&Change::RoomSet { id, room: &Room { size, state: stage, ..room.clone() }, touched })
-}
-
-/// Puts a new account into a room, without a notice. A room that is full, archived or deleted is skipped.
-pub(crate) fn admit<S: State>(state: &mut S, id: u64, user: u64, role: Role) -> Result<(), S::Error> {
-    let room = state.room(id)?.filter(|room| room.state == RoomState::Live && room.size < ROOM_MEMBERS_MAX);
-    let (Some(room), None) = (room, state.membership(id, user)?) else { return Ok(()) };
-    let membership = new_member(state, id, &room, Membership::NONE)?;
-    set_membership(state, id, user, Membership { role, ..membership })?;
-    resize(state, id, &room, room.size + 1)
-}
-
-/// Takes a deleted account out of all its rooms, without notices. Where it was the last owner, the longest-standing
-/// member of the highest remaining role takes over.
-pub(crate) fn leave_all<S: State>(state: &mut S, user: u64) -> Result<(), S::Error> {
-    for id in state.rooms_of(user)? {
-        let (Some(room), Some(own)) = (state.room(id)?, state.membership(id, user)?) else { continue };
-        set_membership(state, id, user, Membership { role: Role::Out, ..own })?;
-        if own.role == Role::Owner
-            && let Some((heir, next)) = state.successor(id, user)?
-            && next.role != Role::Owner
-        {
-            set_membership(state, id, heir, Membership { role: Role::Owner, ..next })?;
-        }
-        resize(state, id, &room, room.size - 1)?;
-    }
-    Ok(())
 }

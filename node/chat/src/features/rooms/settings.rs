@@ -12,7 +12,8 @@ use wire::v2::room::{Act, Role};
 use wire::v2::{Code, request};
 use wire::{names, v2};
 
-use super::roles::{check_new_member, new_member};
+use super::members::new_member;
+use super::roles::check_new_member;
 use super::timeline::{add_notice, enter, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;

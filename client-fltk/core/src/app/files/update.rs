@@ -1,0 +1,84 @@
+//! Applies each [`Input`], and sends the messages that were waiting for a file.
+
+use super::{Action, Input, Prepared, Use, cards, downloads, id_of, staging};
+use crate::app::{App, Cmd, Purpose, sending, strings};
+use crate::command::Command;
+use crate::model::Write;
+
+pub(in crate::app) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
+    match input {
+        Input::Choose => return vec![Cmd::Files(Action::Choose)],
+        Input::Add { source, name, size } => return staging::add(app, source, &name, size),
+        Input::Prepared(source, outcome) => return prepared(app, source, outcome),
+        Input::Remove(source) => return remove(app, source, true),
+        Input::Detach { key, content } => return Vec::from_iter(detach(app, key, content)),
+        Input::ToggleAsFiles => staging::toggle_as_files(app),
+        Input::NeedPreview(blob) => return downloads::start(app, Use::Preview, &blob, ""),
+        Input::View(row_id, index) => {
+            app.chat.iter_mut().for_each(|chat| chat.viewed = Some((row_id, index)));
+            if let Some(content) = cards::viewed_attachment(app).map(|attachment| attachment.content.clone()) {
+                return downloads::start(app, Use::View, &content, "");
+            }
+        }
+        Input::Save(attachment) => return downloads::start(app, Use::Save, &attachment.content, &attachment.name),
+        Input::Cancel(serial) => return downloads::cancel(app, |job| job.serial == serial),
+        Input::ShowFolder(path) => return vec![Cmd::Files(Action::ShowFolder(path))],
+        Input::Progress(serial, bytes) => downloads::progressed(app, serial, bytes),
+        Input::Ended(serial, ended) => return downloads::ended(app, serial, ended),
+    }
+    Vec::new()
+}
+
+/// Cancels one file of a message in the outbox.
+fn detach(app: &App, key: u64, content: u64) -> Option<Cmd> {
+    let Write::Send { text, .. } = &app.model.outbox.get(&key)?.write else { return None };
+    let purpose = Purpose::Detaching { conversation: app.chat.as_ref()?.id, caption: text.to_string() };
+    Some(Cmd::Ask(Command::Detach { key, content }, purpose))
+}
+
+/// Stops what has lost its purpose: the download for a viewer that is closed, and everything after a logout or on the
+/// server page.
+pub(in crate::app) fn release_unused(app: &mut App) -> Vec<Cmd> {
+    // The next driver deletes the bytes that belong to no message.
+    let is_session_over = app.model.account.is_none() || app.model.is_revoked() || app.server.is_some();
+    let viewed = cards::viewed_attachment(app).map(|attachment| id_of(&attachment.content));
+    let mut cmds =
+        downloads::cancel(app, |job| is_session_over || (job.purpose == Use::View && viewed != Some(job.id)));
+    if is_session_over {
+        cmds.extend(remove_all(app));
+    }
+    cmds
+}
+
+fn prepared(app: &mut App, source: u64, outcome: Result<Box<Prepared>, String>) -> Vec<Cmd> {
+    match (app.files.staged.iter_mut().find(|staged| staged.source == source), outcome) {
+        (Some(staged), Ok(prepared)) => {
+            staged.prepared = Some(*prepared);
+            let conversation = staged.conversation;
+            if staged.keeps_location() && app.submitted.iter().any(|one| one.sources.contains(&source)) {
+                app.notice = Some(strings::LOCATION_NOT_REMOVED.to_owned());
+                return sending::drop_file(app, source, false);
+            }
+            if app.submitted.is_empty() { Vec::new() } else { sending::send_ready(app, conversation) }
+        }
+        (Some(staged), Err(why)) => {
+            app.notice = Some(strings::cannot_attach(&&*staged.name, &why));
+            remove(app, source, false)
+        }
+        (None, outcome) => outcome.map_or_else(|_| Vec::new(), |prepared| prepared.release()),
+    }
+}
+
+/// Removes a file because the user `is_cancelling` it, or else because it cannot be sent.
+fn remove(app: &mut App, source: u64, is_cancelling: bool) -> Vec<Cmd> {
+    let removed = app.files.staged.extract_if(.., |staged| staged.source == source);
+    let mut cmds: Vec<_> =
+        removed.filter_map(|staged| staged.prepared).flat_map(|prepared| prepared.release()).collect();
+    cmds.extend(sending::drop_file(app, source, is_cancelling));
+    cmds
+}
+
+fn remove_all(app: &mut App) -> Vec<Cmd> {
+    let sources: Vec<_> = app.files.staged.iter().map(|staged| staged.source).collect();
+    sources.into_iter().flat_map(|source| remove(app, source, false)).collect()
+}
