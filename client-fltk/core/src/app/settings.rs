@@ -1,7 +1,9 @@
-//! State of the settings page.
+//! The settings page: its state and its forms.
 
-use super::Setting;
-use crate::command::ListedDevice;
+use wire::limits::VIEW_LIMIT_MAX;
+
+use super::{App, Cmd, Purpose, Setting, strings};
+use crate::command::{Command, ListedDevice, Password};
 
 /// Colour theme.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -60,5 +62,65 @@ impl Settings {
     pub fn show_result(&mut self, setting: Setting, done: bool, text: impl Into<String>) {
         self.waiting = None;
         self.result = Some((setting, done, text.into()));
+    }
+}
+
+pub(super) fn set_nickname(app: &mut App, nickname: &str, cmds: &mut Vec<Cmd>) {
+    match nickname.trim() {
+        "" => app.settings.show_result(Setting::Nickname, false, strings::ENTER_A_NICKNAME),
+        nickname => cmds.push(setting(app, Setting::Nickname, Command::nickname(nickname))),
+    }
+}
+
+pub(super) fn set_view_limit(app: &mut App, text: &str, cmds: &mut Vec<Cmd>) {
+    match text.trim().parse::<u32>() {
+        _ if text.trim().is_empty() => cmds.push(setting(app, Setting::ViewLimit, no_view_limit())),
+        Ok(limit @ 1..=VIEW_LIMIT_MAX) => {
+            cmds.push(setting(app, Setting::ViewLimit, Command::view_limit(limit.into())))
+        }
+        _ => app.settings.show_result(Setting::ViewLimit, false, strings::view_limit_range(&VIEW_LIMIT_MAX)),
+    }
+}
+
+pub(super) fn change_password(app: &mut App, old: &str, new: &str, again: &str, cmds: &mut Vec<Cmd>) {
+    match password_error(old, new, again) {
+        Some(error) => app.settings.show_result(Setting::Password, false, error),
+        None => {
+            let command = Command::ChangePassword { old: Password::of(old), new: Password::of(new) };
+            cmds.push(setting(app, Setting::Password, command));
+        }
+    }
+}
+
+/// The first call counts the unread messages that would be lost, and the second deletes.
+pub(super) fn delete_account(app: &mut App, password: &str, cmds: &mut Vec<Cmd>) {
+    if password.is_empty() {
+        return app.settings.show_result(Setting::Account, false, strings::ENTER_YOUR_PASSWORD);
+    }
+    let confirm = app.settings.loss.is_some();
+    if confirm && app.is_too_soon() {
+        return;
+    }
+    app.settings.waiting = Some(Setting::Account);
+    let command = Command::DeleteAccount { password: Password::of(password), confirm };
+    cmds.push(Cmd::Ask(command, if confirm { Purpose::DeleteAccount } else { Purpose::CountUnread }));
+}
+
+pub(super) fn no_view_limit() -> Command {
+    Command::view_limit(VIEW_LIMIT_MAX.into())
+}
+
+fn setting(app: &mut App, which: Setting, command: Command) -> Cmd {
+    app.settings.waiting = Some(which);
+    app.settings.result = None;
+    Cmd::Ask(command, Purpose::Setting(which))
+}
+
+fn password_error(old: &str, new: &str, again: &str) -> Option<&'static str> {
+    match () {
+        () if old.is_empty() => Some(strings::ENTER_YOUR_CURRENT_PASSWORD),
+        () if new.is_empty() => Some(strings::ENTER_A_NEW_PASSWORD),
+        () if new != again => Some(strings::PASSWORDS_DIFFER),
+        () => None,
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use wire::limits::{ITEMS_PER_REQUEST_MAX, VIEW_LIMIT_MAX, WATCHED_MAX};
+use wire::limits::{ITEMS_PER_REQUEST_MAX, WATCHED_MAX};
 use wire::v2::Code;
 
 use super::chat::{Composing, Missing};
@@ -15,10 +15,10 @@ use super::panel::state::{Input, Scope, Screen};
 use super::panel::update::{self as panel, Outcome};
 use super::{
     App, Chat, Cmd, Confirmation, Drafts, Msg, Page, Purpose, Search, Setting, Settings, TYPING_REPEAT_MS, Tab, Top,
-    completion, conversations, files, login, notifications, rooms, sending, strings,
+    completion, conversations, files, login, notifications, rooms, sending, settings, strings,
 };
 use crate::command::{Answer, Command, Failure, Password};
-use crate::model::{Delta, LinkState, Message, MessageSource, Role, Summary, Write, is_orphaned};
+use crate::model::{Delta, LinkState, Message, MessageSource, Model, Role, Summary, Write, is_orphaned};
 
 /// Applies one input to the state. `now_ms` is the time in Unix milliseconds.
 pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
@@ -31,212 +31,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     let unread = if is_model_change { notifications::unread_total(app) } else { 0 };
     let mut cmds = Vec::new();
     let is_first_admin = matches!(msg, Msg::Answered(Purpose::Login, Ok(_))) && app.login.creates_admin();
-    match panel::guard_unsaved(app, msg) {
-        Msg::Started(model) => {
-            let was_editing = app.chat.as_ref().is_some_and(Chat::is_editing);
-            app.drafts.load(model.drafts.clone());
-            app.model = *model;
-            app.is_started = true;
-            // A browser's worker may send the model again, without the history that was fetched.
-            let open = before.filter(|id| app.model.conversations.contains_key(id));
-            app.chat = open.map(|id| Chat::open(&app.model, id));
-            cmds.extend(open.map(|_| Cmd::ShowChat));
-            // The composer may hold an edit, which has ended.
-            cmds.extend(
-                open.filter(|_| was_editing).map(|id| Cmd::Write { conversation: id, text: app.drafts.of(id).into() }),
-            );
-            // A new driver knows neither.
-            (app.watched, app.viewed) = (Vec::new(), None);
-            app.server = None;
-            app.policy = None;
-            app.login.restart(app.model.account.is_none());
-            app.wants_login = app.model.link.state != LinkState::Online;
-        }
-        Msg::NotStarted(why) => {
-            app.is_started = false;
-            app.server = Some(strings::sentence(&why));
-            cmds.push(Cmd::FocusFirst);
-        }
-        Msg::Changed(deltas) => {
-            cmds.extend(adopt_drafts(app, &deltas));
-            let was_online = app.model.link.state == LinkState::Online;
-            let membership_before = membership(app);
-            cmds.extend(sending::refused_edits(app, &deltas));
-            changed(app, &deltas);
-            panel::search::changed(app, &deltas);
-            let mut notifier = std::mem::take(&mut app.notifier);
-            cmds.extend(notifier.changed(app, &deltas));
-            app.notifier = notifier;
-            let is_back = !was_online && app.model.link.state == LinkState::Online;
-            if is_back {
-                cmds.extend(ask_again(app));
-            }
-            let is_outdated = is_back || membership(app) != membership_before;
-            cmds.extend(panel::changed(app, is_outdated));
-        }
-        Msg::Answered(purpose, outcome) => cmds.extend(answered(app, purpose, outcome)),
-        Msg::Broken(why) => app.broken = Some(strings::sentence(&why)),
-        Msg::Tick => {}
-        Msg::Focus(has) => app.has_focus = has,
-        Msg::Wide(is_wide) => app.is_wide = is_wide,
-        Msg::Connect(link) => {
-            app.server = Some(String::new());
-            // The new driver has another model, and the settings page would hide a notice about the link.
-            (app.chat, app.tab) = (None, Tab::Chats);
-            let host = link.trim().split_once("://").map_or(link.trim(), |(_, rest)| rest);
-            host.split(['/', '#']).next().unwrap_or_default().clone_into(&mut app.wanted);
-            cmds.extend(app.drafts.save());
-            cmds.push(Cmd::Connect(link));
-        }
-        Msg::Code(code) => cmds.push(app.login.look_up(code)),
-        Msg::LinkRefused(why) => {
-            app.wanted.clear();
-            login::refuse_link(app, strings::sentence(&why));
-        }
-        Msg::Generated(action, secret) => cmds.extend(panel::admin::send(app, action, secret.map(Some))),
-        Msg::ChangeServer => app.server = Some(String::new()),
-        Msg::Enter { username, nickname, password } => cmds.extend(enter(app, &username, nickname, &password)),
-        Msg::SwitchLoginForm => {
-            app.login.switch();
-            cmds.push(Cmd::FocusFirst);
-        }
-        Msg::TogglePassword => {
-            app.login.shows_password = !app.login.shows_password;
-            cmds.push(Cmd::FocusFirst);
-        }
-        Msg::LogIn => {
-            app.wants_login = true;
-            app.login.is_signup = false;
-        }
-        Msg::ReadOffline => {
-            app.wants_login = false;
-            app.login.restart(false);
-        }
-        Msg::Tab(tab) => {
-            app.tab = tab;
-            app.panel.close();
-            app.search.text.clear();
-            if tab == Tab::Settings {
-                app.settings.result = None;
-                app.settings.loss = None;
-                cmds.push(Cmd::Ask(Command::devices(), Purpose::Devices));
-                cmds.push(Cmd::ClearSettings);
-            } else {
-                cmds.extend(search(app));
-                // What is typed next is a name, and not a message to the open conversation.
-                cmds.push(Cmd::OfferSearch);
-            }
-        }
-        Msg::Search(text) => {
-            app.search.text = text;
-            cmds.extend(search(app));
-        }
-        Msg::SubmitSearch => app.search.is_submitted = true,
-        Msg::MorePeople => cmds.push(ask_people(app)),
-        Msg::Open(id) => cmds.extend(open(app, id)),
-        Msg::Step(step) => {
-            let ids = conversations::listed(app);
-            let at = app.chat.as_ref().and_then(|chat| ids.iter().position(|&id| id == chat.id));
-            let next = at.map_or(Some(0), |at| at.checked_add_signed(step as isize));
-            if let Some(&id) = next.and_then(|next| ids.get(next)) {
-                cmds.extend(open(app, id));
-            }
-        }
-        Msg::OpenPerson(username) => match app.model.direct(&username).map(|found| found.id) {
-            Some(id) => cmds.extend(open(app, id)),
-            None => {
-                // Whatever the user types next is not meant for the open conversation.
-                cmds.extend(sending::stop_typing(app));
-                uncover(app);
-                cmds.push(Cmd::Ask(Command::OpenConversation { username }, Purpose::Opening));
-            }
-        },
-        Msg::Back => cmds.extend(back(app)),
-        Msg::Escape if app.on_top() == Some(Top::Chat) => {}
-        Msg::Escape => cmds.extend(back(app)),
-        Msg::Uncover => uncover(app),
-        Msg::Panel(input) => cmds.extend(panel::input(app, input)),
-        Msg::Files(input) => cmds.extend(files::update(app, input)),
-        Msg::Find => {
-            if app.tab == Tab::Settings {
-                app.tab = Tab::Chats;
-            }
-            cmds.push(Cmd::FocusSearch);
-        }
-        Msg::Command(command) => cmds.push(Cmd::Ask(command, Purpose::ReportFailure)),
-        Msg::Reconnect => cmds.push(Cmd::Ask(Command::ConnectNow, Purpose::Nothing)),
-        Msg::FailedLoginsSeen => app.model.failed_logins = 0,
-        Msg::Copy(text) => cmds.push(Cmd::Copy(text)),
-        Msg::OpenUrl(address) => cmds.push(Cmd::OpenUrl(address)),
-        Msg::Nickname(nickname) => match nickname.trim() {
-            "" => app.settings.show_result(Setting::Nickname, false, strings::ENTER_A_NICKNAME),
-            nickname => cmds.push(setting(app, Setting::Nickname, Command::nickname(nickname))),
-        },
-        Msg::ViewLimit(text) => match text.trim().parse::<u32>() {
-            _ if text.trim().is_empty() => cmds.push(setting(app, Setting::ViewLimit, no_view_limit())),
-            Ok(limit @ 1..=VIEW_LIMIT_MAX) => {
-                cmds.push(setting(app, Setting::ViewLimit, Command::view_limit(limit.into())))
-            }
-            _ => app.settings.show_result(Setting::ViewLimit, false, strings::view_limit_range(&VIEW_LIMIT_MAX)),
-        },
-        Msg::Password { old, new, again } => match password_error(&old, &new, &again) {
-            Some(error) => app.settings.show_result(Setting::Password, false, error),
-            None => {
-                let command = Command::ChangePassword { old: Password::of(&old), new: Password::of(&new) };
-                cmds.push(setting(app, Setting::Password, command));
-            }
-        },
-        Msg::Revoke(device) => cmds.push(Cmd::Ask(Command::Revoke { device }, Purpose::Devices)),
-        Msg::LogOut => {
-            let waiting = app.model.outbox.values().filter(|one| one.write.is_send()).count();
-            let is_offline = app.model.link.state != LinkState::Online && !app.is_logged_out();
-            app.open_prompt(Confirmation::LogOut { waiting, kept: app.model.orphaned().count(), is_offline });
-        }
-        Msg::DeleteAccount { password } if password.is_empty() => {
-            app.settings.show_result(Setting::Account, false, strings::ENTER_YOUR_PASSWORD);
-        }
-        Msg::DeleteAccount { .. } if app.settings.loss.is_some() && app.is_too_soon() => {}
-        Msg::DeleteAccount { password } => {
-            let confirm = app.settings.loss.is_some();
-            app.settings.waiting = Some(Setting::Account);
-            let command = Command::DeleteAccount { password: Password::of(&password), confirm };
-            cmds.push(Cmd::Ask(command, if confirm { Purpose::DeleteAccount } else { Purpose::CountUnread }));
-        }
-        Msg::Theme(theme) => {
-            app.settings.theme = theme;
-            cmds.push(Cmd::SaveTheme(theme));
-        }
-        Msg::Notifications(preferences) => {
-            app.settings.notifications = preferences;
-            cmds.push(Cmd::SaveNotifications(preferences));
-        }
-        Msg::Reply(number) => cmds.extend(composer::switch(app, Composing::Reply(number))),
-        Msg::Edit(number) => cmds.extend(composer::edit(app, number)),
-        Msg::CancelComposing => cmds.extend(composer::switch(app, Composing::New)),
-        Msg::StepCompletion(rows) => completion::step(app, rows),
-        Msg::Complete(index) => cmds.extend(completion::choose(app, index).into_iter().flatten()),
-        Msg::React { number, emoji } => {
-            cmds.extend(messages::toggle_reaction(app, number, &emoji));
-            if let Some(Screen::React(..)) = app.panel.screen() {
-                cmds.extend(panel::input(app, Input::Close));
-            }
-        }
-        Msg::Jump { conversation, number } => cmds.extend(jump(app, conversation, number)),
-        Msg::SearchMessages(text) => {
-            cmds.extend(end_search(app));
-            if let Some(text) = text {
-                app.panel.searched = text;
-            }
-            cmds.extend(panel::input(app, Input::Show(Screen::Search(Scope::Everywhere))));
-        }
-        Msg::Confirm => cmds.extend(confirm(app)),
-        Msg::Send { conversation, text } => cmds.extend(sending::send(app, conversation, &text)),
-        Msg::SendLong(conversation) => sending::ask_for_parts(app, conversation),
-        Msg::TooLong { bytes } => app.notice = Some(sending::too_long(bytes)),
-        Msg::Left => cmds.extend(app.drafts.save()),
-        Msg::Typed { conversation, text, caret } => cmds.extend(typed(app, conversation, &text, caret)),
-        msg => cmds.extend(in_chat(app, msg)),
-    }
+    handle(app, msg, &mut cmds);
     if app.page() != page {
         app.prompt = None;
         app.notice = None;
@@ -285,6 +80,206 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         cmds.extend(update(app, chosen, now_ms));
     }
     cmds
+}
+
+/// The direct effect of an input. [`update`] adds what follows from the new state.
+fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
+    match panel::guard_unsaved(app, msg) {
+        Msg::Started(model) => started(app, *model, cmds),
+        Msg::NotStarted(why) => {
+            app.is_started = false;
+            app.server = Some(strings::sentence(&why));
+            cmds.push(Cmd::FocusFirst);
+        }
+        Msg::Changed(deltas) => model_changed(app, &deltas, cmds),
+        Msg::Answered(purpose, outcome) => cmds.extend(answered(app, purpose, outcome)),
+        Msg::Broken(why) => app.broken = Some(strings::sentence(&why)),
+        Msg::Tick => {}
+        Msg::Focus(has) => app.has_focus = has,
+        Msg::Wide(is_wide) => app.is_wide = is_wide,
+        Msg::Connect(link) => connect(app, link, cmds),
+        Msg::Code(code) => cmds.push(app.login.look_up(code)),
+        Msg::LinkRefused(why) => {
+            app.wanted.clear();
+            login::refuse_link(app, strings::sentence(&why));
+        }
+        Msg::Generated(action, secret) => cmds.extend(panel::admin::send(app, action, secret.map(Some))),
+        Msg::ChangeServer => app.server = Some(String::new()),
+        Msg::Enter { username, nickname, password } => cmds.extend(enter(app, &username, nickname, &password)),
+        Msg::SwitchLoginForm => {
+            app.login.switch();
+            cmds.push(Cmd::FocusFirst);
+        }
+        Msg::TogglePassword => {
+            app.login.shows_password = !app.login.shows_password;
+            cmds.push(Cmd::FocusFirst);
+        }
+        Msg::LogIn => {
+            app.wants_login = true;
+            app.login.is_signup = false;
+        }
+        Msg::ReadOffline => {
+            app.wants_login = false;
+            app.login.restart(false);
+        }
+        Msg::Tab(tab) => show_tab(app, tab, cmds),
+        Msg::Search(text) => {
+            app.search.text = text;
+            cmds.extend(search(app));
+        }
+        Msg::SubmitSearch => app.search.is_submitted = true,
+        Msg::MorePeople => cmds.push(ask_people(app)),
+        Msg::Open(id) => cmds.extend(open(app, id)),
+        Msg::Step(step) => open_neighbour(app, step, cmds),
+        Msg::OpenPerson(username) => open_person(app, username, cmds),
+        Msg::Back => cmds.extend(back(app)),
+        Msg::Escape if app.on_top() == Some(Top::Chat) => {}
+        Msg::Escape => cmds.extend(back(app)),
+        Msg::Uncover => uncover(app),
+        Msg::Panel(input) => cmds.extend(panel::input(app, input)),
+        Msg::Files(input) => cmds.extend(files::update(app, input)),
+        Msg::Find => {
+            if app.tab == Tab::Settings {
+                app.tab = Tab::Chats;
+            }
+            cmds.push(Cmd::FocusSearch);
+        }
+        Msg::Command(command) => cmds.push(Cmd::Ask(command, Purpose::ReportFailure)),
+        Msg::Reconnect => cmds.push(Cmd::Ask(Command::ConnectNow, Purpose::Nothing)),
+        Msg::FailedLoginsSeen => app.model.failed_logins = 0,
+        Msg::Copy(text) => cmds.push(Cmd::Copy(text)),
+        Msg::OpenUrl(address) => cmds.push(Cmd::OpenUrl(address)),
+        Msg::Nickname(nickname) => settings::set_nickname(app, &nickname, cmds),
+        Msg::ViewLimit(text) => settings::set_view_limit(app, &text, cmds),
+        Msg::Password { old, new, again } => settings::change_password(app, &old, &new, &again, cmds),
+        Msg::Revoke(device) => cmds.push(Cmd::Ask(Command::Revoke { device }, Purpose::Devices)),
+        Msg::LogOut => {
+            let waiting = app.model.outbox.values().filter(|one| one.write.is_send()).count();
+            let is_offline = app.model.link.state != LinkState::Online && !app.is_logged_out();
+            app.open_prompt(Confirmation::LogOut { waiting, kept: app.model.orphaned().count(), is_offline });
+        }
+        Msg::DeleteAccount { password } => settings::delete_account(app, &password, cmds),
+        Msg::Theme(theme) => {
+            app.settings.theme = theme;
+            cmds.push(Cmd::SaveTheme(theme));
+        }
+        Msg::Notifications(preferences) => {
+            app.settings.notifications = preferences;
+            cmds.push(Cmd::SaveNotifications(preferences));
+        }
+        Msg::Reply(number) => cmds.extend(composer::switch(app, Composing::Reply(number))),
+        Msg::Edit(number) => cmds.extend(composer::edit(app, number)),
+        Msg::CancelComposing => cmds.extend(composer::switch(app, Composing::New)),
+        Msg::StepCompletion(rows) => completion::step(app, rows),
+        Msg::Complete(index) => cmds.extend(completion::choose(app, index).into_iter().flatten()),
+        Msg::React { number, emoji } => {
+            cmds.extend(messages::toggle_reaction(app, number, &emoji));
+            if let Some(Screen::React(..)) = app.panel.screen() {
+                cmds.extend(panel::input(app, Input::Close));
+            }
+        }
+        Msg::Jump { conversation, number } => cmds.extend(jump(app, conversation, number)),
+        Msg::SearchMessages(text) => {
+            cmds.extend(end_search(app));
+            if let Some(text) = text {
+                app.panel.searched = text;
+            }
+            cmds.extend(panel::input(app, Input::Show(Screen::Search(Scope::Everywhere))));
+        }
+        Msg::Confirm => cmds.extend(confirm(app)),
+        Msg::Send { conversation, text } => cmds.extend(sending::send(app, conversation, &text)),
+        Msg::SendLong(conversation) => sending::ask_for_parts(app, conversation),
+        Msg::TooLong { bytes } => app.notice = Some(sending::too_long(bytes)),
+        Msg::Left => cmds.extend(app.drafts.save()),
+        Msg::Typed { conversation, text, caret } => cmds.extend(typed(app, conversation, &text, caret)),
+        msg => cmds.extend(in_chat(app, msg)),
+    }
+}
+
+/// Takes the model of a driver that has started.
+fn started(app: &mut App, model: Model, cmds: &mut Vec<Cmd>) {
+    let was_editing = app.chat.as_ref().is_some_and(Chat::is_editing);
+    app.drafts.load(model.drafts.clone());
+    app.model = model;
+    app.is_started = true;
+    // A browser's worker may send the model again, without the history that was fetched.
+    let open = app.chat.as_ref().map(|chat| chat.id).filter(|id| app.model.conversations.contains_key(id));
+    app.chat = open.map(|id| Chat::open(&app.model, id));
+    cmds.extend(open.map(|_| Cmd::ShowChat));
+    // The composer may hold an edit, which has ended.
+    cmds.extend(open.filter(|_| was_editing).map(|id| Cmd::Write { conversation: id, text: app.drafts.of(id).into() }));
+    // A new driver knows neither.
+    (app.watched, app.viewed) = (Vec::new(), None);
+    app.server = None;
+    app.policy = None;
+    app.login.restart(app.model.account.is_none());
+    app.wants_login = app.model.link.state != LinkState::Online;
+}
+
+fn model_changed(app: &mut App, deltas: &[Delta], cmds: &mut Vec<Cmd>) {
+    cmds.extend(adopt_drafts(app, deltas));
+    let was_online = app.model.link.state == LinkState::Online;
+    let membership_before = membership(app);
+    cmds.extend(sending::refused_edits(app, deltas));
+    changed(app, deltas);
+    panel::search::changed(app, deltas);
+    let mut notifier = std::mem::take(&mut app.notifier);
+    cmds.extend(notifier.changed(app, deltas));
+    app.notifier = notifier;
+    let is_back = !was_online && app.model.link.state == LinkState::Online;
+    if is_back {
+        cmds.extend(ask_again(app));
+    }
+    let is_outdated = is_back || membership(app) != membership_before;
+    cmds.extend(panel::changed(app, is_outdated));
+}
+
+fn connect(app: &mut App, link: String, cmds: &mut Vec<Cmd>) {
+    app.server = Some(String::new());
+    // The new driver has another model, and the settings page would hide a notice about the link.
+    (app.chat, app.tab) = (None, Tab::Chats);
+    let host = link.trim().split_once("://").map_or(link.trim(), |(_, rest)| rest);
+    host.split(['/', '#']).next().unwrap_or_default().clone_into(&mut app.wanted);
+    cmds.extend(app.drafts.save());
+    cmds.push(Cmd::Connect(link));
+}
+
+fn show_tab(app: &mut App, tab: Tab, cmds: &mut Vec<Cmd>) {
+    app.tab = tab;
+    app.panel.close();
+    app.search.text.clear();
+    if tab == Tab::Settings {
+        app.settings.result = None;
+        app.settings.loss = None;
+        cmds.push(Cmd::Ask(Command::devices(), Purpose::Devices));
+        cmds.push(Cmd::ClearSettings);
+    } else {
+        cmds.extend(search(app));
+        // What is typed next is a name, and not a message to the open conversation.
+        cmds.push(Cmd::OfferSearch);
+    }
+}
+
+/// Opens the conversation `step` rows further down the list.
+fn open_neighbour(app: &mut App, step: i32, cmds: &mut Vec<Cmd>) {
+    let ids = conversations::listed(app);
+    let at = app.chat.as_ref().and_then(|chat| ids.iter().position(|&id| id == chat.id));
+    let next = at.map_or(Some(0), |at| at.checked_add_signed(step as isize));
+    if let Some(&id) = next.and_then(|next| ids.get(next)) {
+        cmds.extend(open(app, id));
+    }
+}
+
+fn open_person(app: &mut App, username: String, cmds: &mut Vec<Cmd>) {
+    match app.model.direct(&username).map(|found| found.id) {
+        Some(id) => cmds.extend(open(app, id)),
+        None => {
+            // Whatever the user types next is not meant for the open conversation.
+            cmds.extend(sending::stop_typing(app));
+            uncover(app);
+            cmds.push(Cmd::Ask(Command::OpenConversation { username }, Purpose::Opening));
+        }
+    }
 }
 
 /// Values that change when the members of the open room do: its size, the user's role, and the number of the newest
@@ -437,25 +432,6 @@ fn ask_again(app: &mut App) -> Vec<Cmd> {
         cmds.push(Cmd::Ask(Command::devices(), Purpose::Devices));
     }
     cmds
-}
-
-fn no_view_limit() -> Command {
-    Command::view_limit(VIEW_LIMIT_MAX.into())
-}
-
-fn setting(app: &mut App, which: Setting, command: Command) -> Cmd {
-    app.settings.waiting = Some(which);
-    app.settings.result = None;
-    Cmd::Ask(command, Purpose::Setting(which))
-}
-
-fn password_error(old: &str, new: &str, again: &str) -> Option<&'static str> {
-    match () {
-        () if old.is_empty() => Some(strings::ENTER_YOUR_CURRENT_PASSWORD),
-        () if new.is_empty() => Some(strings::ENTER_A_NEW_PASSWORD),
-        () if new != again => Some(strings::PASSWORDS_DIFFER),
-        () => None,
-    }
 }
 
 /// Handles an input for the open conversation.
@@ -662,7 +638,7 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
             let is_new = app.login.is_signup && app.login.reset_of().is_none();
             app.login.restart(false);
             // The node's default is that of the original, whose clients expect it.
-            return Vec::from_iter(is_new.then(|| Cmd::Ask(no_view_limit(), Purpose::Nothing)));
+            return Vec::from_iter(is_new.then(|| Cmd::Ask(settings::no_view_limit(), Purpose::Nothing)));
         }
         (Purpose::Login, Err(failure)) => app.login.refused(&failure),
         (Purpose::Invitation, outcome) => return login::looked_up(app, outcome),

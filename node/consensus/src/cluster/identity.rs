@@ -642,6 +642,10 @@ impl DataDir {
         Ok((u64::from_be_bytes(id) >> 1).max(1))
     }
 
+    /// Reads the PEM key in the file `name`.
+    ///
+    /// # Errors
+    /// The file cannot be read, or is damaged.
     pub fn key_pair(&self, name: &str) -> Result<KeyPair, IdentityError> {
         KeyPair::from_pem(&self.read_text(name)?).map_err(|error| self.damaged(name, error.to_string()))
     }

@@ -4,6 +4,8 @@
 //! messages into one conversation updates that conversation once, and usually reads nothing.
 
 mod changes;
+mod cluster;
+mod devices;
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,8 +17,8 @@ use chat_state::file::File;
 use chat_state::message::Details;
 use chat_state::room::{self, Room, Webhook, WebhookFilter};
 use chat_state::state::{
-    Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NameKeys,
-    NextIds, Person, Position, Rows, Token, User,
+    Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NextIds, Person,
+    Position, Rows, Token, User,
 };
 use rusqlite::{Connection, params};
 use wire::v2::admin::Setting;
@@ -459,30 +461,9 @@ impl Rows for Tx<'_> {
         let db = self.connection;
         match *change {
             Change::UserAdded { id, name, keys, nickname, nickname_search, password_hash, view_limit, time_ms } => {
-                let NameKeys { fold, skeleton, search } = keys;
-                db.write(
-                    "INSERT INTO users (id, name, fold, skeleton, search, nickname, nickname_search, password_hash,
-                                        view_limit, created_ms)
-                     VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)",
-                    params![
-                        sql(id),
-                        name,
-                        fold,
-                        skeleton,
-                        search,
-                        nickname,
-                        nickname_search,
-                        password_hash,
-                        view_limit,
-                        sql(time_ms)
-                    ],
-                )?;
-                self.progress.next.user = self.progress.next.user.max(id + 1);
+                self.add_user(id, (name, keys), (nickname, nickname_search), password_hash, view_limit, time_ms)?
             }
-            Change::UserDeleted { id, time_ms, changed } => {
-                webhooks::remove(db, id)?;
-                self.delete_user(id, time_ms, changed)?
-            }
+            Change::UserDeleted { id, time_ms, changed } => self.delete_user(id, time_ms, changed)?,
             Change::ViewLimitSet { id, limit, changed } => self.set_view_limit(id, limit, changed)?,
             Change::NicknameSet { id, nickname, search, changed } => {
                 self.set_nickname(id, nickname, search, changed)?
@@ -503,12 +484,7 @@ impl Rows for Tx<'_> {
                 }
             }
             Change::MessageEdited { conversation, number, sender, text, mentions, time_ms, changed, added: _ } => {
-                self.take_text(conversation, number)?;
-                *self.texts.entry(sender).or_default() += text.len() as i64;
-                let statement = "UPDATE messages SET text = ?3 WHERE conversation = ?1 AND number = ?2 AND deleted = 0";
-                db.write(statement, params![sql(conversation), sql(number), text])?;
-                details::edit(db, (conversation, number), mentions, time_ms, changed)?;
-                self.revised(conversation, changed)?;
+                self.edit_message((conversation, number), sender, text, mentions, time_ms, changed)?
             }
             Change::ReactionSet { conversation, number, user, emoji, on, count, changed } => {
                 details::set_reaction(db, (conversation, number), (emoji, user, on), count, changed)?;
@@ -516,12 +492,7 @@ impl Rows for Tx<'_> {
                 self.revised(conversation, changed)?;
             }
             Change::FileBegun { id, owner, key, size, sha256, time_ms } => {
-                db.write(
-                    "INSERT INTO files (id, owner, key, size, sha256, begun_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
-                    params![sql(id), sql(owner), sql(key), sql(size), sha256, sql(time_ms)],
-                )?;
-                self.number(id);
-                self.files.push(id);
+                self.begin_file(id, owner, key, size, sha256, time_ms)?
             }
             Change::FileStored(id) => {
                 db.write("UPDATE files SET stored = 1 WHERE id = ?1", [sql(id)])?;
@@ -540,16 +511,9 @@ impl Rows for Tx<'_> {
             }
             Change::RoomSet { id, room, touched } => self.set_room(id, room, touched)?,
             Change::MembershipSet { room, user, membership, changed } => {
-                self.cache.rooms.get_mut().invalidate((room, user));
-                rooms::set_membership(db, (room, user), membership, changed)?;
-                self.number(changed);
+                self.set_membership(room, user, membership, changed)?
             }
-            Change::RoomRead { room, user, read, changed } => {
-                self.cache.rooms.get_mut().invalidate((room, user));
-                let statement = "UPDATE room_members SET read_mark = ?3, changed = ?4 WHERE user = ?1 AND room = ?2";
-                db.write(statement, [user, room, read, changed].map(sql))?;
-                self.number(changed);
-            }
+            Change::RoomRead { room, user, read, changed } => self.mark_room_read(room, user, read, changed)?,
             Change::RoomPurged { room, count_max } => self.purge_room(room, count_max)?,
             Change::MessagesExpired { conversation, upto, count_max } => {
                 self.remove_messages(conversation, upto, count_max)?;
@@ -558,11 +522,7 @@ impl Rows for Tx<'_> {
                 self.number(changed);
                 self.cache.rooms.get_mut().raise_floor(db, room, floor, changed)?;
             }
-            Change::FlagsSet { id, flags, changed } => {
-                admin::set_flags(db, id, flags, changed)?;
-                self.cache.users.get_mut().remove(&id);
-                self.number(changed);
-            }
+            Change::FlagsSet { id, flags, changed } => self.set_flags(id, flags, changed)?,
             Change::PolicySet { setting, value } => admin::set_policy(db, setting, value)?,
             Change::InvitationSet { digest, invitation } => admin::set_invitation(db, digest, invitation)?,
             Change::InvitationsDropped(which) => admin::drop_invitations(db, which)?,
@@ -572,122 +532,50 @@ impl Rows for Tx<'_> {
                 self.deleted = true;
             }
             Change::Audited(row) => admin::add_audit_row(db, row)?,
-            Change::ImportAdvanced { digest, progress } => {
-                imports::set_progress(db, digest, progress)?;
-                let next = &mut self.progress.next;
-                next.user = next.user.max(progress.first_user + progress.people);
-                next.conversation = next.conversation.max(progress.first_conversation + progress.conversations);
-            }
+            Change::ImportAdvanced { digest, progress } => self.advance_import(digest, progress)?,
             Change::MessageDeleted { conversation, number, changed } => {
                 self.delete_message(conversation, number, changed)?
             }
             Change::ReceiptsAdvanced { conversation, user, delivered, read, changed } => {
-                db.write(
-                    "UPDATE members SET delivered_mark = ?3, read_mark = ?4, changed = ?5
-                     WHERE conversation = ?1 AND user = ?2",
-                    params![sql(conversation), sql(user), sql(delivered), sql(read), sql(changed)],
-                )?;
-                self.number(changed);
+                self.advance_receipts(conversation, user, delivered, read, changed)?
             }
             Change::ViewCleared { conversation, user, upto, changed } => {
-                db.write(
-                    "UPDATE members SET cleared = ?3, cleared_changed = ?4 WHERE conversation = ?1 AND user = ?2",
-                    params![sql(conversation), sql(user), sql(upto), sql(changed)],
-                )?;
-                self.number(changed);
+                self.clear_view(conversation, user, upto, changed)?
             }
             Change::RecordSet { owner, name, key, value, changed } => {
-                records::set(db, (owner, name, key), value, changed)?;
-                self.cache.records.get_mut().get_mut(name).map(|table| table.remove(&(owner, key)));
-                self.number(changed);
+                self.set_record(owner, name, key, value, changed)?
             }
-            Change::CodeAdded { hash, expires_ms } => {
-                db.write("INSERT INTO join_codes (hash, expires_ms) VALUES (?1, ?2)", params![hash, sql(expires_ms)])?
-            }
-            Change::CodeUsed { hash, node } => {
-                db.write("UPDATE join_codes SET used_by = ?2 WHERE hash = ?1", params![hash, sql(node)])?
-            }
-            Change::CodesForgotten { expired_before_ms } => db.write(
-                "DELETE FROM join_codes WHERE expires_ms >= 0 AND expires_ms < ?1",
-                [capped(expired_before_ms)],
-            )?,
+            Change::CodeAdded { hash, expires_ms } => self.add_join_code(hash, expires_ms)?,
+            Change::CodeUsed { hash, node } => self.use_join_code(hash, node)?,
+            Change::CodesForgotten { expired_before_ms } => self.expire_join_codes(expired_before_ms)?,
             Change::WriterMoved { writer, last_seq, kept, kept_first, kept_count } => {
                 let kept = KeptOutcomes { first: kept_first, count: kept_count, outcomes: kept };
                 self.cache.writers.moved(db, writer, last_seq, kept)?;
             }
-            Change::DeviceAdded { id, user, name, time_ms } => db.write(
-                "INSERT INTO devices (id, user, name, created_ms, seen_ms) VALUES (?1, ?2, ?3, ?4, ?4)",
-                params![sql(id), sql(user), name, sql(time_ms)],
-            )?,
-            Change::LegacyDeviceAdded { id, user, name, time_ms } => db.write(
-                "INSERT INTO devices (id, user, name, created_ms, seen_ms, legacy) VALUES (?1, ?2, ?3, ?4, ?4, 1)",
-                params![sql(id), sql(user), name, sql(time_ms)],
-            )?,
-            Change::DeviceSeen { id, name, time_ms } => {
-                db.write(
-                    "UPDATE devices SET name = coalesce(?2, name), seen_ms = ?3 WHERE id = ?1",
-                    params![sql(id), name, sql(time_ms)],
-                )?;
-                self.cache.devices.get_mut().remove(&id);
-            }
-            Change::DeviceRevoked { id, time_ms, why, .. } => {
-                db.write("UPDATE devices SET revoked_ms = ?2 WHERE id = ?1", params![sql(id), sql(time_ms)])?;
-                if !why.is_deliberate() {
-                    db.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
-                }
-                self.cache.writers.drop(db, id)?;
-                self.cache.devices.get_mut().remove(&id);
-            }
-            Change::DeviceForgotten { id, .. } => {
-                db.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
-                db.write("DELETE FROM devices WHERE id = ?1", [sql(id)])?;
-                self.cache.devices.get_mut().remove(&id);
-            }
+            Change::DeviceAdded { id, user, name, time_ms } => self.add_device(id, user, name, time_ms, false)?,
+            Change::LegacyDeviceAdded { id, user, name, time_ms } => self.add_device(id, user, name, time_ms, true)?,
+            Change::DeviceSeen { id, name, time_ms } => self.touch_device(id, name, time_ms)?,
+            Change::DeviceRevoked { id, time_ms, why, .. } => self.revoke_device(id, time_ms, why)?,
+            Change::DeviceForgotten { id, .. } => self.forget_device(id)?,
             Change::TokenSet { device, hash, role, rank } => device_rows::set_token(db, device, hash, role, rank)?,
             Change::TokenDropped { hash } => db.write("DELETE FROM device_tokens WHERE hash = ?1", [hash])?,
-            Change::AddressBound { address, user, until_ms, by } => db.write(
-                "INSERT INTO bound_addresses (address, user, until_ms, node, epoch) VALUES (?1, ?2, ?3, ?4, ?5)
-                 ON CONFLICT (user, address) DO UPDATE SET until_ms = max(until_ms, ?3), node = ?4, epoch = ?5",
-                params![address, sql(user), capped(until_ms), sql(by.device), sql(by.epoch)],
-            )?,
+            Change::AddressBound { address, user, until_ms, by } => self.bind_address(address, user, until_ms, by)?,
             Change::AddressFreed { address, user } => {
                 db.write("DELETE FROM bound_addresses WHERE user = ?2 AND address = ?1", params![address, sql(user)])?
             }
             Change::AddressesExpired { before_ms } => {
                 db.write("DELETE FROM bound_addresses WHERE until_ms < ?1", [capped(before_ms)])?
             }
-            Change::NodeRemoved { node, name, by, time_ms } => {
-                db.write(
-                    "INSERT INTO removed_nodes (node, name, by, time_ms) VALUES (?1, ?2, ?3, ?4)",
-                    params![sql(node), name, by, sql(time_ms)],
-                )?;
-                self.nodes = true;
-            }
-            Change::NumbersSkipped { gap_id, after, next } => {
-                db.write(
-                    "INSERT INTO skipped_numbers (life, after, next) VALUES (?1, ?2, ?3)",
-                    params![gap_id, sql(after), sql(next.message)],
-                )?;
-                self.progress.next = next;
-            }
-            Change::CaSet { certificate, stage } => {
-                roster::set_ca_stage(db, certificate, stage)?;
-                self.nodes = true;
-            }
-            Change::WebSet { revision, value } => {
-                db.write("DELETE FROM web", [])?;
-                db.write("INSERT INTO web (revision, value) VALUES (?1, ?2)", params![sql(revision), value])?;
-                self.nodes = true;
-            }
+            Change::NodeRemoved { node, name, by, time_ms } => self.remove_node(node, name, by, time_ms)?,
+            Change::NumbersSkipped { gap_id, after, next } => self.skip_numbers(gap_id, after, next)?,
+            Change::CaSet { certificate, stage } => self.set_ca(certificate, stage)?,
+            Change::WebSet { revision, value } => self.set_web(revision, value)?,
             Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,
             Change::OrphanKeysDropped => {
                 roster::drop_orphan_keys(db, &self.progress.membership)?;
                 self.nodes = true;
             }
-            Change::NodeKeySet { node, key } => {
-                db.write("INSERT INTO node_keys (node, key) VALUES (?1, ?2)", params![sql(node), key.as_slice()])?;
-                self.nodes = true;
-            }
+            Change::NodeKeySet { node, key } => self.set_node_key(node, key)?,
         }
         Ok(())
     }

@@ -2,17 +2,20 @@
 
 use std::ops::RangeInclusive;
 
+use chat_state::admin::{Flags, ImportProgress};
 use chat_state::features::revisions::REACTION_QUOTA_BYTES;
-use chat_state::room::{Notice, Room};
+use chat_state::room::{Membership, Notice, Room};
+use chat_state::state::NameKeys;
 use rusqlite::params;
 
 use super::Tx;
 use crate::tables::rows::{Prepared as _, sql};
 use crate::tables::usage::{CHARGE, charge_at};
-use crate::tables::{details, expiry, files, records};
+use crate::tables::{admin, details, expiry, files, imports, records, rooms, webhooks};
 
 impl Tx<'_> {
     pub(super) fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
+        webhooks::remove(self.connection, id)?;
         self.connection.write(
             "UPDATE users SET deleted_ms = ?2, password_hash = NULL, changed = max(changed, ?3), shown = max(shown, ?3)
                  WHERE id = ?1",
@@ -179,5 +182,147 @@ impl Tx<'_> {
             .rooms
             .get_mut()
             .count(self.connection, conversation, |room| (room.touched, room.revised) = (changed, changed))
+    }
+
+    pub(super) fn begin_file(
+        &mut self,
+        id: u64,
+        owner: u64,
+        key: u64,
+        size: u64,
+        sha256: &[u8; 32],
+        time_ms: u64,
+    ) -> rusqlite::Result<()> {
+        self.connection.write(
+            "INSERT INTO files (id, owner, key, size, sha256, begun_ms) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
+            params![sql(id), sql(owner), sql(key), sql(size), sha256, sql(time_ms)],
+        )?;
+        self.number(id);
+        self.files.push(id);
+        Ok(())
+    }
+
+    pub(super) fn set_membership(
+        &mut self,
+        room: u64,
+        user: u64,
+        membership: Membership,
+        changed: u64,
+    ) -> rusqlite::Result<()> {
+        self.cache.rooms.get_mut().invalidate((room, user));
+        rooms::set_membership(self.connection, (room, user), membership, changed)?;
+        self.number(changed);
+        Ok(())
+    }
+
+    pub(super) fn mark_room_read(&mut self, room: u64, user: u64, read: u64, changed: u64) -> rusqlite::Result<()> {
+        self.cache.rooms.get_mut().invalidate((room, user));
+        let statement = "UPDATE room_members SET read_mark = ?3, changed = ?4 WHERE user = ?1 AND room = ?2";
+        self.connection.write(statement, [user, room, read, changed].map(sql))?;
+        self.number(changed);
+        Ok(())
+    }
+
+    pub(super) fn advance_import(&mut self, digest: &[u8; 32], progress: ImportProgress) -> rusqlite::Result<()> {
+        imports::set_progress(self.connection, digest, progress)?;
+        let next = &mut self.progress.next;
+        next.user = next.user.max(progress.first_user + progress.people);
+        next.conversation = next.conversation.max(progress.first_conversation + progress.conversations);
+        Ok(())
+    }
+
+    pub(super) fn advance_receipts(
+        &mut self,
+        conversation: u64,
+        user: u64,
+        delivered: u64,
+        read: u64,
+        changed: u64,
+    ) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE members SET delivered_mark = ?3, read_mark = ?4, changed = ?5
+             WHERE conversation = ?1 AND user = ?2",
+            params![sql(conversation), sql(user), sql(delivered), sql(read), sql(changed)],
+        )?;
+        self.number(changed);
+        Ok(())
+    }
+
+    pub(super) fn clear_view(&mut self, conversation: u64, user: u64, upto: u64, changed: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE members SET cleared = ?3, cleared_changed = ?4 WHERE conversation = ?1 AND user = ?2",
+            params![sql(conversation), sql(user), sql(upto), sql(changed)],
+        )?;
+        self.number(changed);
+        Ok(())
+    }
+
+    pub(super) fn set_flags(&mut self, id: u64, flags: Flags, changed: u64) -> rusqlite::Result<()> {
+        admin::set_flags(self.connection, id, flags, changed)?;
+        self.cache.users.get_mut().remove(&id);
+        self.number(changed);
+        Ok(())
+    }
+
+    pub(super) fn set_record(
+        &mut self,
+        owner: u64,
+        name: &str,
+        key: u64,
+        value: u64,
+        changed: u64,
+    ) -> rusqlite::Result<()> {
+        records::set(self.connection, (owner, name, key), value, changed)?;
+        self.cache.records.get_mut().get_mut(name).map(|table| table.remove(&(owner, key)));
+        self.number(changed);
+        Ok(())
+    }
+
+    pub(super) fn edit_message(
+        &mut self,
+        (conversation, number): (u64, u64),
+        sender: u64,
+        text: &str,
+        mentions: &[u64],
+        time_ms: u64,
+        changed: u64,
+    ) -> rusqlite::Result<()> {
+        self.take_text(conversation, number)?;
+        *self.texts.entry(sender).or_default() += text.len() as i64;
+        let statement = "UPDATE messages SET text = ?3 WHERE conversation = ?1 AND number = ?2 AND deleted = 0";
+        self.connection.write(statement, params![sql(conversation), sql(number), text])?;
+        details::edit(self.connection, (conversation, number), mentions, time_ms, changed)?;
+        self.revised(conversation, changed)
+    }
+
+    pub(super) fn add_user(
+        &mut self,
+        id: u64,
+        (name, keys): (&str, NameKeys<'_>),
+        (nickname, nickname_search): (&str, &str),
+        password_hash: &str,
+        view_limit: u32,
+        time_ms: u64,
+    ) -> rusqlite::Result<()> {
+        let NameKeys { fold, skeleton, search } = keys;
+        self.connection.write(
+            "INSERT INTO users (id, name, fold, skeleton, search, nickname, nickname_search, password_hash,
+                                view_limit, created_ms)
+             VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10)",
+            params![
+                sql(id),
+                name,
+                fold,
+                skeleton,
+                search,
+                nickname,
+                nickname_search,
+                password_hash,
+                view_limit,
+                sql(time_ms)
+            ],
+        )?;
+        self.progress.next.user = self.progress.next.user.max(id + 1);
+        Ok(())
     }
 }

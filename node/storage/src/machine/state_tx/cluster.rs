@@ -1,0 +1,63 @@
+//! Stores changes to the cluster's members, keys and join codes.
+
+use chat_state::state::NextIds;
+use rusqlite::params;
+use wire::replication::command::CaStage;
+
+use super::Tx;
+use crate::tables::roster;
+use crate::tables::rows::{Prepared as _, capped, sql};
+
+impl Tx<'_> {
+    pub(super) fn remove_node(&mut self, node: u64, name: &str, by: &str, time_ms: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "INSERT INTO removed_nodes (node, name, by, time_ms) VALUES (?1, ?2, ?3, ?4)",
+            params![sql(node), name, by, sql(time_ms)],
+        )?;
+        self.nodes = true;
+        Ok(())
+    }
+
+    pub(super) fn skip_numbers(&mut self, gap_id: &[u8; 16], after: u64, next: NextIds) -> rusqlite::Result<()> {
+        self.connection.write(
+            "INSERT INTO skipped_numbers (life, after, next) VALUES (?1, ?2, ?3)",
+            params![gap_id, sql(after), sql(next.message)],
+        )?;
+        self.progress.next = next;
+        Ok(())
+    }
+
+    pub(super) fn set_web(&mut self, revision: u64, value: &[u8]) -> rusqlite::Result<()> {
+        self.connection.write("DELETE FROM web", [])?;
+        self.connection.write("INSERT INTO web (revision, value) VALUES (?1, ?2)", params![sql(revision), value])?;
+        self.nodes = true;
+        Ok(())
+    }
+
+    pub(super) fn set_ca(&mut self, certificate: &[u8], stage: CaStage) -> rusqlite::Result<()> {
+        roster::set_ca_stage(self.connection, certificate, stage)?;
+        self.nodes = true;
+        Ok(())
+    }
+
+    pub(super) fn set_node_key(&mut self, node: u64, key: &[u8; 32]) -> rusqlite::Result<()> {
+        self.connection
+            .write("INSERT INTO node_keys (node, key) VALUES (?1, ?2)", params![sql(node), key.as_slice()])?;
+        self.nodes = true;
+        Ok(())
+    }
+
+    pub(super) fn add_join_code(&mut self, hash: &[u8; 32], expires_ms: u64) -> rusqlite::Result<()> {
+        self.connection
+            .write("INSERT INTO join_codes (hash, expires_ms) VALUES (?1, ?2)", params![hash, sql(expires_ms)])
+    }
+
+    pub(super) fn use_join_code(&mut self, hash: &[u8; 32], node: u64) -> rusqlite::Result<()> {
+        self.connection.write("UPDATE join_codes SET used_by = ?2 WHERE hash = ?1", params![hash, sql(node)])
+    }
+
+    pub(super) fn expire_join_codes(&mut self, expired_before_ms: u64) -> rusqlite::Result<()> {
+        self.connection
+            .write("DELETE FROM join_codes WHERE expires_ms >= 0 AND expires_ms < ?1", [capped(expired_before_ms)])
+    }
+}

@@ -1,0 +1,64 @@
+//! Stores changes to devices and logins.
+
+use chat_state::state::Revocation;
+use rusqlite::params;
+use wire::replication::command::Writer;
+
+use super::Tx;
+use crate::tables::rows::{Prepared as _, capped, sql};
+
+impl Tx<'_> {
+    pub(super) fn add_device(
+        &self,
+        id: u64,
+        user: u64,
+        name: &str,
+        time_ms: u64,
+        is_legacy: bool,
+    ) -> rusqlite::Result<()> {
+        self.connection.write(
+            "INSERT INTO devices (id, user, name, created_ms, seen_ms, legacy) VALUES (?1, ?2, ?3, ?4, ?4, ?5)",
+            params![sql(id), sql(user), name, sql(time_ms), is_legacy],
+        )
+    }
+
+    pub(super) fn touch_device(&mut self, id: u64, name: Option<&str>, time_ms: u64) -> rusqlite::Result<()> {
+        self.connection.write(
+            "UPDATE devices SET name = coalesce(?2, name), seen_ms = ?3 WHERE id = ?1",
+            params![sql(id), name, sql(time_ms)],
+        )?;
+        self.cache.devices.get_mut().remove(&id);
+        Ok(())
+    }
+
+    pub(super) fn revoke_device(&mut self, id: u64, time_ms: u64, why: Revocation) -> rusqlite::Result<()> {
+        self.connection.write("UPDATE devices SET revoked_ms = ?2 WHERE id = ?1", params![sql(id), sql(time_ms)])?;
+        if !why.is_deliberate() {
+            self.connection.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
+        }
+        self.cache.writers.drop(self.connection, id)?;
+        self.cache.devices.get_mut().remove(&id);
+        Ok(())
+    }
+
+    pub(super) fn forget_device(&mut self, id: u64) -> rusqlite::Result<()> {
+        self.connection.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
+        self.connection.write("DELETE FROM devices WHERE id = ?1", [sql(id)])?;
+        self.cache.devices.get_mut().remove(&id);
+        Ok(())
+    }
+
+    pub(super) fn bind_address(
+        &mut self,
+        address: &[u8; 16],
+        user: u64,
+        until_ms: u64,
+        by: Writer,
+    ) -> rusqlite::Result<()> {
+        self.connection.write(
+            "INSERT INTO bound_addresses (address, user, until_ms, node, epoch) VALUES (?1, ?2, ?3, ?4, ?5)
+                 ON CONFLICT (user, address) DO UPDATE SET until_ms = max(until_ms, ?3), node = ?4, epoch = ?5",
+            params![address, sql(user), capped(until_ms), sql(by.device), sql(by.epoch)],
+        )
+    }
+}
