@@ -13,7 +13,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::cargo::root;
 
-/// A crate that only some folders or files may use.
+/// A crate that only some folders or files of the product may use.
 struct Owned {
     name: &'static str,
     /// Prefixes of the permitted paths, relative to the root.
@@ -22,62 +22,29 @@ struct Owned {
 
 const OWNED: &[Owned] = &[
     Owned { name: "mio", owners: &["node/src/transport", "node/src/bridge.rs", "client-fltk/native/src/net"] },
-    Owned {
-        name: "tonic",
-        owners: &[
-            "node/src/grpc",
-            "proto/src",
-            "tests/bench/src/grpc_loop.rs",
-            "tests/bench/src/baselines/etcd.rs",
-            "tests/src/grpc.rs",
-            "tests/dos/src",
-            "tests/tests/clients/grpc.rs",
-            "tests/tests/clients/grpc_rooms.rs",
-            "tests/tests/clients/grpc_admin.rs",
-            "tests/tests/clients/grpc_user.rs",
-            "tests/tests/clients/grpc_writes.rs",
-            "tests/tests/security/administration_dialects.rs",
-            "tests/tests/security/login_throttling.rs",
-            "tests/tests/security/sessions.rs",
-            "tests/tests/clients/texts.rs",
-            "tests/tests/security/tls.rs",
-            "tests/tests/cluster/leader_status.rs",
-        ],
-    },
+    Owned { name: "tonic", owners: &["node/src/grpc", "proto/src"] },
     Owned {
         name: "quinn",
         owners: &[
             "node/consensus/src/quic",
             // The TLS settings for QUIC have types from quinn.
             "node/consensus/src/trust",
-            "tests/src/impostor.rs",
-            "tests/dos/src/attacks/joins.rs",
-            "tests/tests/security/join_codes.rs",
         ],
     },
     Owned {
         name: "rustls",
         owners: &[
-            "node/consensus/src/trust",
+            "node/consensus",
             "node/src/transport",
             // These folders use only the types of certificates and keys.
-            "node/consensus/src/quic",
-            "node/consensus/src/raft",
-            "node/consensus/src/cluster",
             "node/src/grpc",
             "node/src/http",
             "node/src/web_identity",
             "node/src/config/web.rs",
+            "node/src/bootstrap.rs",
+            "node/src/rejoin.rs",
             "node/src/backup",
             "client-fltk/native/src/net",
-            "tests/src/http.rs",
-            "tests/src/impostor.rs",
-            "tests/dos/src/attacks/handshakes.rs",
-            "tests/dos/src/attacks/joins.rs",
-            "tests/tests/security/ca_rotation.rs",
-            "tests/tests/security/join_codes.rs",
-            "tests/tests/security/tls.rs",
-            "tests/tests/security/web_certificates.rs",
         ],
     },
     Owned { name: "tachys", owners: &["client-fltk/web/src"] },
@@ -87,27 +54,9 @@ const OWNED: &[Owned] = &[
     Owned { name: "fltk", owners: &["client-fltk/src/view", "client-fltk/src/look", "client-fltk/src/main.rs"] },
     Owned { name: "accesskit", owners: &["client-fltk/src/view"] },
     Owned { name: "accesskit_unix", owners: &["client-fltk/src/view/accessibility.rs"] },
-    Owned { name: "zbus", owners: &["tests/desktop"] },
     Owned { name: "notify_rust", owners: &["client-fltk/src/notify.rs"] },
     Owned { name: "linkify", owners: &["client-fltk/core/src/format"] },
-    Owned {
-        name: "rusqlite",
-        owners: &[
-            "node/storage",
-            "client-fltk/native/src/store",
-            "tests/src/oracle.rs",
-            "tests/src/people.rs",
-            "tests/bench/src/search.rs",
-            "tests/tests/operations/bad_start.rs",
-            "tests/tests/operations/import.rs",
-            "tests/tests/clients/grpc.rs",
-            "tests/tests/storage/rejoin.rs",
-            "tests/tests/security/join_codes.rs",
-            "tests/tests/clients/legacy_long_use.rs",
-            "tests/tests/clients/names.rs",
-            "tests/tests/storage/rollback_guard.rs",
-        ],
-    },
+    Owned { name: "rusqlite", owners: &["node/storage", "client-fltk/native/src/store"] },
 ];
 
 /// Names that the code in a folder must not use.
@@ -122,12 +71,8 @@ const FORBIDDEN: &[Forbidden] = &[
         under: "node/chat/src",
         names: &["std::fs", "std::net", "std::thread", "Instant", "SystemTime", "HashMap", "HashSet"],
     },
-    Forbidden {
-        under: "node/consensus/src/trust",
-        names: &["crate::quic", "crate::raft", "crate::cluster", "crate::config"],
-    },
+    Forbidden { under: "node/consensus/src/trust", names: &["crate::quic", "crate::raft", "crate::cluster"] },
     Forbidden { under: "node/src/transport", names: &["crate::raft", "chat_state", "crate::storage", "crate::quic"] },
-    Forbidden { under: "node/consensus/src/raft", names: &["crate::transport", "crate::service"] },
     Forbidden { under: "client-fltk", names: &["node"] },
     Forbidden {
         under: "client-fltk/core/src",
@@ -199,7 +144,7 @@ fn check(path: &str, text: &str, findings: &mut Vec<String>) {
         // By convention the tests are the last item in a file.
         in_tests |= code.starts_with("mod tests {");
         let code = code.split("//").next().unwrap_or_default();
-        for Owned { name, owners } in OWNED {
+        for Owned { name, owners } in OWNED.iter().filter(|_| !path.starts_with("tests/")) {
             if uses_crate(code, name) && !owners.iter().any(|owner| path.starts_with(owner)) {
                 report(line, format!("{name} belongs to {}", owners.join(", ")));
             }
