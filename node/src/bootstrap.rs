@@ -59,10 +59,10 @@ pub enum BootstrapError {
     },
     /// The directory holds no member, and the node may not bootstrap a cluster by itself.
     #[error(
-        "{directory} holds no server, and --bootstrap is false: no cluster was created. If this server had data, check that its \
-         disk is mounted. If the data is lost, join with the line that `{NODE} join-code` prints on another server, or use \
-         `{NODE} restore` if none is left. For the first server of a new cluster, run `{NODE} setup`, or `{NODE} init` with the \
-         same --config and --data-dir",
+        "{directory} holds no server, and --bootstrap is false: no cluster was created. If this server had data, \
+         check that its disk is mounted. If the data is lost, join with the command that `{NODE} join-code` prints on \
+         another server, or use `{NODE} restore` if none is left. For the first server of a new cluster, run `{NODE} \
+         setup`, or `{NODE} init` with the same --config and --data-dir",
         directory = .directory.display()
     )]
     BootstrapOff {
@@ -71,7 +71,7 @@ pub enum BootstrapError {
     },
     /// The directory belongs to another cluster than `--expect-cluster` names.
     #[error(
-        "{directory} belongs to cluster {found}, and --expect-cluster says {expected}: choose the right directory with \
+        "{directory} belongs to cluster {found}, but --expect-cluster is {expected}: choose the right directory with \
          --data-dir, or start with --expect-cluster {found}",
         directory = .directory.display()
     )]
@@ -115,8 +115,9 @@ pub enum BootstrapError {
     RejoinRefused(JoinRefusal),
     /// The cluster does not know a node that has lost its data and wants to rejoin.
     #[error(
-        "the cluster does not know this server any more: it was removed, or the others went on without it (`{NODE} recover` or \
-         `{NODE} restore`). Move {} away, and join as a new server with the line that `{NODE} join-code` prints there",
+        "the cluster does not know this server any more: it was removed, or the others went on without it (`{NODE} \
+         recover` or `{NODE} restore`). Move {} away, and join as a new server with the command that `{NODE} \
+         join-code` prints there",
         .directory.display()
     )]
     Forgotten {
@@ -141,15 +142,16 @@ pub enum BootstrapError {
 }
 
 /// Explanation for a machine that has only link-local addresses.
-const NO_ADDRESS: &str = "this machine has only link-local addresses, which cannot be reached by servers \
-    elsewhere; give it another one, or say with --advertise HOST:PORT where the others reach it. The join code is not used up";
+const NO_ADDRESS: &str = "this machine has only link-local addresses, which other servers may not reach; add another address, or set \
+     --advertise HOST:PORT. The join code is still valid";
 
 /// This node was removed from its cluster.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this server ({name}, id {node:016x}) was removed from cluster {cluster} on {by} and takes no part in it any more. It has deleted \
-     its copy of the cluster's key. Its data directory {directory} still holds the messages: move it away, and delete it when they are no longer needed. To let this machine \
-     join as a new server: run `{NODE} join-code` on a server of the cluster, and start `{NODE}` here with the line it prints",
+    "this server ({name}, id {node:016x}) was removed from cluster {cluster} on {by}, and has deleted its copy of the \
+     CA key. Its data directory {directory} still holds the messages: move it away, and delete it when they are no \
+     longer needed. To join as a new server, run `{NODE} join-code` on a server of the cluster, and run the printed \
+     command here",
     directory = .directory.display()
 )]
 pub struct RemovedError {
@@ -257,7 +259,7 @@ pub async fn bootstrap_or_join(
         }
         if config.named && config.name != identity.name {
             let (name, given) = (&identity.name, &config.name);
-            tracing::warn!(name, given, "a server keeps the name it joined with; the one given now is not used");
+            tracing::warn!(name, given, "--name is ignored: a server keeps the name it joined with");
         }
         let advertise = config.advertise.clone().or_else(|| identity.advertise.clone());
         let address = advertise.clone().unwrap_or_else(|| address_now(listen, &identity.address, &[]));
@@ -409,7 +411,7 @@ async fn ask_all(
 fn explain(refusal: &JoinRefusal) -> String {
     match refusal {
         JoinRefusal::CodeUnknown => {
-            format!("it does not know this join code; run `{NODE} join-code` there for a new one")
+            format!("unknown join code; run `{NODE} join-code` there for a new one")
         }
         JoinRefusal::CodeExpired => format!("this join code has expired; run `{NODE} join-code` there for a new one"),
         JoinRefusal::CodeUsed => {
@@ -421,24 +423,24 @@ fn explain(refusal: &JoinRefusal) -> String {
             "this server was removed from the cluster; delete its data directory to join as a new one".to_owned()
         }
         JoinRefusal::Taken { name, address } => format!(
-            "a server called {name} at {address} is running; choose another --name or --listen, or stop it first; the join \
-             code was not used up"
+            "a server called {name} at {address} is running; choose another --name or --listen, or stop it first; the \
+             join code is still valid"
         ),
         JoinRefusal::Unreached { address, reason } if reason.contains(WRONG_SERVER) => format!(
-            "another server answers at {address} when the cluster dials it, so this one is not reached there: start again with \
-             --advertise HOST:PORT, the address under which other machines reach this one; the join code was not used up"
+            "{address} leads to another server: restart with --advertise HOST:PORT, the address at which other \
+             machines reach this one; the join code is still valid"
         ),
         JoinRefusal::Unreached { address, reason } => {
             let port = address.rsplit(':').next().unwrap_or_default();
             format!(
-                "nobody reaches this server at {address} {reason}. Look for a firewall, for NAT, or for a wrong --advertise: \
-                 open port {port} for UDP (servers) and TCP (clients), or start again with --advertise HOST:PORT; the join \
-                 code was not used up"
+                "the cluster cannot reach this server at {address} {reason}. Check firewalls and NAT: open port \
+                 {port} for UDP (servers) and TCP (clients), or restart with --advertise HOST:PORT; the join code is \
+                 still valid"
             )
         }
         JoinRefusal::OneWay { name, address, reason } => format!(
-            "this server does not reach the leader {name} at {address} over UDP ({reason}): look for a firewall there, or \
-             start {name} with --advertise HOST:PORT so that all servers reach it; the join code was not used up"
+            "cannot reach the leader {name} at {address} over UDP ({reason}): check its firewall, or start {name} \
+             with an --advertise HOST:PORT that all servers can reach; the join code is still valid"
         ),
     }
 }

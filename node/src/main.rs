@@ -166,8 +166,8 @@ fn administer(command: AdminCommand) -> Outcome {
             };
             if !input.has_keys() && !drill {
                 terminal::complain(
-                    "warning: this backup has no passphrase, so nothing shows whether somebody has changed it. It has no \
-                     keys either, so every device will need a new link or certificate",
+                    "warning: this backup has no passphrase, so tampering cannot be detected. It has no keys either, \
+                     so every device will need a new link or certificate",
                 );
             }
             let directory = data_dir(node.data_dir);
@@ -272,7 +272,7 @@ fn examine(node: RunningNode, bundle: Option<PathBuf>) -> Outcome {
         && let Err(error) =
             File::create_new(&file).and_then(|mut new| writeln!(new, "{}", terminal::json(&examination)))
     {
-        let reason = format!("cannot make {}: {error}; choose another name", file.display());
+        let reason = format!("cannot create {}: {error}; choose another name", file.display());
         return Err(Failure { reason, code: FAILED });
     }
     show_sanitized(node.json, &examination, doctor::report)?;
@@ -497,6 +497,6 @@ fn install_panic_hook() {
 }
 
 fn print(text: &str) -> Outcome {
-    let failure = |error| Failure { reason: format!("the answer cannot be printed: {error}"), code: FAILED };
+    let failure = |error| Failure { reason: format!("cannot write to standard output: {error}"), code: FAILED };
     terminal::answer(text.trim_end()).map(|()| DONE).map_err(failure)
 }

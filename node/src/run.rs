@@ -127,10 +127,10 @@ pub enum RunError {
     Removed(#[from] RemovedError),
     /// A recovered or restored server has removed this node, which reaches no majority of its old cluster.
     #[error(
-        "this server was removed from cluster {cluster} by `{NODE} recover` or `{NODE} restore` on {} at {}, and reaches no majority \
-         of its old cluster. Nothing was deleted. If the recovery was a mistake, stop that server, then start the old ones again. \
-         Otherwise move {} away, keep it until nobody misses a message, and let this machine join with the line that \
-         `{NODE} join-code` prints there",
+        "this server was removed from cluster {cluster} by `{NODE} recover` or `{NODE} restore` on {} at {}, and \
+         reaches no majority of its old cluster. Nothing was deleted. If the recovery was a mistake, stop that \
+         server, then start the old ones again. Otherwise move {} away, keep it until you have checked that no \
+         message is missing, and let this machine join with the command that `{NODE} join-code` prints there",
         .by.name, .by.address, .directory.display()
     )]
     Superseded {
@@ -172,7 +172,7 @@ pub enum RunError {
     #[error("this server stopped cleanly but could not restart itself ({0}); start it manually")]
     RestartFailed(io::Error),
     /// A second signal, with this name, arrived while the node was stopping.
-    #[error("stopped at once at a second signal ({0}); nothing acknowledged is lost")]
+    #[error("forced shutdown after a second signal ({0}); nothing acknowledged is lost")]
     SecondSignal(&'static str),
     /// Storage failed. A replica that is unsure of its state must stop.
     #[error("storage failure, shutting down; no acknowledged write is lost: {reason}")]
@@ -599,7 +599,7 @@ async fn supervise(
             Err(RemovedError::new(&running.identity, &by, &running.data).into())
         }
         Ok(End::Compaction) => {
-            tracing::info!("starting again, to give the space of deleted messages back to the disk");
+            tracing::info!("restarting to reclaim the disk space of deleted messages");
             transfer_leadership(&running, signals).await?;
             Ok(Next::StartAgain)
         }
@@ -661,15 +661,16 @@ async fn wait_for_end(
             directory: running.data.path().to_owned(),
         }),
         () = data_dir_gone(running.data.clone()) => Err(RunError::Fenced(format!(
-            "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. If it was \
-             moved, put it back and start again. If it is lost, start here with the line that `{NODE} join-code` prints on \
-             another server. If `{NODE} members list` still shows the old one then, remove it with `{NODE} members remove {:016x}`",
+            "its data directory {} was deleted or moved away while it ran, and what it stores would be gone with it. \
+             If it was moved, put it back and start again. If it is lost, start here with the command that `{NODE} \
+             join-code` prints on another server. If `{NODE} members list` still shows the old one then, remove it \
+             with `{NODE} members remove {:016x}`",
             running.data.path().display(),
             running.identity.node
         ))),
         ended = service => Err(RunError::Internal(match ended {
             // The transport thread has ended before; the log has the reason.
-            Ok(()) => "clients are not served any more".to_owned(),
+            Ok(()) => "the client transport has stopped".to_owned(),
             Err(panicked) => format!("serving clients: {panicked}"),
         })),
         () = running.clone().wait_for_compaction() => Ok(End::Compaction),

@@ -66,7 +66,7 @@ pub fn choose(filter: &str) -> Result<(), String> {
     }
     let filter =
         filter.parse::<Targets>().map_err(|error| format!("{error}; write it like info,node_consensus::quic=debug"))?;
-    let change = CHANGE.get().ok_or("this process does not log")?;
+    let change = CHANGE.get().ok_or("logging is not initialized")?;
     change(filter).map_err(|error| error.to_string())
 }
 

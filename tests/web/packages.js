@@ -42,7 +42,7 @@ test("three blank machines become a cluster", async (t) => {
     const before = await files();
     await fails(second.shell("samira-node setup --listen 192.0.2.1:5555"), "nothing was changed: cannot listen");
     await fails(second.shell("samira-node setup --listen 0.0.0.0:443"), "cannot use port 443");
-    await fails(second.shell(nextLine(welcome).replace(/.{8}$/, "aaaaaaaa")), "does not know this join code");
+    await fails(second.shell(nextLine(welcome).replace(/.{8}$/, "aaaaaaaa")), "unknown join code");
     assert.equal(await files(), before);
   });
 

@@ -27,7 +27,7 @@ pub enum DecodeErrorKind {
     #[error("the frame ends inside a value")]
     Truncated,
     /// Bytes are left over after the value.
-    #[error("bytes are left over behind the value")]
+    #[error("trailing bytes after the value")]
     TrailingBytes,
     /// The bytes break the grammar of the format. The text names the part, such as `tag` or `escape`.
     #[error("malformed {0}")]

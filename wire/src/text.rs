@@ -17,7 +17,7 @@ use crate::limits::MESSAGE_TEXT_BYTES_MAX;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum TextError {
     /// The text is empty, or white space alone.
-    #[error("a message needs more than white space")]
+    #[error("the message is empty")]
     Blank,
     /// The text has more than [`MESSAGE_TEXT_BYTES_MAX`] bytes.
     #[error("a message has at most {MESSAGE_TEXT_BYTES_MAX} bytes")]

@@ -71,7 +71,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
 fn fuzz(cargo_fuzz: &Path, target: &str, seeds: &Path, seconds: u32) -> Result<()> {
     let fuzz_dir = root().join("tests").join("fuzz");
     let corpus = fuzz_dir.join("corpus").join(target);
-    fs::create_dir_all(&corpus).with_context(|| format!("cannot make {}", corpus.display()))?;
+    fs::create_dir_all(&corpus).with_context(|| format!("cannot create {}", corpus.display()))?;
     let mut command = Command::new(cargo_fuzz);
     command.args(["fuzz", "run", "--fuzz-dir"]).arg(&fuzz_dir).arg(target).arg(&corpus).arg(seeds);
     command.args(["--", "-print_final_stats=1", "-timeout=10"]);

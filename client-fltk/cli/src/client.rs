@@ -58,7 +58,7 @@ impl Client {
                 Ok(driver) => {
                     // The first event needs no server, so it comes immediately.
                     let Some(Event::Model(model)) = driver.wait_event(Duration::from_secs(60)) else {
-                        return Err(CliError::Refused("the profile could not be read in time".to_owned()));
+                        return Err(CliError::Refused("timed out reading the profile".to_owned()));
                     };
                     return Ok(Self::with(Backend::Own(driver), *model, timeout));
                 }
@@ -407,7 +407,7 @@ fn error_of_start(error: &StartError) -> CliError {
 
 /// Error for an answer of another kind than the command has.
 pub(crate) fn unexpected_answer() -> CliError {
-    CliError::Refused("the server's reply does not fit the request: check that it runs a current release".to_owned())
+    CliError::Refused("unexpected reply from the server: check that it runs a current release".to_owned())
 }
 
 /// Warning about wrong passwords that were given since the last login.

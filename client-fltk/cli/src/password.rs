@@ -38,7 +38,7 @@ impl Source {
             let got = io::stdin().lock().read_line(&mut line);
             return match got {
                 Ok(1..) => Ok(Zeroizing::new(line.trim_end_matches(['\n', '\r']).to_owned())),
-                _ => Err(CliError::Usage("no password came from standard input".to_owned())),
+                _ => Err(CliError::Usage("no password on standard input".to_owned())),
             };
         }
         if let Ok(typed) = std::env::var(variable) {

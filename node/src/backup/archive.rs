@@ -389,8 +389,7 @@ fn check_replaceable(file: &Path, source: &Source, index: u64, options: Options<
     let existing = match existing {
         Some(Ok(existing)) => existing,
         None | Some(Err(BackupError::Unusable { .. })) => {
-            let why =
-                "something is there that is no backup, and it was not replaced: choose another name, or `-` for a pipe";
+            let why = "it exists and is not a backup, so it was not replaced: choose another name, or `-` for a pipe";
             return Err(BackupError::unusable(file, why));
         }
         Some(Err(error)) => return Err(error),

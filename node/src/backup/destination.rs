@@ -36,7 +36,7 @@ pub(super) fn check(directory: &Path, data: &Path) -> Result<(), BackupError> {
     let unmounted = |point: &Path, list: &Path| {
         let (point, list) = (point.display(), list.display());
         let why =
-            format!("the disk at {point} is not mounted. Mount it. If it is gone for good, remove it from {list}");
+            format!("the disk at {point} is not mounted. Mount it. If it is permanently lost, remove it from {list}");
         Err(BackupError::unusable(&directory, &why))
     };
     let (fstab, list) = (Path::new("/etc/fstab"), data.join(MOUNTS));
@@ -110,7 +110,7 @@ pub(super) fn make_private_directory(directory: &Path) -> Result<(), BackupError
             return Ok(());
         }
     }
-    let why = "it belongs to somebody else, or others can write there. Give it to the user that runs the server, with mode 700";
+    let why = "it has another owner, or is writable by other users. Make the server's user its owner, with mode 700";
     Err(BackupError::unusable(directory, why))
 }
 
@@ -199,10 +199,10 @@ mod tests {
         let parent = tempfile::tempdir().unwrap();
         let (own, link) = (parent.path().join("own"), parent.path().join("link"));
         std::os::unix::fs::symlink(parent.path(), &link).unwrap();
-        assert!(make_private_directory(&link).unwrap_err().to_string().contains("belongs to somebody else"));
+        assert!(make_private_directory(&link).unwrap_err().to_string().contains("has another owner"));
         make_private_directory(&own).unwrap();
         fs::set_permissions(&own, fs::Permissions::from_mode(0o777)).unwrap();
-        assert!(make_private_directory(&own).unwrap_err().to_string().contains("others can write there"));
+        assert!(make_private_directory(&own).unwrap_err().to_string().contains("writable by other users"));
     }
 
     #[test]

@@ -34,7 +34,7 @@ impl Input {
     pub fn open(given: &Path, mut passphrase: Option<Zeroizing<String>>) -> Result<Input, BackupError> {
         if given.is_dir() {
             let why = newest_in(given)
-                .map_or("there is no backup in it".into(), |it| format!("its newest backup is {}", it.display()));
+                .map_or("it contains no backup".into(), |it| format!("its newest backup is {}", it.display()));
             return Err(BackupError::unusable(given, &format!("this is a directory, and {why}")));
         }
         let mut temporary = spool(given)?;

@@ -155,7 +155,7 @@ pub enum BackupError {
     #[error("{0}")]
     CaKey(&'static str),
     /// This server is not a voter yet, so it has no CA key.
-    #[error("this server does not hold the CA key, because it does not vote: ask another one")]
+    #[error("this server is not a voter, so it has no CA key: use another server")]
     NoVote,
     /// The passphrase is missing or wrong.
     #[error("{0}")]

@@ -220,8 +220,8 @@ fn check_count(directory: &Directory, manifest: &Manifest, intact: u64) -> Resul
         return Ok(());
     }
     let why = format!(
-        "{} of the backup's {expected} attached files are missing or damaged there. Put this directory beside the backup, or \
-         go on with --without-files and add what is left with `{NODE} files import`",
+        "{} of the backup's {expected} attached files are missing or damaged there. Put this directory beside the \
+         backup, or go on with --without-files and add the rest with `{NODE} files import`",
         expected - intact
     );
     Err(BackupError::unusable(directory.path(), &why))

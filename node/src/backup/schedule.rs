@@ -92,7 +92,7 @@ impl BackupStatus {
             ));
         }
         let Some(failure) = &self.failure else { return self.on_data_disk.then(|| ON_DATA_DISK.to_owned()) };
-        let since = if self.newest.is_some() { "The newest one is older than planned" } else { "There is none yet" };
+        let since = if self.newest.is_some() { "The newest one is overdue" } else { "There is none yet" };
         Some(format!("a backup failed: {failure}. {since}; the server keeps trying"))
     }
 }

@@ -11,7 +11,7 @@ use wire::v2::admin::Setting;
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
     /// The configuration file cannot be read.
-    #[error("cannot read the configuration file {path}: {source}; see what --config or SAMIRA_CONFIG says")]
+    #[error("cannot read the configuration file {path}: {source}; check --config and SAMIRA_CONFIG")]
     Unreadable {
         /// Path of the file.
         path: PathBuf,
@@ -19,7 +19,7 @@ pub enum ConfigError {
         source: io::Error,
     },
     /// The configuration file is not valid TOML, or has an unknown key or an invalid value.
-    #[error("the configuration file {path} is wrong: {reason}")]
+    #[error("invalid configuration file {path}: {reason}")]
     Malformed {
         /// Path of the file.
         path: PathBuf,
@@ -33,7 +33,7 @@ pub enum ConfigError {
         value: String,
     },
     /// `--peers` or `--advertise` is not `HOST:PORT`, or the address is that of no machine.
-    #[error("{flag} {value:?} is not HOST:PORT of a machine; an IPv6 address stands in brackets, like [fd00::1]:5555")]
+    #[error("{flag} {value:?} is not HOST:PORT; put an IPv6 address in brackets, like [fd00::1]:5555")]
     Address {
         /// Flag with the wrong value.
         flag: &'static str,

@@ -86,7 +86,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("name", name.clone()),
         ("cluster-name", cluster_name.clone()),
         ("listen", listen.to_string()),
-        ("advertise", advertise.clone().unwrap_or_else(|| "found out at the start".to_owned())),
+        ("advertise", advertise.clone().unwrap_or_else(|| "detected at startup".to_owned())),
         ("data-dir", data_dir.display().to_string()),
         ("peers", peers),
         ("join-code", code),

@@ -17,7 +17,7 @@ const UNITS: [(char, u64); 3] = [('G', 1 << 30), ('M', 1 << 20), ('K', 1 << 10)]
 
 /// Error for an invalid size.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("write a number with its unit, like 512K, 256M or 1G, or off")]
+#[error("expected a number with a unit, like 512K, 256M or 1G, or off")]
 pub struct InvalidSize;
 
 impl Size {

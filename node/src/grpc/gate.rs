@@ -105,7 +105,7 @@ where
             }
         }
         let (Some(call), Some(bytes)) = (self.calls.take(network, 1), self.bytes.take(network, 0)) else {
-            let status = refusal(Code::Busy, "too many calls are under way, try again");
+            let status = refusal(Code::Busy, "too many concurrent calls; try again");
             return Box::pin(async move { Ok(status.into_http()) });
         };
         let path = request.uri().path();
@@ -213,7 +213,7 @@ impl http_body::Body for MeteredBody {
             if !this.streams {
                 let deadline = this.deadline.get_or_insert_with(|| Box::pin(tokio::time::sleep(GRPC_REQUEST_TIMEOUT)));
                 std::task::ready!(deadline.as_mut().poll(cx));
-                let status = refusal(Code::Silent, "the request did not arrive in time");
+                let status = refusal(Code::Silent, "timed out reading the request");
                 return Poll::Ready(Some(Err(status)));
             }
             return Poll::Pending;
@@ -224,7 +224,7 @@ impl http_body::Body for MeteredBody {
             let announced = this.messages.take_in(data);
             this.held = if this.streams { announced } else { announced.max(this.held + data.len()) };
             if !this.bytes.resize(this.held) {
-                let status = refusal(Code::Busy, "too many requests are being sent at once, try again");
+                let status = refusal(Code::Busy, "too many concurrent requests; try again");
                 return Poll::Ready(Some(Err(status)));
             }
         }

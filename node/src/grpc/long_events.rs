@@ -56,7 +56,7 @@ impl http_body::Body for LongEvents {
             }
             this.longest = this.longest.max(data.len());
             if !this.held.resize(this.longest) {
-                let text = "too many long events are not taken: open another stream with the last cursor";
+                let text = "too many large events are unread: open another stream with the last cursor";
                 let status = status(&Error { code: Code::Busy, text, retry_ms: 1000 });
                 let mut trailers = HeaderMap::new();
                 return Poll::Ready(Some(status.add_header(&mut trailers).map(|()| Frame::trailers(trailers))));

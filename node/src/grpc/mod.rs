@@ -127,7 +127,7 @@ impl GrpcHandle {
         // Sending fails when the thread has already ended.
         let _ = self.stop.send(true);
         if self.thread.join().is_err() {
-            tracing::error!("the gRPC thread had panicked");
+            tracing::error!("the gRPC thread panicked");
         }
     }
 }

@@ -92,7 +92,7 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<&
         Message::parse(&body).map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
     };
     if text.len() > MESSAGE_TEXT_BYTES_MAX {
-        let reason = format!("the message has {} bytes, and may have {MESSAGE_TEXT_BYTES_MAX}", text.len());
+        let reason = format!("the message has {} bytes; the limit is {MESSAGE_TEXT_BYTES_MAX}", text.len());
         return Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, reason));
     }
     let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
@@ -118,7 +118,7 @@ impl Server {
                 Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a body has at most {BODY_BYTES_MAX} bytes")))
             }
             Ok(Err(_)) => Err(Failure::new(StatusCode::BAD_REQUEST, "the body is incomplete")),
-            Err(_) => Err(Failure::new(StatusCode::REQUEST_TIMEOUT, "the body did not arrive in time")),
+            Err(_) => Err(Failure::new(StatusCode::REQUEST_TIMEOUT, "timed out reading the body")),
         }
     }
 }

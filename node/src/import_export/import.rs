@@ -114,7 +114,7 @@ fn copy_files(directory: &Path, from: &Path) -> Result<(), ImportError> {
     match files::wait_for_majority(directory)?.files_unavailable {
         0 => {}
         count => terminal::print_error(format_args!(
-            "node: warning: no server has {}. Those of the export belong in {}; add them with `{NODE} files import`",
+            "{NODE}: warning: no server has {}. The export's files belong in {}; add them with `{NODE} files import`",
             counted(count),
             from.display()
         )),

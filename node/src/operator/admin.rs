@@ -271,12 +271,12 @@ impl MemberStatus {
         let skewed = ahead_ms.filter(|&ahead_ms| is_skewed(ahead_ms)).map(|ahead_ms| {
             let seconds = ahead_ms.unsigned_abs().div_ceil(1000);
             let which = if ahead_ms > 0 { "ahead of" } else { "behind" };
-            format!("its clock is {seconds} s {which} this server's: set them right, for example with NTP")
+            format!("its clock is {seconds} s {which} this server's: synchronize them, for example with NTP")
         });
         let note = stuck.then(|| {
             format!(
-                "it gets no vote while it is not reached at this address: start it, open UDP port {port} there, start it with \
-                 --advertise HOST:PORT, or give it up with `{NODE} members remove {id}`"
+                "it stays a learner while this address is unreachable: start it, open UDP port {port} there, start it \
+                 with --advertise HOST:PORT, or remove it with `{NODE} members remove {id}`"
             )
         });
         let note = note.or(skewed);
@@ -505,13 +505,13 @@ pub(super) fn to_line<T: Serialize>(reply: Result<T, String>) -> String {
 }
 
 /// Warning for a commit of the state that does not end.
-pub(super) const DISK_HANGS: &str = "this server's disk has not finished a write to state.db for seconds, and reads are refused \
-    until it does. Look at the disk and at other programs that use it; if it stays so, stop this server";
+pub(super) const DISK_HANGS: &str = "a write to state.db has been stalled for seconds, and reads are refused until it completes. Check the disk and \
+     other programs that use it; if this persists, stop this server";
 
 fn how_to_start(directory: &Path) -> String {
     match crate::os::service::runs_in(directory) {
         true => format!("`sudo systemctl start samira` starts the service, and `{NODE} setup` installs it"),
-        false => "start one, or say which with --data-dir".into(),
+        false => "start one, or pass its --data-dir".into(),
     }
 }
 
@@ -527,16 +527,15 @@ pub enum AskError {
         source: io::Error,
     },
     /// Another user runs the node.
-    #[error(
-        "only root and the user that runs the node may ask it: run this command with sudo, or as the owner of {directory}"
-    )]
+    #[error("permission denied: run this command with sudo, or as the owner of {directory}")]
     NotAllowed {
         /// The data directory that was given.
         directory: PathBuf,
     },
     /// A node has the data directory open, but is no member of a cluster yet.
     #[error(
-        "the node on {directory} (process {pid}) waits to be let into its cluster. What it prints says which servers it waits for"
+        "the node on {directory} (process {pid}) is waiting to join its cluster. Its output names the servers that it \
+         needs"
     )]
     Waiting {
         /// The data directory that was given.
@@ -546,8 +545,8 @@ pub enum AskError {
     },
     /// The node closed the connection without answering.
     #[error(
-        "the node on {directory} ended before it answered, and may have done what was asked: look with `{NODE} status` on another \
-         server. The end of its log says why it ended"
+        "the node on {directory} exited before it answered, so the outcome is unknown: check `{NODE} status` on \
+         another server. Its log has the reason"
     )]
     Ended {
         /// The data directory that was given.
@@ -563,8 +562,8 @@ pub enum AskError {
     },
     /// The node runs, but did not answer in time.
     #[error(
-        "the node on {directory} runs ({}) but did not answer within {} s: perhaps it is frozen or overloaded, or its disk \
-         hangs; look at the end of its log, and at its state with `ps`",
+        "the node on {directory} runs ({}) but did not answer within {} s: it may be frozen or overloaded, or its \
+         disk may hang; check its log, and its state with `ps`",
         process(.pid), .timeout.as_secs()
     )]
     Silent {

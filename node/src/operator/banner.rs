@@ -87,7 +87,7 @@ impl Banner {
                 lines
                     .push(format!("  {program} --listen {listen} --data-dir {data} --peers {peer} --join-code {code}"));
             }
-            lines.push(format!("The code lets one server in, within 15 minutes; `{NODE} join-code` makes another."));
+            lines.push(format!("The code works once, within 15 minutes; `{NODE} join-code` creates another."));
         } else {
             let (program, data) = (shell_word(&self.program), shell_word(&self.data_dir.display().to_string()));
             lines.push(format!(
@@ -195,7 +195,7 @@ To add a server, run on the next machine:
   node --peers 192.168.1.5:5555 --join-code abcdefghijklmnopqrstuvwxyz-aaaaaaaaaaaaaaaa
 To add one on this machine, run in another terminal:
   node --listen 0.0.0.0:5556 --data-dir samira-data-5556 --peers 192.168.1.5:5555 --join-code abcdefghijklmnopqrstuvwxyz-aaaaaaaaaaaaaaaa
-The code lets one server in, within 15 minutes; `node join-code` makes another.
+The code works one server in, within 15 minutes; `node join-code` makes another.
 ";
         assert_eq!(banner().text(), expected);
     }
@@ -209,7 +209,7 @@ The code lets one server in, within 15 minutes; `node join-code` makes another.
 
     #[test]
     fn banner_shows_warnings_and_omits_a_missing_join_code() {
-        let warning = Some("two servers survive no failure at all".to_owned());
+        let warning = Some("two servers tolerate no failure".to_owned());
         let text = Banner { warning, join_code: None, leader: None, ..banner() }.text();
         assert!(text.contains("WARNING       two") && text.contains("none yet"), "{text}");
         assert!(!text.contains("--join-code") && text.contains("`node join-code --data-dir /srv/samira`"), "{text}");

@@ -59,8 +59,8 @@ pub fn member_removal(who: &str, status: &Status) -> String {
     };
     let left: Vec<&str> = others.iter().filter(|member| member.voter).map(|member| member.name.as_str()).collect();
     format!(
-        "This removes {server} from the cluster for good. It deletes its copy of the CA key and stops, and can come back only \
-         with an empty data directory. Voters left: {}.",
+        "This removes {server} from the cluster permanently. It deletes its copy of the CA key and stops, and can \
+         come back only with an empty data directory. Voters left: {}.",
         if left.is_empty() { "none".to_owned() } else { left.join(", ") },
     )
 }
@@ -134,8 +134,8 @@ fn judge(takeover: &Takeover, answers: &[Option<PublicStatus>]) -> Result<String
     let silent = list(silent.collect());
     if !silent.is_empty() {
         text.push_str(&format!(
-            "\nNo answer from: {silent}. Check that they are gone for good. If they are only cut off from this machine, they \
-             keep serving, and there will be two clusters."
+            "\nNo answer from: {silent}. Check that they are permanently lost. If they are only cut off from this \
+             machine, they keep serving, and there will be two clusters."
         ));
     }
     if !running.is_empty() {

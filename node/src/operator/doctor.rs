@@ -133,7 +133,7 @@ impl Findings {
             "release",
             match status.cluster_version {
                 CLUSTER_VERSION => Ok("all voters support the newest cluster version".into()),
-                _ => Err("some server runs an older release, so new features wait: upgrade it".into()),
+                _ => Err("a server runs an older release, so new features are disabled: upgrade it".into()),
             },
         );
         // No fault, because an operator can do everything that an administrator can.
@@ -169,26 +169,27 @@ impl Findings {
         let found = match (remote::ask(address), fault) {
             (_, Some(fault)) => Err(fault),
             (Ok(other), None) if other.cluster_id != status.cluster_id => Err(format!(
-                "a server of another cluster answers there, with the id {}. If its data directory was lost, it has bootstrapped that \
-                 one by itself: stop it, move the new directory away, and start it with the line that `{NODE} join-code` prints here",
+                "a server of another cluster answers there, with the id {}. If its data directory was lost, it has \
+                 bootstrapped that one by itself: stop it, move the new directory away, and start it with the command \
+                 that `{NODE} join-code` prints here",
                 other.cluster_id
             )),
             (Err(RemoteError::Unreached { is_closed: true, .. }), None) => Err(
-                "nothing listens there: start that server. If it runs at another address, that becomes known here once a \
-                 majority of the servers is reached"
+                "nothing listens there: start that server. If its address has changed, this server learns it once a \
+                 majority is reachable"
                     .to_owned(),
             ),
             (Err(busy @ RemoteError::Busy(_)), None) => Err(busy.to_string()),
-            (Ok(_), None) if !member.connected => {
-                Err(format!("it serves clients, and the server has no link to it: let UDP port {port} through there and here"))
-            }
+            (Ok(_), None) if !member.connected => Err(format!(
+                "it serves clients, but this server has no link to it: open UDP port {port} on both machines"
+            )),
             (_, None) if is_behind => Err(format!(
                 "it did not store a test write within {} s. It may be frozen, have a full or hung disk, or still be \
                  catching up. Run `{NODE} doctor` there",
                 WRITE_CHECK_TIMEOUT.as_secs()
             )),
             (Err(error), None) => {
-                Err(format!("{}. Start it, or let port {port} through there, for TCP and UDP", causes(&error)))
+                Err(format!("{}. Start it, or open port {port} there for TCP and UDP", causes(&error)))
             }
             (Ok(_), None) => Ok(match member.clock_ahead_ms {
                 Some(ms) => format!("reached over UDP and TCP, and the clocks differ by {} ms", ms.unsigned_abs()),
@@ -200,7 +201,7 @@ impl Findings {
 
     fn of_backups(&mut self, status: &Status) {
         let found = match &status.backups {
-            None => Ok("this server makes none by itself. If no other server does, start one with --backup-dir".into()),
+            None => Ok("not scheduled on this server. Set --backup-dir on at least one server".into()),
             Some(backups) => backup_health(backups, Clock::system().unix_ms()),
         };
         self.add("backup", found);
@@ -216,7 +217,7 @@ impl Findings {
 pub(super) fn free_space(directory: &Path) -> Option<Result<String, String>> {
     let disk = free_space::disk(directory)?;
     let text = format!("{} of {} MiB are free", disk.free >> 20, disk.bytes >> 20);
-    let advice = "free some, because a server with a nearly full disk stores no messages";
+    let advice = "free some space, because a server with a nearly full disk stores no messages";
     Some(if disk.free > 2 * disk.default_reserve() { Ok(text) } else { Err(format!("{text}: {advice}")) })
 }
 

@@ -115,7 +115,7 @@ async fn answer(request: &Request<Incoming>, token: Option<[u8; 32]>, node: &imp
         return page(StatusCode::MISDIRECTED_REQUEST, PLAIN, "ask for 127.0.0.1 or localhost\n".into());
     }
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
-        let mut refusal = page(StatusCode::METHOD_NOT_ALLOWED, PLAIN, "these pages are only read\n".into());
+        let mut refusal = page(StatusCode::METHOD_NOT_ALLOWED, PLAIN, "only GET and HEAD are allowed\n".into());
         refusal.headers_mut().insert(ALLOW, HeaderValue::from_static("GET, HEAD"));
         return refusal;
     }
@@ -131,7 +131,7 @@ async fn answer(request: &Request<Incoming>, token: Option<[u8; 32]>, node: &imp
             Err(error) => page(StatusCode::INTERNAL_SERVER_ERROR, PLAIN, error + "\n"),
         },
         "/" => page(StatusCode::OK, PLAIN, "/livez\n/readyz?verbose\n/metrics\n".into()),
-        _ => page(StatusCode::NOT_FOUND, PLAIN, "there are /livez, /readyz and /metrics\n".into()),
+        _ => page(StatusCode::NOT_FOUND, PLAIN, "not found; see /livez, /readyz and /metrics\n".into()),
     }
 }
 

@@ -54,16 +54,16 @@ impl Notice {
                  With --expect-cluster {cluster_id}, later starts never create another cluster.\n",
                 shown(directory)
             ),
-            Notice::Progress(Progress::Replaces { id, name, address }) => format!(
-                "This server takes the place of {name} (id {id}) at {address}, which nobody reaches: that one never comes back.\n"
-            ),
+            Notice::Progress(Progress::Replaces { id, name, address }) => {
+                format!("This server permanently replaces {name} (id {id}) at {address}, which is unreachable.\n")
+            }
             Notice::Progress(Progress::Lost { why }) => format!(
                 "THE DATA OF THIS SERVER IS LOST: {why}.\n  It rejoins its cluster automatically, as soon as a majority without it \
                  answers. Nothing is deleted.\n"
             ),
             Notice::Progress(Progress::Rejoined { lost_dir }) => format!(
-                "REJOINED: the other servers are sending their data. The old files are in {}: delete them when nobody \
-                 misses anything.\n",
+                "REJOINED: the other servers are sending their data. The old files are in {}: delete them once you \
+                 have checked that nothing is missing.\n",
                 shown(lost_dir)
             ),
             Notice::Progress(Progress::Joining { missing }) => {

@@ -71,7 +71,7 @@ pub enum RemoteError {
     #[error("{0} has reached its connection limit. Raise max-clients there")]
     Busy(String),
     /// The peer is not a Samira server, or the connection broke.
-    #[error("no server of Samira answers at {address}: {reason}")]
+    #[error("no Samira server answers at {address}: {reason}")]
     Unknown {
         /// Address that was given.
         address: String,
@@ -92,7 +92,7 @@ pub fn ask(address: &str) -> Result<PublicStatus, RemoteError> {
         address: address.to_owned(),
         is_closed: error.kind() == io::ErrorKind::ConnectionRefused,
         reason: match error.kind() {
-            io::ErrorKind::InvalidInput => "give it with its port, as HOST:PORT".to_owned(),
+            io::ErrorKind::InvalidInput => "expected HOST:PORT".to_owned(),
             _ => error.to_string(),
         },
     };
@@ -113,7 +113,7 @@ pub fn ask(address: &str) -> Result<PublicStatus, RemoteError> {
 
 /// Greets the server in JSON/2, and reads its welcome. The pin is left empty.
 fn greet(mut stream: impl Read + Write) -> io::Result<PublicStatus> {
-    let foreign = || io::Error::new(io::ErrorKind::InvalidData, "its answer is no welcome");
+    let foreign = || io::Error::new(io::ErrorKind::InvalidData, "unexpected reply to hello");
     let clock = Clock::system();
     let hello = Request::Hello(Hello { samira: PROTOCOL_VERSION, client: "node status", ..Default::default() });
     let mut request = Vec::new();

@@ -41,7 +41,7 @@ pub fn failure(error: &(dyn std::error::Error + 'static)) -> String {
         }
         // The file may be a backup on a removable disk or a share, for which the advice about servers is wrong.
         Some(remedy) if remedy != fault::DAMAGED && matches!(error.downcast_ref(), Some(BackupError::File { .. })) => {
-            format!("{text}; check that its disk or network share is connected, and look into the system's log")
+            format!("{text}; check that its disk or network share is connected, and see the system log")
         }
         Some(remedy) if !text.contains(remedy) => format!("{text}; {remedy}"),
         _ => text,
@@ -56,7 +56,7 @@ pub fn ca_certificate(exported: &Exported) -> String {
          # {server_name} in a server's certificate, whatever address was dialled.\n{certificate}"
     );
     if let Some(second) = second {
-        text.push_str("# There are two at the moment, one in the place of the other:\n");
+        text.push_str("# A CA rotation is in progress, so there are two certificates:\n");
         text.push_str(&ca_certificate(second));
     }
     text
@@ -148,14 +148,14 @@ pub fn public(status: &PublicStatus) -> String {
         writeln!(text, "  {name:<width$}  {address}{mark}").expect("text grows");
     }
     if !status.has_leader() {
-        text.push_str("WARNING: nothing can be written there now, because the server knows no leader\n");
+        text.push_str("WARNING: writes fail there, because the server knows no leader\n");
     }
     text
 }
 
 /// Output of `node log-level`.
 pub fn logged(logged: &Logged) -> String {
-    format!("The log shows {} from now on, until the next start.", logged.filter)
+    format!("The log filter is {} until the next restart.", logged.filter)
 }
 
 /// Returns a function that reports whether several members share a name, as machines with one host name do.
@@ -167,10 +167,8 @@ fn repeated(members: &[MemberStatus]) -> impl Fn(&str) -> bool {
 fn quorum(text: &mut String, quorum: &QuorumStatus) {
     match quorum.voters {
         0 => text.push('\n'),
-        1 => text.push_str(": 1 vote\n"),
-        voters => {
-            writeln!(text, ": {voters} vote; to write it needs {} of {voters}", quorum.needed).expect("text grows")
-        }
+        1 => text.push_str(": 1 voter\n"),
+        voters => writeln!(text, ": {voters} voters; a write needs {} of {voters}", quorum.needed).expect("text grows"),
     }
 }
 
@@ -230,9 +228,8 @@ pub fn removed(removed: &MemberRemoved, same_server: &str) -> String {
     let where_to = if *itself { " on another server" } else { "" };
     let same_server = if *itself { "" } else { same_server };
     let mut text = format!(
-        "{name} (id {id}) is removed for good: the other servers refuse its requests. Delete its data directory once \
-         it has ended.\n\
-         {voters} {} now.\n",
+        "{name} (id {id}) is permanently removed: the other servers refuse its requests. Delete its data directory \
+         once it has exited.\n{voters} {} now.\n",
         if *voters == 1 { "server votes" } else { "servers vote" }
     );
     writeln!(
@@ -265,9 +262,9 @@ pub fn rotated(rotated: &Rotated, same_server: &str) -> String {
         ),
         true => format!(
             "The CA with the pin {pin} is the only one now: the old key is no longer trusted. A client that has not \
-             connected since the new one came needs the new link, with the profile that it has:\n  {client_link}\n\
-             Join codes from before are void: `{NODE} join-code` makes new ones. Backups from before hold the old CA, which \
-             devices refuse now: make a new one with `{NODE} backup`.\n"
+             connected since the rotation began needs the new link:\n  {client_link}\nEarlier join codes are invalid: \
+             `{NODE} join-code` creates new ones. Earlier backups hold the old CA, which devices now refuse: make a \
+             new one with `{NODE} backup`.\n"
         ),
     }
 }
@@ -323,8 +320,8 @@ pub fn backup(manifest: &Manifest, file: &Path) -> String {
 /// Warning of `node backup` on a server that may be behind, with the reason.
 pub fn backup_may_be_old(doubt: &str) -> String {
     format!(
-        "warning: {doubt}, so the backup may lack newer messages. If the cluster runs, make a backup on a server whose \
-         `{NODE} status` has no complaint"
+        "warning: {doubt}, so the backup may lack newer messages. If the cluster is running, back up a server whose \
+         `{NODE} status` shows no warning"
     )
 }
 
@@ -402,9 +399,10 @@ pub fn restored(restored: &Restored) -> String {
         false => String::new(),
     };
     format!(
-        "Cluster {cluster} is restored from a backup made on {}, at entry {}.\n\nStart its first server, with --listen as before if \
-         that was given:\n  {}\nThen start the others with empty data directories, each with the line of\n  \
-         {NODE} join-code --data-dir {directory}\n\n{links} Never start a server of the old cluster again.{fence}\n\n{}",
+        "Cluster {cluster} is restored from a backup made on {}, at entry {}.\n\nStart its first server, with \
+         --listen as before if that was given:\n  {}\nThen start the others with empty data directories, each with \
+         the command from\n  {NODE} join-code --data-dir {directory}\n\n{links} Never start a server of the old \
+         cluster again.{fence}\n\n{}",
         moment(backup.time_ms),
         backup.index,
         start_command(data_dir),
@@ -436,8 +434,8 @@ pub fn recovery_plan(plan: &RecoveryPlan) -> String {
         }
     };
     format!(
-        "{name} of cluster {cluster} ({})\n  term            {term}\n  last entry      {index}\n  newest message  {newest}\n{files}\n{advice} \
-         Copy its directory first, and let it go on alone:\n  {NODE} recover --data-dir {}",
+        "{name} of cluster {cluster} ({})\n  term            {term}\n  last entry      {index}\n  newest message  \
+         {newest}\n{files}\n{advice} Copy its directory first, and recover from it:\n  {NODE} recover --data-dir {}",
         plan.members.join(", "),
         data_dir.display()
     )
@@ -448,7 +446,7 @@ pub fn recovered(recovered: &Recovered) -> String {
     let Recovered { name, data_dir, removed, same_ca } = recovered;
     let directory = data_dir.display();
     let removed = match removed.as_slice() {
-        [] => "It was the only one before.".to_owned(),
+        [] => "It had no other members.".to_owned(),
         removed => format!("Removed: {}.", removed.join(", ")),
     };
     let links = match same_ca {
@@ -461,9 +459,10 @@ pub fn recovered(recovered: &Recovered) -> String {
         false => format!("Clients need the new link from `{NODE} status`: this server had no key of the old CA."),
     };
     format!(
-        "{name} is the only server of its cluster now. {removed} {links}\n\nStart it as before, with the same --listen:\n  \
-         {}\nThen let the others join with empty data directories, each with the line of\n  {NODE} join-code \
-         --data-dir {directory}\nNever start a removed server again, and keep its directory until nobody misses a message.\n\n{}",
+        "{name} is the only server of its cluster now. {removed} {links}\n\nStart it as before, with the same \
+         --listen:\n  {}\nThen let the others join with empty data directories, each with the command from\n  {NODE} \
+         join-code --data-dir {directory}\nNever start a removed server again, and keep its directory until you have \
+         checked that no message is missing.\n\n{}",
         start_command(data_dir),
         undone()
     )
@@ -486,14 +485,12 @@ pub fn reloaded(reloaded: &Reloaded) -> String {
     let Reloaded { taken_over, needs_restart, warnings } = reloaded;
     let warnings: Vec<_> = warnings.iter().map(|warning| format!("WARNING: {warning}\n")).collect();
     if taken_over.is_empty() && needs_restart.is_empty() {
-        return format!("The settings are the same as before.\n{}", warnings.concat());
+        return format!("No setting has changed.\n{}", warnings.concat());
     }
     let part = |title, settings: &[Setting]| {
         if settings.is_empty() { String::new() } else { format!("{title}\n{}", list(settings)) }
     };
-    part("In force now:", taken_over)
-        + &part("In force after the next start of this server:", needs_restart)
-        + &warnings.concat()
+    part("In force now:", taken_over) + &part("Takes effect after a restart:", needs_restart) + &warnings.concat()
 }
 
 /// Lists settings, one on each line.

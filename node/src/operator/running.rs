@@ -282,7 +282,7 @@ impl RunningNode {
             return None;
         }
         let made = self.operator().ok()?.first_run().await;
-        made.inspect_err(|error| tracing::warn!(error, "no link for the first administrator was made")).ok()?
+        made.inspect_err(|error| tracing::warn!(error, "cannot create the link for the first administrator")).ok()?
     }
 
     /// Commits a new join code. `valid` is its lifetime, if that is not the default.
@@ -297,16 +297,15 @@ impl RunningNode {
         // The barrier waits for the end of an election.
         self.consensus.reads.barrier().await;
         let now = self.consensus.clocks.now().await;
-        let now = now
-            .ok_or_else(|| format!("no join code could be made: {}", self.consensus.leadership.missing()))?
-            .latest_ms;
+        let now =
+            now.ok_or_else(|| format!("cannot create a join code: {}", self.consensus.leadership.missing()))?.latest_ms;
         let add = Command::AddJoinCode { hash: JoinCode::hash(&code.secret), expires_ms: now.saturating_add(lifetime) };
         match self.consensus.proposer.propose(&add).await {
             Ok(Outcome::Done) => {
                 Ok(NewCode { code: code.to_string(), expires_in_s: valid.as_secs(), peers: self.consensus.address() })
             }
             Ok(other) => Err(format!("unexpected outcome {other:?}")),
-            Err(error) => Err(format!("no join code could be made: {error}")),
+            Err(error) => Err(format!("cannot create a join code: {error}")),
         }
     }
 
@@ -334,7 +333,7 @@ impl RunningNode {
     }
 
     async fn rotate_ca(&self, finish: bool, replaces: Option<String>) -> Result<Rotated, String> {
-        let replaces = replaces.map(|pin| pin.parse::<Pin>().map_err(|_| "that is no pin")).transpose()?;
+        let replaces = replaces.map(|pin| pin.parse::<Pin>().map_err(|_| "invalid pin")).transpose()?;
         let rotation = match finish {
             true => {
                 self.web.wait_until_resealed().await?;
@@ -351,7 +350,7 @@ impl RunningNode {
     }
 
     async fn reload(&self) -> Result<Reloaded, String> {
-        let unchanged = |error: &dyn std::fmt::Display| format!("all settings stay as they are: {error}");
+        let unchanged = |error: &dyn std::fmt::Display| format!("no setting was changed: {error}");
         let new = Config::read_again().map_err(|error| unchanged(&error))?;
         let web = crate::web_identity::Settings::load(&new.web).map_err(|error| unchanged(&error))?;
         self.web.check(&web).map_err(|error| unchanged(&error))?;
@@ -367,7 +366,7 @@ impl RunningNode {
             *config = taken;
             Reloaded { taken_over, needs_restart, ..Reloaded::default() }
         };
-        tracing::info!(settings = reloaded.taken_over.len(), "the configuration was read again");
+        tracing::info!(settings = reloaded.taken_over.len(), "configuration reloaded");
         Ok(Reloaded { warnings: [self.settings_warnings().await, self.web.warnings()].concat(), ..reloaded })
     }
 
@@ -383,7 +382,7 @@ impl Monitored for RunningNode {
         let leadership = &self.consensus.leadership;
         let condition = |name, failure| Condition { name, failure };
         let no_leader = (!self.consensus.is_current().await).then(|| leadership.waiting_for());
-        let copying = || (!leadership.votes()).then(|| "this server is copying the messages of the others".to_owned());
+        let copying = || (!leadership.votes()).then(|| "this server is catching up".to_owned());
         let waits = self.consensus.rollback_guard.waits_for().or_else(copying);
         let files = if no_leader.is_none() { self.consensus.files.check_caught_up().await.err() } else { None };
         let full = (!self.consensus.space.has_free_space() || leadership.is_paused())
@@ -499,7 +498,7 @@ impl RunningNode {
 
     /// The pin that new clients and servers need.
     fn pin(&self) -> Result<Pin, String> {
-        self.chains.pin().ok_or_else(|| "this server has no certificate to show".into())
+        self.chains.pin().ok_or_else(|| "this server has no certificate".into())
     }
 
     /// A warning while a CA rotation is in progress.

@@ -146,7 +146,7 @@ fn require_system() -> Result<(), &'static str> {
         () if !program::is_packaged() || !["/usr/bin", "/usr/local/bin"].iter().any(|bin| path.starts_with(bin)) => {
             Err("the service runs this program as /usr/local/bin/samira-node. Copy it there, or install the package")
         }
-        () if !rustix::process::geteuid().is_root() => Err("this needs root: put `sudo` in front"),
+        () if !rustix::process::geteuid().is_root() => Err("this needs root: run it with `sudo`"),
         () if !service::has_systemd() => {
             Err("this machine does not run systemd. Start the server by hand, as docs/operations/install.md describes")
         }
@@ -202,8 +202,9 @@ fn existing(config: &Config, link: Option<&JoinLink>) -> Result<Identity, Failur
 fn check_machine(config: &Config, link: Option<&JoinLink>) -> Result<Bound, Failure> {
     if let Some(id) = &config.expect_cluster {
         return Err(format!(
-            "{CONFIG} belongs to the cluster {id}, but {DATA_DIR} holds no server. Mount its disk, or join again with the line \
-             that `{NODE} join-code` prints on another server. To create a new cluster instead, delete {CONFIG} first"
+            "{CONFIG} belongs to the cluster {id}, but {DATA_DIR} holds no server. Mount its disk, or join again with \
+             the command that `{NODE} join-code` prints on another server. To create a new cluster instead, delete \
+             {CONFIG} first"
         )
         .into());
     }
@@ -338,7 +339,10 @@ fn wait_until_ready() -> Result<Status, Failure> {
             if printed.is_none() {
                 let fits = admin::data_disk(data).check(data, census.file_bytes_missing_here);
                 fits.map_err(|error| {
-                    format!("the service runs, but the files do not fit: {error}. Keep the other servers")
+                    format!(
+                        "the service is running, but the files do not fit on this disk: {error}. Keep the other \
+                         servers"
+                    )
                 })?;
             }
             progressed = now;
@@ -353,7 +357,7 @@ fn wait_until_ready() -> Result<Status, Failure> {
             progressed = now;
         } else if now - progressed > TIMEOUT {
             return Err(
-                format!("the service runs, and goes on waiting: {reason}. Watch it with `{NODE} status`").into()
+                format!("the service is running and still waiting: {reason}. Watch it with `{NODE} status`").into()
             );
         }
         thread::sleep(POLL_INTERVAL);
@@ -364,10 +368,10 @@ fn wait_until_ready() -> Result<Status, Failure> {
 pub fn text(ready: &Ready) -> String {
     let Ready { name, voters, next, web, .. } = ready;
     let redundancy = match voters {
-        1 => "It is the only server so far. With three, chat goes on when one fails.".to_owned(),
+        1 => "It is the only server so far. With three, chat continues when one fails.".to_owned(),
         2 => "There are two servers, and chat stops if either fails. Add a third.".to_owned(),
-        3 | 4 => format!("There are {voters} servers, and chat goes on if one of them fails."),
-        _ => format!("There are {voters} servers, and chat goes on if {} of them fail.", (voters - 1) / 2),
+        3 | 4 => format!("There are {voters} servers, and chat continues if one of them fails."),
+        _ => format!("There are {voters} servers, and chat continues if {} of them fail.", (voters - 1) / 2),
     };
     let finished =
         format!("The installation is finished. If you want another server, `{NODE} join-code` prints its line.");

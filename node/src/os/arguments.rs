@@ -23,7 +23,7 @@ pub fn hide_join_code() {
     let Some((arguments, code)) = without_code(std::env::args_os()) else { return };
     let error = start_with(arguments, Some(code));
     terminal::complain(format_args!(
-        "users of this machine can read the join code with `ps` until it is used ({error}); --join-code-file keeps it from them"
+        "other users can read the join code with `ps` until it is used ({error}); use --join-code-file instead"
     ));
 }
 

@@ -136,7 +136,7 @@ impl SerialLink<'_> {
                 return self.port.write(answer).await;
             }
         }
-        tracing::debug!(device = call.device, "a board calls with a key that is wrong or revoked");
+        tracing::debug!(device = call.device, "rejected a board with a wrong or revoked key");
         Ok(())
     }
 }

@@ -112,7 +112,7 @@ async fn keep_open(path: PathBuf, baud: u32, parts: Arc<Parts>) {
         }
         .await;
         if logged.replace(error.kind()) != Some(error.kind()) {
-            tracing::warn!(port = %path.display(), %error, "this serial port cannot be used; it is tried again every second");
+            tracing::warn!(port = %path.display(), %error, "cannot open the serial port; retrying every second");
         }
         tokio::time::sleep(SERIAL_REOPEN_INTERVAL).await;
     }

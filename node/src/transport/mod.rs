@@ -219,7 +219,7 @@ pub fn start(
         tracing::warn!(
             max_clients,
             configured = config.max_clients,
-            "the limit of open files (ulimit -n) allows fewer clients than configured"
+            "the open-file limit (ulimit -n) allows fewer clients than configured"
         );
     }
     let config = Config { max_clients, ..config };
@@ -260,7 +260,7 @@ impl TransportHandle {
         let _ = self.shared.stop.set(timeout);
         self.replies.wake();
         if self.thread.join().is_err() {
-            tracing::error!("the poll thread had panicked");
+            tracing::error!("the poll thread panicked");
         }
     }
 }

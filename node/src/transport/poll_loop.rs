@@ -451,7 +451,7 @@ impl PollLoop {
         let handover = self.config.handover(version).zip(handed_over);
         let is_taken = handover.is_some_and(|(handover, connection)| handover.try_send(connection).is_ok());
         if !is_taken {
-            tracing::debug!(%peer, "closed: too many HTTP connections begin at once");
+            tracing::debug!(%peer, "closed: too many pending HTTP connections");
         }
         self.publish();
     }

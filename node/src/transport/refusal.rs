@@ -72,12 +72,12 @@ fn encode_bye(codec: Codec, code: Code, text: &str) -> Vec<u8> {
 /// Returns `None` if the client has caused the close itself, or no longer reads.
 pub(super) fn encode_close(codec: Codec, reason: CloseReason) -> Option<Vec<u8>> {
     let (code, text) = match reason {
-        CloseReason::Stopping => (Code::Stopping, "this server stops: go to another one"),
-        CloseReason::Silent => (Code::Silent, "nothing came from this client for too long"),
-        CloseReason::FrameTimeout => (Code::Silent, "a request from this client did not become whole in time"),
-        CloseReason::NoLogin => (Code::NotLoggedIn, "nobody has logged in here in time: connect again to log in"),
+        CloseReason::Stopping => (Code::Stopping, "this server is shutting down; connect to another one"),
+        CloseReason::Silent => (Code::Silent, "idle timeout; send `ping` at least once a minute"),
+        CloseReason::FrameTimeout => (Code::Silent, "timed out reading a request"),
+        CloseReason::NoLogin => (Code::NotLoggedIn, "login timeout; reconnect to log in"),
         CloseReason::Displaced => (Code::Busy, "connection limit reached: evicted for a new connection"),
-        CloseReason::OutboxFull => (Code::Busy, "more waits for this client than may: it reads too slowly"),
+        CloseReason::OutboxFull => (Code::Busy, "send buffer full: the client reads too slowly"),
         _ => return None,
     };
     Some(encode_bye(codec, code, text))

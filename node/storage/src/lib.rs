@@ -82,7 +82,7 @@ pub fn check_files(log: &Path, state: &Path) -> Result<(), Damage> {
     let has_content = |path: &Path| std::fs::metadata(path).is_ok_and(|file| file.len() > 0);
     // The log is always created first.
     if has_content(state) && !has_content(log) {
-        return Err(Damage::new(log, "it is missing or empty, though state.db is there"));
+        return Err(Damage::new(log, "it is missing or empty, although state.db exists"));
     }
     Ok(())
 }

@@ -66,7 +66,7 @@ impl Process {
     pub fn start(&self, command: &mut Command, data_dir: &Path, screen: Option<File>) -> Result<Ready> {
         let mut process = self.child();
         assert!(process.is_none(), "the node in {} runs already", data_dir.display());
-        fs::create_dir_all(data_dir).with_context(|| format!("cannot make {}", data_dir.display()))?;
+        fs::create_dir_all(data_dir).with_context(|| format!("cannot create {}", data_dir.display()))?;
         let path = log_path(data_dir);
         let open = || OpenOptions::new().create(true).append(true).open(&path);
         let log = open().with_context(|| format!("cannot write {}", path.display()))?;

@@ -14,7 +14,7 @@ fn line_endings_are_normalized_and_control_characters_rejected() {
     assert!(matches!(sent, Ok(Answer::Stored { .. })), "{sent:?}");
     alice.wait_outbox_empty();
     assert_eq!(alice.received.last().unwrap().2, "one\n\ttwo\nthree");
-    for (wrong, why) in [(" \r\n\t", "nothing in the message"), ("a\0b", "control"), ("\u{9b}2J", "control")] {
+    for (wrong, why) in [(" \r\n\t", "the message is empty"), ("a\0b", "control"), ("\u{9b}2J", "control")] {
         match alice.ask(Command::Send { to: to(), text: wrong.into() }) {
             Err(Failure::NotNow(text)) => assert!(text.contains(why), "{text}"),
             other => panic!("{other:?}"),

@@ -45,14 +45,14 @@ fn cluster_restarts_with_all_clocks_in_1970_and_warns() {
     let times: Vec<&str> = shown.iter().map(|message| message.timestamp.as_str()).collect();
     assert!(times.len() == 2 && times.is_sorted() && times[1] > "2000", "{times:?}");
     for node in &cluster.nodes {
-        assert!(node.printed().contains("this machine's clock says 1970-01-01"), "{}", node.printed());
+        assert!(node.printed().contains("clock is wrong (1970-01-01"), "{}", node.printed());
         let status = node.admin("status").unwrap();
         assert!(status["warnings"].to_string().contains("clock says 1970-01-01"), "{status}");
     }
     // The clocks are corrected while the nodes run.
     clocks.iter().for_each(|clock| clock.move_by(0));
     all_serve(&cluster, "after");
-    assert!(!cluster.nodes[0].warnings().contains("clock says"));
+    assert!(!cluster.nodes[0].warnings().contains("clock is wrong"));
     cluster.stop();
 }
 

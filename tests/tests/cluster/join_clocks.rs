@@ -47,10 +47,10 @@ fn clock_skew_is_shown_in_status_and_logged_once() {
         seconds.is_some_and(|(seconds, _)| (3590..3610).contains(&seconds.parse::<i64>().unwrap()))
     });
     wait_until("it to be looked at again", || status().contains("s behind"));
-    let warnings = cluster.nodes[leader].printed().matches("the clocks of this server and of a peer differ").count();
+    let warnings = cluster.nodes[leader].printed().matches("clock skew with a peer").count();
     assert_eq!(warnings, 1, "{}", cluster.nodes[leader].printed());
     clocks[follower].move_by(HOUR);
-    wait_until("the clock to be ahead", || status().contains("ahead of this server's: set them right"));
+    wait_until("the clock to be ahead", || status().contains("ahead of this server's: synchronize them"));
     clocks[follower].move_by(0);
     wait_until("the clock to be right again", || !status().contains("its clock is"));
     cluster.stop();

@@ -51,7 +51,7 @@ fn replacing_a_lost_disk_three_times_keeps_three_voters_and_fault_tolerance() {
             voters.len() == 3 && voters.contains(&new) && !voters.contains(&old)
         });
         let printed = cluster.nodes[2].printed();
-        assert!(printed.contains("takes the place of") && printed.contains(&old), "{printed}");
+        assert!(printed.contains("permanently replaces") && printed.contains(&old), "{printed}");
         cluster.wait_voters(3);
         cluster.settle();
         // The replaced node exits if its disk is found again.
@@ -108,11 +108,11 @@ fn unreachable_node_is_refused_and_can_reuse_its_code() {
         joiner.args = ["--advertise".into(), address.to_string()].into();
         let printed = joiner.refused(&join);
         let words = [
-            format!("nobody reaches this server at {address}"),
+            format!("the cluster cannot reach this server at {address}"),
             "UDP".into(),
             "firewall".into(),
             "--advertise HOST:PORT".into(),
-            "the join code was not used up".into(),
+            "the join code is still valid".into(),
         ];
         for word in words {
             assert!(printed.contains(&word), "no {word:?} in: {printed}");
@@ -138,8 +138,8 @@ fn address_of_another_node_is_reported_as_such() {
     let mut joiner = cluster.new_node("n2");
     joiner.args = ["--advertise".into(), address.to_string()].into();
     let printed = joiner.refused(&join);
-    assert!(printed.contains(&format!("another server answers at {address}")), "{printed}");
-    assert!(printed.contains("--advertise HOST:PORT") && printed.contains("not used up"), "{printed}");
+    assert!(printed.contains(&format!("{address} leads to another server")), "{printed}");
+    assert!(printed.contains("--advertise HOST:PORT") && printed.contains("still valid"), "{printed}");
     assert!(!printed.contains("error 120") && !printed.contains("protocol"), "{printed}");
     joiner.args.clear();
 
@@ -150,7 +150,7 @@ fn address_of_another_node_is_reported_as_such() {
 
     let nowhere = format!("0.0.0.0:{}", address.port());
     let printed = joiner.fails(Some(&Join { peer: nowhere.clone(), code: join.code.clone() }), 2);
-    assert!(printed.contains(&format!("--peers {nowhere:?} is not HOST:PORT of a machine")), "{printed}");
+    assert!(printed.contains(&format!("--peers {nowhere:?} is not HOST:PORT")), "{printed}");
 
     cluster.start_node(joiner, Some(&join));
     cluster.wait_voters(2);
@@ -346,7 +346,7 @@ fn status_and_members_show_the_quorum_and_warn_if_it_is_at_risk() {
     for command in ["status", "members"] {
         let answer = cluster.nodes[leader].admin(command).unwrap();
         assert_eq!((&answer["voters"], &answer["needed"], &answer["reached"]), (&json!(4), &json!(3), &json!(3)));
-        assert!(answer["warning"].as_str().unwrap().contains("nothing can be written"), "{answer}");
+        assert!(answer["warning"].as_str().unwrap().contains("writes stop"), "{answer}");
     }
     // The list shows the date of a removal.
     let name = cluster.nodes[dead].name.clone();

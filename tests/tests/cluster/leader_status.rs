@@ -109,7 +109,7 @@ fn killed_node_is_promptly_shown_as_unreachable() {
     let answer = removal.unwrap_err().to_string();
     assert!(
         answer.contains("Start them")
-            && answer.contains("If they never come back")
+            && answer.contains("If they are permanently lost")
             && answer.contains("node recover --plan"),
         "{answer}"
     );

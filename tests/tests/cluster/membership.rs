@@ -16,7 +16,7 @@ fn unknown_and_used_join_codes_are_refused_with_a_remedy() {
     let other: String = secret.chars().map(|c| if c == 'a' { 'b' } else { 'a' }).collect();
     let unknown = Join { peer: good.peer.clone(), code: format!("{pin}-{other}") };
     let printed = cluster.new_node("x1").refused(&unknown);
-    assert!(printed.contains("does not know this join code") && printed.contains("node join-code"), "{printed}");
+    assert!(printed.contains("unknown join code") && printed.contains("node join-code"), "{printed}");
 
     // This code belongs to another cluster. Its pin does not match, so the secret is not sent.
     let foreign = Join { peer: good.peer.clone(), code: other_cluster.nodes[0].invite().code };
@@ -50,10 +50,9 @@ fn joining_through_a_non_member_is_explained() {
     let peer = format!("{member},{}", joiner.address());
     let ready = joiner.spawn(Some(&Join { peer, code: join.code }));
     cluster.nodes.push(joiner);
+    cluster.nodes[1].wait_printed("that server has not joined a cluster yet");
     cluster.nodes[1]
-        .wait_printed("the server there is no member of a cluster itself yet, and only a member can let others in");
-    cluster.nodes[1]
-        .wait_printed("no answer over UDP; see whether a server runs there, and whether a firewall lets UDP through");
+        .wait_printed("no answer over UDP; check that the server is running and that no firewall blocks UDP");
     let printed = cluster.nodes[1].printed();
     assert!(
         printed.contains("waiting for a server to join through") && printed.contains(&member.to_string()),

@@ -17,13 +17,9 @@ fn remove(on: &Node, who: &str) -> Result<u64, String> {
 /// Checks the final output of a removed node, and that it has deleted its copy of the CA key.
 fn check_removal_notice(printed: &str, node: &Node) {
     let directory = node.dir.to_str().expect("a plain path");
-    for part in [
-        "was removed from cluster",
-        "deleted its copy of the cluster's key",
-        "move it away",
-        "node join-code",
-        directory,
-    ] {
+    for part in
+        ["was removed from cluster", "deleted its copy of the CA key", "move it away", "node join-code", directory]
+    {
         assert!(printed.contains(part), "`{part}` is missing in: {printed}");
     }
     assert!(!node.dir.join("ca.key").exists(), "it keeps the cluster's key");
@@ -145,7 +141,7 @@ fn removal_that_would_lose_quorum_is_refused() {
         members.iter().any(|member| member["name"] == dead_name.as_str() && member["connected"] == false)
     });
     let error = remove(&cluster.nodes[leader], &alive_name).unwrap_err();
-    assert!(error.contains("could not decide anything") && error.contains(&dead_name), "{error}");
+    assert!(error.contains("would have no majority") && error.contains(&dead_name), "{error}");
     // The dead node can be removed, and then the other one, until a single node is left.
     assert_eq!(remove(&cluster.nodes[leader], &dead_name), Ok(2));
     assert_eq!(remove(&cluster.nodes[leader], &alive_name), Ok(1));

@@ -40,7 +40,7 @@ fn operator_resets_a_password_and_deletes_an_account() {
     assert_eq!(account(here, &["delete", "ann"]).unwrap()["username"], "ann");
     assert_eq!(log_in(there, "ann", &HEXLOWER.encode(&Sha256::digest(typed))), Some(Code::BadCredentials));
     let error = account(here, &["delete", "ann"]).unwrap_err();
-    assert!(error.contains("nobody has the user name ann") && !error.contains("This deletes"), "{error}");
+    assert!(error.contains("there is no user ann") && !error.contains("This deletes"), "{error}");
 
     there.kill();
     cluster.nodes[2].kill();

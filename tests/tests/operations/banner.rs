@@ -17,12 +17,12 @@ fn last_banner(node: &Node) -> String {
         let from = ready + printed[ready..].find(&first)?;
         let (begin, rest) = printed[from..].split_once('\n')?;
         let belongs = |line: &&str| {
-            let text = line.starts_with("  ") || line.starts_with("To add") || line.starts_with("The code lets");
+            let text = line.starts_with("  ") || line.starts_with("To add") || line.starts_with("The code works");
             text && !line.contains(" INFO ") && !line.contains(" WARN ")
         };
         let lines: Vec<_> = rest.lines().take_while(belongs).collect();
         // One of these lines ends the text, the first after a first start, the second after a later one.
-        lines.last().filter(|line| line.starts_with("The code lets") || line.contains("prints the line to run"))?;
+        lines.last().filter(|line| line.starts_with("The code works") || line.contains("prints the line to run"))?;
         Some(format!("{begin}\n{}\n", lines.join("\n")))
     })
 }

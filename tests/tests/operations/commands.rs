@@ -83,7 +83,7 @@ impl Place {
             if let Some((_, code)) = line.split_once("--join-code ") {
                 self.code = code.trim().to_owned();
             }
-            if line.starts_with("The code lets") {
+            if line.starts_with("The code works") {
                 std::thread::spawn(move || std::io::copy(&mut output, &mut std::io::sink()));
                 return server;
             }

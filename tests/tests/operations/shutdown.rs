@@ -197,7 +197,7 @@ fn commands_tolerate_a_closed_pipe_but_fail_on_unwritable_output() {
 
     let lost = Command::new("/bin/sh").args(["-c", &line]).stdout(full()).stderr(Stdio::piped()).output().unwrap();
     assert_eq!(lost.status.code(), Some(1));
-    assert!(String::from_utf8_lossy(&lost.stderr).contains("cannot be printed"));
+    assert!(String::from_utf8_lossy(&lost.stderr).contains("cannot write to standard output"));
     for option in ["--help", "--version"] {
         let status = Command::new(built("node")).arg(option).stdout(full()).stderr(Stdio::null()).status().unwrap();
         assert_eq!(status.code(), Some(1), "{option}");

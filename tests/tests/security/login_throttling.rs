@@ -174,7 +174,7 @@ fn password_guessing_on_300_connections_does_not_block_logins() {
             assert!(why.to_string().contains(text::BUSY) && begun.elapsed() < BESIDE_ATTACKERS_MAX, "{why}");
             thread::park_timeout(Duration::from_millis(100));
         }
-        node.wait_printed("somebody may be guessing");
+        node.wait_printed("possible password guessing");
     });
     node.stop();
 }

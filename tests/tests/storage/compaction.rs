@@ -42,6 +42,6 @@ fn each_node_compacts_its_database_in_its_own_maintenance_window() {
     }
     // The processes and their stored state are unchanged.
     assert_eq!(cluster.running().count(), 3);
-    assert_eq!(cluster.running().filter(|node| node.printed().contains("starting again")).count(), 2);
+    assert_eq!(cluster.running().filter(|node| node.printed().contains("restarting to reclaim")).count(), 2);
     cluster.finish();
 }

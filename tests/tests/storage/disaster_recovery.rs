@@ -200,7 +200,7 @@ fn the_server_that_made_the_backup_is_removed_by_the_restored_one() {
     let restored = &mut cluster.nodes[0];
     restored.args = vec!["--peers".into(), restored.address().to_string()];
     restored.start(None);
-    restored.wait_printed("this server itself answers there");
+    restored.wait_printed("this address leads to this server");
     restored.stop();
 }
 
@@ -254,7 +254,7 @@ fn corrupt_backup_is_detected() {
     changed[whole.len() / 2] ^= 1;
     assert!(check(&changed).unwrap_err().contains("has changed"));
     for length in [0, 10, whole.len() - 1] {
-        assert!(check(&whole[..length]).unwrap_err().contains("is no backup"), "{length}");
+        assert!(check(&whole[..length]).unwrap_err().contains("is not a Samira backup"), "{length}");
     }
     let (mut other_id, before_id) = (whole.clone(), b"\"cluster_id\":\"");
     let id = whole.windows(before_id.len()).rposition(|part| part == before_id).unwrap() + before_id.len();
@@ -348,7 +348,7 @@ fn recover_refuses_a_running_server() {
     assert!(refused.contains("in use by another running node"), "{refused}");
     let nowhere = cluster.nodes[0].dir.with_extension("nowhere");
     let refused = node(&["recover", "--plan"], &[("--data-dir", &nowhere)]).unwrap_err();
-    assert!(refused.contains("no node's data") && !nowhere.exists(), "{refused}");
+    assert!(refused.contains("is not a data directory") && !nowhere.exists(), "{refused}");
     cluster.stop();
 }
 

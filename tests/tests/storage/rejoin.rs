@@ -115,7 +115,7 @@ fn rejoin_waits_for_a_quorum_and_reports_it() {
     lose(&node.dir);
     let ready = node.spawn(None);
     wait_until("its state to be told", || {
-        String::from_utf8_lossy(&node.cli(&["status"]).stderr).contains("waits to be let into its cluster")
+        String::from_utf8_lossy(&node.cli(&["status"]).stderr).contains("is waiting to join its cluster")
     });
     cluster.start_together(&[1, 2]);
     node.wait_ready(&ready);

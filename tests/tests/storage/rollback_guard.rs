@@ -194,7 +194,7 @@ fn rolled_back_follower_is_fenced() {
         let status = fixture.node(leader).admin("status").unwrap();
         let (warning, warnings) = (status["warning"].to_string(), status["warnings"].to_string());
         warning.contains(&name)
-            && warning.contains("Starting it again does not help")
+            && warning.contains("A restart will not help")
             && !warning.contains("Start it again")
             && warnings.contains(&format!("{name} ("))
             && warnings.contains("older than what it has acknowledged")

@@ -40,7 +40,7 @@ fn deleted_text_is_in_no_file_a_day_later() {
     let is_gone = || !cluster.nodes.iter().any(|node| stores(node, short) || stores(node, "a long secret"));
     clocks.iter().for_each(|clock| clock.move_by(11 * HOUR));
     for node in &cluster.nodes {
-        node.wait_printed("a round of log compaction begins");
+        node.wait_printed("starting log compaction");
     }
     clocks.iter().for_each(|clock| clock.move_by(22 * HOUR));
     wait_until("the texts to leave all files", is_gone);

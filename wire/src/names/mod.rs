@@ -52,13 +52,13 @@ pub enum NameError {
     Control(CharAt),
     /// The name has a character that Unicode has not defined, or one of a private area. Each reader sees something
     /// else.
-    #[error("contains a character that has no meaning in Unicode: {0}")]
+    #[error("contains an unassigned Unicode character: {0}")]
     Meaningless(CharAt),
     /// The name is not in Unicode's normal form C, so that another name could look the same.
     #[error("is not in Unicode normal form C")]
     NotNormal,
     /// The name begins with a sign that people write before a name or before the number of a conversation.
-    #[error("begins with # or @, which have a meaning of their own in front of a name")]
+    #[error("begins with # or @, which are reserved")]
     Sign,
     /// The first character is a mark, which would sit on the text before the name.
     #[error("begins with a combining mark")]

@@ -198,7 +198,7 @@ pub(crate) enum ReceivedKind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum RequestError {
     /// The connection is in the wrong state; see [`Client::state`].
-    #[error("the connection is not ready for that")]
+    #[error("the connection is not ready")]
     State,
     /// Too many requests are open. The caller waits for a reply.
     #[error("too many requests are open")]

@@ -164,7 +164,7 @@ impl Server {
                 }
                 if (1..FRAME_BYTES_MIN as u64).contains(&hello.frame_max) {
                     self.end();
-                    let error = Error { text: "`frame_max` is 0, or at least 512", ..refusal(Code::Malformed) };
+                    let error = Error { text: "`frame_max` must be 0, or at least 512", ..refusal(Code::Malformed) };
                     return Step::Bye { id: Some(id), error };
                 }
                 self.version = hello.samira.min(PROTOCOL_VERSION) as u8;
@@ -245,7 +245,7 @@ impl Server {
         // Numbers begin at 1, so the same request would never succeed.
         if request.seq() == Some(0) {
             return Err(Error {
-                text: "this write has no number: `seq` counts the writes of a device from 1",
+                text: "this write has no `seq`, which counts the writes of a device from 1",
                 ..refusal(Code::Malformed)
             });
         }
@@ -274,12 +274,12 @@ const fn refusal(code: Code) -> Error<'static> {
     let text = match code {
         Code::NotLoggedIn => "log in first",
         Code::ReadOnly => "there is no majority: this session may only read",
-        Code::Malformed => "the request cannot be read",
-        Code::UnknownRequest => "there is no such request",
-        Code::Version => "no version is spoken on both sides",
-        Code::PlaintextRefused => "secrets are not sent in the clear: connect with TLS",
+        Code::Malformed => "malformed request",
+        Code::UnknownRequest => "unknown request",
+        Code::Version => "no common protocol version",
+        Code::PlaintextRefused => "secrets require TLS",
         Code::TooManyRequests => "too many requests are open",
-        _ => "not at this moment of a connection",
+        _ => "this request is not allowed in this state of the session",
     };
     Error { code, text, retry_ms: 0 }
 }

@@ -112,7 +112,7 @@ fn health(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
         let state = if *online { "online" } else { "unreachable" };
         lines.push(format!("{:<16} {:<24} {role:<8} {state}", for_line(name), for_line(address)));
     }
-    lines.extend(health.stale.then(|| "problem: no majority answers, so nothing can be written".to_owned()));
+    lines.extend(health.stale.then(|| "problem: the cluster has no majority, so writes fail".to_owned()));
     lines.extend(health.problems.iter().map(|problem| format!("problem: {}", for_line(problem))));
     let value = json!({"type": "health", "nodes": nodes, "problems": health.problems, "stale": health.stale});
     out.either(&value, &lines.join("\n"));

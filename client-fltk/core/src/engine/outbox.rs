@@ -214,7 +214,7 @@ impl Outbox {
             }
             Write::Send { text, references, .. } => match text::check(&references.text_with(text)) {
                 Ok(()) => Ok(()),
-                Err(TextError::Blank) => not_now("there is nothing in the message"),
+                Err(TextError::Blank) => not_now("the message is empty"),
                 Err(TextError::TooLong) => {
                     let length = text.len();
                     not_now(&format!("the message is too long: {length} bytes, at most {MESSAGE_TEXT_BYTES_MAX}"))

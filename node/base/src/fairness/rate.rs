@@ -45,7 +45,7 @@ pub enum RateKind {
 
 /// Error: a rate limit is exceeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("the bucket for {kind:?} is empty")]
+#[error("rate limit exceeded: {kind:?}")]
 pub struct RateLimited {
     /// Action whose bucket is empty.
     pub kind: RateKind,

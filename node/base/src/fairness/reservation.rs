@@ -34,7 +34,7 @@ const FIRST_SHARE: usize = 3;
 
 /// Error when there is no memory and too many requests wait for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("too many answers are on their way")]
+#[error("too many replies are pending")]
 pub struct Busy;
 
 /// Memory that groups of keys share. A group is a network, and a key one of its connections. Clones share the memory.

@@ -53,7 +53,7 @@ impl Op for OpenConversation<'_> {
 /// [`Invalid`] if it is longer than any account's name.
 pub fn check_peer_name(name: &str) -> Result<(), Invalid> {
     if name.len() > 4 * NAME_CHARS_MAX {
-        return Err(Invalid::new(Code::NoSuchUser, "nobody has a name of this length"));
+        return Err(Invalid::new(Code::NoSuchUser, "the user name is empty or too long"));
     }
     Ok(())
 }

@@ -200,7 +200,7 @@ pub(super) fn accept(files: &[file::Attachment<'_>]) -> Result<Vec<Attachment>, 
         ));
     }
     if !files.iter().all(|one| file::is_valid_media_type(&one.media_type)) {
-        return invalid("a media type looks like image/png".to_owned());
+        return invalid("invalid media type; expected one like image/png".to_owned());
     }
     Ok(files)
 }

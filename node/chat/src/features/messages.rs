@@ -67,7 +67,7 @@ impl Prepare for request::Send<'_> {
         let (fold, skeleton);
         let to = match (self.conversation, self.user, self.username) {
             (0, 0, "") => {
-                let text = "this message is for nobody: name a conversation, a user or a username";
+                let text = "the message has no recipient: set conversation, user or username";
                 return Err(Invalid::new(Code::Malformed, text));
             }
             (0, 0, name) => {

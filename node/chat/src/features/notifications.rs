@@ -27,7 +27,7 @@ pub struct SetNotify {
 impl Prepare for Notify {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
         if NotifyLevel::from_number(self.notify).is_none() || self.until_ms > Notify::UNTIL_MS_MAX {
-            return Err(Invalid::new(Code::Malformed, "notify is 0, 1 or 2, and until_ms is at most 2^48"));
+            return Err(Invalid::new(Code::Malformed, "notify must be 0, 1 or 2, and until_ms at most 2^48"));
         }
         Ok(EncodedOp::new(&SetNotify { conversation: self.conversation, value: self.value() }))
     }

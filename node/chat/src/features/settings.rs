@@ -70,7 +70,7 @@ impl Prepare for request::ViewLimit {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
         let op = SetViewLimit { limit: u32::try_from(self.view_limit).unwrap_or(u32::MAX) };
         if !op.validate() {
-            return Err(Invalid::new(Code::Malformed, format!("view_limit is a number from 1 to {VIEW_LIMIT_MAX}")));
+            return Err(Invalid::new(Code::Malformed, format!("view_limit must be from 1 to {VIEW_LIMIT_MAX}")));
         }
         Ok(EncodedOp::new(&op))
     }

@@ -79,7 +79,9 @@ const SOCKET_PATH_BYTES_MAX: usize = if cfg!(target_os = "linux") { 107 } else {
 #[derive(Debug, thiserror::Error)]
 pub enum IdentityError {
     /// The directory or its lock file cannot be made, written or locked.
-    #[error("cannot keep data in {path}: {source}; let this user write there, or choose another --data-dir")]
+    #[error(
+        "cannot use the data directory {path}: {source}; make it writable for this user, or choose another --data-dir"
+    )]
     Directory {
         /// The directory or the lock file.
         path: PathBuf,
@@ -87,7 +89,7 @@ pub enum IdentityError {
         source: io::Error,
     },
     /// The path of the administration socket is longer than the system allows.
-    #[error("the path {path} is too long: a socket's may have {max} bytes; choose a shorter --data-dir")]
+    #[error("the path {path} is too long for a Unix socket (at most {max} bytes); choose a shorter --data-dir")]
     TooLong {
         /// Path of the socket.
         path: PathBuf,
@@ -112,7 +114,7 @@ pub enum IdentityError {
         path: PathBuf,
     },
     /// The directory holds no identity.
-    #[error("there is no node's data in {path}: give the --data-dir of a node that has been started")]
+    #[error("{path} is not a data directory: pass the --data-dir of a node that has been started")]
     Nobody {
         /// The data directory.
         path: PathBuf,
@@ -160,7 +162,7 @@ fn is_database(path: &Path) -> bool {
 fn advice_for(path: &Path, error: &io::Error) -> String {
     match error.kind() {
         io::ErrorKind::PermissionDenied => {
-            "; nothing is damaged: it must belong to the user that runs the server, and so must this command".to_owned()
+            "; nothing is damaged, but the user that runs the server must own it and run this command".to_owned()
         }
         io::ErrorKind::NotFound | io::ErrorKind::InvalidData => format!("; {}", advice(path)),
         _ => String::new(),
@@ -173,8 +175,8 @@ fn advice(damaged: &Path) -> String {
         DAMAGED.into()
     } else {
         format!(
-            "put a copy of this file back, if you have one. Otherwise move this data directory away, and start with the line that \
-         `{NODE} join-code` prints on another server, or with a backup (`{NODE} restore`) if there is none"
+            "restore this file from a copy, if you have one. Otherwise move this data directory away, and run the \
+             command that `{NODE} join-code` prints on another server, or `{NODE} restore` if none is left"
         )
     }
 }
@@ -326,10 +328,10 @@ impl DataDir {
                 // SQLite would take such a file for a new database.
                 Some(identity) if identity.begun && size.is_none_or(|size| size < DATABASE_BYTES_MIN) => {
                     let what = if size.is_none() { "missing" } else { "empty or cut off" };
-                    return Err(self.damaged(name, format!("it is {what}, and this server had begun to fill it")));
+                    return Err(self.damaged(name, format!("it is {what}, although this server has written to it")));
                 }
                 None if size.is_some() => {
-                    return Err(self.damaged(IDENTITY, format!("it is missing, and there is a {name}")));
+                    return Err(self.damaged(IDENTITY, format!("it is missing, although {name} exists")));
                 }
                 _ => {}
             }
@@ -773,7 +775,7 @@ pub(crate) mod tests {
         };
         assert!(text("node.json", io::ErrorKind::PermissionDenied).contains("nothing is damaged"));
         assert!(text("state.db", io::ErrorKind::NotFound).ends_with(DAMAGED));
-        assert!(text("node.key", io::ErrorKind::NotFound).contains("put a copy of this file back"));
+        assert!(text("node.key", io::ErrorKind::NotFound).contains("restore this file from a copy"));
         assert!(!text("node.json", io::ErrorKind::StorageFull).contains("move"));
     }
 

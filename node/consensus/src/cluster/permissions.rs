@@ -23,8 +23,8 @@ const OURS: [&str; 2] = ["node.json", "joining.json"];
 pub enum PermissionsError {
     /// The directory appears to be shared.
     #[error(
-        "other users of this machine can get at {path} (mode {mode:o}), and it holds more than this server's data, so it was not \
-         closed to them: choose a --data-dir of its own, like {path}/samira-data"
+        "{path} is readable by other users (mode {mode:o}). It holds other files too, so its mode was not changed: \
+         choose a dedicated --data-dir, like {path}/samira-data"
     )]
     Shared {
         /// The data directory.
@@ -34,8 +34,8 @@ pub enum PermissionsError {
     },
     /// This user may not change the permissions.
     #[error(
-        "other users of this machine can get at {path} (mode {mode:o}), and it cannot be closed to them: {source}; give it to the \
-         user that runs the server, with mode 700, or choose another --data-dir"
+        "{path} is readable by other users (mode {mode:o}), and its mode cannot be changed: {source}; make the \
+         server's user its owner, with mode 700, or choose another --data-dir"
     )]
     Refused {
         /// The data directory.

@@ -26,7 +26,7 @@ const MISSING_MAX: usize = 1 << 16;
 const PAGE_FILES: u32 = 4096;
 
 /// Reason why there is no census.
-pub const NOT_COUNTED: &str = "the copies of the files could not be counted in time, because the disk is slow";
+pub const NOT_COUNTED: &str = "counting the replicas of the files timed out, because the disk is slow";
 
 /// The replication of the stored files.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

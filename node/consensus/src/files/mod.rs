@@ -176,7 +176,7 @@ impl Files {
 
     /// Stops the node if the disk has caused `error` (ADR 9). A lack of descriptors, for example, passes.
     fn report(&self, error: &io::Error) {
-        tracing::warn!(%error, "cannot change the directory of files");
+        tracing::warn!(%error, "cannot update the attachments directory");
         self.parts.fault_latch.raise_if_disk("cannot write a file", error);
     }
 

@@ -94,7 +94,7 @@ pub(super) async fn close_when_silent(connection: &Connection, grace: Duration) 
         let before = std::mem::replace(&mut received, connection.stats().udp_rx.datagrams);
         silence = if received == before { silence + LINK_KEEP_ALIVE } else { Duration::ZERO };
     }
-    connection.close(VarInt::from_u32(0), b"silent for too long");
+    connection.close(VarInt::from_u32(0), b"idle timeout");
 }
 
 /// TLS alert of a server that speaks none of the offered protocols.
@@ -111,7 +111,7 @@ pub(super) fn is_starting(reason: &ConnectionError) -> bool {
 
 /// Error for a server that does not speak the peer protocol. A joining node answers only probes until it is admitted.
 pub(super) const NOT_A_MEMBER_YET: &str =
-    "the server there is not started as a member yet, or runs an incompatible (pre-release) build";
+    "that server has not joined a cluster yet, or runs an incompatible (pre-release) build";
 
 /// Whether ALPN negotiation failed. The other side then has a different role (joining node or member) than expected, or
 /// another version of the protocol.
@@ -121,7 +121,7 @@ pub(super) fn is_alpn_mismatch(error: &ConnectionError) -> bool {
 }
 
 /// Error for a server that accepts no connections right now, such as a joining node that is handing over its port.
-pub(super) const CLOSED: &str = "the server there is starting, stopping or busy with other connections";
+pub(super) const CLOSED: &str = "that server is starting, stopping or overloaded";
 
 /// Whether the other side refused before any handshake.
 pub(super) fn is_closed(error: &ConnectionError) -> bool {
@@ -134,7 +134,7 @@ pub(super) fn explain_connect_error(error: ConnectError) -> io::Error {
     match error {
         ConnectError::InvalidRemoteAddress(_) => io::Error::new(
             io::ErrorKind::InvalidInput,
-            "this is no address to connect to: give the one under which that server's machine is reached",
+            "invalid remote address: use the address of that server's machine",
         ),
         error => io::Error::other(error),
     }

@@ -160,7 +160,7 @@ fn plain(reason: &str) -> &str {
 
 /// Explains an error of the system when it sends nothing to an address, and where to look for the cause.
 fn unsent(error: io::Error) -> io::Error {
-    let text = format!("this machine sends no UDP there ({error}); look at its routes and at its own firewall");
+    let text = format!("cannot send UDP to it ({error}); check this machine's routes and firewall");
     io::Error::new(error.kind(), text)
 }
 
@@ -168,13 +168,11 @@ fn unsent(error: io::Error) -> io::Error {
 fn unreached(error: ConnectionError) -> String {
     match error {
         ConnectionError::TimedOut => {
-            "no answer over UDP; see whether a server runs there, and whether a firewall lets UDP through".to_owned()
+            "no answer over UDP; check that the server is running and that no firewall blocks UDP".to_owned()
         }
         // A joining node answers only the probes of members.
         error if is_alpn_mismatch(&error) => {
-            "the server there is no member of a cluster itself yet, and only a member can let others in; or it runs \
-             an incompatible (pre-release) build"
-                .to_owned()
+            "that server has not joined a cluster yet, or runs an incompatible (pre-release) build".to_owned()
         }
         error => error.to_string(),
     }
@@ -188,14 +186,14 @@ pub enum JoinError {
     Unreachable(io::Error),
     /// The server there is not of the cluster that the code is for. Nothing was sent to it.
     #[error(
-        "the server there does not belong to the cluster this join code is for ({0}). If the cluster has rotated its CA since \
-         the code was made, `{NODE} join-code` there prints a valid one"
+        "that server does not belong to the cluster this join code is for ({0}). If the CA was rotated since, get a \
+         new code with `{NODE} join-code`"
     )]
     WrongCluster(String),
     /// The server there is of another cluster than `--expect-cluster` names. Nothing was sent to it.
     #[error(
-        "the server there belongs to cluster {found}, and --expect-cluster says {expected}: give the address and the \
-         join code of a server of cluster {expected}, or take --expect-cluster away; the join code was not used up"
+        "that server belongs to cluster {found}, but --expect-cluster is {expected}: use the address and join code of \
+         a server of cluster {expected}, or remove --expect-cluster; the join code is still valid"
     )]
     Unexpected {
         /// Id of the cluster that the operator expects.
@@ -222,8 +220,8 @@ mod tests {
         assert_eq!(plain("unexpected error: this server does not belong"), "this server does not belong");
         // Error of a route of the type blackhole.
         let text = unsent(io::Error::from_raw_os_error(22)).to_string();
-        assert!(text.starts_with("this machine sends no UDP there (Invalid argument"), "{text}");
+        assert!(text.starts_with("cannot send UDP to it (Invalid argument"), "{text}");
         let text = explain_connect_error(ConnectError::InvalidRemoteAddress(([0, 0, 0, 0], 5555).into())).to_string();
-        assert!(text.contains("no address to connect to") && !text.contains("0.0.0.0"), "{text}");
+        assert!(text.contains("invalid remote address") && !text.contains("0.0.0.0"), "{text}");
     }
 }

@@ -460,7 +460,7 @@ async fn dial(dialler: Arc<Dialler>, id: u64, remote: SocketAddr) -> io::Result<
 pub(super) async fn visit(dialler: Arc<Dialler>, remote: SocketAddr) -> io::Result<u64> {
     let attempt = async {
         let connection = dialler.connect_any(remote).await?;
-        let id = dialler.member_at(&connection).ok_or_else(|| io::Error::other("its certificate names no server"))?;
+        let id = dialler.member_at(&connection).ok_or_else(|| io::Error::other("its certificate has no node id"))?;
         let _registration = authenticate(&dialler, id, &connection).await?;
         Ok(id)
     };
@@ -480,7 +480,7 @@ async fn authenticate(dialler: &Dialler, id: u64, connection: &Connection) -> io
         if let Some(reason) = connection.close_reason() {
             dialler.ended_by_own_key(connection.remote_address(), &reason);
         }
-        return Err(io::Error::other("this server itself answers there"));
+        return Err(io::Error::other("this address leads to this server"));
     }
     let key_check = dialler.check_key(id, connection);
     if key_check == KeyCheck::Impostor {
@@ -519,7 +519,7 @@ async fn exchange_hellos(
         return Err(io::Error::other(format!("node {:016x} answered", answer.node)));
     }
     if key_check == KeyCheck::Unknown {
-        return Err(io::Error::other(format!("node {id:016x} answered, which is not known here")));
+        return Err(io::Error::other(format!("unknown node {id:016x} answered")));
     }
     dialler.register(&answer, connection).await
 }

@@ -643,7 +643,7 @@ impl Consensus {
     pub async fn stop(&self) {
         self.log.write_peer_acks().await;
         if let Err(error) = self.raft.shutdown().await {
-            tracing::warn!(%error, "consensus did not end cleanly");
+            tracing::warn!(%error, "consensus did not shut down cleanly");
         }
         // Entries that are not published by then are applied again at the next start.
         tokio::join!(self.peers.close(), self.apply.publish());

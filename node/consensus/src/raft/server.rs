@@ -236,7 +236,7 @@ impl AnswerParts {
                 self.not_leader()
             }
             PeerRequest::Vote { last_log_id, .. } if !self.leadership.may_vote(last_log_id) => PeerReply::Failed {
-                reason: "it has not heard from every voter since its start, or has lost something".into(),
+                reason: "it has not heard from every voter since it started, or has lost data".into(),
             },
             PeerRequest::Vote { .. } if self.candidate.has_leader() => {
                 PeerReply::Failed { reason: "it has a leader".into() }
@@ -294,7 +294,7 @@ impl AnswerParts {
             },
             PeerRequest::CaKey { pin } => match self.admission.ca_key_for(from, pin.map(Pin)) {
                 Some(pem) => PeerReply::CaKey { pem },
-                None => PeerReply::Failed { reason: "not a voter, or the key is not here".into() },
+                None => PeerReply::Failed { reason: "not a voter, or the CA key is missing".into() },
             },
             PeerRequest::Announce { member } => self.answer_announce(from, member).await,
             PeerRequest::Join { request } => match decode::<JoinRequest>(request) {
@@ -338,7 +338,7 @@ impl AnswerParts {
             PeerRequest::CrossSign { request } => {
                 let known = key_distribution::key_of_member(&self.leadership, from);
                 if known.is_none() || known != ca::key_of_request(request) {
-                    return PeerReply::Failed { reason: "this is not the key that you are known by here".into() };
+                    return PeerReply::Failed { reason: "the key does not match the member's key".into() };
                 }
                 match self.admission.cross_sign(from, request) {
                     Ok(cross_signature) => PeerReply::CrossSigned(cross_signature),
@@ -350,7 +350,7 @@ impl AnswerParts {
             PeerRequest::FileAppend { .. } | PeerRequest::FileRange { .. } | PeerRequest::FileInventory
                 if !self.is_member(from) =>
             {
-                PeerReply::Failed { reason: "you are not known as a member here".into() }
+                PeerReply::Failed { reason: "the sender is not a member".into() }
             }
             PeerRequest::FileAppend { file, offset, bytes } => self.files.answer_append(file, offset, bytes).await,
             PeerRequest::FileRange { file, offset, count } => self.files.answer_range(file, offset, count).await,

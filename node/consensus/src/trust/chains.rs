@@ -38,7 +38,7 @@ impl Credentials {
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
     /// rustls does not accept the key or a certificate.
-    #[error("the certificates in the data directory do not work: {0}")]
+    #[error("invalid certificates in the data directory: {0}")]
     Rustls(#[from] rustls::Error),
     /// The cipher suites that QUIC needs are missing.
     #[error("this build lacks the cipher suites that QUIC needs: {0}")]

@@ -83,7 +83,7 @@ impl Calls {
             return Err(refusal(Code::NotLoggedIn, text));
         };
         if caller.secure() == Security::Plain {
-            return Err(refusal(Code::PlaintextRefused, "tokens do not travel in the clear: connect with TLS"));
+            return Err(refusal(Code::PlaintextRefused, "tokens require TLS"));
         }
         let who = bearer::verify(&self.verifier.0, caller.origin(), bearer).await?;
         caller.note_login();
@@ -110,7 +110,7 @@ impl Calls {
             FromService { error: Some(error), .. } => Err(status(&error)),
             FromService { re: None, .. } => Err(gone()),
             reply => read(reply).ok_or_else(|| {
-                let text = "this number belongs to an earlier write of another kind, and that one is done";
+                let text = "this seq was already used for a write of another kind";
                 status(&Error { code: Code::NumberTaken, text, retry_ms: 0 })
             }),
         }
@@ -250,5 +250,5 @@ pub(super) fn busy(text: &'static str) -> Status {
 
 /// Creates the refusal for a call that has ended without an answer.
 pub(super) fn gone() -> Status {
-    refusal(Code::Stopping, "this server is stopping, go to another one")
+    refusal(Code::Stopping, "this server is shutting down; connect to another one")
 }

@@ -19,7 +19,8 @@ const WATCH: u64 = 0;
 /// of its longest one.
 const CHANGES_PER_EVENT: u64 = 32;
 
-const TOO_SLOW: &str = "the caller takes events too slowly, or the server stops: open another with the last cursor";
+const TOO_SLOW: &str =
+    "the stream is read too slowly, or the server is shutting down: open another with the last cursor";
 
 /// Sends events until the caller leaves or the session ends. In the second case the status holds the reason.
 pub(super) async fn stream_events(

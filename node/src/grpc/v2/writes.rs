@@ -49,7 +49,7 @@ pub(super) async fn stream_writes(
             write = writes.message(), if more && open.len() < GRPC_WRITES_IN_FLIGHT_MAX && bytes < GRPC_WRITES_BYTES_MAX => match write.map_err(coded)? {
                 None => more = false,
                 Some(pb::WriteRequest { write: None }) => {
-                    return Err(refusal(Code::UnknownRequest, "a write of a kind that is not known here"));
+                    return Err(refusal(Code::UnknownRequest, "unknown kind of write"));
                 }
                 Some(pb::WriteRequest { write: Some(write) }) => {
                     id += 1;

@@ -79,7 +79,7 @@ struct Reader {
 
 impl Reader {
     fn add(&mut self, line: Line) -> Result<(), String> {
-        require(!self.has_ended, "the file goes on after its end")?;
+        require(!self.has_ended, "there is data after the line of type `end`")?;
         let is_header = matches!(line, Line::Samira { .. });
         require(is_header == (self.number == 1), "an export has a line of type `samira` first, and only there")?;
         let next_conversation = self.data.conversations.len() as u64 + 1;
@@ -282,7 +282,7 @@ mod tests {
             ("owner", "king", "line 9: unknown role"),
             (r#""value":1"#, r#""value":2"#, "line 10: unknown room"),
             (r#""lines":10}"#, r#""lines":11}"#, "line 11: lines were added or removed"),
-            (r#""lines":10}"#, "\"lines\":10}\n{\"type\":\"end\",\"lines\":11}", "line 12: the file goes on"),
+            (r#""lines":10}"#, "\"lines\":10}\n{\"type\":\"end\",\"lines\":11}", "line 12: there is data after"),
         ] {
             let found = error_of(&EXPORT.replacen(from, to, 1));
             assert!(found.starts_with(error), "{found}");

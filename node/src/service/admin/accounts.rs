@@ -42,9 +42,9 @@ impl Operator<'_> {
             Some(Account { person: Person { username: account, .. }, .. })
                 if names::found_by(&account) != names::found_by(name) =>
             {
-                Err(format!("nobody has the user name {name}; if you mean {account}, use that spelling"))
+                Err(format!("there is no user {name}; if you mean {account}, use that spelling"))
             }
-            found => found.ok_or_else(|| format!("nobody has the user name {name}; a nickname is not enough")),
+            found => found.ok_or_else(|| format!("there is no user {name}; use the user name, not the display name")),
         }
     }
 

@@ -31,7 +31,9 @@ impl<C: Cluster> Backend<C> {
             return Ok(BatchAnswer { refused: Some("the batch is malformed or too large".to_owned()) });
         };
         let refused = match self.propose(&EncodedOp::new(&op).command(Auth::Operator)).await {
-            Ok(Outcome::Refused(Refusal::NameTaken)) => Some("somebody has taken one of the user names".to_owned()),
+            Ok(Outcome::Refused(Refusal::NameTaken)) => {
+                Some("one of the user names was taken during the import".to_owned())
+            }
             Ok(Outcome::Refused(refusal)) => Some(format!("the cluster refused a batch ({refusal:?})")),
             Ok(_) => None,
             Err(error @ (ProposeError::DiskFull | ProposeError::NotYet)) => Some(error.to_string()),

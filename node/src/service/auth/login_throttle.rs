@@ -209,7 +209,7 @@ impl LoginThrottle {
     pub(in crate::service) fn report(&self, now: Instant) {
         let passwords = self.lock().report(now);
         if let Some(Report { wrong, accounts, networks }) = passwords {
-            tracing::warn!(wrong, ?accounts, ?networks, "many wrong passwords: somebody may be guessing");
+            tracing::warn!(wrong, ?accounts, ?networks, "many failed logins: possible password guessing");
         }
         let tokens = self.lock().invalid_tokens.poll_report(now);
         if let Some((refused, networks)) = tokens {

@@ -75,7 +75,7 @@ pub(in crate::service) enum PasswordError {
     #[error("too many passwords are waiting to be hashed")]
     Busy,
     /// The account was throttled for the whole wait. The next check is possible after this time.
-    #[error("too many passwords were wrong")]
+    #[error("too many failed logins")]
     Throttled(Duration),
     /// The thread has stopped, a stored hash is damaged, or the operating system has no randomness for a salt.
     #[error("passwords cannot be hashed")]

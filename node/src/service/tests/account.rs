@@ -27,10 +27,7 @@ async fn signup_and_login_match_the_original_server() {
                 "This user name contains a control or invisible character: U+200D (zero width joiner) at position 3.",
             ),
         ),
-        (
-            signup("#1", "n", PASSWORD),
-            refused("This user name begins with # or @, which have a meaning of their own in front of a name."),
-        ),
+        (signup("#1", "n", PASSWORD), refused("This user name begins with # or @, which are reserved.")),
         (signup("u1", "n", "secret"), refused(HASHED)),
         (signup("u1", "n", &PASSWORD.to_uppercase()), refused(HASHED)),
         (signup("u1", "n", &PASSWORD[1..]), refused(HASHED)),

@@ -56,7 +56,7 @@ async fn error_names_the_invalid_value() {
     let wrong = [
         ("view_limit", json!({"view_limit": 0, "seq": 1}), "from 1 to 100000"),
         ("view_limit", json!({"view_limit": 5}), "`seq`"),
-        ("send", json!({"text": "hello", "seq": 2}), "for nobody"),
+        ("send", json!({"text": "hello", "seq": 2}), "no recipient"),
         ("send", json!({"user": 999, "text": "hello", "seq": 3}), "user id"),
     ];
     for (request, content, expected) in wrong {

@@ -166,7 +166,7 @@ async fn sign_up<C: Cluster>(
     match backend.register(username, nickname, &hash, invitation.map(|code| code.0)).await? {
         Outcome::UserCreated { user } => Ok((user, Auth::Password { user, digest: password_digest(&hash) })),
         Outcome::Refused(refusal) => Err(Rejection::from(&refusal)),
-        _ => Err(Rejection::new(Code::Malformed, "that is no account")),
+        _ => Err(Rejection::new(Code::Malformed, "unexpected outcome of a sign-up")),
     }
 }
 
@@ -317,7 +317,7 @@ pub(super) async fn run<C: Cluster>(
             Ok(Done { update: Update::LoggedOut, ..requester.reply(answer::done()) })
         }
         AccountJob::Revoke { device: other } => match backend.write(Auth::Device { device }, &revoke(other)).await? {
-            Outcome::Refused(Refusal::DeviceGone) => Err(Rejection::new(Code::NoSuchDevice, "you have no such device")),
+            Outcome::Refused(Refusal::DeviceGone) => Err(Rejection::new(Code::NoSuchDevice, "no such device")),
             outcome => written(&outcome).map(|()| requester.reply(answer::done())),
         },
         AccountJob::Show => {
@@ -383,7 +383,7 @@ async fn prove<C: Cluster>(
 }
 
 fn wrong_password() -> Rejection {
-    Rejection::new(Code::WrongPassword, "this is not your password")
+    Rejection::new(Code::WrongPassword, "wrong password")
 }
 
 /// Checks the outcome of a write that the user's password permitted.
@@ -415,5 +415,5 @@ fn new_token(entropy: Entropy) -> Result<Token, Rejection> {
 
 fn no_randomness(error: getrandom::Error) -> Rejection {
     tracing::error!(%error, "the system's random number generator failed");
-    Rejection::new(Code::ReadFailed, "this server cannot make secrets now")
+    Rejection::new(Code::ReadFailed, "the system's random source failed")
 }

@@ -111,7 +111,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
             device_name: login.device_name.to_owned(),
         }),
         Request::Resume(_) if !secure => {
-            Err(Rejection::new(Code::PlaintextRefused, "tokens do not travel in the clear: log in with the password"))
+            Err(Rejection::new(Code::PlaintextRefused, "tokens require TLS: log in with the password"))
         }
         Request::Resume(resume) => {
             enter(Authenticate::Resume { device: resume.device, token: resume.token, incarnation: resume.life })

@@ -98,7 +98,8 @@ impl Form {
         if frame.len() <= max {
             return frame;
         }
-        let (code, text) = (Code::Malformed, "the numbers alone are longer than `frame_max`: ask for larger frames");
+        let (code, text) =
+            (Code::Malformed, "the reply exceeds `frame_max` even without its texts: ask for larger frames");
         self.encode(&match message {
             FromNode::Reply { re, .. } => {
                 FromNode::Reply { re, reply: Some(Reply::Error(Error { code, text, retry_ms: 0 })) }

@@ -264,7 +264,7 @@ async fn open<C: Cluster>(backend: &Backend<C>, requester: Requester, username: 
                 // The account was deleted after the lookup.
                 Outcome::Refused(Refusal::PeerGone { name }) => return Err(Rejection::nobody(&name)),
                 Outcome::Refused(refusal) => return Err(Rejection::from(&refusal)),
-                _ => return Err(Rejection::new(Code::Malformed, "that is no conversation")),
+                _ => return Err(Rejection::new(Code::Malformed, "unexpected outcome")),
             }
         }
     };

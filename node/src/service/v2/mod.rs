@@ -190,7 +190,7 @@ impl<C: Cluster> V2<C> {
                     (Err(rejection), Some(wrong)) if rejection.code == Code::Malformed => Err(wrong),
                     (Ok(_), Some(Rejection { code: Code::DiskFull | Code::QuotaReached, .. })) => {
                         self.used_numbers.note(device, seq);
-                        Err(Rejection::new(Code::Undecided, "it is not known whether it is stored: send it again"))
+                        Err(Rejection::new(Code::Undecided, "the outcome is unknown: retry the write"))
                     }
                     // The number belongs to a write that has another kind of reply than this one could have.
                     (Ok(Reply::Sent(_) | Reply::Removed(_)), Some(Rejection { code: Code::NotYet, .. })) => {

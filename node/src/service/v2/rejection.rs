@@ -62,7 +62,7 @@ impl Rejection {
                     "an account has at most {DEVICES_PER_USER_MAX} devices: this one was unused longest, and was replaced by \
                      a new one"
                 )),
-                Revocation::Unused => "nobody had used this device for long: log in".into(),
+                Revocation::Unused => "this device expired after a long time without use: log in".into(),
                 Revocation::Operator => {
                     "an administrator has logged out all devices: log in again, or ask for a reset link".into()
                 }
@@ -100,7 +100,7 @@ impl Rejection {
 
     /// Refusal of a write because an earlier one of the same device has to wait for `after`.
     pub(super) fn blocked_by_earlier_write(after: Duration) -> Rejection {
-        Rejection::later(Code::OutOfOrder, "a write before this one has to wait", millis(after))
+        Rejection::later(Code::OutOfOrder, "an earlier write is still waiting", millis(after))
     }
 
     /// Whether the refusal ends the login on this connection. The device or its account is gone, or the session never
@@ -125,11 +125,11 @@ impl From<&Refusal> for Rejection {
         let (code, text): (Code, Cow<'static, str>) = match refusal {
             Refusal::NameTaken => (
                 Code::NameTaken,
-                "somebody has this user name, or one that people would take for it, or had it until a short while ago"
+                "this user name or a similar one is taken, or was until recently"
                     .into(),
             ),
             Refusal::NoSuchUser => (Code::Revoked, "this account was deleted".into()),
-            Refusal::NoSuchConversation => (Code::NoSuchConversation, "you have no such conversation".into()),
+            Refusal::NoSuchConversation => (Code::NoSuchConversation, "no such conversation".into()),
             Refusal::PeerGone { name } => (Code::PeerGone, format!("{name} has deleted the account").into()),
             Refusal::UnknownName { name } => return Rejection::nobody(name),
             Refusal::Room(refusal) => return refusal.into(),
@@ -139,11 +139,11 @@ impl From<&Refusal> for Rejection {
             Refusal::NotYours => {
                 (Code::NotYours, "you can delete only your own messages, or as a moderator those of lower roles".into())
             }
-            Refusal::DeviceSequenceGap => (Code::OutOfOrder, "a write before this one has not arrived".into()),
-            Refusal::AlreadyApplied => (Code::AlreadyDone, "this was done long ago".into()),
+            Refusal::DeviceSequenceGap => (Code::OutOfOrder, "an earlier write is missing".into()),
+            Refusal::AlreadyApplied => (Code::AlreadyDone, "this write was already applied, and its result is no longer stored".into()),
             Refusal::NumberTaken => (
                 Code::NumberTaken,
-                "a copy of this device has written something else in this place: send it again".into(),
+                "a copy of this device used this seq for another write: send it again".into(),
             ),
             Refusal::DeviceGone => (
                 Code::Revoked,
@@ -157,13 +157,13 @@ impl From<&Refusal> for Rejection {
                     .into(),
             ),
             Refusal::Superseded => {
-                (Code::Unavailable, "a later request of this device was carried out before this one".into())
+                (Code::Unavailable, "superseded by a later request of this device".into())
             }
             // Other refusals come before the write is proposed. The log has only their number, and not their reason.
             Refusal::Malformed => (
                 Code::Malformed,
-                "nobody has this user id, or this write was refused before: for a wrong value, a nearly full disk or the \
-                 account's quota, or because a server was not upgraded yet".into(),
+                "unknown user id, or a retry of a write that was refused (invalid value, full disk, quota or pending \
+                 upgrade)".into(),
             ),
             // Only commands of the nodes themselves end with these refusals.
             Refusal::CodeUnknown
@@ -174,7 +174,7 @@ impl From<&Refusal> for Rejection {
             | Refusal::NodeRemoved
             | Refusal::OtherKey
             | Refusal::CaStageConflict
-            | Refusal::DeviceExists => (Code::Busy, "that did not work, try again".into()),
+            | Refusal::DeviceExists => (Code::Busy, "the request failed; try again".into()),
         };
         Rejection { retry_ms: if code == Code::Busy { RETRY_SOON_MS } else { 0 }, code, text }
     }
@@ -272,9 +272,7 @@ impl From<&AdminRefusal> for Rejection {
                 (Code::LastAdmin, "there would be no administrator left: make somebody else one first".into())
             }
             AdminRefusal::Suspended => (Code::Suspended, SUSPENDED.into()),
-            AdminRefusal::SignupClosed => {
-                (Code::SignupClosed, "accounts are not made here: ask whoever runs this server".into())
-            }
+            AdminRefusal::SignupClosed => (Code::SignupClosed, "sign-up is closed: ask an administrator".into()),
             AdminRefusal::NeedsInvitation => {
                 (Code::SignupClosed, "a new account needs an invitation: ask an administrator for a link".into())
             }
@@ -327,11 +325,9 @@ impl From<&ProposeError> for Rejection {
             ProposeError::NotStored { missing } => {
                 Rejection::later(Code::Unavailable, format!("not stored: {missing}"), RETRY_LATER_MS)
             }
-            ProposeError::Unknown { missing } => Rejection::later(
-                Code::Undecided,
-                format!("it is not known whether it is stored: {missing}"),
-                RETRY_LATER_MS,
-            ),
+            ProposeError::Unknown { missing } => {
+                Rejection::later(Code::Undecided, format!("the outcome is unknown: {missing}"), RETRY_LATER_MS)
+            }
             ProposeError::Stopping => Rejection::later(Code::Stopping, "this server is stopping", 0),
         }
     }
@@ -346,12 +342,10 @@ impl From<ProposeError> for Rejection {
 impl From<RateLimited> for Rejection {
     fn from(RateLimited { kind, after }: RateLimited) -> Rejection {
         let text = match kind {
-            RateKind::Signups => "many people have signed up from this address in a short time: try again later",
-            RateKind::Conversations => {
-                "you have begun many conversations or added many people in a short time: try again later"
-            }
-            RateKind::Writes => "you write faster than one account may: try again in a moment",
-            RateKind::Requests => "you ask for more than one account may: try again in a moment",
+            RateKind::Signups => "too many sign-ups from this address: try again later",
+            RateKind::Conversations => "too many new conversations or added people: try again later",
+            RateKind::Writes => "you are sending too fast: try again in a moment",
+            RateKind::Requests => "too many requests: try again in a moment",
         };
         Rejection::later(Code::Busy, text, millis(after))
     }
@@ -365,7 +359,7 @@ impl From<QueryError> for Rejection {
             }
             QueryError::Sqlite(error) => {
                 tracing::error!(%error, "a query failed");
-                Rejection::later(Code::ReadFailed, "reading failed on this server", RETRY_LATER_MS)
+                Rejection::later(Code::ReadFailed, "the server cannot read its database", RETRY_LATER_MS)
             }
         }
     }
@@ -383,7 +377,9 @@ impl From<ReadError> for Rejection {
             ReadError::Gone => Rejection::from(&Refusal::NoSuchUser),
             ReadError::LoggedOut => Rejection::from(&Refusal::DeviceGone),
             ReadError::Suspended => Rejection::revoked(Revocation::Suspended),
-            ReadError::NoDevice => Rejection::new(Code::NotLoggedIn, "a majority answers again: log in once more"),
+            ReadError::NoDevice => {
+                Rejection::new(Code::NotLoggedIn, "the cluster has a majority again: log in once more")
+            }
             ReadError::Query(error) => error.into(),
         }
     }
@@ -394,13 +390,11 @@ impl From<PasswordError> for Rejection {
         match error {
             PasswordError::Busy => Rejection::later(Code::Busy, "too many logins are waiting", RETRY_LATER_MS),
             // The password may be right, so the code is one that makes clients retry.
-            PasswordError::Throttled(delay) => Rejection::later(
-                Code::Busy,
-                "too many wrong passwords were given for this user name: try again",
-                millis(delay),
-            ),
+            PasswordError::Throttled(delay) => {
+                Rejection::later(Code::Busy, "too many failed logins for this user name: try again", millis(delay))
+            }
             PasswordError::Failed => {
-                Rejection::later(Code::ReadFailed, "passwords cannot be checked here now", RETRY_LATER_MS)
+                Rejection::later(Code::ReadFailed, "password verification is unavailable", RETRY_LATER_MS)
             }
         }
     }

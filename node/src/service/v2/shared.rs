@@ -145,7 +145,11 @@ impl<C: Cluster> V2<C> {
                 if session.feed.ask(id, sync) {
                     self.read(session, Some(id));
                 } else {
-                    self.answer(session, id, &Err(Rejection::new(Code::OutOfPlace, "this is being answered already")));
+                    self.answer(
+                        session,
+                        id,
+                        &Err(Rejection::new(Code::OutOfPlace, "this request is already in progress")),
+                    );
                 }
             }
             Plan::Watch(watch) => {
@@ -162,16 +166,16 @@ impl<C: Cluster> V2<C> {
                     );
                 }
                 _ => {
-                    let rejection =
-                        Rejection::new(Code::OutOfPlace, "on a serial line only the device of its key may resume");
+                    let rejection = Rejection::new(
+                        Code::OutOfPlace,
+                        "on a serial link, only the device that owns the key may resume",
+                    );
                     self.answer(session, id, &Err(rejection));
                 }
             },
             Plan::Job(V2Job::Authenticate { enter: Authenticate::Resume { .. }, .. }) if self.may_be_late(session) => {
-                let rejection = Rejection::new(
-                    Code::Unavailable,
-                    "this came when its sender may have left: the token is still good",
-                );
+                let rejection =
+                    Rejection::new(Code::Unavailable, "this request was delayed too long; the token is still valid");
                 self.answer(session, id, &Err(rejection.clone()));
                 self.end(session, rejection);
             }

@@ -49,7 +49,7 @@ pub enum ApplyFailed {
     #[error(transparent)]
     Install(#[from] StateFileError),
     /// The apply thread has exited after raising a storage fault.
-    #[error("the apply thread is gone")]
+    #[error("the apply thread has exited")]
     Gone,
 }
 

@@ -210,7 +210,7 @@ pub(crate) fn check_open(snapshot: &Path, source: &Connection) -> Result<Progres
     let foreign: u32 =
         source.query_row(foreign, [], |row| row.get(0)).map_err(|error| OpenError::from_sqlite(snapshot, error))?;
     if foreign > 0 {
-        let detail = "it holds a trigger or a view, which no release makes".to_owned();
+        let detail = "it contains an unexpected trigger or view".to_owned();
         return Err(OpenError::Damaged { path: snapshot.to_owned(), detail });
     }
     let report: String = source

@@ -152,10 +152,9 @@ pub enum OpenError {
 }
 
 /// Advice for a server whose newest data is gone. The text continues a condition.
-pub const LOST: &str = "and a majority of the other servers runs, remove this one there with `members remove` and let \
-                        this machine join as a new one with an empty data directory. Keep the old directory until the \
-                        cluster serves again. `--trust-data` starts from it all the same. It gives up what this directory lacks, and what only \
-                        this directory has, so copy it before";
+pub const LOST: &str = "and a majority of the other servers is running, remove this one there with `members remove`, and join again with \
+     an empty data directory. Keep the old directory until the cluster is healthy. `--trust-data` starts from it \
+     anyway, which can lose both what it lacks and what only it has, so copy it first";
 
 /// Formats the end of a log for a message.
 pub fn place(end: &Option<LogId>) -> String {
@@ -366,7 +365,7 @@ impl LogStore {
 
     fn send(&self, write: Write, done: Done) {
         if let Err(error) = self.jobs.send(LogJob { write, done }) {
-            (error.0.done)(Err(io::Error::other("the log thread is gone")));
+            (error.0.done)(Err(io::Error::other("the log thread has exited")));
         }
     }
 

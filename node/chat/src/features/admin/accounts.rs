@@ -61,7 +61,7 @@ impl Prepare for request::Administer {
             Some(AdminAct::EraseAccount) => Administer::Delete { user, with_messages: true },
             Some(AdminAct::DismissReport) => Administer::Resolve { report, delete: false },
             Some(AdminAct::DeleteReported) => Administer::Resolve { report, delete: true },
-            Some(_) | None => return Err(Invalid::new(Code::Malformed, "act is a number from 1 to 8")),
+            Some(_) | None => return Err(Invalid::new(Code::Malformed, "act must be from 1 to 8")),
         }))
     }
 }

@@ -32,7 +32,7 @@ pub fn code_digest(code: &str) -> [u8; 32] {
 /// Parses the `digest` of a request.
 pub(crate) fn parse_digest(hex: &str) -> Result<[u8; 32], Invalid> {
     let bytes = HEXLOWER.decode(hex.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok());
-    bytes.ok_or_else(|| Invalid::new(Code::Malformed, "digest is a SHA-256 in lowercase hexadecimal form"))
+    bytes.ok_or_else(|| Invalid::new(Code::Malformed, "digest must be a SHA-256 in lowercase hexadecimal"))
 }
 
 /// Creates or revokes an invitation or a password reset link.

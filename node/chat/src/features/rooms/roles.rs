@@ -36,7 +36,7 @@ impl Prepare for request::SetRole {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
         check_list(&self.users, ITEMS_PER_REQUEST_MAX)?;
         let role = Role::from_number(self.role);
-        let role = role.ok_or_else(|| Invalid::new(Code::Malformed, "role is a number from 1 to 5"))?;
+        let role = role.ok_or_else(|| Invalid::new(Code::Malformed, "role must be from 1 to 5"))?;
         Ok(EncodedOp::new(&SetRole { room: self.conversation, users: self.users.clone(), role, demote: self.demote }))
     }
 }

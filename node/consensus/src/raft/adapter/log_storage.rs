@@ -299,7 +299,7 @@ impl RaftLog {
             return Ok(entry_out(entry));
         };
         let read = self.entries(index, index + 1, usize::MAX).await?.pop();
-        read.ok_or_else(|| io::Error::other(format!("entry {index}, which is to be applied, is not in the log")))
+        read.ok_or_else(|| io::Error::other(format!("committed entry {index} is missing from the log")))
     }
 
     async fn stored(&self, start: impl FnOnce(Done)) -> io::Result<()> {
@@ -307,7 +307,7 @@ impl RaftLog {
         start(Box::new(move |result| {
             let _ = done.send(result);
         }));
-        answer.await.map_err(|_| io::Error::other("the log thread is gone"))?
+        answer.await.map_err(|_| io::Error::other("the log thread has exited"))?
     }
 }
 

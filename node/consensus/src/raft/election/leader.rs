@@ -459,7 +459,7 @@ impl Leadership {
         let faulty = faulty.join(" and ");
         let except = match faulty.is_empty() {
             true => String::new(),
-            false => format!(", except {faulty}, which is of no use before what the warning about it says is done"),
+            false => format!(", except {faulty} (see its warning)"),
         };
         let slow_disks = self.slow_disks().join("; ");
         if members.is_empty() || self.is_paused() {
@@ -469,18 +469,19 @@ impl Leadership {
             format!("{missing}; {slow_disks}")
         } else if !self.reaches_majority() && is_hopeless {
             format!(
-                "{missing}. To start {faulty} is of no use before what the warnings say is done. If that cannot be done, stop this \
-                 server and let it go on alone: `{NODE} recover --plan` shows what it holds"
+                "{missing}. Resolve the warnings about {faulty} first. If that is impossible, stop this server and \
+                 recover from it: `{NODE} recover --plan` shows what it holds"
             )
         } else if !self.reaches_majority() {
             format!(
-                "{missing}. Start them{except}; if they run and have moved, start this server again with --peers HOST:PORT, the \
-                 address of one of them now (UDP and TCP have to get through). If they never come back, stop this server and let it go on alone: \
-                 `{NODE} recover --plan` shows what it holds"
+                "{missing}. Start them{except}. If their addresses have changed, restart this server with --peers \
+                 HOST:PORT of one of them, and allow UDP and TCP. If they are permanently lost, stop this server and \
+                 recover from it: `{NODE} recover --plan` shows what it holds"
             )
         } else if !self.reached_by_majority() {
             format!(
-                "{missing}. Let both through to this machine's port, or say with --advertise HOST:PORT where the others reach it"
+                "{missing}. Open this port in the firewall, or set --advertise HOST:PORT to an address that they can \
+                 reach"
             )
         } else {
             missing
@@ -505,7 +506,7 @@ impl Leadership {
             format!("{here} of {all} servers can be reached, {needed} are needed{not_reached}")
         } else if !self.reached_by_majority() && self.slow_disks().is_empty() {
             let me = members.iter().find(|(member, _)| member.id == self.node).map(|(member, _)| &member.address);
-            let at = me.map_or("the address that they know", String::as_str);
+            let at = me.map_or("its advertised address", String::as_str);
             format!("this server reaches {here} of {all} servers, but too few of them reach it at {at}, UDP and TCP")
         } else if self.leader().is_some() {
             format!("there is a leader, but no majority has answered it in time{not_reached}")
@@ -518,7 +519,7 @@ impl Leadership {
 /// Explains to an operator the effect of a long round trip.
 fn slow_link(name: &str, time: Duration) -> String {
     let (works, takes) = (ROUND_TRIP_MAX.as_secs_f64(), time.as_secs_f64());
-    format!("the link to {name} takes {takes:.1} s for a round trip; above {works:.1} s writes may fail that need it")
+    format!("the round trip to {name} takes {takes:.1} s; writes may time out above {works:.1} s")
 }
 
 /// Voters of the cluster, and how many of them may fail.
@@ -545,25 +546,25 @@ impl Quorum {
         let away = away.join(", ");
         let advice = match (faulty.join(" and "), all_faulty) {
             (names, _) if names.is_empty() => {
-                "Start it again, or put a new server in its place: one that joins under the same address or --name"
-                    .to_owned()
+                "Restart it, or replace it with a new server that joins with the same address or --name".to_owned()
             }
-            (_, true) => "Starting it again does not help: do what the warning about it says".to_owned(),
+            (_, true) => "A restart will not help; see the warning about it".to_owned(),
             (names, false) => {
-                format!("Start what is down again, except {names}: do what the warning about that one says")
+                format!("Restart them, except {names} (see its warning)")
             }
         };
         if *voters < 2 || reached > needed {
             None
         } else if reached < needed {
             Some(format!(
-                "nothing can be written: {reached} of {voters} servers are reached, and it needs {needed}; not reached: {away}"
+                "writes fail: {reached} of {voters} servers are reachable, and {needed} are needed; unreachable: \
+                 {away}"
             ))
         } else if *voters == 2 {
             Some(TWO_VOTERS.to_owned())
         } else {
             Some(format!(
-                "with one more server gone nothing can be written, because it needs {needed} of {voters}; not reached: {away}. \
+                "writes stop if one more server fails, because {needed} of {voters} are needed; unreachable: {away}. \
                  {advice}"
             ))
         }
@@ -571,8 +572,7 @@ impl Quorum {
 }
 
 /// Warning for a cluster with two voters.
-pub const TWO_VOTERS: &str =
-    "two servers survive no failure at all: with either gone nothing can be written. Add a third.";
+pub const TWO_VOTERS: &str = "two servers tolerate no failure: writes stop if either fails. Add a third.";
 
 pub(in crate::raft) fn members(stored: &StoredMembership) -> Vec<(Member, bool)> {
     let membership = stored.membership();
@@ -589,7 +589,7 @@ mod tests {
     #[test]
     fn slow_link_warning_gives_round_trip_and_consequence() {
         let text = slow_link("n2", Duration::from_millis(1840));
-        assert_eq!(text, "the link to n2 takes 1.8 s for a round trip; above 1.5 s writes may fail that need it");
+        assert_eq!(text, "the round trip to n2 takes 1.8 s; writes may time out above 1.5 s");
     }
 
     #[test]
@@ -606,10 +606,8 @@ mod tests {
             };
             quorum.warning().unwrap()
         };
-        assert!(warning(&["a"], &[]).contains(". Start it again, or put"));
-        assert!(
-            warning(&["a"], &["a"]).ends_with(". Starting it again does not help: do what the warning about it says")
-        );
-        assert!(warning(&["a", "b"], &["b"]).contains(". Start what is down again, except b:"));
+        assert!(warning(&["a"], &[]).contains(". Restart it, or replace"));
+        assert!(warning(&["a"], &["a"]).ends_with(". A restart will not help; see the warning about it"));
+        assert!(warning(&["a", "b"], &["b"]).contains(". Restart them, except b ("));
     }
 }

@@ -79,7 +79,7 @@ pub enum ProposeError {
     #[error("the disk of a server is nearly full")]
     DiskFull,
     /// The sender has stored as much text as one account may. Nothing was queued.
-    #[error("the sender has stored as much text as one account may")]
+    #[error("storage quota exceeded")]
     QuotaReached,
     /// The write needs a cluster version that a voter is known to lack. Nothing was queued.
     #[error("a server of this cluster runs an older release, which lacks this feature")]
@@ -152,7 +152,7 @@ impl Proposer {
             return Err(if self.rollback_guard.has_voter_below(since) {
                 ProposeError::NotYet
             } else {
-                let missing = "this server has not heard yet whether all others support this feature".to_owned();
+                let missing = "the versions of the other servers are not known yet".to_owned();
                 ProposeError::NotStored { missing }
             });
         }
@@ -342,7 +342,7 @@ impl ProposerTask {
             if result.is_err()
                 && let Err(error) = self.begin_epoch().await
             {
-                tracing::error!(%error, "cannot begin a new epoch of writes; no write is taken any more");
+                tracing::error!(%error, "cannot begin a new epoch; all writes are refused");
                 self.answer(tickets, result).await;
                 return self.close().await;
             }

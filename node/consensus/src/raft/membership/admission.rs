@@ -71,8 +71,8 @@ impl MemberAdmission {
         }
         let name = &self.identity.name;
         format!(
-            "{missing}. That one has lost its data, and of two servers the other cannot decide alone: stop {name}, let it go on \
-             alone with `{NODE} recover` there, and start it again. Then this server says how to join it"
+            "{missing}. That server has lost its data, and one of two is not a majority: stop {name}, run `{NODE} \
+             recover` there, and restart it. This server then prints how to join"
         )
     }
 
@@ -156,7 +156,7 @@ async fn check_liveness(leadership: &Leadership, member: &Member, says_so: bool)
     let away = leadership.peers().find(member.id).and_then(|peer| peer.unreached_for());
     if !says_so && away.is_none_or(|away| away < GONE_AFTER) {
         return Liveness::Unsure(format!(
-            "{called} was there a moment ago; its place is free once it is gone for {gone_after}"
+            "{called} was reachable a moment ago; it can be replaced after {gone_after} of downtime"
         ));
     }
     for (other, _) in leadership.members() {
@@ -164,7 +164,7 @@ async fn check_liveness(leadership: &Leadership, member: &Member, says_so: bool)
         let Some(link) = link else { continue };
         let asked = link.call(Lane::Control, &PeerRequest::Reaches { node: member.id }, CALL_TIMEOUT).await;
         if matches!(asked, Ok(PeerReply::Reaches { linked: true })) {
-            return Liveness::Unsure(format!("{called} is reached by {}, though not by the leader", other.name));
+            return Liveness::Unsure(format!("{called} is reachable from {}, but not from the leader", other.name));
         }
     }
     Liveness::Gone

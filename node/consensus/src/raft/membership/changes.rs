@@ -95,7 +95,7 @@ impl MemberAdmission {
         let ca = self
             .active_ca()
             .map_err(|error| busy(error.to_string()))?
-            .ok_or_else(|| busy("the leader has not received the cluster's key yet".into()))?;
+            .ok_or_else(|| busy("the leader has not received the CA key yet".into()))?;
         // Signed before the code is used up: a damaged request must not cost the code either.
         let certificate =
             ca.sign(&request.csr, member.id, &self.identity.cluster_id).map_err(|_| JoinRefusal::BadRequest)?;
@@ -267,7 +267,7 @@ pub(in crate::raft) async fn reconcile(
                 {
                     match change_members(&raft, change.clone()).await {
                         Ok(()) => tracing::info!(?change, "the members have changed"),
-                        Err(reason) => tracing::debug!(reason, ?change, "the members have not changed yet"),
+                        Err(reason) => tracing::debug!(reason, ?change, "the membership change is not committed yet"),
                     }
                 }
                 let _ = tokio::time::timeout(MEMBERSHIP_CHECK_INTERVAL, leadership.changed()).await;
@@ -376,7 +376,7 @@ async fn change_members(raft: &Raft, change: ChangeMembers<u64, Peer>) -> Result
     // A voter that loses its vote here leaves the cluster altogether. Other changes drop no member.
     let retain = !matches!(change, ChangeMembers::RemoveVoters(_) | ChangeMembers::ReplaceAllVoters(_));
     let changed = tokio::time::timeout(MEMBERSHIP_CHANGE_TIMEOUT, raft.change_membership(change, retain)).await;
-    changed.map_err(|_| "no majority has confirmed it in time")?.map(drop).map_err(|error| error.to_string())
+    changed.map_err(|_| "timed out waiting for a majority")?.map(drop).map_err(|error| error.to_string())
 }
 
 fn caught_up(raft: &Raft, learner: u64) -> bool {
@@ -396,7 +396,7 @@ fn is_plausible(member: &Member) -> bool {
 /// On the leader, lists a member under a new address or name.
 pub(in crate::raft) async fn update_member(raft: &Raft, member: Member) -> Result<(), String> {
     if !is_plausible(&member) {
-        return Err("this is no name or no address of a server".into());
+        return Err("invalid server name or address".into());
     }
     let current = members(&raft.server_metrics().borrow_watched().membership_config);
     match current.into_iter().find(|(other, _)| other.id == member.id) {

@@ -63,7 +63,7 @@ impl Remover {
         let deadline = self.leadership.clock().now() + REMOVAL_TIMEOUT;
         // In an old list of members the name could belong to a node that was replaced.
         if self.reads.barrier().await == Freshness::Stale {
-            return Err(format!("nothing can be changed now: {}", self.leadership.waiting_for()));
+            return Err(format!("cannot change the membership now: {}", self.leadership.waiting_for()));
         }
         let member = self.find(who)?;
         loop {
@@ -82,7 +82,7 @@ impl Remover {
                 }
                 Ok(None) | Err(_) => {
                     return Err(format!(
-                        "{} is not removed yet, ask again in a moment: {}",
+                        "{} is not removed yet; try again in a moment: {}",
                         member.name,
                         self.leadership.missing()
                     ));
@@ -115,7 +115,7 @@ impl Remover {
                     .iter()
                     .map(|member| format!("{:016x} ({}, {})", member.id, member.address, reached(member.id)))
                     .collect();
-                Err(format!("{} servers are called {who}; say which by its id: {}", ids.len(), ids.join(", ")))
+                Err(format!("{} servers are called {who}; use an id: {}", ids.len(), ids.join(", ")))
             }
         }
     }
@@ -246,12 +246,12 @@ impl Remover {
         let (all, here) = (staying.len(), staying.len() - away.len());
         if all == 0 {
             return Err(format!(
-                "{name} is the only server that votes: to give up the cluster, stop it and delete its data directory"
+                "{name} is the only voter: to delete the cluster, stop it and delete its data directory"
             ));
         }
         if here < all / 2 + 1 {
             return Err(format!(
-                "without {name} the cluster could not decide anything: {here} of the {all} other servers can be reached, \
+                "without {name} the cluster would have no majority: {here} of the {all} other servers can be reached, \
                  {} are needed; start or remove first: {}",
                 all / 2 + 1,
                 away.join(", ")
@@ -263,6 +263,6 @@ impl Remover {
                 return Ok(());
             }
         }
-        Err(format!("no other server has received the cluster's key from {name} yet; ask again in a moment"))
+        Err(format!("no other server has received the CA key from {name} yet; try again in a moment"))
     }
 }

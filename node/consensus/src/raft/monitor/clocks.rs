@@ -169,7 +169,7 @@ impl Clocks {
                 peer = format_args!("{member:016x}"),
                 name,
                 ahead_ms,
-                "the clocks of this server and of a peer differ; set them right, for example with NTP"
+                "clock skew with a peer; synchronize the clocks, for example with NTP"
             );
         }
     }

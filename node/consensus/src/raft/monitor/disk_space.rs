@@ -105,7 +105,7 @@ impl Reports {
         let repeat_after = self.repeat_after(now);
         match (before.slow, fsync_ms) {
             (false, Some(fsync_ms)) => tracing::warn!(fsync_ms, "the disk is slow, which delays writes and elections"),
-            (true, None) => tracing::info!("the disk is not slow any more"),
+            (true, None) => tracing::info!("disk latency is back to normal"),
             _ => {}
         }
         for (member, _) in leadership.members() {
@@ -305,7 +305,7 @@ impl Space {
 /// contains stay.
 async fn shorten_log(raft: &Raft, begins: bool) {
     if begins && let Err(error) = raft.trigger().snapshot().await {
-        tracing::debug!(%error, "the log cannot be shortened");
+        tracing::debug!(%error, "cannot compact the log");
     }
     let upto = {
         let metrics = raft.metrics();
@@ -319,7 +319,7 @@ async fn shorten_log(raft: &Raft, begins: bool) {
     if let Some(upto) = upto
         && let Err(error) = raft.trigger().purge_log(upto).await
     {
-        tracing::debug!(%error, "the log cannot be shortened");
+        tracing::debug!(%error, "cannot compact the log");
     }
 }
 

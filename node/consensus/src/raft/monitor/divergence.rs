@@ -171,10 +171,10 @@ pub(in crate::raft) async fn run_divergence_check(
         let leader = leadership.leader().filter(|&leader| leader != me);
         if majority.is_none() && leader.is_some_and(|leader| differing.contains(&leader)) {
             rollback_guard.self_fence().trip(format!(
-                "its state at entry {index} differs from that of the leader, and no majority says which of them is right. \
-                 Keep the data directories of both. If what the leader shows is right, move this one away, let this server \
-                 join as a new one with the line that `{NODE} join-code` prints there, and remove the old one with `{NODE} \
-                 members remove`"
+                "its state at entry {index} differs from that of the leader, and no majority says which of them is \
+                 right. Keep the data directories of both. If what the leader shows is right, move this one away, let \
+                 this server join as a new one with the command that `{NODE} join-code` prints there, and remove the \
+                 old one with `{NODE} members remove`"
             ));
             return;
         }

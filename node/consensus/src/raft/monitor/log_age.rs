@@ -31,7 +31,7 @@ pub(in crate::raft) async fn purge_old_entries(raft: Raft, clock: Clock) {
         }
         let upto = std::mem::replace(&mut applied, metrics.borrow_watched().last_applied);
         (round, began_ms) = (ROUND, clock.unix_ms());
-        tracing::info!(purged_upto = upto.map(|id| id.index), "a round of log compaction begins");
+        tracing::info!(purged_upto = upto.map(|id| id.index), "starting log compaction");
         let Some(upto) = upto.filter(|upto| Some(*upto) > metrics.borrow_watched().purged) else { continue };
         // openraft ignores the request while it builds an earlier snapshot, so it is repeated.
         while metrics.borrow_watched().snapshot < Some(upto) {

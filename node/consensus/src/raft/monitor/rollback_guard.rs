@@ -129,7 +129,7 @@ impl RollbackGuard {
             tracing::warn!(trusted, "the data directory was moved, or is a copy");
         }
         if trusted {
-            tracing::warn!("started with --trust-data: acknowledged entries that this server lacks are given up");
+            tracing::warn!("started with --trust-data: acknowledged entries that this server lacks may be lost");
         }
         RollbackGuard(Arc::new(Inner {
             node: keys.node(),
@@ -354,16 +354,16 @@ impl RollbackGuard {
         let away: Vec<String> = away.map(|(member, _)| format!("{} ({})", member.name, member.address)).collect();
         if away.is_empty() {
             return self.lacks(&state).then(|| {
-                "this data directory was moved here, or is a copy, and another server has more than it. Until this server has \
-                 caught up it votes only for one that has as much: start all of them. If the one with more is gone for good and \
-                 this is the newest data of this server, start it once with --trust-data"
+                "this data directory was moved here, or is a copy, and is behind another server. Until it has caught \
+                 up, it votes only for an up-to-date server: start all servers. If that server is permanently lost \
+                 and this is the newest copy, start once with --trust-data"
                     .to_owned()
             });
         }
         Some(format!(
-            "this data directory was moved here, or is a copy. This server votes again once it has heard that it lacks \
-             nothing of what it has acknowledged, from {}: start what of these is down. If one of them is gone for \
-             good and this is the newest data of this server, start it once with --trust-data",
+            "this data directory was moved here, or is a copy. This server does not vote until these servers confirm \
+             that it is current: {}. Start them. If one is permanently lost and this is the newest copy, start once \
+             with --trust-data",
             away.join(" and ")
         ))
     }
@@ -397,7 +397,7 @@ impl RollbackGuard {
         let verb = if names.len() == 1 { "runs" } else { "run" };
         (!names.is_empty()).then(|| {
             format!(
-                "{} {verb} an older release than {}: what is new begins when all servers run the new one",
+                "{} {verb} an older release than {}: new features are enabled once all servers are upgraded",
                 names.join(" and "),
                 self.0.name
             )
@@ -506,7 +506,7 @@ impl PeerRegistry for RollbackGuard {
                 );
                 if self.fault(hello.node).as_ref() != Some(&fault) {
                     let peer = format_args!("{:016x}", hello.node);
-                    tracing::error!(peer, server = name, %address, fault, "the requests of a server are refused");
+                    tracing::error!(peer, server = name, %address, fault, "rejecting the requests of a peer");
                     self.set_fault(hello.node, Some(fault));
                 }
                 return HelloCheck::RolledBack;
@@ -715,7 +715,7 @@ mod tests {
         node.record_vote(3, None);
         assert!(node.may_vote(VOTERS, at(9)));
         assert!(!node.may_vote(VOTERS, at(5)) && !node.may_vote(VOTERS, None), "node 2 has more");
-        assert!(node.waits_for().is_some_and(|text| text.contains("another server has more")));
+        assert!(node.waits_for().is_some_and(|text| text.contains("is behind another server")));
         // A copy that has everything that the others have votes like any node.
         let (_elsewhere, whole) = copied(Clock::system()).await;
         assert!(whole.note(&hello(2, None)).await && whole.note(&hello(3, None)).await);

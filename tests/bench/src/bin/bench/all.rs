@@ -46,7 +46,7 @@ const PARTS: [Part; 14] = [
 /// Runs each benchmark in a process of its own, so that the others go on when one fails.
 pub(crate) fn run(args: &Args, json: Option<&Path>) -> Result<()> {
     if let Some(dir) = json {
-        std::fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+        std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     }
     let chosen: Vec<&Part> = PARTS.iter().filter(|part| !args.skip.iter().any(|name| name == part.name)).collect();
     let (began, mut failed) = (now(), Vec::new());
