@@ -172,9 +172,8 @@ pub struct Status {
     pub address: String,
     /// Link for clients, with the address of this node and the pin of the cluster's CA.
     pub client_link: String,
-    /// URL of the browser client. An older release sends none.
-    #[serde(default)]
-    pub web_url: Option<String>,
+    /// URL of the browser client.
+    pub web_url: String,
     /// Id of this node, hexadecimal.
     pub node_id: String,
     /// Name of the cluster.

@@ -118,7 +118,7 @@ pub fn status(status: &Status) -> String {
         fact("monitoring", format!("http://{address}/metrics"));
     }
     fact("client link", status.client_link.clone());
-    status.web_url.iter().for_each(|url| fact("browser", url.clone()));
+    fact("browser", status.web_url.clone());
     if status.needs_administrator {
         fact("admins", no_administrator("node", &status.data_dir));
     }

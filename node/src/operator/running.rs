@@ -173,7 +173,7 @@ impl RunningNode {
             clients_displaced: self.stats.displaced(),
             log_lines_dropped: terminal::lines_dropped(),
             client_link: client_link(&self.consensus.address(), &pin.to_string()),
-            web_url: Some(self.web.site().borrow().url.clone()),
+            web_url: self.web.site().borrow().url.clone(),
             address: self.consensus.address(),
             node_id: format!("{:016x}", self.identity.node),
             cluster: self.identity.cluster_name.clone(),

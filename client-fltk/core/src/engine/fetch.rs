@@ -12,8 +12,8 @@ use wire::v2::{Reply, Request, request};
 use super::local::Local;
 use crate::model::delta::of_revisions;
 use crate::model::{
-    Conversation, Delta, Details, Message, MessageSource, Model, Outgoing, Person, References, Revision, Room,
-    RoomChange, Target, Text, Write, WriteState,
+    Conversation, Delta, Message, MessageSource, Model, Outgoing, Person, Revision, Room, RoomChange, Target, Write,
+    WriteState,
 };
 
 /// Maximum background requests in flight. A user in hundreds of rooms keeps capacity for commands after a reconnect.
@@ -219,14 +219,7 @@ pub(super) fn release_stored_messages(local: &mut Local) {
                 }
             }
             Some(found) if found.is_left() => {
-                let (sender, time_ms, text) = (model.me(), outgoing.created_ms, Text(references.text_with(text)));
-                // The ids of its files are not known, and a former member could not fetch them.
-                let details = Details {
-                    references: References { files: Vec::new(), ..references.clone() },
-                    ..Details::default()
-                }
-                .boxed();
-                let message = Message { number, sender, time_ms, text, details, ..Message::default() };
+                let message = Message::from_outbox(number, model.me(), outgoing.created_ms, text, references);
                 deltas.push(Delta::Message { conversation, message, source: MessageSource::Outbox });
                 // Any revision may concern it, which matters if the user joins again.
                 deltas.push(Delta::Revised { conversation, revision: Revision::ReadAt(0) });

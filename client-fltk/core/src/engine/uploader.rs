@@ -28,9 +28,6 @@ const TOO_LARGE: &str = "the server's proxy refuses files of this size. Tell who
 const DAMAGED: &str = "the file has changed or was damaged. Attach it again";
 const NO_PROGRESS: &str = "the file could not be uploaded. Try again, or tell whoever runs the chat";
 
-/// Error if the node does not know the requests for files.
-pub(super) const NO_FILES: &str = "this server runs a release without files: ask its operator to upgrade it";
-
 #[derive(Debug, Default)]
 pub(super) struct Uploader {
     /// Keys of the uploads that are stored.
@@ -182,9 +179,6 @@ impl Uploader {
                 } else {
                     self.back_off(local.now(), 0);
                 }
-            }
-            Some(Reply::Error(error)) if error.code == Code::UnknownRequest => {
-                return Next::Refuse(message, Refusal { code: Code::NotYet, text: NO_FILES.to_owned() });
             }
             Some(Reply::Error(error)) if error.code.remedy() == Remedy::GiveUp => {
                 return Next::Refuse(message, error.into());

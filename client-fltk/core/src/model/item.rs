@@ -147,6 +147,14 @@ impl Details {
 }
 
 impl Message {
+    /// The local copy of a stored message whose echo will not arrive. It only names its files, whose ids are not known.
+    pub(crate) fn from_outbox(number: u64, sender: u64, time_ms: u64, text: &str, references: &References) -> Message {
+        let text = Text(references.text_with(text));
+        let references = References { files: Vec::new(), ..references.clone() };
+        let details = Details { references, ..Details::default() }.boxed();
+        Message { number, sender, time_ms, text, details, ..Message::default() }
+    }
+
     /// Reply, mentions, edit and reactions, as the cluster has reported them.
     #[must_use]
     pub fn details(&self) -> &Details {

@@ -102,8 +102,7 @@ impl Model {
             else {
                 return true;
             };
-            let (sender, time_ms, text) = (me, outgoing.created_ms, super::Text(references.text_with(text)));
-            let message = Message { number, sender, time_ms, text, ..Message::default() };
+            let message = Message::from_outbox(number, me, outgoing.created_ms, text, references);
             // The conversation itself may not have come either.
             let other = if let Target::Account { user, .. } = to { Some(*user) } else { None };
             stored.push((conversation, other, message));

@@ -2,8 +2,7 @@
 //! snapshot.
 //!
 //! An incoming snapshot is written to `received.part`, verified in full, fsynced, and renamed to `received.db`. Only
-//! then is openraft notified. It purges its log after the installation. Version 0.9 purged it first, so a directory
-//! from the previous release may depend on this file.
+//! then is openraft notified. It purges its log after the installation.
 //!
 //! After the rename a crash at any point loses nothing, because the next start-up installs the snapshot
 //! ([`finish_received`]). The file is deleted once its content is durable in the state. See

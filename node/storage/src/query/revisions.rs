@@ -71,12 +71,18 @@ impl StateReader {
         Ok(Some(Revisions { cursor: self.last_change()?, ..found }))
     }
 
-    /// The first `count` tombstones of a conversation or room above change number `after`.
-    pub(super) fn deletions(&self, conversation: u64, after: u64, count: i64) -> Result<Vec<Deletion>, QueryError> {
+    /// The first `count` tombstones of a conversation or room above change number `after` and message number `floor`.
+    pub(super) fn deletions(
+        &self,
+        conversation: u64,
+        after: u64,
+        floor: u64,
+        count: i64,
+    ) -> Result<Vec<Deletion>, QueryError> {
         Ok(self.find_all(
             "SELECT changed, number FROM messages WHERE conversation = ?1 AND deleted = 1 AND changed > ?2
-             ORDER BY changed LIMIT ?3",
-            params![sql(conversation), sql(after), count],
+             AND number > ?4 ORDER BY changed LIMIT ?3",
+            params![sql(conversation), sql(after), count, sql(floor)],
             |row| Ok(Deletion { id: u64_at(row, 0)?, conversation, number: u64_at(row, 1)? }),
         )?)
     }

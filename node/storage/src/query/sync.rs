@@ -267,7 +267,7 @@ impl StateReader {
             if own.cleared_changed > known {
                 items.push((own.cleared_changed, Item::Conversation(conversation)));
             }
-            let deleted = self.deletions(conversation, known, enough)?;
+            let deleted = self.deletions(conversation, known, 0, enough)?;
             items.extend(deleted.iter().map(|one| (one.id, Item::Deleted { conversation, number: one.number })));
             let revised = if from.revisions { self.last_edit_or_reaction(conversation)? } else { 0 };
             if revised > known {
@@ -330,12 +330,9 @@ impl StateReader {
             if from.rooms == RoomSync::All {
                 let own = Own { conversation: id, made: joined, read, cleared: floor, cleared_changed: changed };
                 items.extend(self.new_messages(user, &own, (from.cursor.max(joined), from.since), enough)?);
-                items.extend(self.find_all(
-                    "SELECT changed, number FROM messages
-                     WHERE conversation = ?1 AND deleted = 1 AND changed > ?2 AND number > ?3 ORDER BY changed LIMIT ?4",
-                    [sql(id), sql(known.max(joined)), sql(floor), enough],
-                    |row| Ok((u64_at(row, 0)?, Item::Deleted { conversation: id, number: u64_at(row, 1)? })),
-                )?);
+                let deleted = self.deletions(id, known.max(joined), floor, enough)?;
+                items
+                    .extend(deleted.iter().map(|one| (one.id, Item::Deleted { conversation: id, number: one.number })));
             }
         }
         Ok(floors)

@@ -17,15 +17,16 @@ use node_base::env::Clock;
 use node_base::limits::APPEND_BYTES_MAX;
 use node_base::tunables::tunables;
 use node_storage::raft_log::entry::{LogEntry, LogPayload};
-use node_storage::raft_log::log_store::{Done, LogStore, Value};
+use node_storage::raft_log::log_store::{LogStore, Value};
 use openraft::storage::{IOFlushed, RaftLogStorage};
 use openraft::{EntryPayload, LogIdOptionExt as _, LogState, RaftLogReader};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 use tokio::time::Instant;
 use wire::replication::entry::LogId as WireLogId;
 use wire::replication::rpc::Vote as WireVote;
 use wire::replication::{decode, encode};
 
+use super::job::ask;
 use super::types::{
     Entry, LogId, Proposal, TypeConfig, Vote, entry_in, entry_out, log_id_in, log_id_out, vote_in, vote_out,
 };
@@ -147,7 +148,7 @@ impl RaftLog {
     /// second.
     pub async fn write_peer_acks(&self) {
         if let Some(bytes) = self.store.peer_acks().take_changed() {
-            let _ = self.stored(|done| self.store.put(Value::PeerAcks, bytes, done)).await;
+            let _ = ask(|done| self.store.put(Value::PeerAcks, bytes, done)).await;
         }
     }
 
@@ -301,14 +302,6 @@ impl RaftLog {
         let read = self.entries(index, index + 1, usize::MAX).await?.pop();
         read.ok_or_else(|| io::Error::other(format!("committed entry {index} is missing from the log")))
     }
-
-    async fn stored(&self, start: impl FnOnce(Done)) -> io::Result<()> {
-        let (done, answer) = oneshot::channel();
-        start(Box::new(move |result| {
-            let _ = done.send(result);
-        }));
-        answer.await.map_err(|_| io::Error::other("the log thread has exited"))?
-    }
 }
 
 /// Explains to an operator that a committed entry is to be replaced. That happens only if a member has forgotten
@@ -386,7 +379,7 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
             return Ok(());
         }
         self.tail().is_voting = true;
-        self.stored(|done| self.store.put(Value::Vote, encode(&vote_out(vote)), done)).await?;
+        ask(|done| self.store.put(Value::Vote, encode(&vote_out(vote)), done)).await??;
         let mut tail = self.tail();
         (tail.is_voting, tail.voted_at) = (false, Some(self.clock.now()));
         Ok(())
@@ -445,7 +438,7 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
             tail.drops += 1;
             tail.vote.map(|vote| log_id_out(&LogId::new(vote.leader_id, end.saturating_sub(1))))
         };
-        self.stored(|done| self.store.truncate(end, cut, done)).await?;
+        ask(|done| self.store.truncate(end, cut, done)).await??;
         let mut tail = self.tail();
         tail.cut(end);
         tail.cut = tail.cut.max(cut);
@@ -481,7 +474,7 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
             self.store.purge(log_id.index, purged, Box::new(drop));
             return Ok(());
         }
-        self.stored(|done| self.store.purge(log_id.index, purged, done)).await
+        ask(|done| self.store.purge(log_id.index, purged, done)).await?
     }
 }
 
@@ -556,7 +549,7 @@ mod tests {
         assert_eq!(indexes(&log.try_get_log_entries(3..12).await.unwrap()), [10, 11]);
         assert_eq!(fault_latch.reason(), None);
         drop(go_on);
-        log.stored(|done| log.store.put(Value::Epoch, Vec::new(), done)).await.unwrap();
+        ask(|done| log.store.put(Value::Epoch, Vec::new(), done)).await.unwrap().unwrap();
         assert_eq!(log.store.first_index().unwrap(), Some(10));
         assert_eq!(indexes(&log.try_get_log_entries(3..12).await.unwrap()), [10, 11]);
     }

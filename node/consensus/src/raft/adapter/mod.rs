@@ -1,6 +1,7 @@
 //! Implementations of openraft's storage and network traits, and conversions of its types.
 
 pub(super) mod commit_notification;
+mod job;
 pub mod log_storage;
 pub(super) mod network;
 pub mod snapshot;

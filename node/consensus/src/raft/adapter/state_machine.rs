@@ -9,9 +9,10 @@ use node_base::tunables::tunables;
 use node_storage::machine::apply::ApplyThread;
 use node_storage::raft_log::entry::{LogEntry, LogPayload};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder as _, RaftStateMachine};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::watch;
 use wire::replication::decode_prefix;
 
+use super::job::ask;
 use super::log_storage::RaftLog;
 use super::snapshot::{Meta, Snapshot, SnapshotBuilder, SnapshotContent};
 use super::types::{Applied, LogId, StoredMembership, TypeConfig, log_id_in, log_id_out, stored_membership_in};
@@ -42,7 +43,7 @@ impl ChatStateMachine {
             LogPayload::Blank | LogPayload::Membership(_) => None,
         });
         stamps.for_each(|((_, time_ms), _)| self.time.observe(time_ms));
-        let outcomes = ask(|done| self.apply.apply(entries, done)).await?;
+        let outcomes = ask(|done| self.apply.apply(entries, done)).await?.map_err(io::Error::other)?;
         self.applied.send_replace(last);
         Ok(outcomes.into_iter().map(Applied))
     }
@@ -53,7 +54,7 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
     type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
-        let (applied, membership) = ask(|done| self.apply.position(done)).await?;
+        let (applied, membership) = ask(|done| self.apply.position(done)).await?.map_err(io::Error::other)?;
         self.applied.send_replace(applied.map(|id| id.index));
         Ok((applied.map(log_id_in), stored_membership_in(membership)))
     }
@@ -92,7 +93,7 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
     async fn install_snapshot(&mut self, meta: &Meta, snapshot: SnapshotContent) -> io::Result<()> {
         let file = tokio::task::spawn_blocking(move || snapshot.into_file()).await?.map_err(io::Error::other)?;
         let kept = file.kept();
-        ask(|done| self.apply.install(file, done)).await?;
+        ask(|done| self.apply.install(file, done)).await?.map_err(io::Error::other)?;
         self.builder.build_snapshot().await?;
         // The state holds the content durably now.
         self.builder.files().release(kept);
@@ -104,17 +105,4 @@ impl RaftStateMachine<TypeConfig> for ChatStateMachine {
     async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
         Ok(self.builder.current())
     }
-}
-
-/// Hands a job to the apply thread and waits for its answer.
-async fn ask<T, E>(start: impl FnOnce(Box<dyn FnOnce(Result<T, E>) + Send>)) -> io::Result<T>
-where
-    T: Send + 'static,
-    E: std::error::Error + Send + Sync + 'static,
-{
-    let (done, answer) = oneshot::channel();
-    start(Box::new(move |result| {
-        let _ = done.send(result);
-    }));
-    answer.await.map_err(io::Error::other)?.map_err(io::Error::other)
 }

@@ -38,6 +38,9 @@ use crate::raft::monitor::rollback_guard::RollbackGuard;
 /// Maximum queued writes from this node's clients. Further ones are refused as busy.
 const PROPOSALS_MAX: usize = 16 << 10;
 
+/// Size at which a run takes no further write. The other half is for the write that crosses it.
+const RUN_FULL_BYTES: usize = RUN_BYTES_MAX / 2;
+
 /// Runs that these writes may fill. So their bytes are at most this many times [`wire::limits::RUN_BYTES_MAX`].
 const PROPOSED_RUNS_MAX: usize = 64;
 
@@ -165,9 +168,8 @@ impl Proposer {
                 return Err(ProposeError::Overloaded);
             }
             queue.writes += 1;
-            let has_capacity = |run: &Packed| {
-                run.tickets.len() < tunables().run_commands_max && run.commands.len() < RUN_BYTES_MAX / 2
-            };
+            let has_capacity =
+                |run: &Packed| run.tickets.len() < tunables().run_commands_max && run.commands.len() < RUN_FULL_BYTES;
             if !queue.runs.back().is_some_and(has_capacity) {
                 let since = self.clock.now();
                 queue.runs.push_back(Packed { tickets: Vec::new(), commands: Vec::new(), since });
@@ -194,7 +196,7 @@ impl Proposer {
             unanswered.is_empty()
                 || unanswered.len() < RUNS_IN_FLIGHT_MAX as usize
                     && all().map(|run| run.tickets.len()).sum::<usize>() <= tunables().run_commands_max
-                    && all().map(|run| run.commands.len()).sum::<usize>() <= RUN_BYTES_MAX / 2
+                    && all().map(|run| run.commands.len()).sum::<usize>() <= RUN_FULL_BYTES
         };
         while self.lock().runs.is_empty() {
             self.filled.notified().await;
