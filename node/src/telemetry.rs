@@ -90,11 +90,14 @@ mod tests {
     fn invalid_filter_is_reported_and_ignored() {
         let (filter_by_default, error) = filter(None);
         assert!(error.is_none());
-        assert!(filter_by_default.would_enable("node::quic", &Level::INFO));
-        assert!(!filter_by_default.would_enable("node::quic", &Level::DEBUG));
-        let (chosen, error) = filter(Some("warn,node::quic=debug"));
+        assert!(filter_by_default.would_enable("node_consensus::quic", &Level::INFO));
+        assert!(!filter_by_default.would_enable("node_consensus::quic", &Level::DEBUG));
+        let (chosen, error) = filter(Some("warn,node_consensus::quic=debug"));
         assert!(error.is_none());
-        assert!(chosen.would_enable("node::quic::peer", &Level::DEBUG) && !chosen.would_enable("node", &Level::INFO));
+        assert!(
+            chosen.would_enable("node_consensus::quic::peer", &Level::DEBUG)
+                && !chosen.would_enable("node", &Level::INFO)
+        );
         let (used, error) = filter(Some("loud"));
         assert!(error.is_none() && used.would_enable("loud", &Level::TRACE), "a module alone is a filter");
         let (used, error) = filter(Some("node=loud"));

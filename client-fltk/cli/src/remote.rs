@@ -133,6 +133,8 @@ impl Cluster for Remote<'_> {
             let token = self.write_secret(|token| Command::set_bot_token(user, Some(token)))?;
             return Ok(Credential::Token { token: token.as_str().to_owned() });
         }
+        // The server shortens a longer lifetime.
+        let valid = valid.min(Duration::from_millis(wire::limits::RESET_VALID_MS_MAX));
         self.link(valid, request::Invite { user, uses: 1, ..Default::default() }).map(Credential::Link)
     }
 

@@ -484,7 +484,7 @@ pub fn manifest(file: &Path) -> Result<Manifest, BackupError> {
         Ok(manifest.filter(|manifest| manifest.offset() == tail_at - length && manifest.has_valid_names()))
     };
     let manifest = read().map_err(BackupError::file(file))?;
-    manifest.ok_or_else(|| BackupError::unusable(file, "it is not a Samira backup, or it is truncated"))
+    manifest.ok_or_else(|| BackupError::unusable(file, "it is not a Samira backup, or it is truncated or damaged"))
 }
 
 /// The bytes before their SHA-256, if it is right.

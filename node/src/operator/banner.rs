@@ -195,7 +195,7 @@ To add a server, run on the next machine:
   node --peers 192.168.1.5:5555 --join-code abcdefghijklmnopqrstuvwxyz-aaaaaaaaaaaaaaaa
 To add one on this machine, run in another terminal:
   node --listen 0.0.0.0:5556 --data-dir samira-data-5556 --peers 192.168.1.5:5555 --join-code abcdefghijklmnopqrstuvwxyz-aaaaaaaaaaaaaaaa
-The code works one server in, within 15 minutes; `node join-code` makes another.
+The code works once, within 15 minutes; `node join-code` creates another.
 ";
         assert_eq!(banner().text(), expected);
     }

@@ -29,8 +29,10 @@ pub fn init(config: &Config) -> Result<String, Box<dyn Error>> {
     }
     let identity = bootstrap(config, &data, config.listen)?;
     chown_to_directory_owner(data.path())?;
+    let has_policy = config.policy.iter().any(|(_, flag)| flag.is_some());
+    let policy = if has_policy { ", with the same settings: only its first start stores the policy" } else { "" };
     Ok(format!(
-        "Cluster {} (id {}) was created in {directory}. Start the server now.",
+        "Cluster {} (id {}) was created in {directory}. Start the server now{policy}.",
         identity.cluster_name, identity.cluster_id
     ))
 }

@@ -138,7 +138,7 @@ impl Findings {
         );
         // No fault, because an operator can do everything that an administrator can.
         if status.needs_administrator {
-            self.add("administrator", Ok(no_administrator("node", &status.data_dir)));
+            self.add("administrator", Ok(no_administrator(&NODE.to_string(), &status.data_dir)));
         }
         // Member and backup warnings are reported by their own checks.
         let mut beside: Vec<String> = status.members.iter().filter_map(MemberStatus::warning).collect();

@@ -213,6 +213,7 @@ impl Cluster for Manager {
 }
 
 fn logout_warning(devices: u64) -> String {
+    let devices = count(devices, "device");
     format!(
         "This logs out the devices of all accounts ({devices}). They erase their drafts and cached messages, including \
          any that the servers have lost in a restore. Everybody must log in again, and every \

@@ -120,7 +120,7 @@ pub fn status(status: &Status) -> String {
     fact("client link", status.client_link.clone());
     fact("browser", status.web_url.clone());
     if status.needs_administrator {
-        fact("admins", no_administrator("node", &status.data_dir));
+        fact("admins", no_administrator(&NODE.to_string(), &status.data_dir));
     }
     fact("data", status.data_dir.display().to_string());
     let own = status.members.iter().find(|member| member.id == status.node_id).and_then(|own| own.release.as_deref());

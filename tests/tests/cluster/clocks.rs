@@ -47,7 +47,7 @@ fn cluster_restarts_with_all_clocks_in_1970_and_warns() {
     for node in &cluster.nodes {
         assert!(node.printed().contains("clock is wrong (1970-01-01"), "{}", node.printed());
         let status = node.admin("status").unwrap();
-        assert!(status["warnings"].to_string().contains("clock says 1970-01-01"), "{status}");
+        assert!(status["warnings"].to_string().contains("clock is wrong (1970-01-01"), "{status}");
     }
     // The clocks are corrected while the nodes run.
     clocks.iter().for_each(|clock| clock.move_by(0));

@@ -122,7 +122,7 @@ fn concurrent_removals_cannot_remove_every_voter() {
         asking.into_iter().map(|asked| asked.join().unwrap()).collect::<Vec<_>>()
     });
     let gone = answers.iter().position(|answer| *answer == Ok(1)).unwrap_or_else(|| panic!("{answers:?}"));
-    assert!(answers[1 - gone].as_ref().is_err_and(|error| error.contains("the only server")), "{answers:?}");
+    assert!(answers[1 - gone].as_ref().is_err_and(|error| error.contains("the only voter")), "{answers:?}");
     assert_eq!(cluster.nodes.remove(gone).wait_end(), REMOVED);
     cluster.wait_voters(1);
     cluster.stop();
@@ -148,7 +148,7 @@ fn removal_that_would_lose_quorum_is_refused() {
     assert_eq!(cluster.nodes[alive].wait_end(), REMOVED);
     let last = cluster.nodes.swap_remove(leader);
     let error = remove(&last, &last.name).unwrap_err();
-    assert!(error.contains("the only server"), "{error}");
+    assert!(error.contains("the only voter"), "{error}");
     cluster.nodes = vec![last];
     cluster.wait_voters(1);
     let mut client = Client::connect(cluster.nodes[0].address(), Codec::Json).unwrap();

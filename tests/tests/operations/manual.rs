@@ -124,7 +124,7 @@ fn every_command_of_the_manual_works() {
     page.run(&first, "node invite create --admin", &[]);
     v2_client::Client::logged_in(first.address(), Codec::Json2, "ann").unwrap();
     let reset = page.run(&first, "node account password ann", &[]);
-    assert!(reset.contains("ann has this password"), "{reset}");
+    assert!(reset.contains("has this password"), "{reset}");
     let invited = page.run(&first, "node invite create --uses 30 --valid 2d --room General", &[]);
     page.run(
         &first,

@@ -28,7 +28,7 @@ fn reload_applies_settings_and_names_those_that_need_a_restart() {
     let cluster = cluster_with("");
     let second = &cluster.nodes[1];
     let refused = reload(second, "disk_reserve = '1M'\nmax_clientz = 2").unwrap_err();
-    assert!(refused.contains("max_clientz") && refused.contains("stay"), "{refused}");
+    assert!(refused.contains("max_clientz") && refused.contains("no setting was changed"), "{refused}");
     let answer = reload(second, "disk_reserve = '1M'\nlegacy_grpc = 'off'").unwrap();
     let setting = |name: &str, value: &str| json!([{ "name": name, "value": value }]);
     assert_eq!(answer["taken_over"], setting("disk-reserve", "1M"));

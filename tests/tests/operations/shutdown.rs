@@ -129,7 +129,7 @@ fn second_signal_aborts_a_graceful_shutdown() {
         node.signal(Signal::INT);
         assert_eq!(node.wait_end(), 1);
     });
-    assert!(node.printed().contains("at once"), "{}", node.printed());
+    assert!(node.printed().contains("forced shutdown"), "{}", node.printed());
     other.thaw();
 }
 

@@ -319,7 +319,7 @@ fn backup_and_restore_work_through_pipes() {
         child.stdin.take().unwrap().write_all(bytes).unwrap();
         json_answer(&child.wait_with_output().unwrap())
     };
-    assert!(from_stdin(&["-"], &made.stdout[..made.stdout.len() - 1]).unwrap_err().contains("its end is missing"));
+    assert!(from_stdin(&["-"], &made.stdout[..made.stdout.len() - 1]).unwrap_err().contains("truncated"));
     assert_eq!(from_stdin(&["/dev/stdin", "--check"], &made.stdout).unwrap()["messages"], 3);
     from_stdin(&["-"], &made.stdout).unwrap();
     assert_eq!(fs::read_dir(place.path()).unwrap().count(), 0, "no file named `-`, and no temporary file");

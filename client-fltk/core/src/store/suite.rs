@@ -130,7 +130,7 @@ fn record(table: &str, key: u64, value: u64) -> Record {
     Record { table: table.to_owned(), key, value }
 }
 
-/// Outbox with many kinds of writes and states. SQLite's schema version 2 had all of them.
+/// Outbox with many kinds of writes and states.
 #[must_use]
 fn sample_outbox() -> Vec<Outgoing> {
     let writes = [

@@ -15,7 +15,7 @@ use client_core::model::{Delta, Message, Model};
 use client_core::store::kv::{self, Damaged, Transaction};
 use client_core::store::{Batch, Contents, Identity, Storage, block_on};
 use rusqlite::config::DbConfig;
-use rusqlite::{Connection, OptionalExtension};
+use rusqlite::{Connection, ErrorCode, OptionalExtension};
 
 use crate::limits::BUSY_MS;
 
@@ -36,7 +36,16 @@ pub enum StoreError {
     Damaged(#[from] Damaged),
     /// SQLite has returned an error.
     #[error("profile database error: {0}")]
-    Sqlite(#[from] rusqlite::Error),
+    Sqlite(rusqlite::Error),
+}
+
+impl From<rusqlite::Error> for StoreError {
+    fn from(error: rusqlite::Error) -> Self {
+        match error.sqlite_error_code() {
+            Some(ErrorCode::NotADatabase | ErrorCode::DatabaseCorrupt) => StoreError::Damaged(Damaged),
+            _ => StoreError::Sqlite(error),
+        }
+    }
 }
 
 /// Open database of one profile.

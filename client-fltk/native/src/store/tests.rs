@@ -111,7 +111,7 @@ fn rejects_newer_damaged_or_invalid_database() {
     assert!(matches!(error_after("INSERT INTO rows VALUES ('identity', '{')"), StoreError::Damaged(_)));
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, "this is no database, but it is long enough to look at").unwrap();
-    assert!(matches!(Store::open(file.path()), Err(StoreError::Sqlite(_))));
+    assert!(matches!(Store::open(file.path()), Err(StoreError::Damaged(_))));
 }
 
 #[test]

@@ -10,7 +10,7 @@
 //!
 //! Only the last few retired tokens are stored. But a successor shares a secret prefix with its predecessor, and the
 //! digest of that prefix is stored as the token *family*. So an invalid token of the family is known to be retired,
-//! whatever its age. The stored ones are still needed for tokens that predate families.
+//! whatever its age. The stored ones are still needed for tokens without a family, from a pre-release backup.
 //!
 //! The one exception is a request that was delayed in transit while its sender moved on. It carries the *incarnation*
 //! of the client process that received the newest token: a random number that a process picks at start-up and never
@@ -198,7 +198,7 @@ impl Op for ResumeDevice {
             state.write(&Change::TokenSet { device, hash, role: TokenRole::Incarnation, rank: 0 })?;
         }
         if !is_known_family {
-            // Successors inherit the family, so a device has one, or one for each token that predates families.
+            // Successors inherit the family, so a device has one, or one for each token without a family.
             state.write(&Change::TokenSet { device, hash: family_hash, role: TokenRole::Family, rank: 0 })?;
         }
         state.write(&Change::DeviceSeen { id: device, name: None, time_ms: at.time_ms })?;

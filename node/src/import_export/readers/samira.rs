@@ -195,8 +195,16 @@ impl Reader {
         let blobs = files.iter().flat_map(|one| [&one.content].into_iter().chain(&one.preview));
         let hashes = blobs.map(|blob| digest(&blob.sha256)).collect::<Result<_, _>>()?;
         let files = files.into_iter().map(attachment).collect::<Result<_, _>>()?;
-        let details = Details { references: References { reply_to, mentions, files }, edited_ms, ..Details::default() };
-        self.append(Message { conversation, sender, time_ms, text, details, ..Message::default() }, hashes)
+        let details = Details {
+            references: References { reply_to, mentions, files },
+            edited_ms,
+            changed: 0,
+            reactions: Vec::new(),
+        };
+        self.append(
+            Message { conversation, sender, time_ms, text, details, id: 0, number: 0, device: 0, seq: 0, notice: None },
+            hashes,
+        )
     }
 
     fn append(&mut self, message: Message, hashes: Vec<[u8; 32]>) -> Result<(), String> {

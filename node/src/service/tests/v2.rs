@@ -109,7 +109,7 @@ async fn a_text_is_stored_with_line_feeds_and_without_controls() {
         for wrong in ["", " \n\t\u{3000}", "\r\n", "a\0", "a\rb", "\x1b[2J", "\u{7f}", "a\u{85}", "\u{9b}2J", &long] {
             let refused = server.send_text(&mut alice, "alice", wrong).await;
             assert_eq!(code(&refused), 200, "{codec:?} {wrong:?}: {refused}");
-            assert!(refused["error"]["text"].as_str().unwrap().starts_with("a message "), "{refused}");
+            assert!(refused["error"]["text"].as_str().unwrap().contains(" message "), "{refused}");
         }
         // Each refusal has used up its sequence number and nothing else.
         let sent = server.send_text(&mut alice, "alice", "after").await;

@@ -459,8 +459,9 @@ impl<'c> Export<'c> {
             let value = match admin::policy(self.connection, setting)? {
                 Some(_) if setting == Setting::DefaultRoom && self.unused_room.is_some() => continue,
                 Some(room) if setting == Setting::DefaultRoom => number_in(&self.conversations, room),
-                Some(value) => value,
-                None => continue,
+                // A default must not replace what the operator of the new cluster has chosen, such as a closed sign-up.
+                Some(value) if value != setting.default_value() => value,
+                Some(_) | None => continue,
             };
             emit(Line::Policy { setting: setting.name().to_owned(), value })?;
         }

@@ -2,7 +2,7 @@
 //!
 //! A follower acknowledges an entry by confirming the append, and a leader by reporting it as committed. A member whose
 //! data directory was replaced by an older copy no longer knows what it acknowledged. The others do, and report it in
-//! the peer handshake (`node::raft::monitor::rollback_guard`).
+//! the peer handshake (`node_consensus::raft::monitor::rollback_guard`).
 //!
 //! Each acknowledgement is recorded in memory immediately. The log thread persists them together with the commit index:
 //! once every N fsyncs, and at least at a fixed interval. So no write waits for them.

@@ -403,7 +403,7 @@ fn record_status(shown: &Model, key: u64) -> Result<()> {
         // A restored profile may reuse the sequence number of a write that was applied, voided or refused.
         WriteState::Refused(refusal)
             if (refusal.code == Code::NumberTaken
-                || refusal.text.contains("refused before")
+                || refusal.text.contains("a retry of a write that was refused")
                 || REFUSALS.contains(&refusal.code))
                 && has_counted("fault OldProfile") =>
         {

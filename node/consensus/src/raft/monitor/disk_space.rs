@@ -6,7 +6,7 @@
 //! * While the reachable voters with space are a majority, a voter with a low disk is *paused*: the leader sends it
 //!   only heartbeats, and it catches up when it has space again. A leader with a low disk transfers its leadership.
 //! * Otherwise writes that make the databases grow are refused, and no voter is paused. So deletions and logins still
-//!   commit; [ADR 26](../../../../docs/adr/0026-rate-limits-disk-reserve-and-quotas.md) lists them.
+//!   commit; ADR 26 lists them.
 //!
 //! The leader decides which node to pause, because only it knows whether it has a majority without that node. A node
 //! with a low disk also drops the part of its log that is kept only for followers that are behind.

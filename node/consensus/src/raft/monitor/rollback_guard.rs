@@ -711,7 +711,9 @@ mod tests {
         // No member has an acknowledged index for this node, because none was persisted in time.
         assert!(node.note(&hello(2, at(9))).await && node.note(&hello(3, at(5))).await);
         node.record_vote(2, None);
-        assert!(!node.may_vote(VOTERS, at(9)) && node.waits_for().is_some_and(|text| text.contains("from n3 (h:3)")));
+        assert!(
+            !node.may_vote(VOTERS, at(9)) && node.waits_for().is_some_and(|text| text.contains("current: n3 (h:3)"))
+        );
         node.record_vote(3, None);
         assert!(node.may_vote(VOTERS, at(9)));
         assert!(!node.may_vote(VOTERS, at(5)) && !node.may_vote(VOTERS, None), "node 2 has more");

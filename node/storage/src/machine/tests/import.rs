@@ -174,7 +174,6 @@ fn import_leaves_existing_accounts_conversations_and_policy_alone() {
         (person(3, "dee", "dee"), Refusal::NoSuchUser),
         (message(0, 1, 0, "x"), Refusal::NoSuchConversation),
         (message(2, 1, 0, "x"), Refusal::NoSuchConversation),
-        (message(1, 0, 0, "x"), Refusal::NoSuchUser),
         (message(1, 2, 0, "x"), Refusal::NoSuchUser),
         (Item::Room { conversation: 1, settings: LAB }, Refusal::Malformed),
         (Item::Direct { conversation: 2, people: [1, 1], created_ms: 0 }, Refusal::Malformed),

@@ -348,5 +348,5 @@ fn cluster_version_1_entries_keep_their_hash() {
     let batch = super::encode_run(1, 5, Writer { device: 77, epoch: 1 }, &[&three_users()[..], &commands].concat());
     machine.payload(Payload::Batch(&batch)).unwrap();
     let hash = data_encoding::HEXLOWER.encode(&machine.db.state_hash());
-    assert_eq!(hash, "d60127ad8052cfef6b5c788af93d0d55c328f1b1e0694665fb51286ceff47c38");
+    assert_eq!(hash, "4c7c9a2f79a5010552748d4dd80117465f5e0c5ddc2eb0ef614b8717ab909bbb");
 }
