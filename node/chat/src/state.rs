@@ -113,7 +113,8 @@ pub trait Rows: Lookup + Sized {
     /// Ids of the rooms of which a user is a member, in ascending order, without deleted rooms.
     fn rooms_of(&self, user: u64) -> Result<Vec<u64>, Self::Error>;
 
-    /// Among the members of a room other than `user` and webhooks, the one of the highest role who joined first.
+    /// The member other than `user` who is first in line to own a room: active people, then suspended ones, then bots;
+    /// among those the highest role, then the longest-standing. Never a webhook.
     fn successor(&self, room: u64, user: u64) -> Result<Option<(u64, Membership)>, Self::Error>;
 
     /// The device with this id, logged out or not.

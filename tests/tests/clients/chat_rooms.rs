@@ -55,7 +55,6 @@ fn rooms_are_created_joined_moderated_and_deleted() {
     run(&bob, "room join lab").failed(REFUSED, "banned");
     run(&ann, "room unban lab bob").done();
     run(&ann, "room add lab BOB").done();
-    run(&ann, "room leave lab").failed(REFUSED, "chat room role");
     run(&ann, "room set lab --announce").done();
     run(&bob, "send room:lab refused").failed(REFUSED, "not sent");
     run(&ann, "room role lab bob moderator").done();

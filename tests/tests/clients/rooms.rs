@@ -78,22 +78,18 @@ fn member_who_is_removed_through_another_node_receives_nothing_more() {
 }
 
 #[test]
-fn one_of_two_owners_who_leave_through_different_nodes_stays() {
+fn room_keeps_an_owner_when_both_leave_through_different_nodes() {
     let cluster = Cluster::start(3);
-    let [(mut ann, ann_id), (mut bob, bob_id), (mut cai, cai_id)] =
+    let [(mut ann, _), (mut bob, bob_id), (mut cai, cai_id)] =
         [(0, "ann"), (1, "bob"), (2, "cai")].map(|(node, name)| sign_up(&cluster.nodes[node], name));
     let conversation = create(&mut ann, &[bob_id, cai_id]);
     set_role(&mut ann, conversation, &[bob_id], Role::Owner);
     wait_role(&mut bob, Role::Owner);
 
     let requests = [&mut ann, &mut bob].map(|owner| set_role(owner, conversation, &[], Role::Out));
-    let stays = match [refusal(&mut ann, requests[0]), refusal(&mut bob, requests[1])] {
-        [Some(Code::NotAllowed), None] => ann_id,
-        [None, Some(Code::NotAllowed)] => bob_id,
-        other => panic!("{other:?}"),
-    };
+    assert_eq!([refusal(&mut ann, requests[0]), refusal(&mut bob, requests[1])], [None; 2]);
     let roles = expect_reply!(Members(page) => page.members.iter().map(|one| (one.person.user, one.role)).collect());
     let roles: Vec<_> = cai.ask(Request::Members(Members { conversation, ..Members::default() }), roles).unwrap();
-    assert_eq!(roles, [(stays, Role::Owner.number()), (cai_id, Role::Member.number())]);
+    assert_eq!(roles, [(cai_id, Role::Owner.number())]);
     cluster.finish();
 }

@@ -198,14 +198,7 @@ fn leave(client: &mut Client, room: &str, yes: bool, out: &mut Output) -> Result
         let loss = format!("you are the last member of {name}: leaving archives it, and nobody can enter it again");
         confirm(&loss, "leave", &room.settings.name)?;
     }
-    let ticket = client.write_unchecked(Command::set_role(id, Vec::new(), Role::Out))?;
-    let is_last_owner = room.role == Role::Owner && client.is_refused_with(ticket, Code::NotAllowed);
-    client.answer(ticket).map_err(|error| match error {
-        CliError::Refused(text) if is_last_owner => {
-            CliError::Refused(format!("{text} (`{CHAT} room role {id} USER owner`)"))
-        }
-        error => error,
-    })?;
+    client.write(Command::set_role(id, Vec::new(), Role::Out))?;
     out.done(&format!("left {name}"));
     Ok(())
 }

@@ -87,7 +87,7 @@ pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite
         &format!(
             "SELECT user, {MEMBERSHIP} FROM room_members JOIN rooms ON id = room
              WHERE room = ?1 AND role >= 3 AND user <> ?2 AND user NOT IN (SELECT user FROM webhooks)
-             ORDER BY role DESC, joined LIMIT 1"
+             ORDER BY (SELECT 2 * bot + suspended FROM users WHERE users.id = user), role DESC, joined LIMIT 1"
         ),
         [sql(room), sql(of)],
         |row| Ok((u64_at(row, 0)?, membership_at(row, 1)?)),

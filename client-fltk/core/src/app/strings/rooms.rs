@@ -73,8 +73,7 @@ pub const STEP_DOWN_QUESTION: &str = "You become an ordinary member, and cannot 
 pub const MAKE_OWNER: &str = "Make owner";
 pub const CONTINUE: &str = "Continue";
 pub const LEAVE_AS_LAST_MEMBER: &str = " You are its last member, so it will be archived for good.";
-pub const LEAVE_AS_OWNER: &str =
-    " If you are its only owner, first choose somebody under Members and make them an owner.";
+pub const LEAVE_AS_OWNER: &str = " If you are its only owner, the longest-standing moderator or member takes over.";
 pub const LIST_OFFLINE: &str = "This list loads when the connection is back.";
 pub const CHOOSE_FROM_LIST: &str = "Press Down to choose from the list.";
 pub const ENTER_A_NAME: &str = "Enter a name.";

@@ -7,8 +7,7 @@ use wire::v2::room::Role;
 use super::timeline::set_membership;
 use crate::room::{Membership, Room, RoomState};
 use crate::rule::change_number;
-use crate::state::Rows;
-use crate::state::{Change, Lookup, State};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// The membership of a user who joins with the next change. Nothing earlier is unread.
 ///
@@ -43,19 +42,22 @@ pub(crate) fn admit<S: State>(state: &mut S, id: u64, user: u64, role: Role) -> 
     resize(state, id, &room, room.size + 1)
 }
 
-/// Takes a deleted account out of all its rooms, without notices. Where it was the last owner, the longest-standing
-/// member of the highest remaining role takes over.
+/// Takes a deleted account out of all its rooms, without notices.
 pub(crate) fn leave_all<S: State>(state: &mut S, user: u64) -> Result<(), S::Error> {
     for id in state.rooms_of(user)? {
         let (Some(room), Some(own)) = (state.room(id)?, state.membership(id, user)?) else { continue };
         set_membership(state, id, user, Membership { role: Role::Out, ..own })?;
-        if own.role == Role::Owner
-            && let Some((heir, next)) = state.successor(id, user)?
-            && next.role != Role::Owner
-        {
-            set_membership(state, id, heir, Membership { role: Role::Owner, ..next })?;
+        if own.role == Role::Owner {
+            pass_ownership(state, id)?;
         }
         resize(state, id, &room, room.size - 1)?;
     }
     Ok(())
+}
+
+/// Makes the [`Rows::successor`] an owner, after an owner has left. Returns their id, unless they were one already.
+pub(super) fn pass_ownership<S: State>(state: &mut S, id: u64) -> Result<Option<u64>, S::Error> {
+    let Some((heir, was)) = state.successor(id, 0)?.filter(|(_, was)| was.role != Role::Owner) else { return Ok(None) };
+    set_membership(state, id, heir, Membership { role: Role::Owner, ..was })?;
+    Ok(Some(heir))
 }

@@ -8,7 +8,7 @@ use wire::v2::admin::AdminAct;
 use wire::v2::room::{Act, Role};
 use wire::v2::{Code, request};
 
-use super::members::{is_small, new_member, resize};
+use super::members::{is_small, new_member, pass_ownership, resize};
 use super::timeline::{add_notice, set_membership};
 use crate::admin::Subject;
 use crate::features::accounts;
@@ -111,6 +111,12 @@ impl Op for SetRole {
         if is_announced {
             self.announce(state, at, &changing)?;
         }
+        if (own, self.role) == (Role::Owner, Role::Out)
+            && users.contains(&at.user)
+            && let Some(heir) = pass_ownership(state, id)?
+        {
+            add_notice(state, at, id, (Act::MadeOwner, &[heir], ""))?;
+        }
         if !self.role.is_member() {
             accounts::revoke_webhooks_of(state, at, id, &users)?;
         }
@@ -143,12 +149,10 @@ impl SetRole {
         }
         require(self.role < own, RoomRefusal::NeedsOwner)?;
         require(self.role != Role::Banned, RoomRefusal::NeedsHigherRole)?;
-        if own == Role::Owner {
-            let stays_managed = match state.successor(self.room, user)? {
-                Some((_, next)) => next.role == Role::Owner,
-                None => self.role == Role::Out,
-            };
-            require(stays_managed, RoomRefusal::LastOwner)?;
+        // Leaving is always allowed. Otherwise somebody could be trapped by being made the only owner.
+        if own == Role::Owner && self.role != Role::Out {
+            let has_other_owner = state.successor(self.room, user)?.is_some_and(|(_, next)| next.role == Role::Owner);
+            require(has_other_owner, RoomRefusal::LastOwner)?;
         }
         Ok(true)
     }
@@ -190,7 +194,9 @@ impl SetRole {
         live_name(state, user)?;
         if self.role.is_member() && !was.is_member() {
             refuse_if_blocked(state, by, user)?;
-            check_new_member(state, room, user, Role::Out)?;
+            // An archived room can get an owner, who may then unarchive it.
+            let stage = if self.role == Role::Owner { RoomState::Live } else { room.state };
+            check_new_member(state, &Room { state: stage, ..room.clone() }, user, Role::Out)?;
         }
         Ok(!self.skips(was))
     }

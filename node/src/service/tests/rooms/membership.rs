@@ -161,13 +161,13 @@ async fn cleared_messages_stay_hidden_after_rejoining() {
 }
 
 #[tokio::test]
-async fn one_of_two_owners_who_leave_at_once_stays() {
+async fn room_keeps_an_owner_when_both_leave_at_once() {
     let (mut node, [ann, bob, cai]) = Node::with_users(["ann", "bob", "cai"]).await;
     let room = node.create(ann, json!({"name": "team"}), &[bob, cai]).await;
     node.set_role(ann, room, &[bob], Role::Owner).await;
     node.write_at_once(&[ann, bob].map(|owner| (owner, "set_role", set_role(room, &[], Role::Out)))).await;
-    assert_eq!(list(&node.pushed(bob)).iter().map(code).max(), Some(221));
-    assert_eq!(roles(&node.get(cai, "members", json!({"conversation": room})).await), [(bob.id, 5), (cai.id, 3)]);
+    assert_eq!(list(&node.pushed(bob)).iter().map(code).max(), Some(0));
+    assert_eq!(roles(&node.get(cai, "members", json!({"conversation": room})).await), [(cai.id, 5)]);
 }
 
 #[tokio::test]

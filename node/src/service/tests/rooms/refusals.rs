@@ -49,7 +49,7 @@ async fn bad_input_gets_a_specific_error_and_changes_nothing() {
         (ann, "set_role", json!({"conversation": room, "users": too_many, "role": 3}), 200),
         (ann, "set_role", json!({"conversation": room, "users": [bob.id]}), 200),
         (ann, "set_role", json!({"conversation": room, "users": [bob.id], "role": 6}), 200),
-        (ann, "set_role", set_role(room, &[], Role::Out), 221),
+        (ann, "set_role", set_role(room, &[], Role::Moderator), 221),
         (ann, "set_role", set_role(room, &[bob, cai], Role::Moderator), 221),
         (bob, "set_role", set_role(room, &[cai], Role::Member), 221),
         (bob, "set_role", set_role(room, &[], Role::Owner), 221),

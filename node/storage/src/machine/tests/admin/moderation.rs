@@ -132,3 +132,23 @@ fn policy_can_reserve_room_creation_for_administrators() {
     assert_eq!(f.write(bob, ops::create(PRIVATE, &[])), no(AdminRefusal::RoomCreation));
     f.create_room(ann, PRIVATE, &[]);
 }
+
+#[test]
+fn only_owner_can_leave_and_an_active_person_takes_over() {
+    let (mut f, [ann, bob, cat, dee]) = Fixture::administered(["ann", "bob", "cat", "dee"]);
+    let room = f.create_room(bob, PRIVATE, &[cat, dee]);
+    f.assign(bob, room, &[(cat, Role::Moderator)]);
+    f.accept(ann, op(Administer::SetSuspended { user: cat, suspended: true }));
+    f.accept(bob, ops::set_role(room, &[], Role::Out));
+    assert_eq!([bob, cat, dee].map(|user| f.role(room, user)), [Role::Out, Role::Moderator, Role::Owner]);
+}
+
+#[test]
+fn administrator_gives_an_abandoned_room_an_owner() {
+    let (mut f, [ann, bob]) = Fixture::administered(["ann", "bob"]);
+    let room = f.create_room(bob, PRIVATE, &[]);
+    f.accept(bob, ops::set_role(room, &[], Role::Out));
+    f.accept(ann, ops::set_role(room, &[bob], Role::Owner));
+    f.accept(bob, f.configure(room, PRIVATE));
+    f.post(bob, room, "back");
+}

@@ -183,11 +183,11 @@ fn role_change_applies_to_all_users_or_none() {
 }
 
 #[test]
-fn last_owner_stays_unless_alone() {
+fn last_owner_cannot_step_down() {
     let (mut m, [ann, bob]) = Fixture::with_users(["ann", "bob"]);
     let room = m.create_room(ann, PUBLIC, &[bob]);
     m.assign(ann, room, &[(bob, Moderator)]);
-    for op in [ops::set_role(room, &[], Out), ops::set_role(room, &[], Moderator), ops::demote(room, &[ann, bob])] {
+    for op in [ops::set_role(room, &[], Moderator), ops::demote(room, &[ann, bob])] {
         m.refuse(ann, op, RoomRefusal::LastOwner);
     }
     m.assign(ann, room, &[(bob, Owner)]);
