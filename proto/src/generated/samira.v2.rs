@@ -1025,6 +1025,10 @@ pub struct Policy {
     pub file_mb: u64,
     #[prost(uint64, tag = "9")]
     pub quota_mb: u64,
+    #[prost(uint64, tag = "10")]
+    pub webhook_creation: u64,
+    #[prost(uint64, tag = "11")]
+    pub direct_messages: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1651,6 +1655,8 @@ pub enum Setting {
     DefaultRoom = 5,
     FileMaxMb = 6,
     FileQuotaMb = 7,
+    Webhooks = 8,
+    DirectMessages = 9,
 }
 impl Setting {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1667,6 +1673,8 @@ impl Setting {
             Self::DefaultRoom => "SETTING_DEFAULT_ROOM",
             Self::FileMaxMb => "SETTING_FILE_MAX_MB",
             Self::FileQuotaMb => "SETTING_FILE_QUOTA_MB",
+            Self::Webhooks => "SETTING_WEBHOOKS",
+            Self::DirectMessages => "SETTING_DIRECT_MESSAGES",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1680,6 +1688,8 @@ impl Setting {
             "SETTING_DEFAULT_ROOM" => Some(Self::DefaultRoom),
             "SETTING_FILE_MAX_MB" => Some(Self::FileMaxMb),
             "SETTING_FILE_QUOTA_MB" => Some(Self::FileQuotaMb),
+            "SETTING_WEBHOOKS" => Some(Self::Webhooks),
+            "SETTING_DIRECT_MESSAGES" => Some(Self::DirectMessages),
             _ => None,
         }
     }

@@ -373,6 +373,8 @@ fn admin_refusals_match_the_goldens() {
         ("refusal_admin_too_many_reports", AdminRefusal::TooManyReports),
         ("refusal_admin_default_room_private", AdminRefusal::DefaultRoomPrivate),
         ("refusal_admin_room_creation", AdminRefusal::RoomCreation),
+        ("refusal_admin_direct_messages", AdminRefusal::DirectMessages),
+        ("refusal_admin_webhooks", AdminRefusal::Webhooks),
     ] {
         owned(name, &Outcome::Refused(Refusal::Admin(refusal)));
     }
@@ -381,7 +383,10 @@ fn admin_refusals_match_the_goldens() {
 /// The log holds a setting as the index of its variant, so their order must not change.
 #[test]
 fn settings_keep_their_index_in_the_log() {
-    assert_eq!(Setting::ALL.map(|setting| encode(&setting)), [0, 1, 2, 3, 4, 5, 6].map(|index| vec![VERSION, index]));
+    assert_eq!(
+        Setting::ALL.map(|setting| encode(&setting)),
+        [0, 1, 2, 3, 4, 5, 6, 7, 8].map(|index| vec![VERSION, index])
+    );
 }
 
 #[test]

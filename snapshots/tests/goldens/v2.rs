@@ -389,6 +389,8 @@ fn admin_replies() -> Vec<Reply<'static>> {
         Reply::Policy(reply::Policy {
             signup: SignupMode::Invitation.number(),
             room_creation: 1,
+            webhook_creation: 1,
+            direct_messages: 1,
             days: 365,
             device_days: 90,
             default_room: 8,

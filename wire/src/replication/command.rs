@@ -414,6 +414,10 @@ pub enum AdminRefusal {
     DefaultRoomPrivate,
     /// The policy lets only administrators create rooms.
     RoomCreation,
+    /// The policy lets only administrators add webhooks.
+    Webhooks,
+    /// The policy allows direct messages only with an administrator.
+    DirectMessages,
 }
 
 /// Reason why a write in a room is refused. Variants are only ever appended.

@@ -235,6 +235,8 @@ pub const KEYS: &[&str] = &[
     "default_room",
     "room_creation",
     "problems",
+    "webhook_creation",
+    "direct_messages",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -180,6 +180,10 @@ numbered! {
         FileMaxMb = 6,
         /// Quota of each account for files, in MiB; 0 for none.
         FileQuotaMb = 7,
+        /// Who may add a webhook to a room that they own: 0 everybody, 1 only administrators.
+        Webhooks = 8,
+        /// With whom people may have direct messages: 0 everybody, 1 only administrators and bots.
+        DirectMessages = 9,
     }
 }
 
@@ -210,7 +214,7 @@ impl OwnedNodeHealth {
 
 impl Setting {
     /// All settings, in the order of their numbers.
-    pub const ALL: [Setting; 7] = [
+    pub const ALL: [Setting; 9] = [
         Setting::Signup,
         Setting::RoomCreation,
         Setting::MessageDays,
@@ -218,6 +222,8 @@ impl Setting {
         Setting::DefaultRoom,
         Setting::FileMaxMb,
         Setting::FileQuotaMb,
+        Setting::Webhooks,
+        Setting::DirectMessages,
     ];
 
     /// Name of the setting on command lines and in exports.
@@ -231,6 +237,8 @@ impl Setting {
             Setting::DefaultRoom => "default-room",
             Setting::FileMaxMb => "file-max-mb",
             Setting::FileQuotaMb => "file-quota-mb",
+            Setting::Webhooks => "webhooks",
+            Setting::DirectMessages => "direct-messages",
         }
     }
 
@@ -239,7 +247,11 @@ impl Setting {
     pub const fn default_value(self) -> u64 {
         match self {
             Setting::Signup => SignupMode::Open as u64,
-            Setting::RoomCreation | Setting::MessageDays | Setting::DefaultRoom => 0,
+            Setting::RoomCreation
+            | Setting::Webhooks
+            | Setting::DirectMessages
+            | Setting::MessageDays
+            | Setting::DefaultRoom => 0,
             Setting::DeviceDays => 90,
             Setting::FileMaxMb => 1 << 10,
             Setting::FileQuotaMb => 4 << 10,
@@ -264,7 +276,9 @@ impl Setting {
                 ("invitation", SignupMode::Invitation as u64),
                 ("closed", SignupMode::Closed as u64),
             ],
-            Setting::RoomCreation => &[("everybody", 0), ("administrators", 1)],
+            Setting::RoomCreation | Setting::Webhooks | Setting::DirectMessages => {
+                &[("everybody", 0), ("administrators", 1)]
+            }
             Setting::MessageDays
             | Setting::DeviceDays
             | Setting::DefaultRoom
@@ -278,7 +292,7 @@ impl Setting {
     pub const fn accepted(self) -> &'static str {
         match self {
             Setting::Signup => "open, invitation or closed",
-            Setting::RoomCreation => "everybody or administrators",
+            Setting::RoomCreation | Setting::Webhooks | Setting::DirectMessages => "everybody or administrators",
             Setting::MessageDays => "a number from 1 to 36500, or 0 for no limit",
             Setting::DeviceDays => "a number from 7 to 36500, or 0 for no limit",
             Setting::DefaultRoom => "the name or id of a public room, or 0 for none",
@@ -291,7 +305,9 @@ impl Setting {
     #[must_use]
     pub fn accepts(self, value: u64) -> bool {
         match self {
-            Setting::Signup | Setting::RoomCreation => self.named_values().iter().any(|named| named.1 == value),
+            Setting::Signup | Setting::RoomCreation | Setting::Webhooks | Setting::DirectMessages => {
+                self.named_values().iter().any(|named| named.1 == value)
+            }
             Setting::MessageDays => value <= crate::limits::POLICY_DAYS_MAX,
             // A shorter time would log out everybody who is away for a few days.
             Setting::DeviceDays => value == 0 || (7..=crate::limits::POLICY_DAYS_MAX).contains(&value),
@@ -400,6 +416,12 @@ impl AuditEntry<'_> {
             (Some(Setting::DeviceDays), _) => write!(f, "{by} set unused devices to expire after {value} {days}"),
             (Some(Setting::DefaultRoom), 0) => write!(f, "{by} removed the default room"),
             (Some(Setting::DefaultRoom), _) => write!(f, "{by} made {room} the default room"),
+            (Some(Setting::Webhooks), 0) => write!(f, "{by} let all owners of rooms add webhooks"),
+            (Some(Setting::Webhooks), _) => write!(f, "{by} let only administrators add webhooks"),
+            (Some(Setting::DirectMessages), 0) => write!(f, "{by} allowed direct messages between everybody"),
+            (Some(Setting::DirectMessages), _) => {
+                write!(f, "{by} limited direct messages to those with an administrator")
+            }
             (None, _) => write!(f, "{by} changed a setting"),
         }
     }

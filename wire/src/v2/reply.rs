@@ -332,6 +332,10 @@ messages! {
         file_mb: u64,
         /// Quota of each account for files, in MiB; 0 for none.
         quota_mb: u64,
+        /// Who may add a webhook to a room that they own: 0 everybody, 1 only administrators.
+        webhook_creation: u64,
+        /// With whom people may have direct messages: 0 everybody, 1 only administrators and bots.
+        direct_messages: u64,
         /// Number of messages that are older than the `days` of the request.
         count: u64,
         /// Whether no majority confirmed this reply.
@@ -402,6 +406,8 @@ impl Policy {
             Setting::DefaultRoom => &mut self.default_room,
             Setting::FileMaxMb => &mut self.file_mb,
             Setting::FileQuotaMb => &mut self.quota_mb,
+            Setting::Webhooks => &mut self.webhook_creation,
+            Setting::DirectMessages => &mut self.direct_messages,
         }
     }
 }

@@ -2,14 +2,15 @@
 
 use serde::{Deserialize, Serialize};
 use wire::limits::NAME_CHARS_MAX;
-use wire::replication::command::{Outcome, Refusal};
+use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::Code;
+use wire::v2::admin::Setting;
 
 use super::blocks::refuse_if_either_blocks;
 use crate::op::{Cost, Invalid, Op};
 use crate::resolve::free_id;
-use crate::rule::{Context, Rejection, RuleResult, change_number, live, name_is_bounded};
+use crate::rule::{Context, Rejection, RuleResult, change_number, live, name_is_bounded, require};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Creates the direct conversation with somebody, unless it exists.
@@ -66,7 +67,7 @@ pub(crate) fn check_peer<S: State>(state: &S, conversation: u64, user: u64) -> R
     if let [one, two] = conversation.members[..] {
         let other = if one == user { two } else { one };
         match state.user(other)? {
-            Some(peer) if peer.live => refuse_if_either_blocks(state, user, other)?,
+            Some(peer) if peer.live => check_direct(state, user, other)?,
             Some(peer) => return Err(Rejection::Refused(Refusal::PeerGone { name: peer.name.clone() })),
             None => return Err(Rejection::Refused(Refusal::NoSuchConversation)),
         }
@@ -77,7 +78,7 @@ pub(crate) fn check_peer<S: State>(state: &S, conversation: u64, user: u64) -> R
 /// Id of the direct conversation of `at.user` with the live account `other`. It is created if there is none.
 /// It is refused if one of the two has blocked the other.
 pub(crate) fn direct_with<S: State>(state: &mut S, at: Context, other: u64) -> Result<u64, Rejection<S::Error>> {
-    refuse_if_either_blocks(state, at.user, other)?;
+    check_direct(state, at.user, other)?;
     if let Some(id) = state.direct(at.user, other)? {
         return Ok(id);
     }
@@ -87,4 +88,14 @@ pub(crate) fn direct_with<S: State>(state: &mut S, at: Context, other: u64) -> R
     let (id, changed) = (state.next_ids().conversation, change_number(state));
     state.write(&Change::ConversationAdded { id, legacy_id: &legacy_id, members, time_ms: at.time_ms, changed })?;
     Ok(id)
+}
+
+/// Refuses a direct message between two live accounts if a block or the policy forbids it.
+fn check_direct<S: State>(state: &S, user: u64, other: u64) -> Result<(), Rejection<S::Error>> {
+    if user != other && state.setting(Setting::DirectMessages)? != 0 {
+        // Bots count, because only administrators have their tokens.
+        let flags = [live(state, user)?.flags, live(state, other)?.flags];
+        require(flags.iter().any(|flags| flags.admin || flags.bot), AdminRefusal::DirectMessages)?;
+    }
+    refuse_if_either_blocks(state, user, other)
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, ROOM_MEMBERS_MAX, WEBHOOKS_PER_USER_MAX};
 use wire::replication::command::{AdminRefusal, Outcome, Reach, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
-use wire::v2::admin::AdminAct;
+use wire::v2::admin::{AdminAct, Setting};
 use wire::v2::item::MENTION_ALL;
 use wire::v2::request;
 use wire::v2::room::{Act, Role};
@@ -71,6 +71,7 @@ impl Op for AddWebhook<'_> {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let (room, own) = enter(state, self.room, at.user)?;
         require(own.role == Role::Owner, RoomRefusal::NeedsOwner)?;
+        require(state.setting(Setting::Webhooks)? == 0 || audit::is_admin(state, at.user)?, AdminRefusal::Webhooks)?;
         require(room.state == RoomState::Live, RoomRefusal::Archived)?;
         require(room.size < ROOM_MEMBERS_MAX, RoomRefusal::Full)?;
         let count = state.webhooks(WebhookFilter::MadeBy(at.user))?.len();

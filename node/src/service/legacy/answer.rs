@@ -109,6 +109,7 @@ pub(super) fn admin_refusal_text(refusal: &AdminRefusal) -> ErrorText {
                 .into()
         }
         AdminRefusal::LastAdmin => "You are the only administrator. Please make somebody else one first.".into(),
+        AdminRefusal::DirectMessages => "Cannot send message. You can only write to administrators here.".into(),
         AdminRefusal::Blocking(name) => format!("Cannot send message. You have blocked '{name}'.").into(),
         AdminRefusal::BlockedBy(name) => format!("Cannot send message. '{name}' does not accept your messages.").into(),
         // No request of this dialect can cause these refusals.
@@ -124,6 +125,7 @@ pub(super) fn admin_refusal_text(refusal: &AdminRefusal) -> ErrorText {
         | AdminRefusal::TooManyBlocks
         | AdminRefusal::TooManyReports
         | AdminRefusal::DefaultRoomPrivate
+        | AdminRefusal::Webhooks
         | AdminRefusal::RoomCreation => text::REFUSED.into(),
     }
 }

@@ -56,6 +56,8 @@ pub(crate) struct RowCache {
     devices: RefCell<BTreeMap<u64, Device>>,
     /// Values of records by table, owner and key. Every direct message looks up two blocks.
     records: RefCell<BTreeMap<String, RecordValues>>,
+    /// Every direct message reads a setting.
+    policy: RefCell<BTreeMap<Setting, Option<u64>>>,
     writers: Writers,
 }
 
@@ -202,7 +204,12 @@ impl Lookup for Tx<'_> {
     }
 
     fn policy(&self, setting: Setting) -> rusqlite::Result<Option<u64>> {
-        admin::policy(self.connection, setting)
+        if let Some(&value) = self.cache.policy.borrow().get(&setting) {
+            return Ok(value);
+        }
+        let value = admin::policy(self.connection, setting)?;
+        self.cache.policy.borrow_mut().insert(setting, value);
+        Ok(value)
     }
 
     fn invitation(&self, digest: &[u8; 32]) -> rusqlite::Result<Option<Invitation>> {
@@ -523,7 +530,10 @@ impl Rows for Tx<'_> {
                 self.cache.rooms.get_mut().raise_floor(db, room, floor, changed)?;
             }
             Change::FlagsSet { id, flags, changed } => self.set_flags(id, flags, changed)?,
-            Change::PolicySet { setting, value } => admin::set_policy(db, setting, value)?,
+            Change::PolicySet { setting, value } => {
+                self.cache.policy.get_mut().remove(&setting);
+                admin::set_policy(db, setting, value)?
+            }
             Change::InvitationSet { digest, invitation } => admin::set_invitation(db, digest, invitation)?,
             Change::InvitationsDropped(which) => admin::drop_invitations(db, which)?,
             Change::ReportAdded(report) => admin::add_report(db, report)?,

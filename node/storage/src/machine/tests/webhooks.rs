@@ -1,11 +1,13 @@
 //! Tests of the rules of webhooks.
 
+use chat_state::features::SetPolicy;
 use chat_state::features::admin::SetBot;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::{Administer, PostWebhook};
 use chat_state::op::{EncodedOp, Prepare as _};
 use wire::limits::WEBHOOKS_PER_USER_MAX;
 use wire::replication::command::{AdminRefusal, RoomRefusal};
+use wire::v2::admin::Setting;
 use wire::v2::request;
 use wire::v2::room::{Role, Room};
 
@@ -98,4 +100,13 @@ fn webhook_never_owns_a_room_or_keeps_it_open() {
     m.accept(ann, ops::set_role(room, &[bob], Role::Out));
     m.accept(ann, ops::set_role(room, &[], Role::Out));
     assert_eq!(m.number(&format!("SELECT size FROM rooms WHERE id = {room}")), 0);
+}
+
+#[test]
+fn policy_can_reserve_webhooks_for_administrators() {
+    let (mut m, [ann, _, room, _]) = with_webhook(PRIVATE);
+    m.apply(as_operator(EncodedOp::new(&SetPolicy { setting: Setting::Webhooks, value: 1, room: 0 })));
+    assert_eq!(m.write(ann, add(room, "other")), refused(AdminRefusal::Webhooks.into()));
+    m.apply(as_operator(EncodedOp::new(&Administer::SetAdmin { user: ann, admin: true })));
+    m.accept(ann, add(room, "other"));
 }

@@ -37,8 +37,11 @@ pub(super) fn all(model: &Model, listing: &Listing) -> Vec<Row> {
     let signup = |label, detail, mode: SignupMode| {
         choice(label, detail, Setting::Signup, mode.number(), policy.value(Setting::Signup))
     };
-    let is_restricted = policy.value(Setting::RoomCreation) != 0;
-    let creation = Row::new(RowKind::Switch(is_restricted), strings::ONLY_ADMINISTRATORS_CREATE_ROOMS);
+    let restriction = |setting, label, detail: &str| {
+        let is_on = policy.value(setting) != 0;
+        Row { detail: detail.to_owned(), ..Row::new(RowKind::Switch(is_on), label) }
+            .on(Input::Act(Action::Set(setting, (!is_on).into())))
+    };
     let default = match policy.value(Setting::DefaultRoom) {
         0 => strings::NONE.to_owned(),
         id => model.room(id).map_or_else(|| strings::unknown_room(&id), |room| room.settings.name.clone()),
@@ -57,12 +60,14 @@ pub(super) fn all(model: &Model, listing: &Listing) -> Vec<Row> {
         signup(strings::BY_INVITATION, strings::SIGNUP_INVITATION_ABOUT, SignupMode::Invitation),
         signup(strings::CLOSED, strings::SIGNUP_CLOSED_ABOUT, SignupMode::Closed),
         Row::new(RowKind::Heading, strings::ROOMS),
-        Row { detail: strings::ROOM_CREATION_ABOUT.to_owned(), ..creation }
-            .on(Input::Act(Action::Set(Setting::RoomCreation, (!is_restricted).into()))),
+        restriction(Setting::RoomCreation, strings::ONLY_ADMINISTRATORS_CREATE_ROOMS, strings::ROOM_CREATION_ABOUT),
         Row::item(strings::DEFAULT_ROOM, strings::DEFAULT_ROOM_ABOUT, AdminScreen::DefaultRoom).tagged(default, false),
         Row::new(RowKind::Heading, strings::EXPIRY),
         period_item(Period::Messages, policy.value(Setting::MessageDays)),
         period_item(Period::Devices, policy.value(Setting::DeviceDays)),
+        Row::new(RowKind::Heading, strings::SAFETY),
+        restriction(Setting::DirectMessages, strings::LIMIT_DIRECT_MESSAGES, strings::LIMIT_DIRECT_MESSAGES_ABOUT),
+        restriction(Setting::Webhooks, strings::LIMIT_WEBHOOKS, strings::LIMIT_WEBHOOKS_ABOUT),
     ];
     rows.extend(sizes(
         strings::FILES_HEADING,

@@ -152,3 +152,16 @@ fn administrator_gives_an_abandoned_room_an_owner() {
     f.accept(bob, f.configure(room, PRIVATE));
     f.post(bob, room, "back");
 }
+
+#[test]
+fn policy_can_limit_direct_messages_to_those_with_an_administrator() {
+    let (mut f, [ann, bob, ..]) = Fixture::administered(["ann", "bob", "cat", "dee"]);
+    f.accept(bob, ops::send_to("cat", "before"));
+    f.accept(ann, policy(Setting::DirectMessages, 1));
+    for write in [ops::send_to("dee", "x"), ops::send(Chat::Id(1), "x"), ops::send(Chat::Legacy("bob_dee"), "x")] {
+        assert_eq!(f.write(bob, write), no(AdminRefusal::DirectMessages));
+    }
+    for (from, to) in [(bob, "ann"), (ann, "cat"), (bob, "bob")] {
+        f.accept(from, ops::send_to(to, "x"));
+    }
+}
