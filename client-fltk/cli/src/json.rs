@@ -79,6 +79,7 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         Act::MadePrivate => "made_private",
         Act::SharedHistory => "shared_history",
         Act::SetRetention => "set_retention",
+        Act::WebhookEnded => "webhook_ended",
     };
     Some(json!({
         "type": "notice",

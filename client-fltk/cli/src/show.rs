@@ -306,8 +306,14 @@ mod tests {
 
     #[test]
     fn own_messages_show_delivery_status() {
-        let person =
-            |user, name: &str| Person { user, username: name.into(), nickname: name.into(), gone: false, bot: false };
+        let person = |user, name: &str| Person {
+            user,
+            username: name.into(),
+            nickname: name.into(),
+            gone: false,
+            bot: false,
+            creator: 0,
+        };
         let mut model = Model::default();
         let account =
             Account { user: 1, username: "al".into(), nickname: "al".into(), view_limit: 6, ..Account::default() };
@@ -359,7 +365,14 @@ mod tests {
     #[test]
     fn user_list_quotes_names_that_could_spoof() {
         let person = |username: &str, nickname: &str| {
-            listed(&Person { user: 1, username: username.into(), nickname: nickname.into(), gone: false, bot: false })
+            listed(&Person {
+                user: 1,
+                username: username.into(),
+                nickname: nickname.into(),
+                gone: false,
+                bot: false,
+                creator: 0,
+            })
         };
         assert_eq!(person("ann", "ann"), "ann");
         assert_eq!(person("ann", "Ann Smith"), "ann (Ann Smith)");
@@ -369,7 +382,14 @@ mod tests {
     #[test]
     fn name_cannot_spoof_another_sender() {
         let mut model = Model::default();
-        let person = Person { user: 2, username: "bo".into(), nickname: "al: yes. bo".into(), gone: false, bot: false };
+        let person = Person {
+            user: 2,
+            username: "bo".into(),
+            nickname: "al: yes. bo".into(),
+            gone: false,
+            bot: false,
+            creator: 0,
+        };
         let members = vec![(person, Receipts::default())];
         model.apply(&Delta::Conversation(Summary { conversation: 7, members, ..Summary::default() }));
         let message = Message { number: 1, sender: 2, text: "x".into(), ..Message::default() };

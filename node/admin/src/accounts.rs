@@ -57,10 +57,13 @@ fn delete<C: Cluster>(cluster: &mut C, name: &str, with_messages: bool, yes: boo
     };
     let account = cluster.account(name)?;
     let (name, devices) = (escaped(&account.person.username), count(account.devices, "device"));
-    let consequences = format!(
+    let mut consequences = format!(
         "This permanently deletes the account {name} with {devices}. Its owner loses all conversations, unread messages \
          included. Every message that it has sent {loss}. `account suspend` is reversible."
     );
+    if !account.webhooks.is_empty() {
+        consequences += &format!("\nThese webhooks stop working: {}.", escaped(&account.webhooks.join(", ")));
+    }
     cluster.confirm(&consequences, yes)?;
     cluster.administer(act, account.person.user)?;
     Ok(sentence(&account, &format!("is deleted. Its messages {result}")))
@@ -95,15 +98,15 @@ pub fn credential(username: &str, credential: &Credential) -> Output {
     Output::secret(object, secret, &note)
 }
 
-fn object(Account { person, admin, suspended, created_ms, seen_ms, devices }: &Account) -> Value {
+fn object(Account { person, admin, suspended, created_ms, seen_ms, devices, webhooks }: &Account) -> Value {
     json!({
         "type": "account", "user_id": person.user, "username": person.username, "nickname": person.nickname,
         "bot": person.bot, "admin": admin, "suspended": suspended, "created_ms": created_ms, "seen_ms": seen_ms,
-        "devices": devices,
+        "devices": devices, "webhooks": webhooks,
     })
 }
 
-fn cells(Account { person, admin, suspended, created_ms, seen_ms, devices }: &Account) -> [String; 6] {
+fn cells(Account { person, admin, suspended, created_ms, seen_ms, devices, .. }: &Account) -> [String; 6] {
     let role = match (admin, person.bot) {
         (true, _) => "administrator",
         (_, true) => "bot",

@@ -101,4 +101,6 @@ pub enum WebhookFilter {
     In(u64),
     /// Those that the user with this id has created.
     MadeBy(u64),
+    /// The same, including those that were revoked.
+    EverMadeBy(u64),
 }

@@ -17,6 +17,7 @@ pub(super) const FORMATS: Range<u32> = 20..BASELINE_VERSION;
 /// What the copied rows lack.
 const UPDATES: &str = "
     UPDATE progress SET cluster_version = 1;
+UPDATE users SET creator = by FROM webhooks WHERE webhooks.user = users.id;
     -- The text of a webhook counts towards the quota of its creator.
     INSERT INTO stored_text (user, bytes) SELECT by, sum(bytes) FROM webhooks JOIN stored_text USING (user) GROUP BY by
         ON CONFLICT (user) DO UPDATE SET bytes = bytes + excluded.bytes;

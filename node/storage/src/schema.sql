@@ -76,7 +76,9 @@ CREATE TABLE users (
     suspended        INTEGER NOT NULL DEFAULT 0,
     bot              INTEGER NOT NULL DEFAULT 0,
     erasing          INTEGER NOT NULL DEFAULT 0,
-    reset_ms         INTEGER NOT NULL DEFAULT 0
+    reset_ms         INTEGER NOT NULL DEFAULT 0,
+    -- The user who has added this webhook; 0 for other accounts. It stays when the webhook is revoked.
+    creator         INTEGER NOT NULL DEFAULT 0
 );
 CREATE UNIQUE INDEX users_by_name ON users (name) WHERE deleted_ms IS NULL;
 -- These two include deleted accounts, whose names stay reserved for a while.
@@ -89,6 +91,7 @@ CREATE INDEX users_searched ON users (name, search, nickname_search, nickname, b
 CREATE INDEX users_by_shown ON users (shown) WHERE shown > 0;
 CREATE INDEX users_admins ON users (id) WHERE admin;
 CREATE INDEX users_erasing ON users (id) WHERE erasing;
+CREATE INDEX users_by_creator ON users (creator) WHERE creator > 0;
 
 -- Client installations. A logged-out device keeps its row as a tombstone, until it is among a user's oldest.
 CREATE TABLE devices (

@@ -211,6 +211,8 @@ pub struct Person {
     pub gone: bool,
     #[prost(bool, tag = "5")]
     pub bot: bool,
+    #[prost(uint64, tag = "6")]
+    pub creator: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1131,6 +1133,8 @@ pub struct AccountInfo {
     pub seen_ms: u64,
     #[prost(uint64, tag = "6")]
     pub devices: u64,
+    #[prost(string, repeated, tag = "7")]
+    pub webhooks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1590,6 +1594,7 @@ pub enum Act {
     MadePrivate = 15,
     SharedHistory = 16,
     SetRetention = 17,
+    WebhookEnded = 18,
 }
 impl Act {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1616,6 +1621,7 @@ impl Act {
             Self::MadePrivate => "ACT_MADE_PRIVATE",
             Self::SharedHistory => "ACT_SHARED_HISTORY",
             Self::SetRetention => "ACT_SET_RETENTION",
+            Self::WebhookEnded => "ACT_WEBHOOK_ENDED",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1639,6 +1645,7 @@ impl Act {
             "ACT_MADE_PRIVATE" => Some(Self::MadePrivate),
             "ACT_SHARED_HISTORY" => Some(Self::SharedHistory),
             "ACT_SET_RETENTION" => Some(Self::SetRetention),
+            "ACT_WEBHOOK_ENDED" => Some(Self::WebhookEnded),
             _ => None,
         }
     }
@@ -1757,6 +1764,7 @@ pub enum AdminAct {
     Import = 23,
     AddWebhook = 24,
     RevokeAll = 25,
+    RemoveWebhook = 26,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1791,6 +1799,7 @@ impl AdminAct {
             Self::Import => "ADMIN_ACT_IMPORT",
             Self::AddWebhook => "ADMIN_ACT_ADD_WEBHOOK",
             Self::RevokeAll => "ADMIN_ACT_REVOKE_ALL",
+            Self::RemoveWebhook => "ADMIN_ACT_REMOVE_WEBHOOK",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1822,6 +1831,7 @@ impl AdminAct {
             "ADMIN_ACT_IMPORT" => Some(Self::Import),
             "ADMIN_ACT_ADD_WEBHOOK" => Some(Self::AddWebhook),
             "ADMIN_ACT_REVOKE_ALL" => Some(Self::RevokeAll),
+            "ADMIN_ACT_REMOVE_WEBHOOK" => Some(Self::RemoveWebhook),
             _ => None,
         }
     }

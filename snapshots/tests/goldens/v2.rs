@@ -34,10 +34,11 @@ const TOKEN: Token = Token([
     0x0e, 0xaa, 0x91, 0x28, 0xfe,
 ]);
 
-const ALICE: Person<'_> = Person { user: 1, username: "alice", nickname: "Älice", gone: false, bot: false };
-const BOB: Person<'_> = Person { user: 2, username: "bob", nickname: "", gone: false, bot: false };
-const GONE: Person<'_> = Person { user: 77, username: "mallory", nickname: "", gone: true, bot: false };
-const BOT: Person<'_> = Person { user: 300, username: "freezer", nickname: "", gone: false, bot: true };
+const ALICE: Person<'_> =
+    Person { user: 1, username: "alice", nickname: "Älice", gone: false, bot: false, creator: 0 };
+const BOB: Person<'_> = Person { user: 2, username: "bob", nickname: "", gone: false, bot: false, creator: 0 };
+const GONE: Person<'_> = Person { user: 77, username: "mallory", nickname: "", gone: true, bot: false, creator: 0 };
+const BOT: Person<'_> = Person { user: 300, username: "freezer", nickname: "", gone: false, bot: true, creator: 1 };
 
 const HELLO: Message<'_> = Message {
     id: 4711,
@@ -364,6 +365,7 @@ fn replies() -> Vec<Reply<'static>> {
 /// The replies of administration, which follow [`replies`] in the declarations.
 fn admin_replies() -> Vec<Reply<'static>> {
     let account = AccountInfo {
+        webhooks: vec!["Freezer"],
         person: ALICE,
         admin: true,
         suspended: false,

@@ -237,6 +237,8 @@ pub const KEYS: &[&str] = &[
     "problems",
     "webhook_creation",
     "direct_messages",
+    "creator",
+    "webhooks",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -9,7 +9,6 @@ use super::room::Role;
 
 messages! {
     /// An account as administrators see it.
-    #[derive(Copy, Eq)]
     AccountInfo<'a> as OwnedAccountInfo {
         /// Names and user id.
         person: Person<'a>,
@@ -23,6 +22,8 @@ messages! {
         seen_ms: u64,
         /// Number of devices that are logged in.
         devices: u64,
+        /// Names of the webhooks that the user has added. They end with the account.
+        webhooks: List<'a, &'a str>,
     }
 
     /// An invitation or a password reset link that can still be used.
@@ -159,6 +160,8 @@ numbered! {
         AddWebhook = 24,
         /// An operator revoked all credentials.
         RevokeAll = 25,
+        /// A webhook was removed with the account that added it.
+        RemoveWebhook = 26,
     }
 }
 
@@ -385,6 +388,10 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::LogOutAll => write!(f, "{by} logged out all devices"),
             AdminAct::RevokeAll => write!(f, "{by} revoked all credentials"),
             AdminAct::AddWebhook => write!(f, "{by} added the webhook {user} to {room}"),
+            AdminAct::RemoveWebhook => {
+                let name = self.person.map_or("", |person| person.nickname);
+                write!(f, "{by} removed the webhook {name} from {room} by deleting the account that added it")
+            }
             AdminAct::Import => write!(f, "{by} began an import"),
         }
     }

@@ -117,6 +117,8 @@ messages! {
         gone: bool,
         /// Whether the account is a bot.
         bot: bool,
+        /// Id of the user who has added this webhook; 0 for other accounts. A block of that user applies to it too.
+        creator: u64,
     }
 
     /// Delivery and read receipts of one member in a conversation.

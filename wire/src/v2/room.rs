@@ -118,6 +118,8 @@ numbered! {
         SharedHistory = 16,
         /// The room's retention period was changed. The text of the message is the number of days, 0 for none.
         SetRetention = 17,
+        /// The webhook `user` was removed, because the account `by` that added it was deleted.
+        WebhookEnded = 18,
     }
 }
 

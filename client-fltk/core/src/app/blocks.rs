@@ -9,8 +9,9 @@ use crate::model::{Message, Model, is_orphaned};
 
 /// Label and message of the action that blocks or unblocks a user; `None` if that is not possible.
 pub fn toggle(model: &Model, user: u64) -> Option<(&'static str, Msg)> {
-    let is_blocked = model.is_blocked(user);
-    let is_other = model.people.get(&user).is_some_and(|person| !person.gone) && user != model.me();
+    let is_live = model.people.get(&user).is_some_and(|person| !person.gone);
+    let user = model.responsible_for(user);
+    let (is_blocked, is_other) = (model.is_blocked(user), is_live && user != model.me());
     let is_offered = (is_other || is_blocked) && !is_orphaned(user);
     is_offered.then(|| {
         (if is_blocked { strings::UNBLOCK } else { strings::BLOCK }, Msg::Command(Command::block(user, !is_blocked)))

@@ -28,7 +28,13 @@ impl Model {
     /// Whether the user has blocked `user`. A pending write counts.
     #[must_use]
     pub fn is_blocked(&self, user: u64) -> bool {
-        self.record(Block::TABLE, user) != 0
+        [user, self.responsible_for(user)].into_iter().any(|one| self.record(Block::TABLE, one) != 0)
+    }
+
+    /// The creator of `user` if that is a webhook, and otherwise `user`.
+    #[must_use]
+    pub fn responsible_for(&self, user: u64) -> u64 {
+        self.people.get(&user).map(|person| person.creator).filter(|&creator| creator != 0).unwrap_or(user)
     }
 
     /// Ids of all users for whom [`Model::is_blocked`] holds. [`Model::people`] may lack their names.

@@ -23,7 +23,7 @@ pub(crate) fn model() -> Model {
 }
 
 pub(crate) fn person(user: u64) -> Person {
-    Person { user, username: format!("u{user}"), nickname: format!("U{user}"), gone: false, bot: false }
+    Person { user, username: format!("u{user}"), nickname: format!("U{user}"), gone: false, bot: false, creator: 0 }
 }
 
 pub(crate) fn summary(users: &[u64], last_number: u64, unread: u64) -> Summary {
@@ -393,7 +393,14 @@ fn colliding_nickname_is_shown_with_the_user_name() {
 fn name_lookup_folds_case_and_lookalikes() {
     let mut model = model();
     let named = |user, username: &str, nickname: &str| {
-        Delta::Person(Person { user, username: username.into(), nickname: nickname.into(), gone: false, bot: false })
+        Delta::Person(Person {
+            user,
+            username: username.into(),
+            nickname: nickname.into(),
+            gone: false,
+            bot: false,
+            creator: 0,
+        })
     };
     model.apply(&Delta::Conversation(summary(&[ME, BO], 0, 0)));
     model.apply(&named(BO, "Łukasz", "Café"));

@@ -420,8 +420,14 @@ fn random_delta(rng: &mut Rng) -> Delta {
         19..21 => Delta::ReadHere { conversation, upto: number },
         21 => {
             let (nickname, bot) = (format!("n{unread}"), unread % 2 == 1);
-            let person =
-                |user| Person { user, username: format!("u{user}"), nickname: nickname.clone(), gone: flag, bot };
+            let person = |user| Person {
+                user,
+                username: format!("u{user}"),
+                nickname: nickname.clone(),
+                gone: flag,
+                bot,
+                creator: 0,
+            };
             let members = vec![(person(1), Receipts::default()), (person(2), Receipts { delivered: 3, read: 2 })];
             let (last_number, backlog) = (number, flag);
             Delta::Conversation(Summary { conversation, members, last_number, unread, backlog, ..Summary::default() })

@@ -5,6 +5,7 @@ use sha2::{Digest, Sha256};
 use wire::replication::command::{AdminRefusal, Outcome, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
+use wire::v2::room::Act;
 
 use super::{addresses, audit, devices, files, rooms};
 use crate::admin::{Flags, InvitationFilter, Subject};
@@ -127,7 +128,14 @@ pub(crate) fn delete<S: State>(state: &mut S, at: Context, user: u64) -> Result<
     log_out_everywhere(state, at, user, Revocation::AccountDeleted)?;
     state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
     state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
-    state.webhooks(WebhookFilter::MadeBy(user))?.into_iter().try_for_each(|webhook| delete(state, at, webhook))?;
+    for webhook in state.webhooks(WebhookFilter::MadeBy(user))? {
+        // Somebody may rely on its alerts.
+        for room in state.rooms_of(webhook)? {
+            rooms::timeline::add_notice(state, Context { user, ..at }, room, (Act::WebhookEnded, &[webhook], ""))?;
+            audit::record(state, at, AdminAct::RemoveWebhook, Subject { room, ..Subject::user(webhook) })?;
+        }
+        delete(state, at, webhook)?;
+    }
     rooms::members::leave_all(state, user)?;
     let unsent = state.unsent_files(user)?;
     files::drop_all(state, unsent)?;

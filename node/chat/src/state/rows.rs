@@ -31,6 +31,8 @@ pub struct Person {
     pub live: bool,
     /// Whether the account is a bot.
     pub bot: bool,
+    /// Id of the user who has added this webhook; 0 for other accounts.
+    pub creator: u64,
 }
 
 /// Keys that the state stores beside a user name. The proposing node computes them, because the Unicode tables differ

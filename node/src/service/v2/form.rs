@@ -212,7 +212,10 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         reply!(Reply::Members(page)) => page.members.iter_mut().for_each(|member| person(&mut member.person)),
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
         reply!(Reply::Users(page)) => page.people.iter_mut().for_each(person),
-        reply!(Reply::Accounts(page)) => page.accounts.iter_mut().for_each(|account| person(&mut account.person)),
+        reply!(Reply::Accounts(page)) => page.accounts.iter_mut().for_each(|account| {
+            person(&mut account.person);
+            account.webhooks.clear();
+        }),
         reply!(Reply::Invitations(page)) => {
             page.invitations.iter_mut().flat_map(|one| [&mut one.by, &mut one.person]).flatten().for_each(person);
         }
@@ -272,7 +275,7 @@ mod tests {
     #[test]
     fn the_largest_single_items_fit_the_smallest_frame() {
         let (name, text, big) = (&*"𠀀".repeat(64), &*"\"".repeat(65_536), 9_999_999_999);
-        let person = Person { user: big, username: name, nickname: name, gone: true, bot: true };
+        let person = Person { user: big, username: name, nickname: name, gone: true, bot: true, creator: 0 };
         let message = Message {
             id: big,
             conversation: big,
@@ -334,8 +337,15 @@ mod tests {
         let table = &*"t".repeat(chat_state::records::NAME_BYTES_MAX);
         let records = vec![Record { table, key: u64::MAX, value: u64::MAX }];
         let (by, time_ms, more, stale) = (Some(person), 1000 * big, true, true);
-        let info =
-            AccountInfo { person, admin: true, suspended: true, created_ms: time_ms, seen_ms: time_ms, devices: big };
+        let info = AccountInfo {
+            person,
+            admin: true,
+            suspended: true,
+            created_ms: time_ms,
+            seen_ms: time_ms,
+            devices: big,
+            webhooks: vec![name; 3],
+        };
         let (digest, conversations) = (&*"f".repeat(64), vec![big; wire::limits::INVITATION_ROOMS_MAX]);
         let link = Invitation { digest, by, person: by, admin: true, uses: 5000, expires_ms: time_ms, conversations };
         let report =

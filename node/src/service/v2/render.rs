@@ -153,6 +153,7 @@ pub(super) fn person(person: &people::Person) -> Person<'_> {
         nickname: if person.nickname == person.username { "" } else { &person.nickname },
         gone: !person.live,
         bot: person.bot,
+        creator: person.creator,
     }
 }
 
@@ -162,7 +163,15 @@ pub(super) fn people(people: &[people::Person], total: u64, stale: bool) -> User
 
 pub(crate) fn account_info(row: &ListedAccount) -> AccountInfo<'_> {
     let &ListedAccount { admin, suspended, created_ms, seen_ms, devices, .. } = row;
-    AccountInfo { person: person(&row.person), admin, suspended, created_ms, seen_ms, devices }
+    AccountInfo {
+        person: person(&row.person),
+        admin,
+        suspended,
+        created_ms,
+        seen_ms,
+        devices,
+        webhooks: row.webhooks.iter().map(String::as_str).collect(),
+    }
 }
 
 pub(crate) fn invitation(row: &ListedInvitation) -> Invitation<'_> {

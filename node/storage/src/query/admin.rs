@@ -30,6 +30,8 @@ pub struct ListedAccount {
     pub seen_ms: u64,
     /// Number of devices that are logged in.
     pub devices: u64,
+    /// Names of the webhooks that the user has added.
+    pub webhooks: Vec<String>,
 }
 
 /// An invitation or reset link, with the people whom it names.
@@ -100,9 +102,10 @@ impl StateReader {
 
     /// The live account with this id.
     pub fn listed_account(&self, user: u64) -> Result<Option<ListedAccount>, QueryError> {
+        let webhooks = "SELECT nickname FROM webhooks JOIN users ON id = user WHERE by = ?1 ORDER BY user";
         Ok(self.find_one(
             "SELECT users.id, users.name, nickname, 1, bot, admin, suspended, users.created_ms,
-                    coalesce(max(seen_ms), 0), count(devices.id)
+                    coalesce(max(seen_ms), 0), count(devices.id), creator
              FROM users LEFT JOIN devices ON devices.user = users.id AND revoked_ms IS NULL
              WHERE users.id = ?1 AND deleted_ms IS NULL GROUP BY users.id",
             [sql(user)],
@@ -114,6 +117,7 @@ impl StateReader {
                     created_ms: u64_at(row, 7)?,
                     seen_ms: u64_at(row, 8)?,
                     devices: u64_at(row, 9)?,
+                    webhooks: self.find_all(webhooks, [sql(user)], |row| row.get(0))?,
                 })
             },
         )?)

@@ -57,7 +57,7 @@ impl StateReader {
     /// The live account with this name, without the data for a login.
     pub fn person_named(&self, username: &str) -> Result<Option<Person>, QueryError> {
         Ok(self.find_one(
-            "SELECT id, name, nickname, deleted_ms IS NULL, bot FROM users WHERE name = ?1 AND deleted_ms IS NULL",
+            "SELECT id, name, nickname, deleted_ms IS NULL, bot, creator FROM users WHERE name = ?1 AND deleted_ms IS NULL",
             [username],
             |row| person_at(row, 0),
         )?)

@@ -123,7 +123,9 @@ impl StateReader {
             let number = u64_at(row, 0)?;
             let query = "SELECT sender FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 0";
             let sender = self.count(query, [conversation, number].map(sql))?;
-            if sender != user && records::value(&self.connection, user, Block::TABLE, sender)? == 0 {
+            let creator = self.person(sender)?.map_or(0, |person| person.creator);
+            let blocks = |other| records::value(&self.connection, user, Block::TABLE, other).map(|value| value != 0);
+            if sender != user && !blocks(sender)? && !blocks(creator)? {
                 numbers.push(number);
             }
         }

@@ -16,12 +16,14 @@ pub(crate) fn users(connection: &Connection, which: WebhookFilter) -> rusqlite::
         WebhookFilter::User(id) => ("SELECT user FROM webhooks WHERE user = ?1", id),
         WebhookFilter::In(id) => ("SELECT user FROM webhooks WHERE room = ?1 ORDER BY user", id),
         WebhookFilter::MadeBy(id) => ("SELECT user FROM webhooks WHERE by = ?1 ORDER BY user", id),
+        WebhookFilter::EverMadeBy(id) => ("SELECT id FROM users WHERE creator = ?1 AND creator > 0 ORDER BY id", id),
     };
     connection.find_all(query, [sql(id)], |row| u64_at(row, 0))
 }
 
 pub(crate) fn add(connection: &Connection, digest: &[u8; 32], webhook: Webhook) -> rusqlite::Result<()> {
     super::usage::set_payer(connection, webhook.user, webhook.by)?;
+    connection.write("UPDATE users SET creator = ?2 WHERE id = ?1", [webhook.user, webhook.by].map(sql))?;
     let row = params![sql(webhook.user), digest, sql(webhook.room), sql(webhook.by)];
     connection.write("INSERT INTO webhooks (user, digest, room, by) VALUES (?1, ?2, ?3, ?4)", row)
 }

@@ -260,6 +260,10 @@ pub fn retention_question(place: &dyn Display, days: &dyn Display) -> String {
     format!("Messages {place} are deleted for everybody after {days}. This cannot be undone.")
 }
 
+pub fn webhooks_stop(names: &dyn Display) -> String {
+    format!("These webhooks stop working: {names}.")
+}
+
 pub fn unblock_question(name: &dyn Display) -> String {
     format!("{name} can send you direct messages and add you to rooms again.")
 }

@@ -13,6 +13,7 @@ use crate::admin::{InvitationFilter, Subject};
 use crate::features::accounts::{self, change_flags, log_out_everywhere, require_other_admin};
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
+use crate::room::WebhookFilter;
 use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
 use crate::state::{Change, Lookup, MessageLocation, Revocation, Rows, State, User};
 
@@ -88,7 +89,9 @@ impl Op for Administer {
                 require_other_admin(state, user)?;
                 target(state, at, user)?;
                 accounts::delete(state, at, user)?;
-                change_flags(state, user, |flags| flags.erasing = with_messages)?;
+                for sender in [user].into_iter().chain(state.webhooks(WebhookFilter::EverMadeBy(user))?) {
+                    change_flags(state, sender, |flags| flags.erasing |= with_messages)?;
+                }
                 let act = if with_messages { AdminAct::EraseAccount } else { AdminAct::DeleteAccount };
                 audit::record(state, at, act, Subject::user(user))?;
             }

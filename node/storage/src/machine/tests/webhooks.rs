@@ -110,3 +110,15 @@ fn policy_can_reserve_webhooks_for_administrators() {
     m.apply(as_operator(EncodedOp::new(&Administer::SetAdmin { user: ann, admin: true })));
     m.accept(ann, add(room, "other"));
 }
+
+#[test]
+fn erasing_the_creator_tells_the_room_and_includes_revoked_webhooks() {
+    let (mut m, [ann, _, room, revoked]) = with_webhook(PRIVATE);
+    m.accept(ann, ops::set_role(room, &[revoked], Role::Out));
+    m.accept(ann, add(room, "other"));
+    let last = m.number("SELECT max(number) FROM messages");
+    m.apply(as_operator(EncodedOp::new(&Administer::Delete { user: ann, with_messages: true })));
+    assert_eq!(m.number("SELECT count(*) FROM users WHERE erasing"), 3);
+    assert_eq!(m.number("SELECT max(number) FROM messages WHERE sender = 0"), last + 1);
+    assert_eq!(m.number("SELECT room FROM audit WHERE act = 26"), room);
+}

@@ -3,7 +3,7 @@
 use super::{FormField, Question, Row, RowKind, with_state};
 use crate::admin::AccountInfo;
 use crate::app::panel::admin::{AccountAction, Action, AdminScreen};
-use crate::app::panel::state::{Field, Input, Page};
+use crate::app::panel::state::{Field, Input, Page, Screen};
 use crate::app::{App, Msg, Tab, strings};
 use crate::model::{self, Person};
 
@@ -139,4 +139,12 @@ pub(super) fn reset_warning(time_ms: u64) -> Vec<Row> {
         Row::msg_link(strings::CHANGE_PASSWORD_IN_SETTINGS, Msg::Tab(Tab::Settings)),
         Row::new(RowKind::Cancel, strings::THAT_WAS_ME).on(Input::Close),
     ]
+}
+
+/// Names the webhooks that end with an account whose deletion is being confirmed.
+pub(super) fn lost_webhooks(app: &App, action: &Action) -> Option<Row> {
+    let Action::Account(AccountAction::Delete | AccountAction::Erase, _) = action else { return None };
+    let Screen::Admin(AdminScreen::Account(account)) = &app.panel.pages.iter().nth_back(1)?.screen else { return None };
+    (!account.webhooks.is_empty())
+        .then(|| Row::new(RowKind::Warning, strings::webhooks_stop(&account.webhooks.join(", "))))
 }

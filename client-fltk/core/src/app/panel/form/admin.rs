@@ -112,7 +112,7 @@ pub(super) fn describe(app: &App, page: &Page, screen: &AdminScreen) -> (Vec<For
             rows.extend(listing.admin.health.is_some().then(|| Row::link(strings::CHECK_AGAIN, Input::Reload)));
             rows
         }
-        AdminScreen::Confirm(action) => confirm(model, listing, action),
+        AdminScreen::Confirm(action) => confirm(app, listing, action),
         AdminScreen::Blocked => reports::blocked(model),
         &AdminScreen::Reported(sender) => reports::sent(model, sender),
         &AdminScreen::PasswordReset(time_ms) => accounts::reset_warning(time_ms),
@@ -254,9 +254,10 @@ fn question(model: &Model, action: &Action) -> Option<Question> {
     Some(Question { title: title.to_owned(), text, button, is_danger })
 }
 
-fn confirm(model: &Model, listing: &Listing, action: &Action) -> Vec<Row> {
-    let Some(Question { text, button, is_danger, .. }) = question(model, action) else { return Vec::new() };
+fn confirm(app: &App, listing: &Listing, action: &Action) -> Vec<Row> {
+    let Some(Question { text, button, is_danger, .. }) = question(&app.model, action) else { return Vec::new() };
     let mut rows = vec![Row::new(RowKind::Text { is_dim: false }, text)];
+    rows.extend(accounts::lost_webhooks(app, action));
     let (mut is_ready, mut button) = (true, Row::new(RowKind::Button { is_danger }, button));
     if let &Action::SetPeriod(_, days) = action {
         // Nobody may confirm without having seen a count that a majority has confirmed.
