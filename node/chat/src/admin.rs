@@ -16,6 +16,8 @@ pub struct Flags {
     pub erasing: bool,
     /// Time at which the current password was set with a reset link, in milliseconds since 1970; 0 if it was not.
     pub reset_ms: u64,
+    /// Time of the promotion in milliseconds since 1970, which ranks administrators; 0 for the first one.
+    pub promoted_ms: u64,
 }
 
 /// An invitation to sign up, or a password reset link. It is stored under the SHA-256 of its code.

@@ -105,7 +105,14 @@ impl<'d> Plan<'d> {
             if line.deleted_ms.is_none() {
                 let password_hash = line.password_hash.as_deref().unwrap_or(TOKEN_PREFIX);
                 let (admin, suspended, reset_ms) = (line.admin, line.suspended, line.reset_ms);
-                activations.push(Item::Activate { person, password_hash, admin, suspended, reset_ms });
+                activations.push(Item::Activate {
+                    person,
+                    password_hash,
+                    admin,
+                    suspended,
+                    reset_ms,
+                    promoted_ms: line.promoted_ms,
+                });
             }
         }
         after.extend(data.members.iter().copied().map(Item::Member));

@@ -77,6 +77,7 @@ CREATE TABLE users (
     bot              INTEGER NOT NULL DEFAULT 0,
     erasing          INTEGER NOT NULL DEFAULT 0,
     reset_ms         INTEGER NOT NULL DEFAULT 0,
+    promoted_ms     INTEGER NOT NULL DEFAULT 0,
     -- The user who has added this webhook; 0 for other accounts. It stays when the webhook is revoked.
     creator         INTEGER NOT NULL DEFAULT 0
 );

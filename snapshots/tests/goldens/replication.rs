@@ -200,7 +200,14 @@ fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) 
         Item::Block { person, blocked: 3 },
         Item::Publish { conversation, settings, history_from: 1, days: 365 },
         Item::Policy { setting: Setting::DeviceDays, value: 90 },
-        Item::Activate { person, password_hash: "$sha256$", admin: true, suspended: false, reset_ms: time_ms },
+        Item::Activate {
+            person,
+            password_hash: "$sha256$",
+            admin: true,
+            suspended: false,
+            reset_ms: time_ms,
+            promoted_ms: time_ms,
+        },
     ]
 }
 

@@ -177,6 +177,8 @@ pub enum Item<'a> {
         suspended: bool,
         /// See [`Flags::reset_ms`](crate::admin::Flags::reset_ms).
         reset_ms: u64,
+        /// See [`Flags::promoted_ms`](crate::admin::Flags::promoted_ms).
+        promoted_ms: u64,
     },
 }
 
@@ -285,8 +287,8 @@ impl Item<'_> {
             Item::Block { person, blocked } => person != blocked,
             Item::Publish { settings, days, .. } => settings.validate() && Setting::MessageDays.accepts(days),
             Item::Policy { setting, value } => setting.accepts(value),
-            Item::Activate { password_hash, reset_ms, .. } => {
-                password_hash.len() <= PASSWORD_HASH_BYTES_MAX && reset_ms <= TIME_MS_MAX
+            Item::Activate { password_hash, reset_ms, promoted_ms, .. } => {
+                password_hash.len() <= PASSWORD_HASH_BYTES_MAX && reset_ms.max(promoted_ms) <= TIME_MS_MAX
             }
         }
     }
@@ -378,14 +380,14 @@ impl<S: State> Importer<'_, S> {
                 self.write(&Change::RoomSet { id, room, touched: Some(changed) })
             }
             Item::Policy { setting, value } => self.set_policy(setting, value),
-            Item::Activate { person, password_hash, admin, suspended, reset_ms } => {
+            Item::Activate { person, password_hash, admin, suspended, reset_ms, promoted_ms } => {
                 let id = self.user(person)?;
                 // An administrator may have deleted the account during the import, or reset its password.
                 if self.state.password_hash(id)?.as_deref() != Some(TOKEN_PREFIX) {
                     return Ok(());
                 }
                 self.write(&Change::PasswordSet { id, password_hash })?;
-                self.set_flags(id, admin, suspended, reset_ms)
+                self.set_flags(id, admin, suspended, reset_ms, promoted_ms)
             }
         }
     }
@@ -589,7 +591,7 @@ impl<S: State> Importer<'_, S> {
         self.write(&Change::RoomSet { id, room: &Room { changed, ..Room::default() }, touched: Some(changed) })
     }
 
-    fn set_flags(&mut self, id: u64, admin: bool, suspended: bool, reset_ms: u64) -> Step<S> {
+    fn set_flags(&mut self, id: u64, admin: bool, suspended: bool, reset_ms: u64, promoted_ms: u64) -> Step<S> {
         let admin = admin && self.state.user(id)?.is_some_and(|account| !account.flags.bot);
         if admin || suspended {
             self.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(id)))?;
@@ -603,6 +605,7 @@ impl<S: State> Importer<'_, S> {
             flags.admin |= admin;
             flags.suspended |= suspended;
             flags.reset_ms = reset_ms;
+            flags.promoted_ms = flags.promoted_ms.max(promoted_ms);
         })?)
     }
 }

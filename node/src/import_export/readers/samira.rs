@@ -173,7 +173,8 @@ impl Reader {
             person.view_limit.is_none_or(|limit| (1..=VIEW_LIMIT_MAX).contains(&limit)),
             "view_limit is out of range",
         )?;
-        let latest_ms = person.created_ms.max(person.reset_ms).max(person.deleted_ms.unwrap_or(0));
+        let latest_ms =
+            person.created_ms.max(person.reset_ms).max(person.promoted_ms).max(person.deleted_ms.unwrap_or(0));
         require(latest_ms <= TIME_MS_MAX, "a time is out of range")?;
         let is_hash = |hash: &String| hash.starts_with("$argon2id$") || hash.starts_with(TOKEN_PREFIX);
         require(person.password_hash.as_ref().is_none_or(is_hash), "password_hash is not an Argon2id hash")?;

@@ -267,7 +267,9 @@ impl From<&AdminRefusal> for Rejection {
         let limit = |text| (Code::LimitReached, text);
         let (code, text) = match refusal {
             AdminRefusal::NeedsAdmin => not_allowed("only administrators can do this"),
-            AdminRefusal::NeedsOperator => not_allowed("only the server's operator can do this to an administrator"),
+            AdminRefusal::NeedsOperator => not_allowed(
+                "this is an administrator: an earlier administrator or the server's operator must demote them first",
+            ),
             AdminRefusal::LastAdmin => {
                 (Code::LastAdmin, "there would be no administrator left: make somebody else one first".into())
             }

@@ -127,6 +127,8 @@ pub struct PersonLine {
     #[serde(skip_serializing_if = "is_default")]
     pub reset_ms: u64,
     #[serde(skip_serializing_if = "is_default")]
+    pub promoted_ms: u64,
+    #[serde(skip_serializing_if = "is_default")]
     pub deleted_ms: Option<u64>,
 }
 
@@ -308,6 +310,7 @@ impl<'c> Export<'c> {
                 view_limit: Some(row.get(4)?).filter(|limit| *limit != VIEW_LIMIT_DEFAULT),
                 created_ms: u64_at(row, 5)?,
                 reset_ms: if is_live { flags.reset_ms } else { 0 },
+                promoted_ms: if is_live { flags.promoted_ms } else { 0 },
                 deleted_ms,
             })))
         })?;

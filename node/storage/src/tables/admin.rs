@@ -55,10 +55,11 @@ pub(crate) fn admins(connection: &Connection) -> rusqlite::Result<Vec<u64>> {
 }
 
 pub(crate) fn set_flags(connection: &Connection, user: u64, flags: Flags, changed: u64) -> rusqlite::Result<()> {
-    let Flags { admin, suspended, bot, erasing, reset_ms } = flags;
+    let Flags { admin, suspended, bot, erasing, reset_ms, promoted_ms } = flags;
     connection.write(
-        "UPDATE users SET admin = ?2, suspended = ?3, bot = ?4, erasing = ?5, reset_ms = ?6, changed = ?7 WHERE id = ?1",
-        params![sql(user), admin, suspended, bot, erasing, sql(reset_ms), sql(changed)],
+        "UPDATE users SET admin = ?2, suspended = ?3, bot = ?4, erasing = ?5, reset_ms = ?6, changed = ?7,
+         promoted_ms = ?8 WHERE id = ?1",
+        params![sql(user), admin, suspended, bot, erasing, sql(reset_ms), sql(changed), sql(promoted_ms)],
     )
 }
 

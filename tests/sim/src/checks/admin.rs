@@ -254,11 +254,14 @@ impl Administration {
 
     fn set_flags(&mut self, id: u64, flags: Flags, group: &Group<'_>) -> Result<()> {
         let (was, admins, superiors) = (self.account(id).flags, self.admins(), self.superiors(id));
+        let is_senior = |other: &u64| !was.admin || self.accounts[other].flags.promoted_ms < was.promoted_ms;
+        let seniors = Vec::from_iter(admins.iter().copied().filter(is_senior));
+        let demoting = [&seniors[..], &[id]].concat();
         let changes = [
             (flags.admin && !was.admin, AdminAct::Promote, &admins[..]),
-            (!flags.admin && was.admin, AdminAct::Demote, &[id][..]),
-            (flags.suspended && !was.suspended, AdminAct::Suspend, &superiors[..]),
-            (!flags.suspended && was.suspended, AdminAct::Unsuspend, &superiors[..]),
+            (!flags.admin && was.admin, AdminAct::Demote, &demoting[..]),
+            (flags.suspended && !was.suspended, AdminAct::Suspend, &seniors[..]),
+            (!flags.suspended && was.suspended, AdminAct::Unsuspend, &seniors[..]),
             (flags.bot != was.bot, AdminAct::AddBot, &admins[..]),
             (flags.erasing && !was.erasing, AdminAct::EraseAccount, &superiors[..]),
         ];

@@ -146,6 +146,8 @@ pub enum AccountAction {
     Promote,
     /// Ends the user's own role as an administrator.
     StepDown,
+    /// Takes the role away from another administrator.
+    Demote,
     /// Logs the user out everywhere, and refuses logins.
     Suspend,
     /// Ends a suspension.

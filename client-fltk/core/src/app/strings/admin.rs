@@ -79,8 +79,9 @@ pub const ACCOUNTS: &str = "Accounts";
 pub const NO_DEVICES: &str = "Not logged in on any device.";
 pub const DEVICE_NOUN: &str = "device";
 pub const STEP_DOWN_AS_ADMINISTRATOR_ITEM: &str = "Step down as administrator…";
-pub const OTHER_ADMINISTRATOR: &str =
-    "Only an operator can change another administrator's account, with “node account”.";
+pub const OTHER_ADMINISTRATOR: &str = "You can remove or suspend administrators who were appointed after you.";
+pub const DEMOTE_ITEM: &str = "Remove as administrator…";
+pub const DEMOTE: &str = "Remove as administrator";
 pub const END_SUSPENSION_ITEM: &str = "End suspension…";
 pub const REPLACE_TOKEN_ITEM: &str = "Replace token…";
 pub const REVOKE_TOKEN_ITEM: &str = "Revoke token…";
@@ -288,8 +289,12 @@ pub fn promote_title(name: &dyn Display) -> String {
     format!("Promote {name}?")
 }
 
+pub fn demote_question(user: &dyn Display) -> String {
+    format!("{user} keeps their account. The links that they have created stop working.")
+}
+
 pub fn promote_question(user: &dyn Display) -> String {
-    format!("{user} can then do everything that you can. Only they or an operator can undo this.")
+    format!("{user} can then do everything that you can.  You can undo this later.")
 }
 
 pub fn suspend_title(name: &dyn Display) -> String {

@@ -9,7 +9,7 @@ use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::{Code, request};
 
-use crate::admin::{InvitationFilter, Subject};
+use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::features::accounts::{self, change_flags, log_out_everywhere, require_other_admin};
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
@@ -117,6 +117,20 @@ pub(super) fn target<S: State>(state: &S, at: Context, user: u64) -> Result<Arc<
     require(at.user == 0 || !account.flags.admin, AdminRefusal::NeedsOperator).map(|()| account)
 }
 
+/// Whether the administrator `by`, or 0 for an operator, may demote or suspend an account with these flags. The order of
+/// promotion decides, so somebody who has promoted themselves at an open session cannot lock the others out.
+fn outranks<S: State>(state: &S, by: u64, other: Flags) -> Result<bool, S::Error> {
+    Ok(by == 0 || !other.admin || state.user(by)?.is_some_and(|own| own.flags.promoted_ms < other.promoted_ms))
+}
+
+/// A time after the promotion of every administrator, even if the clocks were set back.
+fn next_promotion_ms<S: State>(state: &S, at: Context) -> Result<u64, Rejection<S::Error>> {
+    state
+        .admins()?
+        .into_iter()
+        .try_fold(at.time_ms, |time_ms, id| Ok(time_ms.max(account(state, id)?.flags.promoted_ms + 1)))
+}
+
 fn set_admin<S: State>(state: &mut S, at: Context, user: u64, admin: bool) -> Result<(), Rejection<S::Error>> {
     let flags = account(state, user)?.flags;
     if flags.admin == admin {
@@ -128,18 +142,20 @@ fn set_admin<S: State>(state: &mut S, at: Context, user: u64, admin: bool) -> Re
         state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
         state.write(&Change::InvitationsDropped(InvitationFilter::FirstAdmin))?;
     } else {
-        // Otherwise an administrator could demote another one, and then take over the account.
-        require(at.user == 0 || at.user == user, AdminRefusal::NeedsOperator)?;
+        require(at.user == user || outranks(state, at.user, flags)?, AdminRefusal::NeedsOperator)?;
         require_other_admin(state, user)?;
         state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
     }
-    change_flags(state, user, |flags| flags.admin = admin)?;
+    let promoted_ms = if admin { next_promotion_ms(state, at)? } else { 0 };
+    change_flags(state, user, |flags| (flags.admin, flags.promoted_ms) = (admin, promoted_ms))?;
     Ok(audit::record(state, at, if admin { AdminAct::Promote } else { AdminAct::Demote }, Subject::user(user))?)
 }
 
 /// An operator may suspend even the last administrator, whose account may have been stolen.
 fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, suspended: bool) -> Result<(), Rejection<S::Error>> {
-    if target(state, at, user)?.flags.suspended == suspended {
+    let flags = account(state, user)?.flags;
+    require(outranks(state, at.user, flags)?, AdminRefusal::NeedsOperator)?;
+    if flags.suspended == suspended {
         return Ok(());
     }
     if suspended {

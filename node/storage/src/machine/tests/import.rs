@@ -61,7 +61,14 @@ fn items() -> Vec<Item<'static>> {
         Item::Publish { conversation: 1, settings: LAB, history_from: 1, days: 0 },
         Item::Policy { setting: Setting::MessageDays, value: 9 },
         Item::Policy { setting: Setting::DefaultRoom, value: 1 },
-        Item::Activate { person: 1, password_hash: "secret", admin: true, suspended: false, reset_ms: 0 },
+        Item::Activate {
+            person: 1,
+            password_hash: "secret",
+            admin: true,
+            suspended: false,
+            reset_ms: 0,
+            promoted_ms: 0,
+        },
     ];
     [&[begin(items.len() as u64 + 1)], &items[..]].concat()
 }

@@ -140,7 +140,14 @@ impl Source {
         items.push(Item::Block { person: people, blocked: people - 1 });
         items.push(Item::Publish { conversation: room, settings, history_from: 0, days: 0 });
         for (person, (_, password_hash)) in (1..).zip(&self.people) {
-            items.push(Item::Activate { person, password_hash, admin: false, suspended: person == 4, reset_ms: 0 });
+            items.push(Item::Activate {
+                person,
+                password_hash,
+                admin: false,
+                suspended: person == 4,
+                reset_ms: 0,
+                promoted_ms: 0,
+            });
         }
         items.insert(0, Item::Begin { people, conversations: 2, items: items.len() as u64 + 1 });
         items

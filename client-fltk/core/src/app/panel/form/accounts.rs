@@ -49,6 +49,11 @@ pub(super) fn one(app: &App, account: &AccountInfo) -> Vec<Row> {
     }
     if account.admin {
         rows.push(Row::text(strings::OTHER_ADMINISTRATOR));
+        rows.push(link(strings::DEMOTE_ITEM, AccountAction::Demote));
+        rows.push(match account.suspended {
+            true => link(strings::END_SUSPENSION_ITEM, AccountAction::Unsuspend),
+            false => link(strings::SUSPEND_ITEM, AccountAction::Suspend),
+        });
         return rows;
     }
     if account.suspended {
@@ -85,6 +90,9 @@ pub(super) fn question(action: AccountAction, person: &Person) -> Question {
     let (title, button, is_danger, text) = match action {
         AccountAction::Promote => {
             (strings::promote_title(&name), strings::MAKE_ADMINISTRATOR, false, strings::promote_question(&user))
+        }
+        AccountAction::Demote => {
+            (format!("{}?", strings::DEMOTE), strings::DEMOTE, true, strings::demote_question(&user))
         }
         AccountAction::StepDown => (
             strings::STEP_DOWN_TITLE.to_owned(),

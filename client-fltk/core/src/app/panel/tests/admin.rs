@@ -252,7 +252,7 @@ fn account_offers_only_the_actions_that_apply() {
     assert_eq!(actions(bo()), ["Reset password…", "Make administrator…"]);
     assert_eq!(actions(AccountInfo { suspended: true, ..bo() }), ["End suspension…", "Delete account…"]);
     assert_eq!(actions(AccountInfo { person: bot, ..bo() }), ["Replace token…", "Revoke token…"]);
-    assert_eq!(actions(AccountInfo { admin: true, ..bo() }), [""; 0]);
+    assert_eq!(actions(AccountInfo { admin: true, ..bo() }), ["Remove as administrator…", "Suspend…"]);
     assert_eq!(actions(AccountInfo { admin: true, person: person(ME), ..bo() }), ["Step down as administrator…"]);
 }
 

@@ -281,7 +281,7 @@ fn command(action: &Action, edits: &Edits, open: u64, secret: Option<&Secret>) -
             let administer = |act| Command::administer(act, person.user);
             match action {
                 AccountAction::Promote => administer(AdminAct::Promote),
-                AccountAction::StepDown => administer(AdminAct::Demote),
+                AccountAction::StepDown | AccountAction::Demote => administer(AdminAct::Demote),
                 AccountAction::Suspend => administer(AdminAct::Suspend),
                 AccountAction::Unsuspend => administer(AdminAct::Unsuspend),
                 AccountAction::Delete => administer(AdminAct::DeleteAccount),
@@ -402,6 +402,7 @@ pub(in crate::app) fn applied(
         Action::Account(
             AccountAction::Promote
             | AccountAction::StepDown
+            | AccountAction::Demote
             | AccountAction::Suspend
             | AccountAction::Unsuspend
             | AccountAction::RevokeToken
@@ -478,7 +479,7 @@ fn result(model: &Model, action: &Action) -> String {
         Action::Account(action, person) => {
             let predicate = match action {
                 AccountAction::Promote => strings::DONE_PROMOTED,
-                AccountAction::StepDown => strings::DONE_STEPPED_DOWN,
+                AccountAction::StepDown | AccountAction::Demote => strings::DONE_STEPPED_DOWN,
                 AccountAction::Suspend => strings::DONE_SUSPENDED,
                 AccountAction::Unsuspend => strings::DONE_UNSUSPENDED,
                 AccountAction::ResetLink => strings::DONE_RESET_LINK,

@@ -28,10 +28,10 @@ fn ordinary_user_cannot_administer() {
 }
 
 #[test]
-fn only_an_operator_acts_against_another_administrator() {
-    let (mut f, [ann, bob]) = Fixture::administered(["ann", "bob"]);
-    f.write(ann, op(Administer::SetAdmin { user: bob, admin: true }));
-    assert_eq!(f.last_audited(), (AdminAct::Promote, ann, bob));
+fn only_an_operator_acts_against_an_earlier_administrator() {
+    let (mut f, [bob, ann]) = Fixture::administered(["bob", "ann"]);
+    f.write(bob, op(Administer::SetAdmin { user: ann, admin: true }));
+    assert_eq!(f.last_audited(), (AdminAct::Promote, bob, ann));
     let writes = [
         op(Invite { digest: [1; 32], uses: 1, valid_ms: 1000, rooms: vec![], user: bob }),
         op(Administer::SetSuspended { user: bob, suspended: true }),
@@ -115,4 +115,13 @@ fn bot_has_no_password_of_its_own_and_no_role() {
     assert_eq!(f.last_audited(), (AdminAct::RevokeBotToken, ann, bot));
     assert_eq!(f.write(bot, ops::send_to("ann", "hello")), refused(Refusal::DeviceGone));
     assert_eq!(f.apply(command(auth, ops::add_device(9, "bot", None))), refused(Refusal::PasswordChanged));
+}
+
+#[test]
+fn administrator_suspends_and_demotes_a_later_one() {
+    let (mut f, [ann, bob]) = Fixture::administered(["ann", "bob"]);
+    f.accept(ann, op(Administer::SetAdmin { user: bob, admin: true }));
+    f.accept(ann, op(Administer::SetSuspended { user: bob, suspended: true }));
+    f.accept(ann, op(Administer::SetAdmin { user: bob, admin: false }));
+    assert_eq!(f.last_audited(), (AdminAct::Demote, ann, bob));
 }
