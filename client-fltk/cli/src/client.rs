@@ -18,6 +18,7 @@ use wire::v2::{Request, request};
 use crate::CliError;
 use crate::output::CHAT;
 use crate::output::warn;
+use crate::password;
 use crate::who::{Who, own_room, room_hint};
 
 /// Time to wait for a server when the profile holds what was asked for.
@@ -45,6 +46,8 @@ pub(crate) struct Client {
     /// Outbox keys of this program's writes. Other programs may write to the same outbox.
     keys: HashMap<Ticket, u64>,
     pub(crate) timeout: Duration,
+    /// Where the password comes from if a write needs it again.
+    pub(crate) passwords: password::Source,
 }
 
 impl Client {
@@ -91,7 +94,14 @@ impl Client {
     }
 
     fn with(backend: Backend, model: Model, timeout: Duration) -> Self {
-        Self { backend, model, answers: HashMap::new(), keys: HashMap::new(), timeout }
+        Self {
+            backend,
+            model,
+            answers: HashMap::new(),
+            keys: HashMap::new(),
+            timeout,
+            passwords: password::Source { stdin: false },
+        }
     }
 
     fn is_attached(&self) -> bool {
@@ -246,7 +256,13 @@ impl Client {
 
     /// Sends a write and waits until it is stored. Without an answer in time it is cancelled, if that is possible.
     pub(crate) fn write(&mut self, command: Command) -> Result<Answer, CliError> {
-        let ticket = self.write_unchecked(command)?;
+        let mut ticket = self.write_unchecked(command.clone())?;
+        if self.is_refused_with(ticket, Code::PasswordNeeded) {
+            warn("this needs your password again");
+            let password = self.passwords.known("Password: ", "SAMIRA_PASSWORD")?;
+            self.ask(Command::Reauthenticate(password.wire().into()))?;
+            ticket = self.write_unchecked(command)?;
+        }
         self.answer(ticket)
     }
 

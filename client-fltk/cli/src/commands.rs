@@ -48,6 +48,7 @@ pub(crate) fn run(
     let open = || Client::open(settings.clone(), timeout);
     let connected = || {
         let mut client = open()?;
+        client.passwords.stdin = secrets.stdin;
         client.connect()?;
         Ok::<_, CliError>(client)
     };

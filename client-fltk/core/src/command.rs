@@ -195,6 +195,9 @@ pub enum Command {
         /// New password.
         new: Password,
     },
+    /// Proves the password again, after a write was refused for lack of a recent one. It holds [`Password::wire`], because
+    /// programs that are attached to a profile need it too.
+    Reauthenticate(Text),
     /// Deletes the account, or only counts the unread messages that this would lose. Answered with [`Answer::Count`].
     #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
     DeleteAccount {

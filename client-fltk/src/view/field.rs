@@ -199,16 +199,14 @@ struct AccessibleField {
 impl Accessible for AccessibleField {
     fn nodes(&self, _: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
         let Field { input, hint, is_wrong, name, .. } = &self.field;
-        let role = match self.kind {
-            FieldKind::Line => Role::TextInput,
-            FieldKind::Secret => Role::PasswordInput,
-        };
+        let is_secret = self.kind == FieldKind::Secret || input.get_type::<InputType>() == InputType::Secret;
+        let role = if is_secret { Role::PasswordInput } else { Role::TextInput };
         let (name, hint) = (name.borrow(), hint.borrow());
         let mut node = node_of(input, role, if name.is_empty() { &hint } else { &name });
         if !name.is_empty() && !hint.is_empty() {
             node.set_placeholder(hint.as_str());
         }
-        if self.kind == FieldKind::Line {
+        if !is_secret {
             node.set_value(input.value());
         }
         if is_wrong.get() {

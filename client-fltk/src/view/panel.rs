@@ -125,6 +125,7 @@ impl Panel {
             widget.place(left, top + label.h, width, sizes::FIELD);
             widget.set_name(field.label);
             widget.hint(field.hint);
+            widget.conceal(field.field == client_core::app::panel::Field::Password);
             widget.set_value(&field.value);
             widget.sync(ui, wrong == Some(field.field));
             layout.fields.push((field.field, field.label, label));

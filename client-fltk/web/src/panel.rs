@@ -125,6 +125,7 @@ fn text_field(ui: Ui, shown: Memo<Form>, at: usize) -> AnyView {
             panel::Field::Name => ("panel-name", Kind::Text),
             panel::Field::Topic => ("panel-topic", Kind::Text),
             panel::Field::Reason => ("panel-reason", Kind::Text),
+            panel::Field::Password => ("panel-password", Kind::Password),
             panel::Field::Date => ("panel-date", Kind::Date),
             panel::Field::Filter => ("panel-filter", Kind::Search),
             panel::Field::Uses => ("panel-uses", Kind::Number),

@@ -356,6 +356,7 @@ impl Effects {
             | Change::DeviceAdded { .. }
             | Change::LegacyDeviceAdded { .. }
             | Change::DeviceSeen { .. }
+            | Change::PasswordEntered { .. }
             | Change::DeviceForgotten { .. }
             | Change::TokenSet { .. }
             | Change::TokenDropped { .. }

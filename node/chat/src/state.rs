@@ -735,4 +735,11 @@ pub enum Change<'a> {
         /// Some of the keys from before this time are removed.
         since_ms: u64,
     },
+    /// The password was entered again on a device.
+    PasswordEntered {
+        /// Id of the device.
+        device: u64,
+        /// Time in milliseconds since 1970.
+        time_ms: u64,
+    },
 }

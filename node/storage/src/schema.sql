@@ -105,7 +105,9 @@ CREATE TABLE devices (
     -- NULL while it is logged in.
     revoked_ms  INTEGER,
     -- 1 if it represents all legacy clients of the user at the address in `name`.
-    legacy      INTEGER NOT NULL DEFAULT 0
+    legacy      INTEGER NOT NULL DEFAULT 0,
+    -- When the password was last entered on it.
+    password_ms INTEGER NOT NULL DEFAULT 0
 );
 CREATE INDEX devices_by_user ON devices (user) WHERE revoked_ms IS NULL;
 -- For pruning tombstones.

@@ -88,6 +88,7 @@ fn grpc_messages_have_the_v2_keys() {
         invite InviteRequest,
         bot SetBotRequest,
         webhook AddWebhookRequest,
+        reauthenticate ReauthenticateRequest,
         accounts ListAccountsRequest,
         reports ListReportsRequest,
         audit GetAuditLogRequest,

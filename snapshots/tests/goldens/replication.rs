@@ -110,6 +110,7 @@ fn ops_match_the_goldens() {
     goldens! {
             signup: signup,
             password: SetPassword { password_hash },
+        reauthenticate: Reauthenticate { device: 11 },
             delete_account: DeleteAccount,
             bind_address: BindAddress { address: ADDRESS, for_ms: 86_400_000 },
             open: OpenConversation { other: "bob" },
@@ -380,6 +381,7 @@ fn admin_refusals_match_the_goldens() {
         ("refusal_admin_too_many_reports", AdminRefusal::TooManyReports),
         ("refusal_admin_default_room_private", AdminRefusal::DefaultRoomPrivate),
         ("refusal_admin_room_creation", AdminRefusal::RoomCreation),
+        ("refusal_admin_needs_password", AdminRefusal::NeedsPassword),
         ("refusal_admin_direct_messages", AdminRefusal::DirectMessages),
         ("refusal_admin_webhooks", AdminRefusal::Webhooks),
     ] {

@@ -263,6 +263,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Discard(request::Discard { key: 77 }),
         Request::Fetch(request::Fetch { file: 4709 }),
         Request::Webhook(request::Webhook { conversation: 8, nickname: "Alerts", digest: DIGEST, seq: 90 }),
+        Request::Reauthenticate(request::Reauthenticate { password: PASSWORD }),
     ]
 }
 

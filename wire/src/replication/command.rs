@@ -418,6 +418,8 @@ pub enum AdminRefusal {
     Webhooks,
     /// The policy allows direct messages only with an administrator.
     DirectMessages,
+    /// The password was not entered recently on this device.
+    NeedsPassword,
 }
 
 /// Reason why a write in a room is refused. Variants are only ever appended.

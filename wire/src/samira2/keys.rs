@@ -239,6 +239,7 @@ pub const KEYS: &[&str] = &[
     "direct_messages",
     "creator",
     "webhooks",
+    "reauthenticate",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

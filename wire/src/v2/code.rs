@@ -150,6 +150,8 @@ codes! {
     FileTooLarge = 230 GiveUp,
     /// No majority of the servers has space for the file. Text still works.
     FilesFull = 231 GiveUp,
+    /// The write needs a recent password. Send `reauthenticate`, and then the write under a new number.
+    PasswordNeeded = 232 GiveUp,
 }
 
 impl Code {

@@ -230,6 +230,8 @@ requests! {
     fetch: Fetch(Fetch) => transfer, LoggedIn open None, Fetch;
     /// For owners of a room: adds an incoming webhook to it. Removing the webhook from the room revokes it.
     webhook: Webhook(Webhook<'a>) => done, LoggedIn open IdempotentWrite, AddWebhook, log 30;
+    /// Proves the password again, for the writes that need a recent one.
+    reauthenticate: Reauthenticate(Reauthenticate<'a>) => done, LoggedIn secret Write, Reauthenticate, log 31;
 }
 
 /// One row of the table of requests.
@@ -489,6 +491,12 @@ messages! {
         password: &'a str,
         /// New password, as the lowercase hexadecimal form of its SHA-256.
         new_password: &'a str,
+    }
+
+    /// Content of [`Request::Reauthenticate`].
+    Reauthenticate<'a> {
+        /// Password, as the lowercase hexadecimal form of its SHA-256.
+        password: &'a str,
     }
 
     /// Content of [`Request::Revoke`].

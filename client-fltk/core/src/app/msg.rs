@@ -290,6 +290,13 @@ pub enum Purpose {
         /// Code or token that the write creates.
         secret: Option<Secret>,
     },
+    /// The password that an action needs.
+    Reauthenticate {
+        /// Id of the page.
+        page: u64,
+        /// The action to repeat.
+        action: Action,
+    },
     /// Changes a setting of the account.
     Setting(Setting),
     /// Fetches the list of devices, or logs one of them out.

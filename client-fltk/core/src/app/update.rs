@@ -646,6 +646,9 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::ReportCount, Ok(Answer::Reports(page))) => app.report_count.set(&page),
         (Purpose::Alerts, Ok(Answer::Health(health))) => panel::admin::polled(app, health),
         (Purpose::Policy | Purpose::ReportCount | Purpose::Alerts, _) => {}
+        (Purpose::Reauthenticate { page, action }, outcome) => {
+            return panel::admin::reauthenticated(app, page, action, outcome.err().as_ref().map(refusal));
+        }
         (Purpose::Admin { page, action, secret }, outcome) => {
             return panel::admin::applied(app, page, &action, secret.as_ref(), outcome);
         }

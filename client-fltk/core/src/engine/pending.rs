@@ -198,6 +198,7 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
         Command::OpenConversation { username } => Request::Open(request::Open { username }),
         &Command::Fetch { file } => Request::Fetch(request::Fetch { file }),
         Command::Revoke { device } => Request::Revoke(request::Revoke { device: *device }),
+        Command::Reauthenticate(password) => Request::Reauthenticate(request::Reauthenticate { password }),
         Command::ChangePassword { old, new } => {
             Request::Password(request::Password { password: old.wire(), new_password: new.wire() })
         }

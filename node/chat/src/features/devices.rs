@@ -121,6 +121,7 @@ impl Op for LoginDevice<'_> {
             state.write(&Change::TokenSet { device, hash, role: TokenRole::Current, rank: 1 })?;
         }
         state.write(&Change::DeviceSeen { id: device, name: Some(name), time_ms: at.time_ms })?;
+        state.write(&Change::PasswordEntered { device, time_ms: at.time_ms })?;
         Ok(Outcome::DeviceAdded { device })
     }
 
@@ -318,7 +319,7 @@ pub(crate) fn log_out<S: State>(
 }
 
 /// The device with this id. It is refused unless `user` is logged in on it.
-fn own_device<S: State>(state: &S, user: u64, device: u64) -> Result<Device, Rejection<S::Error>> {
+pub(super) fn own_device<S: State>(state: &S, user: u64, device: u64) -> Result<Device, Rejection<S::Error>> {
     let found = state.device(device)?.filter(|found| found.live && found.user == user);
     found.ok_or(Rejection::Refused(Refusal::DeviceGone))
 }

@@ -18,6 +18,7 @@ pub mod messages;
 pub(crate) mod nodes;
 pub mod notifications;
 pub mod pins;
+pub mod reauthentication;
 pub mod receipts;
 pub mod retention;
 pub mod revisions;
@@ -55,6 +56,7 @@ crate::op::ops! {
     delete: messages::DeleteMessages<'a>,
     notify: notifications::SetNotify,
     pin: pins::SetPinned,
+    reauthenticate: reauthentication::Reauthenticate,
     mark: receipts::AdvanceReceipts,
     clear: receipts::ClearView,
     edit: revisions::EditMessage<'a>,

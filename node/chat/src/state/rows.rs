@@ -91,6 +91,8 @@ pub struct Device {
     pub legacy: bool,
     /// Time of the last recorded use, in milliseconds since 1970.
     pub seen_ms: u64,
+    /// When the password was last entered on it, in milliseconds since 1970.
+    pub password_ms: u64,
 }
 
 /// Reason for the logout of a device. A connected device receives it; the state does not store it.

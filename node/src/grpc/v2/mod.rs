@@ -142,6 +142,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("view_limit", request, |reply| reply.done).await
     }
 
+    async fn reauthenticate(&self, request: Request<pb::ReauthenticateRequest>) -> Answer<pb::Done> {
+        self.ask("reauthenticate", request, |reply| reply.done).await
+    }
+
     async fn change_password(&self, request: Request<pb::ChangePasswordRequest>) -> Answer<pb::Done> {
         self.ask("password", request, |reply| reply.done).await
     }

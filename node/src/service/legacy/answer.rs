@@ -126,6 +126,7 @@ pub(super) fn admin_refusal_text(refusal: &AdminRefusal) -> ErrorText {
         | AdminRefusal::TooManyReports
         | AdminRefusal::DefaultRoomPrivate
         | AdminRefusal::Webhooks
+        | AdminRefusal::NeedsPassword
         | AdminRefusal::RoomCreation => text::REFUSED.into(),
     }
 }

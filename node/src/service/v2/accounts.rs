@@ -3,7 +3,7 @@
 use chat_state::features::accounts::password_digest;
 use chat_state::features::admin::ResetPassword;
 use chat_state::features::settings::check_nickname;
-use chat_state::features::{AddDevice, DeleteAccount, LoginDevice, RevokeDevice, SetPassword};
+use chat_state::features::{AddDevice, DeleteAccount, LoginDevice, Reauthenticate, RevokeDevice, SetPassword};
 use chat_state::op::EncodedOp;
 use chat_state::state::{Lookup, Revocation};
 use sha2::{Digest, Sha256};
@@ -53,6 +53,7 @@ pub(super) enum AccountJob {
     Devices { skip: u64 },
     Revoke { device: u64 },
     Password { old: String, new: String },
+    Reauthenticate { password: String },
     Delete { password: String, confirm: bool },
 }
 
@@ -64,6 +65,7 @@ impl std::fmt::Debug for AccountJob {
             AccountJob::Devices { .. } => "Devices",
             AccountJob::Revoke { .. } => "Revoke",
             AccountJob::Password { .. } => "Password",
+            AccountJob::Reauthenticate { .. } => "Reauthenticate",
             AccountJob::Delete { .. } => "Delete",
         })
     }
@@ -339,6 +341,11 @@ pub(super) async fn run<C: Cluster>(
             written_with(&backend.write(auth, &EncodedOp::new(&SetPassword { password_hash: &hash })).await?)?;
             let update = Update::Revoked(Box::new(Rejection::revoked(Revocation::PasswordChanged)));
             Ok(Done { update, ..requester.reply(answer::done()) })
+        }
+        AccountJob::Reauthenticate { password } => {
+            let auth = prove(backend, who, password, true).await?;
+            written_with(&backend.write(auth, &EncodedOp::new(&Reauthenticate { device })).await?)?;
+            Ok(requester.reply(answer::done()))
         }
         AccountJob::Delete { password, confirm } => {
             let auth = prove(backend, who, password, confirm).await?;

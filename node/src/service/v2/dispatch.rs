@@ -162,6 +162,9 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
         Request::Password(password) => {
             account(AccountJob::Password { old: password.password.to_owned(), new: password.new_password.to_owned() })
         }
+        Request::Reauthenticate(request) => {
+            account(AccountJob::Reauthenticate { password: request.password.to_owned() })
+        }
         Request::Devices(page) => account(AccountJob::Devices { skip: page.skip }),
         Request::Revoke(revoke) => account(AccountJob::Revoke { device: revoke.device }),
         Request::DeleteAccount(delete) => {

@@ -565,6 +565,7 @@ impl Rows for Tx<'_> {
             Change::DeviceAdded { id, user, name, time_ms } => self.add_device(id, user, name, time_ms, false)?,
             Change::LegacyDeviceAdded { id, user, name, time_ms } => self.add_device(id, user, name, time_ms, true)?,
             Change::DeviceSeen { id, name, time_ms } => self.touch_device(id, name, time_ms)?,
+            Change::PasswordEntered { device, time_ms } => self.note_password(device, time_ms)?,
             Change::DeviceRevoked { id, time_ms, why, .. } => self.revoke_device(id, time_ms, why)?,
             Change::DeviceForgotten { id, .. } => self.forget_device(id)?,
             Change::TokenSet { device, hash, role, rank } => device_rows::set_token(db, device, hash, role, rank)?,

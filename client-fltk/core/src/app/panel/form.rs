@@ -226,6 +226,7 @@ pub fn form(app: &App) -> Option<Form> {
         fields,
         submits: matches!(page.screen, Screen::Create | Screen::Settings | Screen::Add | Screen::Date)
             || (matches!(page.screen, Screen::React(..)) && !page.filter.trim().is_empty())
+            || page.edits.password.is_some()
             || matches!(&page.screen, Screen::Admin(screen) if admin::submits(screen)),
         status: page.status.clone().or(waiting),
         rows,

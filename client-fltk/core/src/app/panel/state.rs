@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::admin::{Action, AdminScreen, Fetched};
 use crate::admin::Invitation;
 use crate::command::{ListedMember, ListedRoom};
-use crate::model::{Message, Person, Role, RoomSettings};
+use crate::model::{Message, Person, Role, RoomSettings, Text};
 use crate::secret::Secret;
 
 /// Content of the panel.
@@ -125,6 +125,8 @@ pub enum Field {
     Days,
     /// Reason for a report.
     Reason,
+    /// The user's own password, which views conceal.
+    Password,
     /// Day to jump to.
     Date,
 }
@@ -210,6 +212,8 @@ pub(super) struct Edits {
     pub(super) uses: Option<String>,
     pub(super) days: Option<String>,
     pub(super) reason: String,
+    /// The password, once a server has asked for it.
+    pub(super) password: Option<Text>,
     /// Rooms of an invitation.
     pub(super) rooms: BTreeSet<u64>,
     /// True once the link on the screen was copied.

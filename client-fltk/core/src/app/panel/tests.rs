@@ -66,9 +66,13 @@ fn choose(app: &mut App, label: &str) -> Vec<Cmd> {
 /// Answers the last of the panel's requests among `cmds`.
 fn answer(app: &mut App, cmds: &[Cmd], outcome: Result<Answer, Failure>) -> Vec<Cmd> {
     let purpose = cmds.iter().rev().find_map(|cmd| match cmd {
-        Cmd::Ask(_, purpose @ (Purpose::Listing { .. } | Purpose::Room { .. } | Purpose::Admin { .. })) => {
-            Some(purpose.clone())
-        }
+        Cmd::Ask(
+            _,
+            purpose @ (Purpose::Listing { .. }
+            | Purpose::Room { .. }
+            | Purpose::Admin { .. }
+            | Purpose::Reauthenticate { .. }),
+        ) => Some(purpose.clone()),
         _ => None,
     });
     update(app, Msg::Answered(purpose.unwrap(), outcome), NOW)

@@ -61,6 +61,7 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
                 Field::Uses => page.edits.uses = Some(text),
                 Field::Days => page.edits.days = Some(text),
                 Field::Reason => page.edits.reason = text,
+                Field::Password => page.edits.password = Some(text.into()),
                 Field::Date => page.filter = text,
                 Field::Filter => {
                     page.filter = text;

@@ -12,6 +12,7 @@ use wire::v2::{Code, request};
 use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::features::accounts::{self, change_flags, log_out_everywhere, require_other_admin};
 use crate::features::audit::{self, may_administer, require_admin};
+use crate::features::reauthentication::require_recent_password;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::WebhookFilter;
 use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
@@ -88,6 +89,7 @@ impl Op for Administer {
             Administer::Delete { user, with_messages } => {
                 require_other_admin(state, user)?;
                 target(state, at, user)?;
+                require_recent_password(state, at)?;
                 accounts::delete(state, at, user)?;
                 for sender in [user].into_iter().chain(state.webhooks(WebhookFilter::EverMadeBy(user))?) {
                     change_flags(state, sender, |flags| flags.erasing |= with_messages)?;
@@ -138,12 +140,14 @@ fn set_admin<S: State>(state: &mut S, at: Context, user: u64, admin: bool) -> Re
     }
     if admin {
         require(!flags.bot, AdminRefusal::IsBot)?;
+        require_recent_password(state, at)?;
         // Whoever holds one of these links would become an administrator.
         state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
         state.write(&Change::InvitationsDropped(InvitationFilter::FirstAdmin))?;
     } else {
         require(at.user == user || outranks(state, at.user, flags)?, AdminRefusal::NeedsOperator)?;
         require_other_admin(state, user)?;
+        require_recent_password(state, at)?;
         state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
     }
     let promoted_ms = if admin { next_promotion_ms(state, at)? } else { 0 };
@@ -157,6 +161,9 @@ fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, suspended: boo
     require(outranks(state, at.user, flags)?, AdminRefusal::NeedsOperator)?;
     if flags.suspended == suspended {
         return Ok(());
+    }
+    if flags.admin {
+        require_recent_password(state, at)?;
     }
     if suspended {
         log_out_everywhere(state, at, user, Revocation::Suspended)?;

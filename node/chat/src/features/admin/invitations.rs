@@ -17,6 +17,7 @@ use super::accounts::target;
 use crate::admin::{Invitation, InvitationFilter, Subject};
 use crate::features::accounts::{PASSWORD_HASH_BYTES_MAX, set_password};
 use crate::features::audit::{self, may_administer, require_admin};
+use crate::features::reauthentication::require_recent_password;
 use crate::features::rooms::settings::Settings;
 use crate::features::signup::may_invite;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
@@ -99,6 +100,7 @@ impl Op for Invite {
         } else {
             let flags = target(state, at, user)?.flags;
             require(!flags.bot, AdminRefusal::IsBot)?;
+            require_recent_password(state, at)?;
             if at.user != 0 {
                 valid_ms = valid_ms.min(RESET_VALID_MS_MAX);
             }

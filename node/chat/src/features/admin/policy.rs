@@ -3,11 +3,12 @@
 use serde::{Deserialize, Serialize};
 use wire::replication::command::{AdminRefusal, Outcome, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
-use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::admin::{AdminAct, Setting, shortens_retention};
 use wire::v2::{Code, request};
 
 use crate::admin::Subject;
 use crate::features::audit::{self, may_administer, require_admin};
+use crate::features::reauthentication::require_recent_password;
 use crate::features::rooms::settings::set_retention;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::RoomState;
@@ -57,6 +58,9 @@ impl Op for SetPolicy {
             return set_retention(state, at, room, value);
         }
         require_admin(state, at)?;
+        if setting == Setting::MessageDays && shortens_retention(state.setting(setting)?, value) {
+            require_recent_password(state, at)?;
+        }
         let room = if setting == Setting::DefaultRoom { value } else { 0 };
         if room != 0 {
             // New accounts join without a notice, so this must not be a silent way into a private room.

@@ -7,7 +7,7 @@ use wire::limits::{EXPIRED_MESSAGES_PER_COMMAND_MAX, ITEMS_PER_REQUEST_MAX, TOPI
 use wire::replication::command::{AdminRefusal, Outcome, Reach, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
 use wire::text::CharAt;
-use wire::v2::admin::{AdminAct, Setting};
+use wire::v2::admin::{AdminAct, Setting, shortens_retention};
 use wire::v2::room::{Act, Role};
 use wire::v2::{Code, request};
 use wire::{names, v2};
@@ -19,6 +19,7 @@ use crate::admin::Subject;
 use crate::features::accounts;
 use crate::features::audit::{self, is_admin};
 use crate::features::blocks::refuse_if_blocked;
+use crate::features::reauthentication::require_recent_password;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Retention, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, change_number, key_is_bounded, name_is_bounded, require};
@@ -246,6 +247,9 @@ pub(crate) fn set_retention<S: State>(state: &mut S, at: Context, id: u64, days:
     require(own == Role::Owner || is_admin, RoomRefusal::NeedsOwner)?;
     if was.retention.days == days {
         return Ok(Outcome::Done);
+    }
+    if shortens_retention(was.retention.days, days) {
+        require_recent_password(state, at)?;
     }
     let (retention, changed) = (Retention { days, ..was.retention }, change_number(state));
     state.write(&Change::RoomSet {

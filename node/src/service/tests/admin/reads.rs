@@ -143,6 +143,8 @@ async fn expiry_in_a_room_is_pushed_as_a_summary_with_the_new_floor() {
     let number = node.post(ann, room, "old").await;
     let policy = json!({"key": Setting::MessageDays.number(), "value": 1, "conversation": room});
     node.apply(|machine| machine.later_than(machine.time_ms() + 2 * DAY_MS)).await;
+    assert_eq!(code(&node.try_write(ann, "set_policy", policy.clone()).await), 232);
+    node.get(ann, "reauthenticate", json!({"password": PASSWORD})).await;
     node.write(ann, "set_policy", policy).await;
     assert_eq!(node.summary(ann, room).await["room"]["days"], 1);
     node.forget_events();

@@ -17,7 +17,8 @@ impl Tx<'_> {
         is_legacy: bool,
     ) -> rusqlite::Result<()> {
         self.connection.write(
-            "INSERT INTO devices (id, user, name, created_ms, seen_ms, legacy) VALUES (?1, ?2, ?3, ?4, ?4, ?5)",
+            "INSERT INTO devices (id, user, name, created_ms, seen_ms, password_ms, legacy)
+             VALUES (?1, ?2, ?3, ?4, ?4, ?4, ?5)",
             params![sql(id), sql(user), name, sql(time_ms), is_legacy],
         )
     }
@@ -29,6 +30,11 @@ impl Tx<'_> {
         )?;
         self.cache.devices.get_mut().remove(&id);
         Ok(())
+    }
+
+    pub(super) fn note_password(&mut self, id: u64, time_ms: u64) -> rusqlite::Result<()> {
+        self.cache.devices.get_mut().remove(&id);
+        self.connection.write("UPDATE devices SET password_ms = ?2 WHERE id = ?1", [id, time_ms].map(sql))
     }
 
     pub(super) fn revoke_device(&mut self, id: u64, time_ms: u64, why: Revocation) -> rusqlite::Result<()> {

@@ -24,7 +24,7 @@ use crate::users::workload::{dial, think_and_continue};
 use crate::watch;
 
 /// Further refusals by the rules, after which a session can go on.
-const ADMIN_REFUSALS: [Code; 3] = [Code::LastAdmin, Code::NoSuchMessage, Code::NoSuchUser];
+const ADMIN_REFUSALS: [Code; 4] = [Code::PasswordNeeded, Code::LastAdmin, Code::NoSuchMessage, Code::NoSuchUser];
 
 pub(super) struct Session {
     user: u64,
@@ -104,6 +104,10 @@ impl Session {
 
     fn administer(&mut self, rng: &mut Rng) -> Result<()> {
         let (Some(command), before) = (actions::administer(rng), self.role()) else { return Ok(()) };
+        if self.user.is_multiple_of(2) {
+            let password = &accounts::credentials(self.user).1;
+            self.client.ask(Request::Reauthenticate(wire::v2::request::Reauthenticate { password }), |_| Ok(()))?;
+        }
         let is_accepted = self.write(&command)?;
         self.check_role(before, is_accepted, &command);
         Ok(())

@@ -112,7 +112,15 @@ pub(super) fn describe(app: &App, page: &Page, screen: &AdminScreen) -> (Vec<For
             rows.extend(listing.admin.health.is_some().then(|| Row::link(strings::CHECK_AGAIN, Input::Reload)));
             rows
         }
-        AdminScreen::Confirm(action) => confirm(app, listing, action),
+        AdminScreen::Confirm(action) => {
+            let password = page.edits.password.iter().map(|typed| FormField {
+                field: Field::Password,
+                label: strings::OWN_PASSWORD,
+                hint: "",
+                value: typed.to_string(),
+            });
+            return (password.collect(), confirm(app, listing, action));
+        }
         AdminScreen::Blocked => reports::blocked(model),
         &AdminScreen::Reported(sender) => reports::sent(model, sender),
         &AdminScreen::PasswordReset(time_ms) => accounts::reset_warning(time_ms),

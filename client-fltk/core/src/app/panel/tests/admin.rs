@@ -5,6 +5,7 @@ use wire::v2::{Request, request};
 use super::*;
 use crate::admin::Health;
 use crate::admin::{AccountInfo, AdminAct, AuditEntry, Invitation, Page, Policy, Report, Setting, SignupMode};
+use crate::app::panel::admin::{AccountAction, Action};
 use crate::app::panel::{AdminScreen, RowKind};
 use crate::app::tests::opened;
 use crate::app::tests::reads;
@@ -443,4 +444,24 @@ fn nickname_in_a_room_comes_with_the_user_name() {
     assert_eq!(app.model.sender_name(CHAT, BO), "U2");
     receive(&mut app, vec![Delta::Person(crate::model::Person { nickname: "Mrs Miller".into(), ..person(BO) })]);
     assert_eq!([CHAT, 0].map(|id| app.model.sender_name(id, BO)), ["Mrs Miller (@u2)", "Mrs Miller"]);
+}
+
+#[test]
+fn action_is_repeated_after_the_password_was_entered() {
+    let refusal = |code| Err(Failure::Refused(crate::model::Refusal { code, text: String::new() }));
+    let mut app = at_account(bo());
+    choose(&mut app, "Make administrator…");
+    let promote = Action::Account(AccountAction::Promote, person(BO));
+    let first = update(&mut app, Msg::Panel(Input::Act(promote)), LATER);
+    answer(&mut app, &first, refusal(Code::PasswordNeeded));
+    let submit = |app: &mut App| {
+        assert_eq!(form(app).unwrap().fields[0].value, "");
+        input(app, Input::Type(Field::Password, "secret".into()));
+        update(app, Msg::Panel(Input::Submit), LATER)
+    };
+    let wrong = submit(&mut app);
+    answer(&mut app, &wrong, refusal(Code::WrongPassword));
+    assert_eq!(form(&app).unwrap().status.unwrap().field, Some(Field::Password));
+    let Cmd::Ask(Command::Reauthenticate(_), purpose) = submit(&mut app).remove(0) else { panic!() };
+    assert_eq!(update(&mut app, Msg::Answered(purpose, Ok(Answer::Done)), LATER)[0], first[0]);
 }

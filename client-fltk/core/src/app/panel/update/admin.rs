@@ -15,9 +15,9 @@ use crate::app::panel::admin::{
 };
 use crate::app::panel::state::{Edits, Field, Listing, Screen, Status};
 use crate::app::{App, Cmd, Purpose, rooms, strings};
-use crate::command::{Answer, Command, Failure};
+use crate::command::{Answer, Command, Failure, Password};
 use crate::limits::DAY_MS;
-use crate::model::{Model, Role, RoomSettings};
+use crate::model::{Model, Role, RoomSettings, Text};
 use crate::qr;
 use crate::secret::Secret;
 
@@ -155,6 +155,7 @@ pub(super) fn submit(app: &mut App) -> Vec<Cmd> {
         AdminScreen::NewInvitation => act(app, Action::Invite),
         AdminScreen::NewReport(number) => act(app, Action::Report(number)),
         AdminScreen::Period(period) => submit_period(app, period),
+        AdminScreen::Confirm(ref action) if needs_password(app) => act(app, action.clone()),
         AdminScreen::Home
         | AdminScreen::People
         | AdminScreen::Account(_)
@@ -251,6 +252,7 @@ pub(super) fn act(app: &mut App, action: Action) -> Vec<Cmd> {
             }
             Vec::new()
         }
+        () if needs_password(app) => Vec::from_iter(reauthenticate(app, action)),
         () if action.needs_secret() => vec![Cmd::NewSecret(action)],
         () => send(app, action, Ok(None)),
     }
@@ -383,6 +385,12 @@ pub(in crate::app) fn applied(
         }
         return Vec::new();
     };
+    if matches!(&outcome, Err(Failure::Refused(why)) if why.code == Code::PasswordNeeded)
+        && matches!(page.screen, Screen::Admin(AdminScreen::Confirm(_)))
+    {
+        (page.edits.password, page.status) = (Some(Text::default()), Some(Status::info(strings::PASSWORD_NEEDED)));
+        return vec![Cmd::FocusFirst];
+    }
     if let Err(failure) = outcome {
         let is_name =
             matches!(&failure, Failure::Refused(why) if matches!(why.code, Code::NameRefused | Code::NameTaken));
@@ -521,4 +529,30 @@ pub(in crate::app) fn polled(app: &mut App, health: Health) {
     if let Some(shown) = app.panel.pages.last_mut().and_then(|page| page.listing.admin.health.as_mut()) {
         *shown = health;
     }
+}
+
+fn needs_password(app: &App) -> bool {
+    app.panel.pages.last().is_some_and(|page| page.edits.password.is_some())
+}
+
+fn reauthenticate(app: &mut App, action: Action) -> Option<Cmd> {
+    let page = app.panel.pages.last_mut().filter(|page| !page.is_writing)?;
+    let typed = page.edits.password.replace(Text::default()).filter(|typed| !typed.is_empty())?;
+    page.is_writing = true;
+    Some(Cmd::Ask(
+        Command::Reauthenticate(Password::of(&typed).wire().into()),
+        Purpose::Reauthenticate { page: page.id, action },
+    ))
+}
+
+/// Repeats the action that needed the password, unless the user has left its page.
+pub(in crate::app) fn reauthenticated(app: &mut App, id: u64, action: Action, failure: Option<String>) -> Vec<Cmd> {
+    let Some(page) = app.panel.pages.last_mut().filter(|page| page.id == id) else { return Vec::new() };
+    page.is_writing = false;
+    if let Some(text) = failure {
+        page.status = Some(Status::error(text, Some(Field::Password)));
+        return vec![Cmd::FocusFirst];
+    }
+    page.edits.password = None;
+    act(app, action)
 }

@@ -125,3 +125,26 @@ fn administrator_suspends_and_demotes_a_later_one() {
     f.accept(ann, op(Administer::SetAdmin { user: bob, admin: false }));
     assert_eq!(f.last_audited(), (AdminAct::Demote, ann, bob));
 }
+
+#[test]
+fn takeover_and_destruction_need_a_recent_password() {
+    let (mut f, [ann, bob, cat]) = Fixture::administered(["ann", "bob", "cat"]);
+    let room = f.create_room(ann, super::super::rooms::PRIVATE, &[]);
+    let until_ms = f.time_ms() + wire::limits::RECENT_PASSWORD_MS;
+    f.later_than(until_ms);
+    let writes = [
+        op(Invite { digest: [1; 32], uses: 1, valid_ms: 1000, rooms: vec![], user: bob }),
+        op(Administer::SetAdmin { user: bob, admin: true }),
+        op(Administer::Delete { user: cat, with_messages: false }),
+        policy(Setting::MessageDays, 30),
+        op(SetPolicy { setting: Setting::MessageDays, value: 7, room }),
+    ];
+    let prove = op(chat_state::features::Reauthenticate { device: device_of(ann) });
+    assert_eq!(f.apply(with_password(bob, prove.clone())), refused(Refusal::DeviceGone));
+    for write in &writes {
+        assert_eq!(f.write(ann, write.clone()), no(AdminRefusal::NeedsPassword), "{write:?}");
+    }
+    f.accept(ann, op(Administer::SetSuspended { user: cat, suspended: true }));
+    f.apply(with_password(ann, prove));
+    writes.into_iter().for_each(|write| f.accept(ann, write));
+}
