@@ -211,3 +211,32 @@ test("a user's session", async (t) => {
     await old.getByRole("alert").getByText("This browser cannot run Samira.").waitFor();
   });
 });
+
+test("a pupil who was insulted and removed reports it, and the teacher sees that it was edited", async (t) => {
+  const cluster = await startCluster(t);
+  const [node] = cluster.nodes;
+  const enter = async (name) => {
+    const page = await (await startBrowser(t)).open(node.url);
+    await signUp(page, name);
+    return page;
+  };
+  const [pupil, teacher, bully] = [await enter("pupil"), await enter("teacher"), await cluster.user("bully")];
+  await node.command("account", "promote", "teacher");
+  const { user_id: id } = await node.command("account", "show", "pupil");
+  const conversation = await bully.createRoom("Trap", [{ id }], { public: false });
+  const { number } = await bully.send(conversation, "You are stupid");
+  await bully.write("edit", { conversation, number, text: "You are nice" });
+  await openConversation(pupil, "Trap");
+  await message(pupil, "You are nice").waitFor();
+  await bully.write("set_role", { conversation, users: [id], role: 2 });
+  await conversations(pupil).getByText("not a member").waitFor();
+
+  await message(pupil, "You are nice").getByText("You are nice").click({ button: "right" });
+  await pupil.getByRole("menuitem", { name: "Report…" }).click();
+  await button(pupil, "Send report").click();
+  await panel(pupil, "Report sent");
+  await openTab(teacher, "Admin");
+  await choose(teacher, "Reports");
+  await choose(teacher, "@bully in Trap");
+  await teacher.getByText("The message was edited before it was reported.").waitFor();
+});

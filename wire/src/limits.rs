@@ -256,9 +256,6 @@ pub const REPORTS_MAX: u64 = 1_000;
 /// Open reports of one user, so that one account cannot use up [`REPORTS_MAX`].
 pub const REPORTS_PER_USER_MAX: u64 = 20;
 
-/// Bytes of a reported message that are copied.
-pub const REPORT_TEXT_BYTES_MAX: usize = 4 << 10;
-
 /// Bytes of the reason for a report.
 pub const REPORT_REASON_BYTES_MAX: usize = 512;
 

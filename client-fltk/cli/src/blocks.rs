@@ -1,5 +1,7 @@
-//! `chat block`, `chat unblock` and `chat blocked`.
+//! `chat block`, `chat unblock`, `chat blocked` and `chat report`.
 
+use admin_cli::Cluster as _;
+use client_core::admin::SOLE_ADMIN_WARNING;
 use client_core::command::Command;
 use client_core::model::Person;
 use client_core::sanitize::for_line;
@@ -8,7 +10,9 @@ use wire::v2::{Request, request};
 
 use crate::client::Client;
 use crate::output::{Output, warn};
+use crate::remote::Remote;
 use crate::show::listed;
+use crate::who::Who;
 use crate::{CliError, json, room};
 
 pub(crate) fn block(mut client: Client, name: &str, out: &mut Output) -> Result<(), CliError> {
@@ -39,6 +43,26 @@ pub(crate) fn list(mut client: Client, out: &mut Output) -> Result<(), CliError>
     if people.is_empty() && !out.json {
         warn("you have blocked nobody");
     }
+    Ok(())
+}
+
+/// Reports the message whose number is the first of `words`, or else the room or person. The other words are the reason.
+pub(crate) fn report(mut client: Client, who: &str, words: &[String], out: &mut Output) -> Result<(), CliError> {
+    let number = words.first().and_then(|first| first.trim_start_matches('#').parse::<u64>().ok());
+    let reason = &words[usize::from(number.is_some())..].join(" ");
+    let (command, user) = if let (Who::Person(name), None) = (Who::parse(who)?, number) {
+        let user = room::person(&mut client, name)?.user;
+        (Command::report_person(user, reason), Some(user))
+    } else {
+        let (found, number) = (client.conversation(who)?, number.unwrap_or(0));
+        (Command::report(found.id, number, reason), found.messages.get(&number).map(|message| message.sender))
+    };
+    client.write(command)?;
+    let sole_admin = Remote::new(&mut client).policy(0, 0)?.sole_admin;
+    if user.map(|user| client.model.responsible_for(user)) == Some(sole_admin) {
+        warn(SOLE_ADMIN_WARNING);
+    }
+    out.done("reported to the administrators");
     Ok(())
 }
 

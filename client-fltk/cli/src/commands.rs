@@ -156,12 +156,7 @@ pub(crate) fn run(
         ChatCommand::Block { name } => blocks::block(connected()?, &name, out)?,
         ChatCommand::Unblock { name } => blocks::unblock(connected()?, &name, out)?,
         ChatCommand::Blocked => blocks::list(connected()?, out)?,
-        ChatCommand::Report { who, number, reason } => {
-            let mut client = connected()?;
-            let conversation = client.conversation(&who)?.id;
-            client.write(Command::report(conversation, number, &reason.join(" ")))?;
-            out.done("reported; the administrators have a copy of this message");
-        }
+        ChatCommand::Report { who, words } => blocks::report(connected()?, &who, &words, out)?,
         ChatCommand::Export => export(connected()?, out)?,
         ChatCommand::Admin { command } => admin::run(command, connected()?, out)?,
         ChatCommand::Devices { command: None } => {

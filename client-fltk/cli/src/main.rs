@@ -190,14 +190,13 @@ enum ChatCommand {
     },
     /// List the people that you have blocked
     Blocked,
-    /// Send a copy of somebody's message to the administrators
+    /// Report a message, a room or a person to the administrators
     Report {
         /// User name, room:NAME, or '#N' for conversation N
         who: String,
-        /// Message number, as shown by history
-        number: u64,
-        /// Why you report it
-        reason: Vec<String>,
+        /// Message number, as shown by history, unless you report the room or person; then why you report it
+        #[arg(value_name = "NUMBER] [REASON")]
+        words: Vec<String>,
     },
     /// Print all conversations and messages that you can see, as JSON Lines
     Export,

@@ -32,3 +32,25 @@ impl<T> Page<T> {
 pub fn invitation_warning(policy: &Policy) -> Option<&'static str> {
     (policy.signup == SignupMode::Closed.number()).then_some("Sign-up is closed, so invitations do not work.")
 }
+
+/// What an administrator must know about the copy in a report, as sentences.
+#[must_use]
+pub fn report_notes(report: &Report) -> Vec<String> {
+    let deleted = if report.text.is_empty() {
+        "The message was deleted before it was reported."
+    } else {
+        "The message has been deleted since."
+    };
+    let notes = [
+        (!report.webhook.is_empty()).then(|| {
+            format!("This is from the webhook “{}”, which @{} added.", report.webhook, report.person.username)
+        }),
+        report.edited.then(|| "The message was edited before it was reported. Earlier texts are not kept.".to_owned()),
+        report.deleted.then(|| deleted.to_owned()),
+    ];
+    notes.into_iter().flatten().collect()
+}
+
+/// Tells somebody who reports the only administrator that nobody will read it.
+pub const SOLE_ADMIN_WARNING: &str = "This person is the only administrator, and cannot see reports about themselves. \
+    Nobody will read yours until there is another one, so tell somebody you trust.";

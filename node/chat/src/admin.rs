@@ -54,21 +54,25 @@ pub enum InvitationFilter<'a> {
     Expired(u64),
 }
 
-/// A copy of a message that a user has reported.
-#[derive(Clone, PartialEq, Eq, Serialize)]
+/// A copy of what a user has reported: a message, a room or a person.
+#[derive(Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Report {
     /// Time of the report in milliseconds since 1970.
     pub time_ms: u64,
     /// Id of the user who has reported the message.
     pub by: u64,
-    /// Id of the conversation or room.
+    /// Id of the conversation or room; 0 for a person.
     pub conversation: u64,
-    /// Number of the message in it.
+    /// Number of the message in it; 0 for a room or a person.
     pub number: u64,
-    /// User id of the sender.
+    /// Id of the user who is responsible: the sender, the creator of a webhook, the owner of the room, or the person.
     pub sender: u64,
-    /// Text of the message, cut to [`wire::limits::REPORT_TEXT_BYTES_MAX`].
+    /// Text of the message, which is empty if it was deleted; the name and topic of the room; or the display name.
     pub text: String,
+    /// Whether the message had been edited.
+    pub edited: bool,
+    /// Name of the webhook through which `sender` has acted; empty for none.
+    pub webhook: String,
     /// The reason that the reporter gave.
     pub reason: String,
 }

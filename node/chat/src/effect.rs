@@ -357,6 +357,7 @@ impl Effects {
             | Change::LegacyDeviceAdded { .. }
             | Change::DeviceSeen { .. }
             | Change::PasswordEntered { .. }
+            | Change::MembershipEnded { .. }
             | Change::DeviceForgotten { .. }
             | Change::TokenSet { .. }
             | Change::TokenDropped { .. }

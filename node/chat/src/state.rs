@@ -196,6 +196,12 @@ pub trait Rows: Lookup + Sized {
     /// Reporter, conversation and message number of each open report.
     fn reported(&self) -> Result<Vec<(u64, u64, u64)>, Self::Error>;
 
+    /// Whether a message of a room was visible to `user` during a membership that has ended.
+    fn was_visible(&self, room: u64, user: u64, number: u64) -> Result<bool, Self::Error>;
+
+    /// Sender of a deleted message, as long as its tombstone exists.
+    fn deleted_sender(&self, conversation: u64, number: u64) -> Result<Option<u64>, Self::Error>;
+
     /// The highest number up to which a conversation's messages were stored before `before_ms`, with at most `count_max`
     /// undeleted ones. `None` if no row, message or tombstone, is that old.
     fn expired_upto(&self, conversation: u64, before_ms: u64, count_max: u32) -> Result<Option<u64>, Self::Error>;
@@ -741,5 +747,16 @@ pub enum Change<'a> {
         device: u64,
         /// Time in milliseconds since 1970.
         time_ms: u64,
+    },
+    /// A member leaves a room.
+    MembershipEnded {
+        /// Id of the room.
+        room: u64,
+        /// Id of the user.
+        user: u64,
+        /// Number above which the user could see the messages.
+        floor: u64,
+        /// Number of the newest message.
+        last: u64,
     },
 }

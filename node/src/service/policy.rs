@@ -16,6 +16,9 @@ pub(super) fn read(reader: &StateReader, request: &request::Policy, now_ms: u64)
     for setting in Setting::ALL {
         *policy.value_mut(setting) = reader.setting(setting)?;
     }
+    if let [only] = reader.admins()?[..] {
+        policy.sole_admin = only;
+    }
     if request.days != 0 {
         policy.count = reader.count_older(request.conversation, expired_before_ms(now_ms, request.days, 0))?;
     }

@@ -292,6 +292,15 @@ CREATE TABLE room_members (
 ) WITHOUT ROWID;
 CREATE INDEX room_members_by_role ON room_members (room, role, user);
 
+-- The messages above `floor` and up to `last` were sent to a user who has left since, and who may still report them.
+CREATE TABLE past_memberships (
+    room  INTEGER NOT NULL,
+    user  INTEGER NOT NULL,
+    floor INTEGER NOT NULL,
+    last  INTEGER NOT NULL,
+    PRIMARY KEY (room, user, floor)
+) WITHOUT ROWID;
+
 ---- Files (docs/adr/0055). Their bytes are in the directory `files` ----
 
 CREATE TABLE files (
@@ -370,7 +379,9 @@ CREATE TABLE reports (
     by            INTEGER NOT NULL REFERENCES users (id),
     conversation  INTEGER NOT NULL,
     number        INTEGER NOT NULL,
-    sender        INTEGER NOT NULL REFERENCES users (id),
+    sender        INTEGER NOT NULL,
+    edited       INTEGER NOT NULL DEFAULT 0,
+    webhook      TEXT NOT NULL DEFAULT '',
     reason        TEXT    NOT NULL,
     text          TEXT    NOT NULL
 );

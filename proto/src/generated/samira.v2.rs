@@ -955,6 +955,8 @@ pub struct ReportRequest {
     pub reason: ::prost::alloc::string::String,
     #[prost(uint64, tag = "4")]
     pub seq: u64,
+    #[prost(uint64, tag = "5")]
+    pub user: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1001,6 +1003,12 @@ pub struct Report {
     pub text: ::prost::alloc::string::String,
     #[prost(string, tag = "9")]
     pub reason: ::prost::alloc::string::String,
+    #[prost(bool, tag = "10")]
+    pub edited: bool,
+    #[prost(bool, tag = "11")]
+    pub deleted: bool,
+    #[prost(string, tag = "12")]
+    pub webhook: ::prost::alloc::string::String,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1039,6 +1047,8 @@ pub struct Policy {
     pub webhook_creation: u64,
     #[prost(uint64, tag = "11")]
     pub direct_messages: u64,
+    #[prost(uint64, tag = "12")]
+    pub sole_admin: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]

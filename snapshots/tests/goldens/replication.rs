@@ -145,7 +145,7 @@ fn ops_match_the_goldens() {
             set_up: SetUp { digest: HASH, valid_ms: 86_400_000, room: settings },
             reset: ResetPassword { digest: HASH, password_hash },
             block: SetBlocked { user: 300, blocked: true },
-            report: ReportMessage { conversation: 9, number: 300, reason: "spam" },
+            report: SubmitReport { conversation: 9, number: 300, user: 0, reason: "spam" },
             set_policy: SetPolicy { setting: Setting::MessageDays, value: 365, room: 9 },
             administer_set_admin: Administer::SetAdmin { user: 300, admin: true },
             administer_set_suspended: Administer::SetSuspended { user: 300, suspended: true },

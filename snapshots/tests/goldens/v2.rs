@@ -224,7 +224,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Invitation(request::Invitation { invitation: CODE }),
         Request::Reset(request::Reset { invitation: CODE, new_password: NEW_PASSWORD, device_name: "laptop" }),
         Request::Block(request::Block { user: 77, on: true, seq: 79 }),
-        Request::Report(request::Report { conversation: 8, number: 9, reason: "spam", seq: 80 }),
+        Request::Report(request::Report { conversation: 8, number: 9, user: 2, reason: "spam", seq: 80 }),
         Request::Policy(request::Policy { days: 365, conversation: 8 }),
         Request::SetPolicy(request::SetPolicy {
             key: Setting::MessageDays.number(),
@@ -376,6 +376,9 @@ fn admin_replies() -> Vec<Reply<'static>> {
     };
     let invitation = Invitation { digest: DIGEST, expires_ms: NOON_MS, uses: 1, ..Invitation::default() };
     let report = Report {
+        edited: true,
+        deleted: true,
+        webhook: "Freezer",
         id: 11,
         time_ms: NOON_MS,
         by: BOB,
@@ -394,6 +397,7 @@ fn admin_replies() -> Vec<Reply<'static>> {
             room_creation: 1,
             webhook_creation: 1,
             direct_messages: 1,
+            sole_admin: 1,
             days: 365,
             device_days: 90,
             default_room: 8,

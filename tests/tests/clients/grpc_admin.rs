@@ -71,7 +71,8 @@ async fn report_a_bot(ann: &mut User, bob: &mut User) {
     let send = pb::SendRequest { user: bob.id, text: "beep".into(), seq: bot.seq(), ..Default::default() };
     let pb::Sent { conversation, number, .. } = call!(bot, send, send).unwrap();
 
-    call!(bob, report, pb::ReportRequest { conversation, number, reason: "noise".into(), seq: bob.seq() }).unwrap();
+    call!(bob, report, pb::ReportRequest { conversation, number, user: 0, reason: "noise".into(), seq: bob.seq() })
+        .unwrap();
     let report = call!(ann, list_reports, pb::ListReportsRequest::default()).unwrap().reports.remove(0);
     assert_eq!((&*report.text, &*report.reason, report.person.unwrap().bot), ("beep", "noise", true));
     ann.administer(AdminAct::DismissReport, 0, report.id).await.unwrap();

@@ -266,7 +266,9 @@ async fn check_moderation(cluster: &Cluster, site: Site) {
         let newest = expect_reply!(Reports(page) => page.reports.first().map_or(0, |report| report.id));
         let report = actor.ask(Request::Reports(request::Before::default()), newest).unwrap();
         let request = match step {
-            Step::Report(number) => Request::Report(request::Report { conversation, number, reason: "", seq: 1 }),
+            Step::Report(number) => {
+                Request::Report(request::Report { conversation, number, user: 0, reason: "", seq: 1 })
+            }
             Step::Act(act) => Request::Administer(request::Administer { act: act.number(), user, report, seq: 1 }),
         };
         write(&mut actor, &request, || {

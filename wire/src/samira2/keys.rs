@@ -240,6 +240,7 @@ pub const KEYS: &[&str] = &[
     "creator",
     "webhooks",
     "reauthenticate",
+    "sole_admin",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -53,18 +53,24 @@ messages! {
         time_ms: u64,
         /// The user who reported the message.
         by: Person<'a>,
-        /// The sender of the message.
+        /// The sender of the message, the room's owner (user 0 if it has none), or the reported person.
         person: Person<'a>,
-        /// Id of the conversation.
+        /// Id of the conversation; 0 if a person is reported.
         conversation: u64,
         /// Name of the room; empty for a direct conversation or a deleted room.
         name: &'a str,
-        /// Number of the message in its conversation.
+        /// Number of the message; 0 if a room or a person is reported.
         number: u64,
-        /// Copy of the message's text, cut to [`crate::limits::REPORT_TEXT_BYTES_MAX`] bytes.
+        /// Copy of the message's text, of the room's name and topic, or of the person's nickname.
         text: &'a str,
         /// The reason that the reporter gave; may be empty.
         reason: &'a str,
+        /// Whether the message was edited before it was reported.
+        edited: bool,
+        /// Whether the message is deleted. `text` is empty if that was before the report.
+        deleted: bool,
+        /// Name of the webhook through which `person` has acted; empty for none.
+        webhook: &'a str,
     }
 
     /// A row of the audit log. Its [`Display`](fmt::Display) is an English sentence without the time.

@@ -336,6 +336,8 @@ messages! {
         webhook_creation: u64,
         /// With whom people may have direct messages: 0 everybody, 1 only administrators and bots.
         direct_messages: u64,
+        /// Id of the administrator if there is only one, about whom nobody can read a report; otherwise 0.
+        sole_admin: u64,
         /// Number of messages that are older than the `days` of the request.
         count: u64,
         /// Whether no majority confirmed this reply.

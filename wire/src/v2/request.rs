@@ -615,8 +615,10 @@ messages! {
     Report<'a> {
         /// Id of the conversation.
         conversation: u64,
-        /// Number of the message.
+        /// Number of the message; 0 reports the room itself.
         number: u64,
+        /// Id of the reported person, if there is no conversation.
+        user: u64,
         /// Reason for the report, at most [`crate::limits::REPORT_REASON_BYTES_MAX`] bytes; may be empty.
         reason: &'a str,
         /// Sequence number of the write.

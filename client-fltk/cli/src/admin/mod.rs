@@ -4,7 +4,7 @@ mod args;
 mod bots;
 
 use admin_cli::{Cluster as _, accounts, audit, invitations, policy};
-use client_core::admin::{NodeHealth, Report};
+use client_core::admin::{NodeHealth, Report, report_notes};
 use client_core::command::{Answer, Command};
 use client_core::model::Role;
 use client_core::sanitize::{for_line, for_terminal};
@@ -68,11 +68,25 @@ fn shared(
 fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
     let reports = remote::reports(client)?;
     for report in reports.iter().rev() {
-        let Report { id, time_ms, by, person: sender, conversation, name: room, number, text, reason } = report;
+        let Report {
+            id,
+            time_ms,
+            by,
+            person: sender,
+            conversation,
+            name: room,
+            number,
+            text,
+            reason,
+            edited,
+            deleted,
+            webhook,
+        } = report;
         let value = json!({
             "type": "report", "id": id, "time_ms": time_ms, "by": by.username, "by_id": by.user,
             "sender": sender.username, "sender_id": sender.user, "conversation": conversation,
             "room": (!room.is_empty()).then_some(room), "number": number, "text": &**text, "reason": &**reason,
+            "edited": edited, "deleted": deleted, "webhook": (!webhook.is_empty()).then_some(webhook),
         });
         let reason = if reason.is_empty() { String::new() } else { format!("\n      reason: {}", for_line(reason)) };
         let (time, by) = (date_and_time(*time_ms), for_line(&by.username));
@@ -85,11 +99,19 @@ fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
 }
 
 /// Describes a reported message, and quotes it on further lines.
-fn quote(Report { person: sender, name: room, text, .. }: &Report) -> String {
+fn quote(report @ Report { person: sender, name: room, text, .. }: &Report) -> String {
     let place = if room.is_empty() { String::new() } else { format!(" in {}", room_label(room)) };
     // Every line is marked, so that the text cannot pass for a reason or for another report.
-    let lines: Vec<_> = for_terminal(text).split('\n').map(|line| format!("      > {line}")).collect();
-    format!("a message of {}{place}:\n{}", for_line(&sender.username), lines.join("\n"))
+    let mut lines: Vec<_> = for_terminal(text).split('\n').map(|line| format!("      > {line}")).collect();
+    lines.extend(report_notes(report).iter().map(|note| format!("      {}", for_line(note))));
+    let name = for_line(&sender.username);
+    let subject = match (report.conversation, report.number) {
+        (0, _) => format!("the person {name}"),
+        (id, 0) if sender.user == 0 => format!("the room {id}"),
+        (id, 0) => format!("the room {id} of {name}"),
+        _ => format!("a message of {name}{place}"),
+    };
+    format!("{subject}:\n{}", lines.join("\n"))
 }
 
 fn delete_reported(client: &mut Client, id: u64, yes: bool) -> Result<(), CliError> {

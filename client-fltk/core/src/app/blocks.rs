@@ -1,7 +1,7 @@
 //! Blocking and reporting, as the menus of conversations, messages and members offer them.
 
 use super::chat::RowId;
-use super::panel::admin::AdminScreen;
+use super::panel::admin::{AdminScreen, Reportable};
 use super::panel::state::Input;
 use super::{App, Msg, strings};
 use crate::command::Command;
@@ -21,9 +21,8 @@ pub fn toggle(model: &Model, user: u64) -> Option<(&'static str, Msg)> {
 /// Screen that reports a message of the open conversation; `None` if it cannot be reported.
 pub fn report(app: &App, message: &Message) -> Option<AdminScreen> {
     let (model, id) = (&app.model, app.chat.as_ref()?.id);
-    let is_member = !is_orphaned(id) && model.room(id).is_none_or(|room| room.role.is_member());
     let is_others = message.notice.is_none() && !message.deleted && message.sender != model.me();
-    (is_member && is_others).then_some(AdminScreen::NewReport(message.number))
+    (is_others && !is_orphaned(id)).then_some(AdminScreen::NewReport(Reportable::Message(message.number)))
 }
 
 /// Screen that reports a user's newest message in the open conversation, if one is in memory.
@@ -46,4 +45,16 @@ pub fn message_actions(app: &App, message: &Message) -> Vec<(String, Msg)> {
         report(app, message).map(|screen| (strings::REPORT_ITEM.to_owned(), Msg::Panel(Input::Show(screen.into()))));
     let block = toggle(&app.model, message.sender).map(|(verb, msg)| (strings::sender_action(&verb), msg));
     [show, report, block].into_iter().flatten().collect()
+}
+
+/// Id of the user whom a report is about, if this client knows it.
+pub(super) fn reported_user(app: &App, what: Reportable) -> Option<u64> {
+    let user = match what {
+        Reportable::Message(number) => {
+            app.model.conversations.get(&app.chat.as_ref()?.id)?.messages.get(&number)?.sender
+        }
+        Reportable::Room => return None,
+        Reportable::Person(user) => user,
+    };
+    Some(app.model.responsible_for(user))
 }

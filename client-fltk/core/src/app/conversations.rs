@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use wire::v2::Request;
 use wire::v2::request::Pin;
 
+use super::panel::admin::{AdminScreen, Reportable};
 use super::panel::state::{Change, Input, Scope, Screen};
 use super::{App, Msg, Tab, blocks, rooms, strings};
 use crate::command::Command;
@@ -112,5 +113,20 @@ pub fn actions(app: &App) -> Vec<Action> {
         let offered = [report, blocks::toggle(&app.model, peer.user)].into_iter().flatten();
         actions.extend(offered.map(|(label, msg)| Action { label, shortcut: None, msg }));
     }
+    let report = match app.peer(chat.id) {
+        Some(peer) => {
+            (peer.user != app.model.me()).then_some((strings::REPORT_PERSON_ITEM, Reportable::Person(peer.user)))
+        }
+        None => app
+            .model
+            .room(chat.id)
+            .filter(|room| !room.is_deleted())
+            .map(|_| (strings::REPORT_ROOM_ITEM, Reportable::Room)),
+    };
+    actions.extend(report.filter(|_| !is_orphaned(chat.id)).map(|(label, what)| Action {
+        label,
+        shortcut: None,
+        msg: Msg::Panel(Input::Show(AdminScreen::NewReport(what).into())),
+    }));
     actions
 }

@@ -38,7 +38,7 @@ crate::op::ops! {
     administer: admin::Administer,
     bot: admin::SetBot<'a>,
     invite: admin::Invite,
-    report: admin::ReportMessage<'a>,
+    report: admin::SubmitReport<'a>,
     reset: admin::ResetPassword<'a>,
     set_policy: admin::SetPolicy,
     set_up: admin::SetUp<'a>,

@@ -2,7 +2,7 @@
 //! because apply authorizes them.
 
 use chat_state::features::admin::invitations::code_digest;
-use wire::limits::{PEOPLE_PER_REPLY_MAX, REPLY_CONTENT_BYTES_MAX, REPORT_REASON_BYTES_MAX, REPORT_TEXT_BYTES_MAX};
+use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::names::Pattern;
 use wire::replication::command::{AdminRefusal, RoomRefusal};
 use wire::v2::admin::{Invitation, NodeHealth};
@@ -21,9 +21,6 @@ use crate::storage::query::{QueryError, StateReader};
 
 /// Accounts, invitations or audit rows in one reply. Each is about as long as a person or two.
 const ROWS_PER_REPLY_MAX: usize = PEOPLE_PER_REPLY_MAX;
-
-/// Reports in one reply, so that it is no longer than a page of messages.
-const REPORTS_PER_REPLY_MAX: usize = REPLY_CONTENT_BYTES_MAX / (REPORT_TEXT_BYTES_MAX + REPORT_REASON_BYTES_MAX);
 
 /// Cost of counting old messages, in small requests. Anybody can own a room, and the count reads all of it.
 const COUNT_UNITS: u32 = 10;
@@ -80,7 +77,7 @@ pub(super) async fn run<C: Cluster>(
                 requester.reply(Reply::Invitations(reply::Invitations { invitations, more, stale }))
             }
             AdminJob::Reports(request::Before { before, limit }) => {
-                let (rows, more) = reader.reports(before, at_most(limit, REPORTS_PER_REPLY_MAX))?;
+                let (rows, more) = reader.reports(user, before, at_most(limit, ROWS_PER_REPLY_MAX))?;
                 let reports = rows.iter().map(render::report).collect();
                 requester.reply(Reply::Reports(reply::Reports { reports, more, stale }))
             }

@@ -221,7 +221,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         }
         reply!(Reply::Reports(page)) => page.reports.iter_mut().for_each(|report| {
             [&mut report.by, &mut report.person].into_iter().for_each(person);
-            report.name = "";
+            (report.name, report.webhook) = ("", "");
         }),
         reply!(Reply::Audit(page)) => page.audit.iter_mut().for_each(|entry| {
             [&mut entry.by, &mut entry.person].into_iter().flatten().for_each(person);
@@ -348,8 +348,20 @@ mod tests {
         };
         let (digest, conversations) = (&*"f".repeat(64), vec![big; wire::limits::INVITATION_ROOMS_MAX]);
         let link = Invitation { digest, by, person: by, admin: true, uses: 5000, expires_ms: time_ms, conversations };
-        let report =
-            Report { id: big, time_ms, by: person, person, conversation: big, name, number: big, text, reason: text };
+        let report = Report {
+            id: big,
+            time_ms,
+            by: person,
+            person,
+            conversation: big,
+            name,
+            number: big,
+            text,
+            reason: text,
+            edited: true,
+            deleted: true,
+            webhook: name,
+        };
         let entry =
             AuditEntry { id: big, time_ms, act: 23, by, person: by, conversation: big, name, key: 5, value: big };
         let node = NodeHealth { name, address: name, leader: true, voter: true, online: true };

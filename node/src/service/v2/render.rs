@@ -191,12 +191,15 @@ pub(crate) fn report(row: &ListedReport) -> Report<'_> {
         id: row.id,
         time_ms: row.report.time_ms,
         by: person(&row.by),
-        person: person(&row.sender),
+        person: row.sender.as_ref().map(person).unwrap_or_default(),
         conversation: row.report.conversation,
         name: &row.room_name,
         number: row.report.number,
         text: &row.report.text,
         reason: &row.report.reason,
+        edited: row.report.edited,
+        deleted: row.is_deleted,
+        webhook: &row.report.webhook,
     }
 }
 

@@ -419,6 +419,16 @@ impl Rows for Tx<'_> {
         admin::report(self.connection, id)
     }
 
+    fn was_visible(&self, room: u64, user: u64, number: u64) -> rusqlite::Result<bool> {
+        let query = "SELECT count(*) FROM past_memberships WHERE room = ?1 AND user = ?2 AND floor < ?3 AND last >= ?3";
+        Ok(self.connection.count(query, [room, user, number].map(sql))? > 0)
+    }
+
+    fn deleted_sender(&self, conversation: u64, number: u64) -> rusqlite::Result<Option<u64>> {
+        let query = "SELECT sender FROM messages WHERE conversation = ?1 AND number = ?2 AND deleted = 1";
+        self.messages()?.find_one(query, [conversation, number].map(sql), |row| rows::u64_at(row, 0))
+    }
+
     fn reported(&self) -> rusqlite::Result<Vec<(u64, u64, u64)>> {
         admin::reported(self.connection)
     }
@@ -520,6 +530,10 @@ impl Rows for Tx<'_> {
             Change::MembershipSet { room, user, membership, changed } => {
                 self.set_membership(room, user, membership, changed)?
             }
+            Change::MembershipEnded { room, user, floor, last } => db.write(
+                "INSERT OR REPLACE INTO past_memberships VALUES (?, ?, ?, ?)",
+                [room, user, floor, last].map(sql),
+            )?,
             Change::RoomRead { room, user, read, changed } => self.mark_room_read(room, user, read, changed)?,
             Change::RoomPurged { room, count_max } => self.purge_room(room, count_max)?,
             Change::MessagesExpired { conversation, upto, count_max } => {

@@ -5,7 +5,7 @@
 use chat_state::admin::{Invitation, Report};
 use chat_state::state::Lookup;
 use data_encoding::HEXLOWER;
-use wire::limits::PEOPLE_COUNTED_MAX;
+use wire::limits::{PEOPLE_COUNTED_MAX, REPLY_CONTENT_BYTES_MAX};
 use wire::names::Pattern;
 use wire::v2::request::Block;
 
@@ -55,7 +55,9 @@ pub struct ListedReport {
     /// The user who reported the message.
     pub by: Person,
     /// The sender of the message.
-    pub sender: Person,
+    pub sender: Option<Person>,
+    /// Whether the message is deleted by now.
+    pub is_deleted: bool,
     /// Name of the room; empty for a direct conversation or a deleted room.
     pub room_name: String,
     /// The stored row.
@@ -157,24 +159,35 @@ impl StateReader {
         Ok(ListedInvitation { digest: HEXLOWER.encode(digest), by, person, invitation })
     }
 
-    /// At most `count` open reports with an id below `before`, the newest first. 0 begins with the newest.
-    pub fn reports(&self, before: u64, count: usize) -> Result<Page<ListedReport>, QueryError> {
-        let rows = self.find_all(
-            &format!(
-                "SELECT id, coalesce((SELECT name FROM rooms WHERE rooms.id = conversation), ''), {REPORT}
-                 FROM reports WHERE id < ?1 ORDER BY id DESC LIMIT ?2"
-            ),
-            [upper_bound(before), one_more(count)],
-            |row| Ok((u64_at(row, 0)?, row.get(1)?, report_at(row, 2)?)),
-        )?;
-        let mut listed = Vec::with_capacity(rows.len());
-        for (id, room_name, report) in rows {
-            // Both exist, because a deleted account keeps its row.
-            if let (Some(by), Some(sender)) = (self.person(report.by)?, self.person(report.sender)?) {
-                listed.push(ListedReport { id, by, sender, room_name, report });
+    /// The newest reports below the id `before`, or 0 for all, that are not about `reader`. A page ends after `count`
+    /// reports, or before [`REPLY_CONTENT_BYTES_MAX`] of text.
+    pub fn reports(&self, reader: u64, before: u64, count: usize) -> Result<Page<ListedReport>, QueryError> {
+        let mut statement = self.connection.prepare_cached(&format!(
+            "SELECT id, coalesce((SELECT name FROM rooms WHERE rooms.id = conversation), ''),
+                number <> 0 AND NOT EXISTS (SELECT 1 FROM messages
+                    WHERE conversation = reports.conversation AND number = reports.number AND deleted = 0),
+                {REPORT}
+             FROM reports WHERE id < ?1 AND sender <> ?2 ORDER BY id DESC"
+        ))?;
+        let (mut rows, mut listed, mut bytes) = (statement.query([upper_bound(before), sql(reader)])?, Vec::new(), 0);
+        while let Some(row) = rows.next()? {
+            let report = report_at(row, 3)?;
+            bytes += report.text.len() + report.reason.len();
+            if listed.len() == count || bytes > REPLY_CONTENT_BYTES_MAX {
+                return Ok((listed, true));
             }
+            // A deleted account keeps its row.
+            let (Some(by), sender) = (self.person(report.by)?, self.person(report.sender)?) else { continue };
+            listed.push(ListedReport {
+                id: u64_at(row, 0)?,
+                by,
+                sender,
+                room_name: row.get(1)?,
+                is_deleted: row.get(2)?,
+                report,
+            });
         }
-        Ok(page(listed, count))
+        Ok((listed, false))
     }
 
     /// At most `count` rows of the audit log with an id below `before`, the newest first. 0 begins with the newest.

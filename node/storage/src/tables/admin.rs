@@ -11,7 +11,7 @@ use super::rows::{Prepared as _, capped, postcard_at, sql, u64_at};
 pub(crate) const INVITATION: &str = "by, user, admin, uses, created_ms, expires_ms, rooms";
 
 /// Columns that [`report_at`] reads.
-pub(crate) const REPORT: &str = "time_ms, by, conversation, number, sender, text, reason";
+pub(crate) const REPORT: &str = "time_ms, by, conversation, number, sender, text, reason, edited, webhook";
 
 /// Reads the columns [`INVITATION`], from column `at` on.
 pub(crate) fn invitation_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Invitation> {
@@ -36,6 +36,8 @@ pub(crate) fn report_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Report> {
         sender: u64_at(row, at + 4)?,
         text: row.get(at + 5)?,
         reason: row.get(at + 6)?,
+        edited: row.get(at + 7)?,
+        webhook: row.get(at + 8)?,
     })
 }
 
@@ -105,10 +107,10 @@ pub(crate) fn reported(connection: &Connection) -> rusqlite::Result<Vec<(u64, u6
 }
 
 pub(crate) fn add_report(connection: &Connection, report: &Report) -> rusqlite::Result<()> {
-    let &Report { time_ms, by, conversation, number, sender, ref text, ref reason } = report;
+    let &Report { time_ms, by, conversation, number, sender, ref text, ref reason, edited, ref webhook } = report;
     connection.write(
-        &format!("INSERT INTO reports ({REPORT}) VALUES (?, ?, ?, ?, ?, ?, ?)"),
-        params![sql(time_ms), sql(by), sql(conversation), sql(number), sql(sender), text, reason],
+        &format!("INSERT INTO reports ({REPORT}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"),
+        params![sql(time_ms), sql(by), sql(conversation), sql(number), sql(sender), text, reason, edited, webhook],
     )
 }
 

@@ -55,19 +55,30 @@ pub enum AdminScreen {
     Confirm(Action),
     /// People whom the user has blocked.
     Blocked,
-    /// Form that reports the message with this number in the open conversation.
-    NewReport(u64),
+    /// The form that reports something.
+    NewReport(Reportable),
     /// Receipt for a report about the user with this id.
     Reported(u64),
     /// Warning that the user's password was reset with a link at this time, in Unix milliseconds.
     PasswordReset(u64),
 }
 
+/// What a user reports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reportable {
+    /// The message with this number in the open conversation.
+    Message(u64),
+    /// The open room.
+    Room,
+    /// The user with this id.
+    Person(u64),
+}
+
 impl AdminScreen {
     /// Whether the screen needs a fresh [`App::policy`](crate::app::App::policy) besides its list.
     pub(super) fn needs_policy(&self) -> bool {
         match self {
-            Self::Home | Self::Invitations | Self::NewInvitation | Self::Period(_) => true,
+            Self::Home | Self::Invitations | Self::NewInvitation | Self::Period(_) | Self::NewReport(_) => true,
             Self::People
             | Self::Account(_)
             | Self::NewBot
@@ -84,7 +95,6 @@ impl AdminScreen {
             | Self::Health
             | Self::Confirm(_)
             | Self::Blocked
-            | Self::NewReport(_)
             | Self::Reported(_)
             | Self::PasswordReset(_) => false,
         }
@@ -133,8 +143,8 @@ pub enum Action {
     Dismiss(u64),
     /// Deletes the message of the report with this id, and removes the report.
     DeleteReported(u64),
-    /// Reports the message with this number in the open conversation.
-    Report(u64),
+    /// Sends a report.
+    Report(Reportable),
     /// Unblocks the user with this id.
     Unblock(u64),
 }

@@ -12,7 +12,7 @@ use std::ops::Range;
 
 use admin::Question;
 
-use super::admin::{AdminScreen, Period, QrCode};
+use super::admin::{AdminScreen, Period, QrCode, Reportable};
 use super::state::{Change, Field, Input, Listing, Page, Scope, Screen, Status, Switch};
 use crate::app::chat::RowId;
 use crate::app::{App, Avatar, Msg, blocks, rooms, strings};
@@ -391,6 +391,8 @@ fn member(app: &App, room: &Room, person: &Person, role: Role) -> Vec<Row> {
     rows.extend(blocks::toggle(model, person.user).map(|(label, msg)| Row::msg_link(label, msg)));
     let report = blocks::report_newest(app, person.user);
     rows.extend(report.map(|screen| Row::link(strings::REPORT_LAST_MESSAGE_ITEM, Input::Push(screen.into()))));
+    let report = AdminScreen::NewReport(Reportable::Person(person.user));
+    rows.push(Row::link(strings::REPORT_PERSON_ITEM, Input::Push(report.into())));
     if room.role < Role::Moderator || room.role <= role {
         return rows;
     }

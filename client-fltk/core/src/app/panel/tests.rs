@@ -192,8 +192,8 @@ fn actions_on_a_member_follow_both_roles() {
     for (mine, theirs, actions) in cases {
         let mut app = in_room(mine);
         input(&mut app, Input::Show(Screen::Member(person(BO), theirs)));
-        assert_eq!(labels(&app)[2], "Block");
-        assert_eq!(labels(&app)[3..], *actions, "{mine:?} on {theirs:?}");
+        assert_eq!(labels(&app)[2..4], ["Block", "Report person…"]);
+        assert_eq!(labels(&app)[4..], *actions, "{mine:?} on {theirs:?}");
     }
 }
 
@@ -239,7 +239,9 @@ fn removed_user_sees_the_reason_and_keeps_the_draft_and_the_refused_message() {
     assert_eq!(crate::app::ListEntry::of(&app, CHAT).unwrap().preview, "not a member");
     assert_eq!(app.refusal().as_deref(), Some("Not sent: you were removed."));
     assert_eq!(app.shown(RowId::Outgoing(1)).unwrap().text().as_deref(), Some("late"));
-    assert!(conversations::actions(&app).iter().all(|action| !matches!(action.msg, Msg::Panel(_) | Msg::Clear)));
+    let panels =
+        conversations::actions(&app).into_iter().filter(|action| matches!(action.msg, Msg::Panel(_) | Msg::Clear));
+    assert_eq!(Vec::from_iter(panels.map(|action| action.label)), ["Report room…"]);
 }
 
 #[test]

@@ -33,7 +33,7 @@ pub const PEOPLE_ABOUT: &str = "Password resets, suspensions and bots";
 pub const USABLE_LINKS: &str = "Links that can still be used";
 pub const ALL_ROOMS_ABOUT: &str = "Take over, archive or delete any room";
 pub const POLICY_ABOUT: &str = "Sign-up, rooms, retention and files";
-pub const REPORTS_ABOUT: &str = "Messages that people have reported";
+pub const REPORTS_ABOUT: &str = "Messages, rooms and people";
 pub const AUDIT_ABOUT: &str = "What administrators have done";
 pub const HEALTH_ABOUT: &str = "State of the servers";
 pub const PUBLIC_LOWER: &str = "public";
@@ -178,6 +178,11 @@ pub const CLOSED: &str = "Closed";
 pub const SIGNUP_CLOSED_ABOUT: &str = "Nobody can sign up, even with an invitation.";
 pub const ROOM_CREATION_ABOUT: &str = "Existing rooms keep their owners.";
 pub const SAFETY: &str = "Safety";
+pub const REPORT_ROOM: &str = "Report room";
+pub const REPORT_ROOM_ITEM: &str = "Report room…";
+pub const REPORT_PERSON: &str = "Report person";
+pub const REPORT_PERSON_ITEM: &str = "Report person…";
+pub const REPORTED_ROOM: &str = "Room";
 pub const OWN_PASSWORD: &str = "Your password";
 pub const PASSWORD_NEEDED: &str = "Enter your password to confirm that it is you.";
 pub const LIMIT_DIRECT_MESSAGES: &str = "Limit direct messages";
@@ -207,8 +212,7 @@ pub const SUSPEND_SENDER_ITEM: &str = "Suspend sender…";
 pub const THIS_MESSAGE_WAS_DELETED: &str = "This message was deleted.";
 pub const BACK: &str = "Back";
 pub const MESSAGE: &str = "Message";
-pub const REPORT_ABOUT: &str =
-    "The administrators get a copy of this one message, with your name. The sender is not told.";
+pub const REPORT_ABOUT: &str = "The administrators get a copy of this, with your name. The person you report is not told, even if they are an administrator.";
 pub const SEND_REPORT: &str = "Send report";
 pub const REASON: &str = "Reason";
 pub const REPORT_RECEIVED: &str = "The administrators have your report.";
@@ -399,8 +403,20 @@ pub fn reported_room(room: &dyn Display) -> String {
     format!("the room “{room}”")
 }
 
-pub fn report_facts(place: &dyn Display, username: &dyn Display, time: &dyn Display) -> String {
-    format!("Sent in {place}. Reported by @{username} on {time}.")
+pub fn reported_by(username: &dyn Display, time: &dyn Display) -> String {
+    format!("Reported by @{username} on {time}.")
+}
+
+pub fn sent_in(place: &dyn Display, reported: &dyn Display) -> String {
+    format!("Sent in {place}. {reported}")
+}
+
+pub fn about_a_room(reported: &dyn Display) -> String {
+    format!("This report is about the room, and shows its name and topic at that time. {reported}")
+}
+
+pub fn about_a_person(reported: &dyn Display) -> String {
+    format!("This report is about the person, and shows their name at that time. {reported}")
 }
 
 pub fn report_reason(reason: &dyn Display) -> String {

@@ -175,8 +175,11 @@ fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, suspended: boo
 }
 
 fn resolve<S: State>(state: &mut S, at: Context, id: u64, delete: bool) -> Result<(), Rejection<S::Error>> {
-    let Some(report) = state.report(id)? else { return refuse(AdminRefusal::NoSuchReport) };
+    let Some(report) = state.report(id)?.filter(|report| at.user == 0 || report.sender != at.user) else {
+        return refuse(AdminRefusal::NoSuchReport);
+    };
     let (conversation, number) = (report.conversation, report.number);
+    require(!delete || number != 0, AdminRefusal::NoSuchMessage)?;
     if delete && state.sender(conversation, number)?.is_some() {
         let changed = change_number(state);
         state.write(&Change::MessageDeleted { conversation, number, changed })?;

@@ -19,4 +19,4 @@ pub use accounts::Administer;
 pub use bots::SetBot;
 pub use invitations::{Invite, ResetPassword, SetUp};
 pub use policy::SetPolicy;
-pub use reports::ReportMessage;
+pub use reports::SubmitReport;

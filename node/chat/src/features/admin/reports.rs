@@ -1,32 +1,35 @@
-//! Reports: a user sends the administrators a copy of one message. It stays when the message is deleted.
+//! Reports: a user sends the administrators a copy of a message, a room's name or a person's name. It stays when that changes.
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{REPORT_REASON_BYTES_MAX, REPORT_TEXT_BYTES_MAX, REPORTS_MAX, REPORTS_PER_USER_MAX};
-use wire::replication::command::{AdminRefusal, Outcome};
+use wire::limits::{REPORT_REASON_BYTES_MAX, REPORTS_MAX, REPORTS_PER_USER_MAX};
+use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::{Code, request};
 
 use crate::admin::Report;
-use crate::features::rooms::timeline::enter;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::resolve::is_member;
-use crate::rule::{Context, RuleResult, refuse, require};
+use crate::room::RoomState;
+use crate::rule::{Context, Rejection, RuleResult, refuse, require};
 use crate::state::{Change, Rows, State};
 
-/// Reports a message of somebody else that the user can see. Reporting it again changes nothing.
+/// Reports a message that the user was sent, a room or a person. Reporting a message again changes nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ReportMessage<'a> {
-    /// Id of the conversation or room.
+pub struct SubmitReport<'a> {
+    /// Id of the conversation or room; 0 for a person.
     pub conversation: u64,
-    /// Number of the message in it.
+    /// Number of the message in it; 0 for the room itself.
     pub number: u64,
+    /// Id of the person, if there is no conversation.
+    pub user: u64,
     /// Reason, at most [`REPORT_REASON_BYTES_MAX`] bytes.
     pub reason: &'a str,
 }
 
 impl Prepare for request::Report<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        let op = ReportMessage { conversation: self.conversation, number: self.number, reason: self.reason };
+        let op =
+            SubmitReport { conversation: self.conversation, number: self.number, user: self.user, reason: self.reason };
         if !op.validate() {
             return Err(Invalid::new(Code::Malformed, format!("a reason has at most {REPORT_REASON_BYTES_MAX} bytes")));
         }
@@ -34,7 +37,7 @@ impl Prepare for request::Report<'_> {
     }
 }
 
-impl Op for ReportMessage<'_> {
+impl Op for SubmitReport<'_> {
     fn cost(&self) -> Cost {
         Cost { text_bytes: self.reason.len(), ..Cost::SMALL }
     }
@@ -48,28 +51,60 @@ impl Op for ReportMessage<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (ReportMessage { conversation, number, reason }, by) = (*self, at.user);
-        let floor = match is_member(&**state, conversation, by)? {
-            true => state.member_receipts(conversation, by)?.cleared,
-            false => enter(state, conversation, by)?.1.floor,
+        let (SubmitReport { conversation, number, user, reason }, by) = (*self, at.user);
+        let mut copy = match (conversation, number) {
+            (0, _) => copy_person(state, by, user)?,
+            (_, 0) => copy_room(state, by, conversation)?,
+            _ => copy_message(state, by, conversation, number)?,
         };
-        let sender = state.sender(conversation, number)?.filter(|sender| ![0, by].contains(sender) && number > floor);
-        let (Some(sender), Some(mut text)) = (sender, state.text(conversation, number)?) else {
-            return refuse(AdminRefusal::NoSuchMessage);
-        };
+        if let Some(webhook) = state.person(copy.sender)?.filter(|person| person.creator != 0) {
+            (copy.sender, copy.webhook) = (webhook.creator, webhook.nickname);
+        }
         let open = state.reported()?;
-        if open.contains(&(by, conversation, number)) {
+        if copy.number != 0 && open.contains(&(by, conversation, number)) {
             return Ok(Outcome::Done);
         }
         let own = open.iter().filter(|(reporter, ..)| *reporter == by).count() as u64;
         require((open.len() as u64) < REPORTS_MAX && own < REPORTS_PER_USER_MAX, AdminRefusal::TooManyReports)?;
-        text.truncate(text.floor_char_boundary(REPORT_TEXT_BYTES_MAX));
-        let report = Report { time_ms: at.time_ms, by, conversation, number, sender, text, reason: reason.to_owned() };
-        state.write(&Change::ReportAdded(&report))?;
+        state.write(&Change::ReportAdded(&Report { time_ms: at.time_ms, by, reason: reason.to_owned(), ..copy }))?;
         Ok(Outcome::Done)
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
         Ok(*first == Outcome::Done)
     }
+}
+
+fn copy_person<S: State>(state: &S, by: u64, user: u64) -> Result<Report, Rejection<S::Error>> {
+    let Some(person) = state.person(user)?.filter(|_| user != by) else {
+        return refuse(AdminRefusal::UnknownUser(user));
+    };
+    Ok(Report { sender: user, text: person.nickname, ..Report::default() })
+}
+
+fn copy_room<S: State>(state: &S, by: u64, conversation: u64) -> Result<Report, Rejection<S::Error>> {
+    let was_member = state.membership(conversation, by)?.is_some();
+    let room = state.room(conversation)?.filter(|room| room.state != RoomState::Gone && (room.public || was_member));
+    let Some(room) = room else { return refuse(Refusal::NoSuchConversation) };
+    let sender = state.successor(conversation, 0)?.map_or(0, |(owner, _)| owner);
+    let text = format!("{}\n{}", room.name, room.topic).trim_end().to_owned();
+    Ok(Report { conversation, sender, text, ..Report::default() })
+}
+
+fn copy_message<S: State>(state: &S, by: u64, conversation: u64, number: u64) -> Result<Report, Rejection<S::Error>> {
+    if !is_member(&**state, conversation, by)? {
+        let Some(own) = state.membership(conversation, by)? else { return refuse(Refusal::NoSuchConversation) };
+        let is_visible = own.role.is_member() && number > own.floor;
+        require(is_visible || state.was_visible(conversation, by, number)?, AdminRefusal::NoSuchMessage)?;
+    }
+    let sender = match state.sender(conversation, number)? {
+        None => state.deleted_sender(conversation, number)?,
+        live => live,
+    };
+    let Some(sender) = sender.filter(|sender| ![0, by].contains(sender)) else {
+        return refuse(AdminRefusal::NoSuchMessage);
+    };
+    let (text, details) =
+        (state.text(conversation, number)?.unwrap_or_default(), state.details(conversation, number, by)?);
+    Ok(Report { conversation, number, sender, text, edited: details.edited_ms != 0, ..Report::default() })
 }

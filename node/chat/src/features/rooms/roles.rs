@@ -17,7 +17,7 @@ use crate::features::blocks::refuse_if_blocked;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, require};
-use crate::state::{Lookup, Rows, State};
+use crate::state::{Change, Lookup, Rows, State};
 
 /// Gives users a role in a room, either all of them or none. Users who have the role already are skipped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,6 +97,10 @@ impl Op for SetRole {
         require(size <= ROOM_MEMBERS_MAX, RoomRefusal::Full)?;
 
         for &(user, was) in &changing {
+            if was.role.is_member() && !self.role.is_member() {
+                let last = state.last_number(id)?;
+                state.write(&Change::MembershipEnded { room: id, user, floor: was.floor, last })?;
+            }
             let joins = self.role.is_member() && !was.role.is_member();
             let membership = if joins { new_member(state, id, &room, was)? } else { was };
             set_membership(state, id, user, Membership { role: self.role, ..membership })?;

@@ -1,6 +1,6 @@
 //! The reads of administration: who may make them, what they hold, and how they are paged.
 
-use wire::limits::{FRAME_BYTES_MIN, REPORT_TEXT_BYTES_MAX};
+use wire::limits::FRAME_BYTES_MIN;
 
 use super::*;
 
@@ -16,7 +16,7 @@ async fn reads_of_administrators_are_refused_to_others() {
         let anonymous = node.anonymously(name, content).await;
         assert_eq!(code(&anonymous), u64::from(wire::v2::Code::NotLoggedIn.number()), "{name}");
     }
-    let defaults = json!({"signup": SignupMode::Open.number(), "device_days": 90, "file_mb": 1024, "quota_mb": 4096});
+    let defaults = json!({"signup": SignupMode::Open.number(), "device_days": 90, "file_mb": 1024, "quota_mb": 4096, "sole_admin": 1});
     assert_eq!(node.get(bob, "policy", json!({})).await, defaults);
 }
 
@@ -80,7 +80,7 @@ async fn smallest_frames_page_through_every_list() {
     let (mut node, [ann, bob]) = Node::with_admin(Rates::OFF, ["ann", "bob"]).await;
     node.apply(|machine| machine.add_accounts(10)).await;
     for number in 1..=6 {
-        let sent = node.write(bob, "send", json!({"username": "ann", "text": "é".repeat(REPORT_TEXT_BYTES_MAX)})).await;
+        let sent = node.write(bob, "send", json!({"username": "ann", "text": "é".repeat(4096)})).await;
         node.write(ann, "report", json!({"conversation": sent["conversation"], "number": number})).await;
         node.invite(ann, &number.to_string(), json!({})).await;
     }
@@ -152,4 +152,30 @@ async fn expiry_in_a_room_is_pushed_as_a_summary_with_the_new_floor() {
     let events = node.pushed(ann);
     assert_eq!(events[0]["update"]["conversations"][0]["cleared"], number, "{events}");
     assert_eq!(node.pushed(eve), json!([]));
+}
+
+#[tokio::test]
+async fn reports_show_edits_deletions_rooms_and_people_but_not_to_their_subject() {
+    let (mut node, [ann, bob, cat]) = Node::with_admin(Rates::OFF, ["ann", "bob", "cat"]).await;
+    let room = node.write(bob, "create", json!({"room": {"name": "rude"}, "users": [3]})).await["conversation"].clone();
+    for _ in 0..2 {
+        node.write(bob, "send", json!({"conversation": room, "text": "insult"})).await;
+    }
+    node.write(bob, "edit", json!({"conversation": room, "number": 2, "text": "nice"})).await;
+    node.write(bob, "delete", json!({"conversation": room, "numbers": [3]})).await;
+    for number in [2, 3, 0] {
+        node.write(cat, "report", json!({"conversation": room, "number": number})).await;
+    }
+    for user in [2, 1] {
+        node.write(cat, "report", json!({"user": user})).await;
+    }
+    let page = node.get(ann, "reports", json!({})).await;
+    let shown = list(&page["reports"])
+        .iter()
+        .rev()
+        .map(|it| json!([it["person"]["user"], it["text"], it["edited"], it["deleted"]]));
+    let expected =
+        json!([[2, "nice", true, null], [2, null, null, true], [2, "rude", null, null], [2, "bob", null, null]]);
+    assert_eq!(Value::from_iter(shown), expected);
+    assert_eq!(node.get(cat, "policy", json!({})).await["sole_admin"], 1);
 }

@@ -132,6 +132,7 @@ impl Tx<'_> {
         if self.remove_messages(id, u64::MAX, count_max)? >= count_max as usize {
             return Ok(());
         }
+        self.connection.write("DELETE FROM past_memberships WHERE room = ?1", [sql(id)])?;
         self.cache.rooms.get_mut().count(self.connection, id, |room| room.last_number = 0)
     }
 

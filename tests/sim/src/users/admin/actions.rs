@@ -73,8 +73,12 @@ pub(super) fn take_part(me: u64, rng: &mut Rng) -> Option<Command> {
             let state = watch::administration();
             let is_own = |id| rooms.contains(id) || state.directs.get(id).is_some_and(|members| members.contains(&me));
             let seen = state.messages.iter().filter(|((id, _), it)| is_own(id) && ![0, me].contains(&it.sender));
-            let (&(conversation, number), _) = rng.choice(Vec::from_iter(seen))?;
-            Command::report(conversation, number, "spam")
+            let (&(conversation, number), message) = rng.choice(Vec::from_iter(seen))?;
+            match number % 4 {
+                0 => Command::report(conversation, 0, "its name"),
+                1 => Command::report_person(message.sender, "their name"),
+                _ => Command::report(conversation, number, "spam"),
+            }
         }
     })
 }

@@ -3,7 +3,7 @@
 
 use super::{FormField, Row, RowKind, accounts, invitations, policy, reports, with_state};
 use crate::admin::Health;
-use crate::app::panel::admin::{Action, AdminScreen, Period, RoomAction, SecretKind};
+use crate::app::panel::admin::{Action, AdminScreen, Period, Reportable, RoomAction, SecretKind};
 use crate::app::panel::state::{Field, Input, Listing, Page};
 use crate::app::{App, Avatar, Msg, rooms, strings};
 use crate::command::ListedRoom;
@@ -65,7 +65,9 @@ pub(super) fn title(app: &App, screen: &AdminScreen) -> String {
         AdminScreen::Health => strings::CLUSTER_HEALTH,
         AdminScreen::Confirm(action) => return question(&app.model, action).map(|it| it.title).unwrap_or_default(),
         AdminScreen::Blocked => strings::BLOCKED_PEOPLE,
-        AdminScreen::NewReport(_) => strings::REPORT_MESSAGE,
+        AdminScreen::NewReport(Reportable::Message(_)) => strings::REPORT_MESSAGE,
+        AdminScreen::NewReport(Reportable::Room) => strings::REPORT_ROOM,
+        AdminScreen::NewReport(Reportable::Person(_)) => strings::REPORT_PERSON,
         AdminScreen::Reported(_) => strings::REPORT_SENT,
         AdminScreen::PasswordReset(_) => strings::YOUR_PASSWORD_WAS_RESET,
     };
@@ -95,7 +97,7 @@ pub(super) fn describe(app: &App, page: &Page, screen: &AdminScreen) -> (Vec<For
         AdminScreen::NewWebhook => return accounts::new_webhook(page),
         AdminScreen::NewInvitation => return invitations::new(app, page),
         &AdminScreen::Period(period) => return policy::period(app, page, period),
-        &AdminScreen::NewReport(number) => return reports::new(app, page, number),
+        &AdminScreen::NewReport(what) => return reports::new(app, page, what),
         AdminScreen::Home => home(app, listing),
         AdminScreen::Account(account) => accounts::one(app, account),
         AdminScreen::Invitations => invitations::list(app, listing),
@@ -122,7 +124,7 @@ pub(super) fn describe(app: &App, page: &Page, screen: &AdminScreen) -> (Vec<For
             return (password.collect(), confirm(app, listing, action));
         }
         AdminScreen::Blocked => reports::blocked(model),
-        &AdminScreen::Reported(sender) => reports::sent(model, sender),
+        &AdminScreen::Reported(sender) => reports::sent(app, sender),
         &AdminScreen::PasswordReset(time_ms) => accounts::reset_warning(time_ms),
     };
     (Vec::new(), rows)

@@ -1,12 +1,12 @@
 //! Describes the screens about reports and blocks.
 
 use super::{FormField, Row, RowKind, with_state};
-use crate::admin::Report;
+use crate::admin::{Report, SOLE_ADMIN_WARNING, report_notes};
 use crate::app::chat::RowId;
-use crate::app::panel::admin::{AccountAction, Action, AdminScreen};
+use crate::app::panel::admin::{AccountAction, Action, AdminScreen, Reportable};
 use crate::app::panel::state::{Field, Input, Listing, Page};
-use crate::app::{App, Avatar, Msg, blocks, strings};
-use crate::model::Model;
+use crate::app::{App, Avatar, Msg, blocks, rooms, strings};
+use crate::model::{Model, Role};
 
 /// Characters of a reported message in the list.
 const EXCERPT_CHARS: usize = 80;
@@ -14,6 +14,7 @@ const EXCERPT_CHARS: usize = 80;
 /// Who has sent a reported message, and where.
 fn origin(report: &Report) -> String {
     match report.name.as_str() {
+        _ if report.conversation != 0 && report.number == 0 => strings::REPORTED_ROOM.to_owned(),
         "" => format!("@{}", report.person.username),
         room => strings::sender_in_room(&report.person.username, &room),
     }
@@ -25,7 +26,9 @@ pub(super) fn list(app: &App, listing: &Listing) -> Vec<Row> {
         if let Some((end, _)) = excerpt.char_indices().nth(EXCERPT_CHARS) {
             excerpt.replace_range(end.., "…");
         }
-        Row::item(origin(report), format!("“{excerpt}”"), AdminScreen::Report(Box::new(report.clone())))
+        let detail =
+            if excerpt.is_empty() { strings::THIS_MESSAGE_WAS_DELETED.to_owned() } else { format!("“{excerpt}”") };
+        Row::item(origin(report), detail, AdminScreen::Report(Box::new(report.clone())))
             .tagged(strings::short(report.time_ms, app.now_ms), false)
     };
     with_state(listing.admin.reports.iter().map(entry).collect(), listing, strings::NO_REPORTS)
@@ -37,41 +40,62 @@ pub(super) fn one(app: &App, report: &Report) -> Vec<Row> {
         "" => strings::REPORTED_DIRECT.to_owned(),
         room => strings::reported_room(&room),
     };
-    let facts = strings::report_facts(&place, &report.by.username, &strings::exact(report.time_ms));
+    let reported = strings::reported_by(&report.by.username, &strings::exact(report.time_ms));
+    let (tag, label, facts) = match (report.conversation, report.number) {
+        (0, _) => ("", strings::NAME, strings::about_a_person(&reported)),
+        (_, 0) => (rooms::role_name(Role::Owner), strings::REPORTED_ROOM, strings::about_a_room(&reported)),
+        _ => (strings::SENDER, strings::REPORTED_MESSAGE, strings::sent_in(&place, &reported)),
+    };
+    let notes = report_notes(report);
     let reason = (!report.reason.is_empty()).then(|| strings::report_reason(&report.reason));
     let message = strings::reported_message_from(&sender.username, &report.text);
-    let record =
-        [Some(facts.as_str()), reason.as_deref(), Some(&message)].into_iter().flatten().collect::<Vec<_>>().join("\n");
-    let mut rows = vec![
-        Row::person(model, sender, strings::SENDER, false),
-        Row::new(RowKind::Quote(report.text.as_str().into()), strings::REPORTED_MESSAGE),
-        Row::text(facts),
-    ];
+    let record = [Some(facts.as_str()), reason.as_deref(), Some(&message)]
+        .into_iter()
+        .flatten()
+        .chain(notes.iter().map(String::as_str))
+        .collect::<Vec<_>>()
+        .join("\n");
+    let mut rows = Vec::from_iter((sender.user != 0).then(|| Row::person(model, sender, tag, false)));
+    rows.extend((!report.text.is_empty()).then(|| Row::new(RowKind::Quote(report.text.as_str().into()), label)));
+    rows.extend(notes.into_iter().map(|note| Row::new(RowKind::Warning, note)));
+    rows.push(Row::text(facts));
     rows.extend(reason.map(Row::text));
     rows.push(Row::msg_link(strings::COPY_REPORT, Msg::Copy(record)));
     rows.push(Row::confirm_link(model, strings::DISMISS_REPORT_ITEM, Action::Dismiss(report.id)));
-    rows.push(Row::confirm_link(model, strings::DELETE_MESSAGE_ITEM, Action::DeleteReported(report.id)));
-    if !sender.gone && sender.user != model.me() {
+    if report.number != 0 && !report.deleted {
+        rows.push(Row::confirm_link(model, strings::DELETE_MESSAGE_ITEM, Action::DeleteReported(report.id)));
+    }
+    if !sender.gone && sender.user != 0 {
         rows.push(Row::confirm_link(
             model,
-            strings::SUSPEND_SENDER_ITEM,
+            if report.number == 0 { strings::SUSPEND_ITEM } else { strings::SUSPEND_SENDER_ITEM },
             Action::Account(AccountAction::Suspend, sender.clone()),
         ));
     }
     rows
 }
 
-pub(super) fn new(app: &App, page: &Page, number: u64) -> (Vec<FormField>, Vec<Row>) {
-    let Some(body) = app.shown(RowId::Message(number)).and_then(|message| message.body()) else {
-        return (Vec::new(), vec![Row::text(strings::THIS_MESSAGE_WAS_DELETED), Row::link(strings::BACK, Input::Back)]);
+pub(super) fn new(app: &App, page: &Page, what: Reportable) -> (Vec<FormField>, Vec<Row>) {
+    let (model, quote) =
+        (&app.model, |text: &str, label| Row::new(RowKind::Quote(strings::one_line(text).into()), label));
+    let mut rows = match what {
+        Reportable::Message(number) => match app.shown(RowId::Message(number)).and_then(|message| message.body()) {
+            Some(body) => vec![
+                Row::new(RowKind::Heading, strings::message_from(&model.name(body.by.unwrap_or_default()))),
+                quote(body.text, strings::MESSAGE),
+            ],
+            None => vec![Row::text(strings::THIS_MESSAGE_WAS_DELETED)],
+        },
+        Reportable::Room => Vec::from_iter(app.chat.as_ref().map(|chat| quote(&model.title(chat.id), strings::NAME))),
+        Reportable::Person(user) => vec![quote(&model.name(user), strings::NAME)],
     };
-    let sender = strings::message_from(&app.model.name(body.by.unwrap_or_default()));
-    let rows = vec![
-        Row::new(RowKind::Heading, sender),
-        Row::new(RowKind::Quote(strings::one_line(body.text).into()), strings::MESSAGE),
-        Row::text(strings::REPORT_ABOUT),
-        Row::button(strings::SEND_REPORT, Input::Submit),
-    ];
+    let is_unread = blocks::reported_user(app, what).is_some_and(|user| is_sole_admin(app, user));
+    rows.push(if is_unread {
+        Row::new(RowKind::Warning, SOLE_ADMIN_WARNING)
+    } else {
+        Row::text(strings::REPORT_ABOUT)
+    });
+    rows.push(Row::button(strings::SEND_REPORT, Input::Submit));
     (
         vec![FormField {
             field: Field::Reason,
@@ -83,8 +107,9 @@ pub(super) fn new(app: &App, page: &Page, number: u64) -> (Vec<FormField>, Vec<R
     )
 }
 
-pub(super) fn sent(model: &Model, sender: u64) -> Vec<Row> {
-    let mut rows = vec![Row::new(RowKind::Text { is_dim: false }, strings::REPORT_RECEIVED)];
+pub(super) fn sent(app: &App, sender: u64) -> Vec<Row> {
+    let text = if is_sole_admin(app, sender) { SOLE_ADMIN_WARNING } else { strings::REPORT_RECEIVED };
+    let (model, mut rows) = (&app.model, vec![Row::new(RowKind::Text { is_dim: false }, text)]);
     rows.push(Row::new(RowKind::Cancel, strings::DONE).on(Input::Back));
     match blocks::toggle(model, sender) {
         Some(_) if model.is_blocked(sender) => rows.push(Row::text(strings::you_have_blocked(&model.name(sender)))),
@@ -108,4 +133,8 @@ pub(super) fn blocked(model: &Model) -> Vec<Row> {
         rows.push(Row::text(strings::NOBODY_BLOCKED));
     }
     rows
+}
+
+fn is_sole_admin(app: &App, user: u64) -> bool {
+    user != 0 && app.policy.is_some_and(|policy| policy.sole_admin == user)
 }

@@ -187,7 +187,7 @@ fn each_action_sends_its_write_and_reports_the_result() {
         let rooms = vec![ListedRoom { conversation: CHAT, settings: settings(archived), role: Role::Out }];
         listed("Rooms", Answer::Rooms(Page { items: rooms, more: false, stale: false }), "Lab")
     };
-    let report = Report { id: 4, person: person(BO), ..Report::default() };
+    let report = Report { id: 4, conversation: CHAT, number: 1, person: person(BO), ..Report::default() };
     let report = listed("Reports", Answer::Reports(page(vec![report], false)), "@u2");
     // Messages are kept for 30 days.
     let period = |row, days| {
@@ -325,7 +325,8 @@ fn audit_log_has_loading_offline_and_further_pages() {
 #[test]
 fn report_stays_open_when_its_sender_is_suspended() {
     let (mut app, cmds) = at("Reports");
-    let report = Report { id: 4, person: person(BO), text: "rude".into(), ..Report::default() };
+    let report =
+        Report { id: 4, conversation: CHAT, number: 1, person: person(BO), text: "rude".into(), ..Report::default() };
     answer(&mut app, &cmds, Ok(Answer::Reports(page(vec![report], false))));
     choose(&mut app, "@u2");
     let [Cmd::Copy(record)] = &choose(&mut app, "Copy report")[..] else { panic!("nothing was copied") };

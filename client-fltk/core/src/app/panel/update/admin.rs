@@ -9,12 +9,12 @@ use wire::v2::{Request, request};
 
 use super::{PAGE, focus_and_load, load, push};
 use crate::admin::{self, AdminAct, Health, Invitation, Setting};
-use crate::app::chat::RowId;
 use crate::app::panel::admin::{
-    AccountAction, Action, AdminScreen, DAYS_DEFAULT, Period, QrCode, RoomAction, SecretKind, SecretView, USES_DEFAULT,
+    AccountAction, Action, AdminScreen, DAYS_DEFAULT, Period, QrCode, Reportable, RoomAction, SecretKind, SecretView,
+    USES_DEFAULT,
 };
 use crate::app::panel::state::{Edits, Field, Listing, Screen, Status};
-use crate::app::{App, Cmd, Purpose, rooms, strings};
+use crate::app::{App, Cmd, Purpose, blocks, rooms, strings};
 use crate::command::{Answer, Command, Failure, Password};
 use crate::limits::DAY_MS;
 use crate::model::{Model, Role, RoomSettings, Text};
@@ -153,7 +153,7 @@ pub(super) fn submit(app: &mut App) -> Vec<Cmd> {
         AdminScreen::NewBot => act(app, Action::AddBot),
         AdminScreen::NewWebhook => act(app, Action::AddWebhook),
         AdminScreen::NewInvitation => act(app, Action::Invite),
-        AdminScreen::NewReport(number) => act(app, Action::Report(number)),
+        AdminScreen::NewReport(what) => act(app, Action::Report(what)),
         AdminScreen::Period(period) => submit_period(app, period),
         AdminScreen::Confirm(ref action) if needs_password(app) => act(app, action.clone()),
         AdminScreen::Home
@@ -319,12 +319,16 @@ fn command(action: &Action, edits: &Edits, open: u64, secret: Option<&Secret>) -
         &Action::SetPeriod(Period::Room, days) => Command::set_room_days(open, days),
         &Action::Dismiss(report) => Command::resolve_report(report, false),
         &Action::DeleteReported(report) => Command::resolve_report(report, true),
-        &Action::Report(number) => match edits.reason.trim() {
+        &Action::Report(what) => match edits.reason.trim() {
             reason if reason.len() > REPORT_REASON_BYTES_MAX => {
                 let text = strings::reason_too_long(&reason.len(), &REPORT_REASON_BYTES_MAX);
                 return Err(Status::error(text, Some(Field::Reason)));
             }
-            reason => Command::report(open, number, reason),
+            reason => match what {
+                Reportable::Message(number) => Command::report(open, number, reason),
+                Reportable::Room => Command::report(open, 0, reason),
+                Reportable::Person(user) => Command::report_person(user, reason),
+            },
         },
         &Action::Unblock(user) => Command::block(user, false),
     })
@@ -429,10 +433,7 @@ pub(in crate::app) fn applied(
     };
     let next = match (kind.zip(secret), action) {
         (Some((kind, secret)), _) => Some(secret_view(&app.model, kind, secret)),
-        (None, &Action::Report(number)) => {
-            let sender = app.shown(RowId::Message(number)).and_then(|message| message.body()?.by);
-            Some(AdminScreen::Reported(sender.unwrap_or(0)))
-        }
+        (None, &Action::Report(what)) => Some(AdminScreen::Reported(blocks::reported_user(app, what).unwrap_or(0))),
         (None, _) => None,
     };
     let depth = app.panel.pages.len();

@@ -1,6 +1,6 @@
 //! Blocks, reports, and administrators in rooms.
 
-use chat_state::features::{DeleteMessages, ReportMessage, SetBlocked};
+use chat_state::features::{DeleteMessages, SetBlocked, SubmitReport};
 use chat_state::resolve::Chat;
 use wire::limits::{AUDIT_ROWS_MAX, REPORTS_PER_USER_MAX, SMALL_ROOM_MEMBERS_MAX};
 use wire::v2::room::{Role, Room};
@@ -9,7 +9,7 @@ use super::super::rooms::{PRIVATE, PUBLIC};
 use super::*;
 
 fn report(conversation: u64, number: u64) -> EncodedOp {
-    op(ReportMessage { conversation, number, reason: "rude" })
+    op(SubmitReport { conversation, number, user: 0, reason: "rude" })
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn report_copies_one_visible_message_of_somebody_else() {
     }
     assert_eq!(f.write(ann, report(room, rude)), refused(Refusal::NoSuchConversation));
     assert_eq!([(); 2].map(|()| f.write(cat, report(room, rude))), [Outcome::Done, Outcome::Done]);
-    assert_eq!(f.number("SELECT sum(length(text)) FROM reports"), 2048);
+    assert_eq!(f.number("SELECT sum(length(text)) FROM reports"), 3000);
 
     let resolve = op(Administer::Resolve { report: 1, delete: true });
     assert_eq!([(); 2].map(|()| f.write(ann, resolve.clone())), [Outcome::Done, no(AdminRefusal::NoSuchReport)]);
@@ -164,4 +164,27 @@ fn policy_can_limit_direct_messages_to_those_with_an_administrator() {
     for (from, to) in [(bob, "ann"), (ann, "cat"), (bob, "bob")] {
         f.accept(from, ops::send_to(to, "x"));
     }
+}
+
+#[test]
+fn removed_member_reports_what_she_was_sent_and_nothing_else() {
+    let (mut f, [bob, cat]) = Fixture::with_users(["bob", "cat"]);
+    let room = f.create_room(bob, PRIVATE, &[cat]);
+    let insults = ["one", "two"].map(|text| f.post(bob, room, text));
+    f.assign(bob, room, &[(cat, Role::Out)]);
+    let unseen = f.post(bob, room, "later");
+    for insult in insults {
+        f.accept(cat, report(room, insult));
+        assert_eq!(f.write(cat, report(room, unseen)), no(AdminRefusal::NoSuchMessage));
+        // Adding her again raises her floor.
+        f.assign(bob, room, &[(cat, Role::Member)]);
+    }
+    assert_eq!(f.number("SELECT count(*) FROM reports"), 2);
+}
+
+#[test]
+fn administrator_cannot_dismiss_a_report_about_herself() {
+    let (mut f, [ann, bob]) = Fixture::administered(["ann", "bob"]);
+    f.accept(bob, op(SubmitReport { conversation: 0, number: 0, user: ann, reason: "" }));
+    assert_eq!(f.write(ann, op(Administer::Resolve { report: 1, delete: false })), no(AdminRefusal::NoSuchReport));
 }
