@@ -1,7 +1,7 @@
 //! Blocking and reporting, as the menus of conversations, messages and members offer them.
 
 use super::chat::RowId;
-use super::panel::admin::{AdminScreen, Reportable};
+use super::panel::admin::{Action, AdminScreen, Reportable};
 use super::panel::state::Input;
 use super::{App, Msg, strings};
 use crate::command::Command;
@@ -13,8 +13,9 @@ pub fn toggle(model: &Model, user: u64) -> Option<(&'static str, Msg)> {
     let user = model.responsible_for(user);
     let (is_blocked, is_other) = (model.is_blocked(user), is_live && user != model.me());
     let is_offered = (is_other || is_blocked) && !is_orphaned(user);
-    is_offered.then(|| {
-        (if is_blocked { strings::UNBLOCK } else { strings::BLOCK }, Msg::Command(Command::block(user, !is_blocked)))
+    is_offered.then(|| match is_blocked {
+        true => (strings::UNBLOCK, Msg::Command(Command::block(user, false))),
+        false => (strings::BLOCK, Msg::Panel(Input::Show(AdminScreen::Confirm(Action::Block(user)).into()))),
     })
 }
 

@@ -147,6 +147,8 @@ pub enum Action {
     Report(Reportable),
     /// Unblocks the user with this id.
     Unblock(u64),
+    /// Blocks the user with this id.
+    Block(u64),
 }
 
 /// Change to an account.
@@ -189,7 +191,7 @@ impl Action {
     /// Whether the write may wait in the outbox for a connection. Administration may not, because it would apply at an
     /// unknown time, and to a state that the user has not seen.
     pub(super) fn may_queue(&self) -> bool {
-        matches!(self, Self::Report(_) | Self::Unblock(_))
+        matches!(self, Self::Report(_) | Self::Unblock(_) | Self::Block(_))
     }
 
     /// Whether the write needs a new random code or token.

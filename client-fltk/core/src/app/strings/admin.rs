@@ -178,6 +178,7 @@ pub const CLOSED: &str = "Closed";
 pub const SIGNUP_CLOSED_ABOUT: &str = "Nobody can sign up, even with an invitation.";
 pub const ROOM_CREATION_ABOUT: &str = "Existing rooms keep their owners.";
 pub const SAFETY: &str = "Safety";
+pub const BLOCK_TITLE: &str = "Block this person?";
 pub const REPORT_ROOM: &str = "Report room";
 pub const REPORT_ROOM_ITEM: &str = "Report room…";
 pub const REPORT_PERSON: &str = "Report person";
@@ -269,6 +270,10 @@ pub fn retention_question(place: &dyn Display, days: &dyn Display) -> String {
 
 pub fn webhooks_stop(names: &dyn Display) -> String {
     format!("These webhooks stop working: {names}.")
+}
+
+pub fn block_question(name: &dyn Display) -> String {
+    format!("{name} can no longer message you or add you to rooms. Their messages in rooms are hidden.")
 }
 
 pub fn unblock_question(name: &dyn Display) -> String {

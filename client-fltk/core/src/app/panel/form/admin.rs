@@ -255,6 +255,9 @@ fn question(model: &Model, action: &Action) -> Option<Question> {
             let text = strings::retention_question(&place, &days);
             (strings::SET_RETENTION_TITLE, strings::DELETE_OLD_MESSAGES, true, text)
         }
+        &Action::Block(user) => {
+            (strings::BLOCK_TITLE, strings::BLOCK, true, strings::block_question(&model.name(user)))
+        }
         &Action::Unblock(user) => {
             let text = strings::unblock_question(&model.name(user));
             (strings::UNBLOCK_TITLE, strings::UNBLOCK, false, text)

@@ -364,7 +364,10 @@ fn direct_conversation_is_reported_blocked_and_unblocked() {
     let cmds = choose(&mut app, "Send report");
     assert_eq!(commands(&cmds), [&Command::report(CHAT, 2, "spam")]);
     answer(&mut app, &cmds, Ok(Answer::Done));
-    assert_eq!(commands(&choose(&mut app, "Also block U2")), [&Command::block(BO, true)]);
+    assert!(commands(&choose(&mut app, "Also block U2")).is_empty());
+    let cmds = choose_at(&mut app, "Block", LATER);
+    assert_eq!(commands(&cmds), [&Command::block(BO, true)]);
+    answer(&mut app, &cmds, Ok(Answer::Done));
     block(&mut app, true);
     assert!(rooms::why_read_only(&app).unwrap().starts_with("You have blocked"));
     assert_eq!(rooms::read_only_action(&app).unwrap().0, "Unblock");

@@ -331,6 +331,7 @@ fn command(action: &Action, edits: &Edits, open: u64, secret: Option<&Secret>) -
             },
         },
         &Action::Unblock(user) => Command::block(user, false),
+        &Action::Block(user) => Command::block(user, true),
     })
 }
 
@@ -429,6 +430,7 @@ pub(in crate::app) fn applied(
         | Action::Dismiss(_)
         | Action::DeleteReported(_)
         | Action::Report(_)
+        | Action::Block(_)
         | Action::Unblock(_) => None,
     };
     let next = match (kind.zip(secret), action) {
@@ -511,6 +513,7 @@ fn result(model: &Model, action: &Action) -> String {
         Action::Revoke(_) => strings::LINK_REVOKED.to_owned(),
         Action::Dismiss(_) => strings::THE_REPORT_WAS_DISMISSED.to_owned(),
         Action::DeleteReported(_) => strings::THE_MESSAGE_WAS_DELETED.to_owned(),
+        &Action::Block(user) => strings::you_have_blocked(&model.name(user)),
         &Action::Unblock(user) => strings::unblocked(&model.name(user)),
         &Action::Set(Setting::Signup, mode) if mode == admin::SignupMode::Invitation.number() => {
             strings::SIGNUP_RESTRICTED.to_owned()
