@@ -80,6 +80,7 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         Act::SharedHistory => "shared_history",
         Act::SetRetention => "set_retention",
         Act::WebhookEnded => "webhook_ended",
+        Act::DeletedMessages => "deleted_messages",
     };
     Some(json!({
         "type": "notice",

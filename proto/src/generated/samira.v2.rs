@@ -1613,6 +1613,7 @@ pub enum Act {
     SharedHistory = 16,
     SetRetention = 17,
     WebhookEnded = 18,
+    DeletedMessages = 19,
 }
 impl Act {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1640,6 +1641,7 @@ impl Act {
             Self::SharedHistory => "ACT_SHARED_HISTORY",
             Self::SetRetention => "ACT_SET_RETENTION",
             Self::WebhookEnded => "ACT_WEBHOOK_ENDED",
+            Self::DeletedMessages => "ACT_DELETED_MESSAGES",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1664,6 +1666,7 @@ impl Act {
             "ACT_SHARED_HISTORY" => Some(Self::SharedHistory),
             "ACT_SET_RETENTION" => Some(Self::SetRetention),
             "ACT_WEBHOOK_ENDED" => Some(Self::WebhookEnded),
+            "ACT_DELETED_MESSAGES" => Some(Self::DeletedMessages),
             _ => None,
         }
     }

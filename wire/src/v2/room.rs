@@ -120,6 +120,8 @@ numbered! {
         SetRetention = 17,
         /// The webhook `user` was removed, because the account `by` that added it was deleted.
         WebhookEnded = 18,
+        /// A moderator or an administrator has deleted messages of the users.
+        DeletedMessages = 19,
     }
 }
 

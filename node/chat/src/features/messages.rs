@@ -9,6 +9,7 @@ use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
 use wire::v2::file::{FallbackLine, with_fallback};
+use wire::v2::room::Act;
 use wire::v2::{Code, request};
 
 use super::conversations::{check_peer, check_peer_name, direct_with};
@@ -285,6 +286,10 @@ impl Op for DeleteMessages<'_> {
         for &number in &live_ones {
             let changed = change_number(state);
             state.write(&Change::MessageDeleted { conversation, number, changed })?;
+        }
+        let authors = Vec::from_iter(moderated.keys().copied().filter(|&sender| sender != 0));
+        if !authors.is_empty() {
+            timeline::add_notice(state, at, conversation, (Act::DeletedMessages, &authors, ""))?;
         }
         for (user, value) in moderated {
             audit::record(

@@ -7,14 +7,16 @@ use wire::limits::EXPIRED_MESSAGES_PER_COMMAND_MAX;
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::v2::admin::AdminAct;
+use wire::v2::room::Act;
 use wire::v2::{Code, request};
 
 use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::features::accounts::{self, change_flags, log_out_everywhere, require_other_admin};
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::reauthentication::require_recent_password;
+use crate::features::rooms::timeline::add_notice;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
-use crate::room::WebhookFilter;
+use crate::room::{RoomState, WebhookFilter};
 use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
 use crate::state::{Change, Lookup, MessageLocation, Revocation, Rows, State, User};
 
@@ -183,6 +185,9 @@ fn resolve<S: State>(state: &mut S, at: Context, id: u64, delete: bool) -> Resul
     if delete && state.sender(conversation, number)?.is_some() {
         let changed = change_number(state);
         state.write(&Change::MessageDeleted { conversation, number, changed })?;
+        if state.room(conversation)?.is_some_and(|room| room.state != RoomState::Gone) {
+            add_notice(state, at, conversation, (Act::DeletedMessages, &[report.sender], ""))?;
+        }
     }
     state.write(&Change::ReportDropped(id))?;
     let act = if delete { AdminAct::DeleteReported } else { AdminAct::DismissReport };

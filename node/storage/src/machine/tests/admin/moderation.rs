@@ -98,6 +98,7 @@ fn moderation_and_deletion_of_a_foreign_room_are_audited() {
     let room = f.create_room(bob, PRIVATE, &[cat]);
     let numbers = vec![f.post(bob, room, "own"), f.post(cat, room, "spam"), f.post(cat, room, "spam")];
     f.accept(bob, op(DeleteMessages { chat: Chat::Id(room), numbers }));
+    assert_eq!(f.number("SELECT max(number) FROM messages WHERE sender = 0"), 5, "the room is told");
     assert_eq!((f.last_audited(), f.number("SELECT max(value) FROM audit")), ((AdminAct::DeleteMessages, bob, cat), 2));
     f.accept(ann, f.configure(room, Room { gone: true, ..PRIVATE }));
     assert_eq!(f.last_audited(), (AdminAct::DeleteRoom, ann, 0));
