@@ -194,7 +194,7 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>
     if plan.persistent.is_some() {
         persistent::sign_up_probe();
     }
-    let administrators = if plan.cluster.admin { admin::start(plan.seed) } else { Vec::new() };
+    let administrators = if plan.cluster.admin { admin::start(plan.seed, plan.cluster) } else { Vec::new() };
     if let Some(persistent) = plan.persistent {
         *lock(&EXTRA_TIME) = persistent.time_max();
         persistent.run(devices);

@@ -28,7 +28,7 @@ pub const CLUSTER_VERSION: u16 = 1;
 /// Tags of the ops that not every cluster version has, each with the version that added it.
 ///
 /// Version 0 is synthetic. No release has it, and tests upgrade from it.
-const ADDED: &[(u16, u16)] = &[(tag_of("pin"), 1), (tag_of("block"), 1)];
+const ADDED: &[(u16, u16)] = &[(tag_of("pin"), 1), (tag_of("block"), 1), (tag_of("forget_files"), 1)];
 
 /// Length of [`OPS`]. It may grow, because a tag is a varint in the log.
 const TAGS_MAX: usize = 128;

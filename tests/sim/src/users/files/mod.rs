@@ -72,7 +72,8 @@ pub(crate) fn finish(plan: &Plan, rng: &mut Rng) {
             true => reinstall(pick(rng, &servers::all()).as_ref(), rng),
             false => replace_all_servers(rng),
         },
-        1 | 2 => lose_all_copies(pick(rng, &stored), rng),
+        // The older release cannot give up files.
+        1 | 2 if plan.cluster.cluster_version == CLUSTER_VERSION => lose_all_copies(pick(rng, &stored), rng),
         _ => retry_until(sim_os::now() + STAGE_TIMEOUT, "people can log in", || {
             reader::lose_access(pick(rng, &servers::all()).address())
         }),
