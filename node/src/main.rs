@@ -311,7 +311,7 @@ fn rotate(node: &RunningNode, finish: bool, yes: bool) -> Outcome {
         if clock.monotonic() - began >= CA_ROTATION_TIMEOUT {
             let reason =
                 format!("the new CA is not active yet. The rotation continues in the background: see `{NODE} status`");
-            return Err(Failure { reason: reason.into(), code: FAILED });
+            return Err(Failure { reason, code: FAILED });
         }
         if answer.waits_for != printed {
             terminal::print_error(format_args!("waiting: {}", answer.waits_for.as_deref().unwrap_or_default()));
@@ -440,7 +440,7 @@ fn serve(args: RunArgs) -> Outcome {
         let reason = format!(
             "the server runs as a system service. `{NODE} setup` installs it, and `{NODE} --help` lists all commands"
         );
-        return Err(Failure { reason: reason.into(), code: USAGE });
+        return Err(Failure { reason, code: USAGE });
     }
     act_as_service(&args)?;
     let yes = args.yes;

@@ -35,7 +35,7 @@ pub(crate) fn attach(outbox: &Outbox, paths: &[PathBuf]) -> Result<Vec<Attachmen
         let size = source.metadata()?.len();
         let content = outbox.add(source, |bytes| bar.show("Reading", bytes, size))?;
         let name = name_to_send(&path.file_name().unwrap_or_default().to_string_lossy());
-        io::Result::Ok(Attachment { name: name.into(), content, ..Attachment::default() })
+        io::Result::Ok(Attachment { name, content, ..Attachment::default() })
     };
     let failed = |path: &Path, error| CliError::Refused(format!("cannot attach {}: {error}", path.display()));
     paths.iter().map(|path| attach(path).map_err(|error| failed(path, error))).collect()

@@ -119,7 +119,7 @@ fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), C
     let term =
         |word: &String| if word.contains(' ') && !word.contains('"') { format!("\"{word}\"") } else { word.clone() };
     let mut search = MessageSearch {
-        pattern: wanted.words.iter().map(term).collect::<Vec<_>>().join(" ").into(),
+        pattern: wanted.words.iter().map(term).collect::<Vec<_>>().join(" "),
         conversation: wanted.who.as_ref().map_or(Ok(0), |who| client.conversation(who).map(|found| found.id))?,
         sender: wanted.from.as_ref().map_or(Ok(0), |name| room::person(&mut client, name).map(|person| person.user))?,
         since_ms: wanted.since.unwrap_or(0),

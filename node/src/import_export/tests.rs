@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use chat_state::features::{Administer, BeginFile, Import, PostWebhook};
-use chat_state::message::Message;
 use chat_state::op::{EncodedOp, Prepare};
 use chat_state::resolve::Chat;
 use chat_state::state::Lookup as _;
@@ -22,7 +21,6 @@ use super::plan::{DatasetKeys, Plan};
 use super::{export, readers};
 use crate::storage::machine::state::StateDb;
 use crate::storage::query::StateReader;
-use crate::storage::query::conversations::Summary;
 use crate::storage::query::sync::{RoomSync, SyncFrom};
 use crate::storage::query::timeline::{HistoryPage, Span};
 use crate::storage::testing::{Machine, anonymous, as_operator, ops};
@@ -101,7 +99,7 @@ fn apply(machine: &mut Machine, reader: &StateReader, steps: Vec<(u64, [u64; 5])
 }
 
 /// What a user sees, as the queries of clients return it. Only ids and numbers are replaced, so a new field is compared.
-fn view(reader: &StateReader, user: u64) -> (String, Vec<(Summary, Vec<Message>, BTreeSet<String>)>) {
+fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + use<> {
     let from = SyncFrom { rooms: RoomSync::Summaries, ..SyncFrom::cursor(0, 1000) };
     let synced = reader.sync(user, &from, 1000, false).unwrap();
     assert!(!synced.more);

@@ -116,13 +116,13 @@ impl Queries {
 
     /// For tests: runs every query synchronously on the calling thread, so that results arrive in a deterministic order.
     pub fn on_this_thread(path: &Path) -> Queries {
-        let reader = Some(Arc::new(Mutex::new((StateReader::open(path).unwrap(), 0))));
-        Queries { reader, ..Queries::start(path, 0, FaultLatch::default()).unwrap() }
+        let reader = Some(Arc::new(Mutex::new((StateReader::open(path).expect("the test has a state"), 0))));
+        Queries { reader, ..Queries::start(path, 0, FaultLatch::default()).expect("no thread is started") }
     }
 
     /// Number of queries that [`Queries::on_this_thread`] has run.
     pub fn count(&self) -> usize {
-        self.reader.as_ref().expect("only these queries are counted").lock().unwrap().1
+        self.reader.as_ref().expect("only these queries are counted").lock().expect("no query panics").1
     }
 
     /// A handle to the same threads, whose queries are queued under the key of one connection.
@@ -168,7 +168,7 @@ impl Queries {
 
     fn push(&self, job: QueryJob) {
         if let Some(reader) = &self.reader {
-            let (reader, count) = &mut *reader.lock().unwrap();
+            let (reader, count) = &mut *reader.lock().expect("no query panics");
             *count += 1;
             return job(reader);
         }

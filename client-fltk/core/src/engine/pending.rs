@@ -143,8 +143,8 @@ impl PendingRequests {
             && let Some((ticket, command)) = self.waiting.pop_front()
         {
             let model = &local.model;
-            let (request, purpose) = match &command {
-                &Command::After { conversation, after } => {
+            let (request, purpose) = match command {
+                Command::After { conversation, after } => {
                     let newest = model.conversations.get(&conversation).map_or(0, |found| found.last_number);
                     // On the wire, `after: 0` means no bound, so the first message is fetched by itself.
                     let before = if after == 0 { 2 } else { 0 };
@@ -157,7 +157,7 @@ impl PendingRequests {
                     });
                     (request, Purpose::After { ticket, conversation, after, newest })
                 }
-                &Command::Next { conversation } => {
+                Command::Next { conversation } => {
                     let after = model.conversations.get(&conversation).map_or(0, |found| found.next_after(model.me()));
                     let request = Request::Next(request::Next { conversation, after });
                     (request, Purpose::Next { ticket, conversation, after })

@@ -176,7 +176,7 @@ impl Run {
         self.rng.shuffle(&mut self.window.reading);
         for (source, name) in self.window.reading.split_off(self.window.reading.len() / 3) {
             let content = self.window.blobs.add(name.as_bytes(), drop).unwrap();
-            let file = Attachment { name: name.into(), content, ..Attachment::default() };
+            let file = Attachment { name, content, ..Attachment::default() };
             self.window.post(Input::Prepared(source, Ok(Box::new(Prepared { file, picture: None }))).into());
         }
     }

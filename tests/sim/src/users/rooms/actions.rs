@@ -96,7 +96,7 @@ pub(crate) fn configure(id: u64, room: &RoomHistory, rng: &mut Rng) -> Command {
         4 => settings.public ^= true,
         5 | 6 => settings.history ^= true,
         7 => settings.name = name(rng),
-        _ => settings.topic = name(rng).into(),
+        _ => settings.topic = name(rng),
     }
     Command::configure_room(id, &settings)
 }

@@ -57,7 +57,7 @@ fn parse(model: &Model, page: &Page) -> Result<MessageSearch, Invalid> {
             _ => words.push(part),
         }
     }
-    search.pattern = words.join(" ").into();
+    search.pattern = words.join(" ");
     Ok(search)
 }
 
