@@ -4,7 +4,7 @@
 //! * [`manage`]: the subcommands for accounts, invitations and policy.
 //! * [`import`]: the arguments of `node import`.
 //! * [`web`]: names and certificates for browsers.
-//! * [`size`], [`time`]: parsing and formatting of byte sizes and durations.
+//! * [`size`]: parsing and formatting of byte sizes.
 //! * [`resolved`]: the checked [`Config`](resolved::Config), in which every setting with a default has a value.
 //! * [`listed`]: the settings as a list, with formatted values.
 //! * [`error`]: errors in any of these.

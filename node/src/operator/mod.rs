@@ -12,7 +12,7 @@
 //! * [`doctor`]: health checks with remedies.
 //! * [`monitoring`], [`metrics`]: HTTP liveness, readiness and Prometheus endpoints.
 //! * [`manual`]: man pages, completions and an example configuration.
-//! * [`notice`], [`banner`], [`qr`]: start-up notices, the banner, and QR codes for links.
+//! * [`notice`], [`banner`]: start-up notices and the banner.
 //! * [`compaction`]: scheduled restarts that compact the database.
 //! * [`report`]: text output of the admin commands.
 

@@ -14,7 +14,7 @@
 //! | `peers.json` | addresses of the other members, for a node that has lost its databases |
 //! | `reached.json` | last working IP addresses of members that are listed by host name, see [`super::addresses`] |
 //! | `former-members.json` | addresses at which a fork of the cluster may run, see [`super::fencing`] |
-//! | `new/`, `lost-ID/` | a staged identity, and the files of a lost one, see [`super::rejoin`] |
+//! | `new/`, `lost-ID/` | a staged identity, and the files of a lost one, see `node::rejoin` |
 //! | `log.db`, `state.db` | the databases, see [`node_storage`] |
 //! | `log.mark` | the end of the log, used to detect a rollback of `log.db` |
 //! | `recovery-passphrase` | see [`super::passphrase`], mode 0600 |

@@ -47,7 +47,7 @@ pub enum Input {
     Prepared(u64, Result<Box<Prepared>, String>),
     /// The user removes this source from the composer.
     Remove(u64),
-    /// The user cancels a file in the outbox; see [`Command::Detach`].
+    /// The user cancels a file in the outbox; see [`crate::command::Command::Detach`].
     Detach { key: u64, content: u64 },
     /// The user switches between sending pictures and sending their original files.
     ToggleAsFiles,

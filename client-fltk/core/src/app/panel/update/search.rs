@@ -69,7 +69,7 @@ fn sender(model: &Model, looked_up: &[Person], name: &str) -> Option<u64> {
     person.map(|person| person.user).or(name.eq_ignore_ascii_case("me").then(|| model.me()))
 }
 
-/// Handles the people that [`request`] has looked up. Returns whether the search can go on.
+/// Handles the people that [`request()`] has looked up. Returns whether the search can go on.
 pub(super) fn looked_up(model: &Model, page: &mut Page, people: Vec<Person>) -> bool {
     page.listing.people = people;
     let Err(Invalid::Sender(name)) = parse(model, page) else { return true };
