@@ -24,7 +24,7 @@ const BUILD_MAX: Duration = Duration::from_secs(120);
 const PROBE_MAX: Duration = Duration::from_secs(60);
 
 /// Bytes of stack for each step of a probe's exit code, and the lowest code that means a failure.
-const STACK_STEP_BYTES: u64 = 32;
+const STACK_STEP_BYTES: u64 = 64;
 const FAILED: i32 = 101;
 
 /// Symbols that are shown for the device layer.

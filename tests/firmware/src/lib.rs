@@ -12,7 +12,7 @@ use wire::time::Millis;
 pub const KEY: Key = Key::parse(&[b'1'; Key::TEXT_BYTES]).expect("hexadecimal digits");
 
 /// Bytes of stack that one step of the exit code stands for.
-const STACK_STEP_BYTES: usize = 32;
+const STACK_STEP_BYTES: usize = 64;
 /// Exit code of a probe that has not understood the script.
 const FAILED: usize = 255;
 
