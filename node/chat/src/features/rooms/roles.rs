@@ -198,9 +198,7 @@ impl SetRole {
         live_name(state, user)?;
         if self.role.is_member() && !was.is_member() {
             refuse_if_blocked(state, by, user)?;
-            // An archived room can get an owner, who may then unarchive it.
-            let stage = if self.role == Role::Owner { RoomState::Live } else { room.state };
-            check_new_member(state, &Room { state: stage, ..room.clone() }, user, Role::Out)?;
+            check_new_member(state, room, user, Role::Out)?;
         }
         Ok(!self.skips(was))
     }

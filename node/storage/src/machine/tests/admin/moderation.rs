@@ -149,8 +149,8 @@ fn administrator_gives_an_abandoned_room_an_owner() {
     let (mut f, [ann, bob]) = Fixture::administered(["ann", "bob"]);
     let room = f.create_room(bob, PRIVATE, &[]);
     f.accept(bob, ops::set_role(room, &[], Role::Out));
+    f.accept(ann, f.configure(room, PRIVATE));
     f.accept(ann, ops::set_role(room, &[bob], Role::Owner));
-    f.accept(bob, f.configure(room, PRIVATE));
     f.post(bob, room, "back");
 }
 
