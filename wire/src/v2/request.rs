@@ -1,6 +1,9 @@
 //! Requests of a client. Each is a dictionary under its own name beside `id`, the number that the reply repeats:
 //! `{"id": 7, "send": {"conversation": 3, "text": "hello", "seq": 12}}`.
 
+mod admin;
+
+pub use self::admin::*;
 use super::List;
 use super::content::{listing, messages};
 use super::file::{Attachment, Blob};
@@ -584,123 +587,6 @@ messages! {
         /// For administrators: whether private and archived rooms are listed too.
         all: bool,
     }
-
-    /// Content of [`Request::Invitation`].
-    Invitation<'a> {
-        /// Code of the invitation or reset link: [`crate::limits::CODE_CHARS`] characters of lowercase base32.
-        invitation: &'a str,
-    }
-
-    /// Content of [`Request::Reset`].
-    Reset<'a> {
-        /// Code of the reset link.
-        invitation: &'a str,
-        /// New password, as the lowercase hexadecimal form of its SHA-256.
-        new_password: &'a str,
-        /// Name of this device, for the user's list of devices.
-        device_name: &'a str,
-    }
-
-    /// Content of [`Request::Block`].
-    Block {
-        /// Id of the other user.
-        user: u64,
-        /// Whether that user is blocked afterwards.
-        on: bool,
-        /// Sequence number of the write.
-        seq: u64,
-    }
-
-    /// Content of [`Request::Report`].
-    Report<'a> {
-        /// Id of the conversation.
-        conversation: u64,
-        /// Number of the message; 0 reports the room itself.
-        number: u64,
-        /// Id of the reported person, if there is no conversation.
-        user: u64,
-        /// Reason for the report, at most [`crate::limits::REPORT_REASON_BYTES_MAX`] bytes; may be empty.
-        reason: &'a str,
-        /// Sequence number of the write.
-        seq: u64,
-    }
-
-    /// Content of [`Request::Policy`].
-    Policy {
-        /// A retention period for which to count the older messages; 0 for none. It needs the right to set it.
-        days: u64,
-        /// Id of the room whose messages are counted; 0 for all conversations.
-        conversation: u64,
-    }
-
-    /// Content of [`Request::SetPolicy`].
-    SetPolicy {
-        /// Number of the [`Setting`](super::admin::Setting).
-        key: u64,
-        /// New value.
-        value: u64,
-        /// Id of a room, to set its own retention period; 0 for the cluster.
-        conversation: u64,
-        /// Sequence number of the write.
-        seq: u64,
-    }
-
-    /// Content of [`Request::Administer`].
-    Administer {
-        /// Number of an [`AdminAct`](super::admin::AdminAct), from 1 to 8.
-        act: u64,
-        /// Id of the account, for an act on an account.
-        user: u64,
-        /// Id of the report, for an act on a report.
-        report: u64,
-        /// Sequence number of the write.
-        seq: u64,
-    }
-
-    /// Content of [`Request::Invite`]. The client generates the code, and no node learns it before it is used.
-    Invite<'a> {
-        /// SHA-256 of the code's text, in lowercase hexadecimal form.
-        digest: &'a str,
-        /// Number of accounts that the invitation creates, at most [`crate::limits::INVITATION_USES_MAX`]; 1 for a reset
-        /// link. 0 revokes it.
-        uses: u64,
-        /// Milliseconds for which it is valid, at most [`crate::limits::INVITATION_VALID_MS_MAX`], or for a reset link
-        /// [`crate::limits::RESET_VALID_MS_MAX`].
-        valid_ms: u64,
-        /// Ids of rooms that a new account joins, at most [`crate::limits::INVITATION_ROOMS_MAX`].
-        conversations: List<'a, u64>,
-        /// Id of the user whose password the link resets; 0 for an invitation to sign up.
-        user: u64,
-        /// Sequence number of the write.
-        seq: u64,
-    }
-
-    /// Content of [`Request::Bot`]. A bot logs in with its token in place of a password.
-    Bot<'a> {
-        /// Id of an existing bot; 0 to create one.
-        user: u64,
-        /// User name of the new bot.
-        username: &'a str,
-        /// Name of the new bot that others see; if empty, the user name.
-        nickname: &'a str,
-        /// SHA-256 of what the bot will send as `password`, in lowercase hexadecimal form. Empty revokes the token.
-        digest: &'a str,
-        /// Sequence number of the write.
-        seq: u64,
-    }
-
-    /// Content of [`Request::Reports`] and [`Request::Audit`].
-    Before {
-        /// The reply begins below this id; 0 for the newest.
-        before: u64,
-        /// Maximum number of items in the reply; 0 lets the node choose.
-        limit: u64,
-    }
-}
-
-impl Block {
-    /// Table of the [`Record`](super::item::Record)s that have the value 1 for the id of each blocked user.
-    pub const TABLE: &'static str = "blocks";
 }
 
 impl Pin {
