@@ -170,7 +170,7 @@ impl Handler for PeerServer {
     fn heartbeat(&self, from: u64, Heartbeat { vote }: Heartbeat) {
         let Some(parts) = self.parts.get() else { return };
         let guard = parts.leadership.rollback_guard();
-        if vote.node == from && !guard.is_deposed(vote) && !guard.self_fence().is_tripped() {
+        if vote.node == from && !guard.may_be_deposed(vote) && !guard.self_fence().is_tripped() {
             parts.note_leader(vote);
         }
     }
@@ -253,9 +253,9 @@ impl AnswerParts {
             }
             PeerRequest::CurrentVote => PeerReply::CurrentVote(self.log.vote()),
             PeerRequest::Append { vote, .. } | PeerRequest::Snapshot { vote, .. }
-                if self.leadership.rollback_guard().is_deposed(vote) =>
+                if self.leadership.rollback_guard().may_be_deposed(vote) =>
             {
-                PeerReply::Failed { reason: "another member knows a later leader or candidate".into() }
+                PeerReply::Failed { reason: "another member may know a later leader or candidate".into() }
             }
             PeerRequest::Append { vote, prev_log_id, leader_commit, entries } => {
                 // Recorded on arrival, because the answer waits for the disk, which may be slow.

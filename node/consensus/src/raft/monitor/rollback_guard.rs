@@ -14,8 +14,8 @@
 //! committed. While another log is longer than its own, it votes only for candidates whose log is as long. Acknowledged
 //! indexes are persisted once a second, so after a power loss the latest ones may be lost on every member.
 //!
-//! Acknowledging an append needs no such wait. The leader was elected by valid votes, so its log has everything that is
-//! committed.
+//! A copy acknowledges appends once half of the voters have reported their votes. They overlap every majority that the
+//! copy may have been a part of, so a deposed leader is recognised.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Debug};
@@ -298,15 +298,18 @@ impl RollbackGuard {
         self.0.is_copy && self.0.log.end() < state.farthest
     }
 
-    /// Whether this is a copy that must not follow `leader`, because another member has a later vote or later entries.
+    /// Whether this is a copy that must not follow `leader`, because another member has, or may have, a later vote or
+    /// later entries.
     ///
     /// The copy may have voted in that election and forgotten it. Its acknowledgement would give a deposed leader a
     /// majority.
-    pub fn is_deposed(&self, leader: Vote) -> bool {
+    pub fn may_be_deposed(&self, leader: Vote) -> bool {
         self.0.is_copy && {
             let state = self.lock();
             let by_log = state.farthest.map(|end| (end.term, end.node));
-            by_log.max(self.latest_missing(&state).as_ref().map(leader_id)) > Some(leader_id(&leader))
+            let voters = state.members.iter().filter(|(_, voter)| *voter).count();
+            let is_uninformed = !state.settled && state.votes.len() < voters.div_ceil(2);
+            is_uninformed || by_log.max(self.latest_missing(&state).as_ref().map(leader_id)) > Some(leader_id(&leader))
         }
     }
 
@@ -649,9 +652,12 @@ mod tests {
     async fn copied_directory_rejects_a_leader_older_than_a_known_log() {
         let (_directory, node) = copied(Clock::system()).await;
         let leader = |term| Vote { term, node: 3, committed: true };
-        assert!(!node.is_deposed(leader(2)));
+        node.record_vote(3, Some(leader(2)));
+        assert!(node.may_be_deposed(leader(2)), "it may have elected node 2 since");
+        node.record_vote(2, None);
+        assert!(!node.may_be_deposed(leader(2)));
         assert!(node.note(&hello(2, Some(LogId { term: 4, node: 2, index: 9 }))).await);
-        assert!(node.is_deposed(leader(2)) && !node.is_deposed(leader(4)));
+        assert!(node.may_be_deposed(leader(2)) && !node.may_be_deposed(leader(4)));
     }
 
     #[tokio::test]
@@ -660,7 +666,7 @@ mod tests {
         let leader = |node| Vote { term: 3, node, committed: true };
         node.record_vote(2, Some(leader(2)));
         node.record_vote(3, Some(leader(3)));
-        assert!(!node.may_vote(VOTERS, None) && node.is_deposed(leader(2)) && !node.is_deposed(leader(3)));
+        assert!(!node.may_vote(VOTERS, None) && node.may_be_deposed(leader(2)) && !node.may_be_deposed(leader(3)));
         let missing = node.missing_vote().unwrap();
         assert_eq!(missing, Vote { committed: false, ..leader(3) });
         node.0.log.clone().save_vote(&vote_in(missing)).await.unwrap();
