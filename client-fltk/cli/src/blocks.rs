@@ -3,7 +3,7 @@
 use admin_cli::Cluster as _;
 use client_core::admin::SOLE_ADMIN_WARNING;
 use client_core::command::Command;
-use client_core::model::Person;
+use client_core::model::{Attachment, Person};
 use client_core::sanitize::for_line;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::v2::{Request, request};
@@ -47,18 +47,27 @@ pub(crate) fn list(mut client: Client, out: &mut Output) -> Result<(), CliError>
 }
 
 /// Reports the message whose number is the first of `words`, or else the room or person. The other words are the reason.
-pub(crate) fn report(mut client: Client, who: &str, words: &[String], out: &mut Output) -> Result<(), CliError> {
+pub(crate) fn report(
+    mut client: Client,
+    who: &str,
+    words: &[String],
+    files: &[Attachment],
+    out: &mut Output,
+) -> Result<(), CliError> {
     let number = words.first().and_then(|first| first.trim_start_matches('#').parse::<u64>().ok());
     let reason = &words[usize::from(number.is_some())..].join(" ");
-    let (command, user) = if let (Who::Person(name), None) = (Who::parse(who)?, number) {
-        let user = room::person(&mut client, name)?.user;
-        (Command::report_person(user, reason), Some(user))
+    let mut report =
+        request::Report { reason, screenshots: files.iter().map(Attachment::wire).collect(), ..Default::default() };
+    let user = if let (Who::Person(name), None) = (Who::parse(who)?, number) {
+        report.user = room::person(&mut client, name)?.user;
+        Some(report.user)
     } else {
-        let (found, number) = (client.conversation(who)?, number.unwrap_or(0));
-        (Command::report(found.id, number, reason), found.messages.get(&number).map(|message| message.sender))
+        let found = client.conversation(who)?;
+        (report.conversation, report.number) = (found.id, number.unwrap_or(0));
+        found.messages.get(&report.number).map(|message| message.sender)
     };
-    client.write(command)?;
     let sole_admin = Remote::new(&mut client).policy(0, 0)?.sole_admin;
+    client.write(Command::write(Request::Report(report), None))?;
     if user.map(|user| client.model.responsible_for(user)) == Some(sole_admin) {
         warn(SOLE_ADMIN_WARNING);
     }

@@ -53,6 +53,8 @@ pub(crate) fn run(
         Ok::<_, CliError>(client)
     };
     let exclusive = || Client::open_exclusive(settings.clone(), timeout);
+    let attach =
+        |paths: &[_]| files::attach(&Outbox::of_profile(&settings.directory.clone().unwrap_or_default()), paths);
     let code = settings.link.as_ref().and_then(|link| link.code.as_ref());
     match command {
         ChatCommand::Signup { name, nickname } => {
@@ -116,7 +118,7 @@ pub(crate) fn run(
             let has_text = file.is_empty() || !text.is_empty();
             let text = if has_text { input::message(&text, strip_controls)? } else { String::new() };
             let client = open()?;
-            let files = files::attach(&Outbox::of_profile(&settings.directory.clone().unwrap_or_default()), &file)?;
+            let files = attach(&file)?;
             send(client, &who, (text, files), (queue, reply_to), out)?;
         }
         ChatCommand::Get { who, number, output } => files::get(connected()?, &who, number, &output, out)?,
@@ -156,7 +158,10 @@ pub(crate) fn run(
         ChatCommand::Block { name } => blocks::block(connected()?, &name, out)?,
         ChatCommand::Unblock { name } => blocks::unblock(connected()?, &name, out)?,
         ChatCommand::Blocked => blocks::list(connected()?, out)?,
-        ChatCommand::Report { who, words } => blocks::report(connected()?, &who, &words, out)?,
+        ChatCommand::Report { who, words, file } => {
+            let client = connected()?;
+            blocks::report(client, &who, &words, &attach(&file)?, out)?;
+        }
         ChatCommand::Export => export(connected()?, out)?,
         ChatCommand::Admin { command } => admin::run(command, connected()?, out)?,
         ChatCommand::Devices { command: None } => {

@@ -89,9 +89,19 @@ pub(crate) fn get(
         (_, true) => return Err(CliError::Usage(format!("message #{number} has several files: name a directory"))),
         (_, false) => {}
     }
+    save(&mut client, attachments, directory, out)
+}
+
+/// Downloads attachments into a directory.
+pub(crate) fn save(
+    client: &mut Client,
+    attachments: &[Attachment],
+    directory: &Path,
+    out: &mut Output,
+) -> Result<(), CliError> {
     let failed = |error| CliError::Refused(format!("cannot save in {}: {error}", directory.display()));
     for attachment in attachments {
-        let file = download(&mut client, attachment, files::temporary_in(directory).map_err(failed)?)?;
+        let file = download(client, attachment, files::temporary_in(directory).map_err(failed)?)?;
         let path = directory.join(files::save(file, &attachment.name).map_err(failed)?.file_name().unwrap_or_default());
         let (path, size) = (path.to_string_lossy(), attachment.content.size);
         let value = json!({"type": "file", "name": &*attachment.name, "path": path, "size": size});

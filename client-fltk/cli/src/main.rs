@@ -197,6 +197,9 @@ enum ChatCommand {
         /// Message number, as shown by history, unless you report the room or person; then why you report it
         #[arg(value_name = "NUMBER] [REASON")]
         words: Vec<String>,
+        /// Add a screenshot; can be repeated
+        #[arg(long, value_name = "PATH")]
+        file: Vec<PathBuf>,
     },
     /// Print all conversations and messages that you can see, as JSON Lines
     Export,

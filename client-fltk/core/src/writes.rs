@@ -103,7 +103,7 @@ impl Command {
     /// Sends the administrators a copy of a message. `reason` has at most [`wire::limits::REPORT_REASON_BYTES_MAX`] bytes.
     #[must_use]
     pub fn report(conversation: u64, number: u64, reason: &str) -> Self {
-        Self::write(Request::Report(request::Report { conversation, number, user: 0, reason, seq: 0 }), None)
+        Self::write(Request::Report(request::Report { conversation, number, reason, ..Default::default() }), None)
     }
 
     /// Reports a person to the administrators, with a copy of their display name.

@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use accesskit::Role;
 use client_core::app::Msg;
+use client_core::app::files::missing_previews;
 use client_core::app::panel::form::FIELDS_MAX;
 use client_core::app::panel::state::Status;
 use client_core::app::panel::{self, Form, Input, form};
@@ -95,6 +96,8 @@ impl Panel {
 
     pub(super) fn sync(&mut self, ui: &Ui) {
         let Some(Form { id, title, room, is_nested, fields, submits, status, rows }) = form(&ui.app()) else { return };
+        let missing = missing_previews(&ui.app(), &mut std::iter::empty(), &|id| ui.images().preview(id).is_some());
+        missing.into_iter().for_each(|msg| ui.post(msg));
         self.group.set_color(ui.palette().surface.into());
         let Rect { x, y, w, h } = Rect::of(&self.group);
         let is_narrow = self.group.window().is_some_and(|window| is_narrow(window.w()));

@@ -5,7 +5,7 @@
 //! not move the viewport.
 
 mod accessibility;
-mod cards;
+pub(super) mod cards;
 mod input;
 mod layout;
 mod paint;

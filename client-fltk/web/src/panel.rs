@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use client_core::app::files::missing_previews;
 use client_core::app::panel::admin::QrCode;
 use client_core::app::panel::form::FormField;
 use client_core::app::panel::state::Status;
@@ -9,6 +10,7 @@ use client_core::app::panel::{self, Input, RowKind, form};
 use client_core::app::{App, Cmd, Msg};
 use wasm_bindgen::JsCast;
 
+use crate::browser::files::picture_url;
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html, svg};
 use crate::strings;
@@ -64,6 +66,13 @@ fn screen(ui: Ui) -> AnyView {
         // Typing replaces the previous search.
         let field = document().get_element_by_id("panel-filter").filter(|_| is_search);
         field.inspect(|field| field.unchecked_ref::<web_sys::HtmlInputElement>().select());
+    });
+    let missing = move |app: &App| missing_previews(app, &mut std::iter::empty(), &|id| picture_url(id).is_some());
+    let missing_count = ui.memo(move |app| missing(app).len());
+    widgets::effect(move || {
+        if missing_count.get() > 0 {
+            ui.with(missing).into_iter().for_each(|msg| ui.post(msg))
+        }
     });
     let count = |of: fn(&Form) -> usize| Memo::new(move |_| (0..of(&shown.read()) as u64).collect());
     let fields = widgets::keyed(count(|form| form.fields.len()), move |at| text_field(ui, shown, at as usize));
@@ -171,6 +180,7 @@ fn row(ui: Ui, at: usize, Row { kind, label, detail, is_enabled }: Row) -> AnyVi
             parts.push(text("", &found[done..]));
             ("row", None, vec![block("lines", vec![text("detail", &label), block("snippet", parts)])])
         }
+        RowKind::File(card) => ("row file", None, crate::conversation::files::listed(ui, &card)),
         RowKind::Cancel => (Style::Plain.class(), None, vec![text("", &label)]),
         RowKind::Link { is_danger } => {
             (if is_danger { "row action danger" } else { "row action" }, None, vec![plain()])

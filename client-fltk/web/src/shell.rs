@@ -105,6 +105,7 @@ fn columns(ui: Ui, alerts: Alerts, is_hidden: Memo<bool>) -> AnyView {
         block("open", vec![conversation::view(ui)]),
         widgets::keyed(has_settings, move |_| settings::view(ui, alerts)),
         panel::view(ui),
+        conversation::files::viewer(ui),
     ];
     // The conversation shows a notice above its composer.
     let notice = ui.memo(|app| app.notice.clone().filter(|_| Pane::of(app) != Pane::Conversation));

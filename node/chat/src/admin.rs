@@ -3,6 +3,8 @@
 use serde::Serialize;
 use wire::v2::admin::{AdminAct, Setting};
 
+use crate::file::Attachment;
+
 /// What administrators have decided about an account.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Flags {
@@ -75,6 +77,24 @@ pub struct Report {
     pub webhook: String,
     /// The reason that the reporter gave.
     pub reason: String,
+    /// Attachments of the message. The report keeps them after the message is deleted.
+    pub files: Vec<Attachment>,
+    /// Files that the reporter has added.
+    pub screenshots: Vec<Attachment>,
+    /// Ids of the administrators who owned a reported room.
+    pub involved: Vec<u64>,
+}
+
+impl Report {
+    /// The files of the message, and then those of the reporter.
+    pub fn attachments(&self) -> impl Iterator<Item = &Attachment> {
+        self.files.iter().chain(&self.screenshots)
+    }
+
+    /// Whether an administrator may see and resolve the report, which is unless it is about them.
+    pub fn is_open_to(&self, admin: u64) -> bool {
+        admin != self.sender && !self.involved.contains(&admin)
+    }
 }
 
 /// Leaves out the texts, which must not be logged.

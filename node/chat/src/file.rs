@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use wire::limits::{FILE_NAME_BYTES_MAX, FILE_PREVIEW_BYTES_MAX, MEDIA_TYPE_BYTES_MAX};
 
-/// A file, which is immutable and belongs to at most one message.
+/// A file, which is immutable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct File {
     /// Id of the file. It is a change number, and so is never reused, not even after a restore.
@@ -27,13 +27,8 @@ pub enum Stage {
     Open,
     /// A majority of the voters has had the file on disk.
     Stored,
-    /// The file is stored, and is deleted with this message.
-    Sent {
-        /// Id of the conversation.
-        conversation: u64,
-        /// Number of the message.
-        number: u64,
-    },
+    /// The file is stored, and is deleted with the last message or report that has it.
+    Sent,
 }
 
 /// A reference to a file.

@@ -18,6 +18,8 @@ pub(super) const FORMATS: Range<u32> = 20..BASELINE_VERSION;
 const UPDATES: &str = "
     UPDATE progress SET cluster_version = 1;
 UPDATE users SET creator = by FROM webhooks WHERE webhooks.user = users.id;
+    INSERT INTO attachments (file, conversation, number) SELECT id, conversation, number FROM old.files WHERE conversation;
+    UPDATE main.files SET sent = id IN (SELECT file FROM attachments);
     -- The text of a webhook counts towards the quota of its creator.
     INSERT INTO stored_text (user, bytes) SELECT by, sum(bytes) FROM webhooks JOIN stored_text USING (user) GROUP BY by
         ON CONFLICT (user) DO UPDATE SET bytes = bytes + excluded.bytes;
@@ -84,7 +86,8 @@ mod tests {
         let names = |query: &str| connection.find_all(query, [], |row| row.get::<_, String>(0)).unwrap();
         for table in names("SELECT name FROM old.sqlite_schema WHERE type = 'table' AND name != 'progress'") {
             let columns = names(&format!("SELECT name FROM pragma_table_info('{table}', 'old')")).join(", ");
-            let missing = format!("SELECT {columns} FROM old.{table} EXCEPT SELECT {columns} FROM main.{table}");
+            let join = if table == "files" { "LEFT JOIN attachments ON file = id" } else { "" };
+            let missing = format!("SELECT {columns} FROM old.{table} EXCEPT SELECT {columns} FROM main.{table} {join}");
             assert!(!connection.prepare(&missing).unwrap().exists([]).unwrap(), "{table}");
         }
         assert_eq!(names("SELECT name FROM users JOIN stored_text ON id = payer"), ["ann"]);

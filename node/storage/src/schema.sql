@@ -312,13 +312,22 @@ CREATE TABLE files (
     begun_ms      INTEGER NOT NULL,
     -- 1 once a majority of the voters has had the file.
     stored        INTEGER NOT NULL DEFAULT 0,
-    -- The message that the file belongs to; 0 until it is sent.
-    conversation  INTEGER NOT NULL DEFAULT 0,
-    number        INTEGER NOT NULL DEFAULT 0
+    -- 1 once it has a row in `attachments`. It is deleted with its last one.
+    sent          INTEGER NOT NULL DEFAULT 0
 );
 -- With the size, so that a quota is summed up from the index alone.
 CREATE INDEX files_by_owner ON files (owner, key, size);
-CREATE INDEX files_by_message ON files (conversation, number);
+CREATE INDEX files_unsent ON files (id) WHERE NOT sent;
+
+-- The messages and reports that have a file. A row names either a message or a report.
+CREATE TABLE attachments (
+    file          INTEGER NOT NULL REFERENCES files (id),
+    conversation  INTEGER NOT NULL DEFAULT 0,
+    number        INTEGER NOT NULL DEFAULT 0,
+    report        INTEGER NOT NULL DEFAULT 0,
+    PRIMARY KEY (conversation, number, report, file)
+) WITHOUT ROWID;
+CREATE INDEX attachments_by_file ON attachments (file);
 
 ---- Incoming webhooks (docs/adr/0056) ----
 
@@ -380,8 +389,13 @@ CREATE TABLE reports (
     conversation  INTEGER NOT NULL,
     number        INTEGER NOT NULL,
     sender        INTEGER NOT NULL,
-    edited       INTEGER NOT NULL DEFAULT 0,
-    webhook      TEXT NOT NULL DEFAULT '',
+    edited        INTEGER NOT NULL DEFAULT 0,
+    webhook       TEXT    NOT NULL DEFAULT '',
+    -- Attachments of the message and of the reporter, postcard; NULL for none.
+    files         BLOB,
+    screenshots   BLOB,
+    -- Ids of the administrators who owned a reported room, postcard; NULL for none.
+    involved      BLOB,
     reason        TEXT    NOT NULL,
     text          TEXT    NOT NULL
 );

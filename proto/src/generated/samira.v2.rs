@@ -944,7 +944,7 @@ pub struct BlockRequest {
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct ReportRequest {
     #[prost(uint64, tag = "1")]
@@ -957,6 +957,8 @@ pub struct ReportRequest {
     pub seq: u64,
     #[prost(uint64, tag = "5")]
     pub user: u64,
+    #[prost(message, repeated, tag = "6")]
+    pub screenshots: ::prost::alloc::vec::Vec<Attachment>,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -982,7 +984,7 @@ pub struct Reports {
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct Report {
     #[prost(uint64, tag = "1")]
@@ -1009,6 +1011,10 @@ pub struct Report {
     pub deleted: bool,
     #[prost(string, tag = "12")]
     pub webhook: ::prost::alloc::string::String,
+    #[prost(message, repeated, tag = "13")]
+    pub files: ::prost::alloc::vec::Vec<Attachment>,
+    #[prost(message, repeated, tag = "14")]
+    pub screenshots: ::prost::alloc::vec::Vec<Attachment>,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]

@@ -224,7 +224,14 @@ fn requests() -> Vec<Request<'static>> {
         Request::Invitation(request::Invitation { invitation: CODE }),
         Request::Reset(request::Reset { invitation: CODE, new_password: NEW_PASSWORD, device_name: "laptop" }),
         Request::Block(request::Block { user: 77, on: true, seq: 79 }),
-        Request::Report(request::Report { conversation: 8, number: 9, user: 2, reason: "spam", seq: 80 }),
+        Request::Report(request::Report {
+            conversation: 8,
+            number: 9,
+            user: 2,
+            reason: "spam",
+            screenshots: list([wire::v2::file::Attachment { name: "a.png", ..Default::default() }]),
+            seq: 80,
+        }),
         Request::Policy(request::Policy { days: 365, conversation: 8 }),
         Request::SetPolicy(request::SetPolicy {
             key: Setting::MessageDays.number(),
@@ -376,6 +383,8 @@ fn admin_replies() -> Vec<Reply<'static>> {
     };
     let invitation = Invitation { digest: DIGEST, expires_ms: NOON_MS, uses: 1, ..Invitation::default() };
     let report = Report {
+        files: list([wire::v2::file::Attachment { name: "a.png", ..Default::default() }]),
+        screenshots: list([wire::v2::file::Attachment { name: "a.png", ..Default::default() }]),
         edited: true,
         deleted: true,
         webhook: "Freezer",

@@ -31,7 +31,7 @@ impl User {
     /// Creates a link with one use: a reset link for `user`, or for 0 an invitation.
     async fn invite(&mut self, code: &str, user: u64) {
         let (digest, seq) = (sha256(code), self.seq());
-        let invite = pb::InviteRequest { digest, uses: 1, valid_ms: 3_600_000, conversations: Vec::new(), user, seq };
+        let invite = pb::InviteRequest { digest, uses: 1, valid_ms: 3_600_000, user, seq, ..Default::default() };
         call!(self, invite, invite).unwrap();
     }
 }
@@ -71,8 +71,12 @@ async fn report_a_bot(ann: &mut User, bob: &mut User) {
     let send = pb::SendRequest { user: bob.id, text: "beep".into(), seq: bot.seq(), ..Default::default() };
     let pb::Sent { conversation, number, .. } = call!(bot, send, send).unwrap();
 
-    call!(bob, report, pb::ReportRequest { conversation, number, user: 0, reason: "noise".into(), seq: bob.seq() })
-        .unwrap();
+    call!(
+        bob,
+        report,
+        pb::ReportRequest { conversation, number, reason: "noise".into(), seq: bob.seq(), ..Default::default() }
+    )
+    .unwrap();
     let report = call!(ann, list_reports, pb::ListReportsRequest::default()).unwrap().reports.remove(0);
     assert_eq!((&*report.text, &*report.reason, report.person.unwrap().bot), ("beep", "noise", true));
     ann.administer(AdminAct::DismissReport, 0, report.id).await.unwrap();

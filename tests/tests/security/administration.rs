@@ -267,7 +267,7 @@ async fn check_moderation(cluster: &Cluster, site: Site) {
         let report = actor.ask(Request::Reports(request::Before::default()), newest).unwrap();
         let request = match step {
             Step::Report(number) => {
-                Request::Report(request::Report { conversation, number, user: 0, reason: "", seq: 1 })
+                Request::Report(request::Report { conversation, number, seq: 1, ..Default::default() })
             }
             Step::Act(act) => Request::Administer(request::Administer { act: act.number(), user, report, seq: 1 }),
         };

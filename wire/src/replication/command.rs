@@ -420,6 +420,8 @@ pub enum AdminRefusal {
     DirectMessages,
     /// The password was not entered recently on this device.
     NeedsPassword,
+    /// The user has reported themselves.
+    OwnAccount,
 }
 
 /// Reason why a write in a room is refused. Variants are only ever appended.

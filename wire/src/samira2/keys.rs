@@ -241,6 +241,7 @@ pub const KEYS: &[&str] = &[
     "webhooks",
     "reauthenticate",
     "sole_admin",
+    "screenshots",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -4,6 +4,7 @@ use core::fmt;
 
 use super::List;
 use super::content::{messages, numbered};
+use super::file::Attachment;
 use super::item::Person;
 use super::room::Role;
 
@@ -45,7 +46,6 @@ messages! {
     }
 
     /// A message that a user has reported to the administrators.
-    #[derive(Copy, Eq)]
     Report<'a> as OwnedReport {
         /// Id of the report. Later reports have higher ones.
         id: u64,
@@ -71,6 +71,10 @@ messages! {
         deleted: bool,
         /// Name of the webhook through which `person` has acted; empty for none.
         webhook: &'a str,
+        /// Attachments of the message, which can be fetched until the report is resolved.
+        files: List<'a, Attachment<'a>>,
+        /// Files that the reporter has added.
+        screenshots: List<'a, Attachment<'a>>,
     }
 
     /// A row of the audit log. Its [`Display`](fmt::Display) is an English sentence without the time.

@@ -60,6 +60,14 @@ pub(crate) enum BotCommand {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReportCommand {
+    /// Save the files of the reported message, and those that the reporter added
+    Get {
+        /// Id of the report
+        id: u64,
+        /// Directory to save them in
+        #[arg(short, long, value_name = "DIR", default_value = ".")]
+        output: std::path::PathBuf,
+    },
     /// Remove a report, and keep the message
     Dismiss {
         /// Id of the report

@@ -37,6 +37,13 @@ pub(crate) fn run(command: AdminCommand, mut client: Client, out: &mut Output) -
             delete_reported(client, id, yes)?;
             out.done("deleted the message, and removed the report");
         }
+        AdminCommand::Reports { command: Some(ReportCommand::Get { id, output }) } => {
+            let Report { files, screenshots, .. } = report(client, id)?;
+            if files.is_empty() && screenshots.is_empty() {
+                return Err(CliError::Refused(format!("report {id} has no files")));
+            }
+            crate::files::save(client, &[files, screenshots].concat(), &output, out)?;
+        }
         AdminCommand::Audit(args) => shared(client, out, |remote| audit::run(remote, args))?,
         AdminCommand::Health => health(client, out)?,
         AdminCommand::Rooms { pattern } => {
@@ -81,12 +88,16 @@ fn list_reports(client: &mut Client, out: &mut Output) -> Result<(), CliError> {
             edited,
             deleted,
             webhook,
+            files,
+            screenshots,
         } = report;
+        let [files, screenshots] = [files, screenshots].map(|list| Vec::from_iter(list.iter().map(|one| &one.name)));
         let value = json!({
             "type": "report", "id": id, "time_ms": time_ms, "by": by.username, "by_id": by.user,
             "sender": sender.username, "sender_id": sender.user, "conversation": conversation,
             "room": (!room.is_empty()).then_some(room), "number": number, "text": &**text, "reason": &**reason,
             "edited": edited, "deleted": deleted, "webhook": (!webhook.is_empty()).then_some(webhook),
+            "files": files, "screenshots": screenshots,
         });
         let reason = if reason.is_empty() { String::new() } else { format!("\n      reason: {}", for_line(reason)) };
         let (time, by) = (date_and_time(*time_ms), for_line(&by.username));
@@ -104,6 +115,7 @@ fn quote(report @ Report { person: sender, name: room, text, .. }: &Report) -> S
     // Every line is marked, so that the text cannot pass for a reason or for another report.
     let mut lines: Vec<_> = for_terminal(text).split('\n').map(|line| format!("      > {line}")).collect();
     lines.extend(report_notes(report).iter().map(|note| format!("      {}", for_line(note))));
+    lines.extend(report.screenshots.iter().map(|one| format!("      added by the reporter: {}", for_line(&one.name))));
     let name = for_line(&sender.username);
     let subject = match (report.conversation, report.number) {
         (0, _) => format!("the person {name}"),
@@ -114,10 +126,14 @@ fn quote(report @ Report { person: sender, name: room, text, .. }: &Report) -> S
     format!("{subject}:\n{}", lines.join("\n"))
 }
 
+fn report(client: &mut Client, id: u64) -> Result<Report, CliError> {
+    let unknown = || CliError::Refused(format!("there is no report {id}: `{CHAT} admin reports` lists them"));
+    remote::reports(client)?.into_iter().find(|report| report.id == id).ok_or_else(unknown)
+}
+
 fn delete_reported(client: &mut Client, id: u64, yes: bool) -> Result<(), CliError> {
     if !yes {
-        let unknown = || CliError::Refused(format!("there is no report {id}: `{CHAT} admin reports` lists them"));
-        let report = remote::reports(client)?.into_iter().find(|report| report.id == id).ok_or_else(unknown)?;
+        let report = report(client, id)?;
         confirm::by_yes(&format!("{}\nThis deletes it for everybody", quote(&report)), "delete it")?;
     }
     client.write(Command::resolve_report(id, true)).map(drop)

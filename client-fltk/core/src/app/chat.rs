@@ -43,8 +43,6 @@ pub struct Chat {
     /// What the composer is used for.
     pub composing: Composing,
     pub(super) completion: Option<Completion>,
-    /// Row and index of the picture in the viewer.
-    pub(super) viewed: Option<(RowId, usize)>,
     /// Ids of those who were chosen from the completion list for the text in the composer.
     pub(super) chosen: Vec<u64>,
     /// Quoted messages that were asked for and are not in memory, by number.

@@ -405,7 +405,7 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
 /// Leaves the part of the window that is on top.
 fn back(app: &mut App) -> Vec<Cmd> {
     match app.on_top() {
-        Some(Top::Viewer) => app.chat.iter_mut().for_each(|chat| chat.viewed = None),
+        Some(Top::Viewer) => app.files.viewed = None,
         Some(Top::Confirmation) => app.prompt = None,
         Some(Top::Notice) => app.notice = None,
         Some(Top::Server) => app.server = None,

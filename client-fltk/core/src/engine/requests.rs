@@ -205,11 +205,7 @@ impl Engine {
 
     /// Keys of the uploads in the outbox, whose bytes the program must keep.
     pub fn upload_keys(&self) -> impl Iterator<Item = u64> {
-        let references = self.local.model.outbox.values().filter_map(|outgoing| match &outgoing.write {
-            Write::Send { references, .. } => Some(references),
-            Write::Request { .. } => None,
-        });
-        references.flat_map(|references| references.blobs()).map(|blob| blob.key)
+        self.local.model.outbox.values().flat_map(|outgoing| outgoing.write.uploads()).map(|blob| blob.key)
     }
 
     // ---- sync --------------------------------------------------------------------------------------------------

@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 
 use wire::time::Millis;
 use wire::v2::code::Remedy;
+use wire::v2::file::Blob;
 use wire::v2::{Code, Reply, Request, request};
 
 use super::local::Local;
 use crate::files::{Put, PutEnded};
-use crate::model::{Blob, Delta, Model, Outgoing, Refusal, UploadProgress, Write, WriteState};
+use crate::model::{Delta, Model, Outgoing, Refusal, UploadProgress, WriteState};
 
 /// Backoff after a failed request or transfer. It doubles up to [`BACKOFF_MS_MAX`] while the node gets no further.
 const BACKOFF_MS_MIN: u64 = 100;
@@ -69,13 +70,9 @@ pub(super) enum Next {
     FailOver(String),
 }
 
-/// The blobs of a message that has not left this device yet.
-fn unsent_blobs(outgoing: &Outgoing) -> impl Iterator<Item = &Blob> {
-    let references = match (&outgoing.write, &outgoing.state) {
-        (Write::Send { references, .. }, WriteState::Queued) => Some(references),
-        _ => None,
-    };
-    references.into_iter().flat_map(|references| references.blobs())
+/// The blobs of a write that has not left this device yet.
+fn unsent_blobs(outgoing: &Outgoing) -> impl Iterator<Item = Blob<'_>> {
+    (outgoing.state == WriteState::Queued).then(|| outgoing.write.uploads()).into_iter().flatten()
 }
 
 /// The queued message that has the upload with this key.
@@ -96,9 +93,7 @@ impl Uploader {
 
     /// Notes the uploads of a message that is cancelled. A node may know them from before a refusal or a restart.
     pub(super) fn cancelled(&mut self, outgoing: &Outgoing) {
-        if let Write::Send { references, .. } = &outgoing.write {
-            self.begun.extend(references.blobs().map(|blob| blob.key));
-        }
+        self.begun.extend(outgoing.write.uploads().iter().map(|blob| blob.key));
     }
 
     pub(super) fn put(&self) -> Option<&Put> {
@@ -142,7 +137,7 @@ impl Uploader {
         let blob = model.outbox.values().flat_map(unsent_blobs).find(|blob| !self.stored.contains(&blob.key))?;
         self.step = Step::Asking;
         self.begun.insert(blob.key);
-        Some((Request::Upload(blob.wire()), Some(blob.key)))
+        Some((Request::Upload(blob), Some(blob.key)))
     }
 
     /// Handles the reply to `upload`.

@@ -151,6 +151,18 @@ impl Write {
         Some(request)
     }
 
+    /// The uploads that must be stored before the write is sent. The program keeps the bytes of each under its key.
+    #[must_use]
+    pub fn uploads(&self) -> Vec<wire::v2::file::Blob<'_>> {
+        match self {
+            Self::Send { references, .. } => references.blobs().map(|blob| blob.wire()).collect(),
+            Self::Request { request, .. } => {
+                let Some(Request::Report(report)) = request.decode() else { return Vec::new() };
+                report.screenshots.iter().flat_map(|one| one.preview.into_iter().chain([one.content])).collect()
+            }
+        }
+    }
+
     /// Record that the write is expected to produce, if it has one.
     #[must_use]
     pub fn record(&self) -> Option<&Record> {

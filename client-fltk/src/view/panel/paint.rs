@@ -5,6 +5,8 @@ use client_core::layout::lay_out;
 
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, sizes};
+use crate::view::timeline::cards;
+use crate::view::ui::Ui;
 
 /// Distance between the edge of a row and its content.
 const MARGIN: i32 = 20;
@@ -71,6 +73,7 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
         }
         RowKind::Choice(_) => height_of_texts(row, BOLD, width - 2 * MARGIN - RADIO.1) + 16,
         RowKind::Emoji(_) => CELL,
+        RowKind::File(card) => cards::size(std::slice::from_ref(card), width).1 + 10,
         RowKind::Hit { text, .. } => sizes::LINE + paint::height_of_lines(text, width - 2 * MARGIN, PLAIN) + 16,
         RowKind::Warning => boxed(&row.label),
         RowKind::Quote(text) => boxed(text),
@@ -79,7 +82,8 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
 }
 
 /// Draws a row. `is_hovered`: the mouse is over it; `has_cursor`: it has keyboard focus.
-pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, palette: &Palette) {
+pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui: &Ui) {
+    let palette = ui.palette();
     let inner = Rect::new(rect.x + MARGIN, rect.y + 8, rect.w - 2 * MARGIN, rect.h - 16);
     let outline =
         if let RowKind::Emoji(_) = row.kind { rect } else { Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h) };
@@ -157,6 +161,10 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, pal
                 paint::circle(x + 5, y + 5, side - 10, palette.accent);
             }
             texts(row, BOLD, (inner.x + RADIO.1, inner.y), inner.w - RADIO.1, palette);
+        }
+        RowKind::File(card) => {
+            let w = cards::size(std::slice::from_ref(card), inner.w).0;
+            cards::draw_card(card, Rect { w, ..inner }, palette, &mut ui.images());
         }
         RowKind::Emoji(emoji) => paint::centered(emoji, rect, Face { bold: false, size: 22 }, palette.text),
         RowKind::Hit { text, matches } => {

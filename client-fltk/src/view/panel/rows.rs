@@ -243,7 +243,7 @@ impl State {
         draw::push_clip(window.x, window.y, window.w, window.h);
         fill(window, palette.surface);
         for (at, row, rect) in self.shown(window) {
-            paint::row(row, rect, self.hover == Some(at), widget.has_focus() && self.cursor == Some(at), palette);
+            paint::row(row, rect, self.hover == Some(at), widget.has_focus() && self.cursor == Some(at), ui);
         }
         let hidden = self.total() - window.h;
         if hidden > 0 {
@@ -270,7 +270,7 @@ impl Accessible for Rows {
                 RowKind::Heading => (Role::Heading, row.label.clone()),
                 RowKind::Text { .. } | RowKind::Warning => (Role::Paragraph, row.label.clone()),
                 RowKind::Quote(text) => (Role::Paragraph, format!("{}: {}", row.label, &**text)),
-                RowKind::Emoji(_) => (Role::Button, row.label.clone()),
+                RowKind::Emoji(_) | RowKind::File(_) => (Role::Button, row.label.clone()),
                 RowKind::Hit { text, .. } => (Role::Button, format!("{}: {}", row.label, &**text)),
                 RowKind::Qr(_) => (Role::Image, row.label.clone()),
                 RowKind::Choice(_) => (Role::RadioButton, row.label.clone()),

@@ -1,7 +1,7 @@
 //! Layout and drawing of the attachments in a bubble.
 
 use client_core::app::chat::RowId;
-use client_core::app::files::{self, Card, Input};
+use client_core::app::files::{self, Card};
 use client_core::app::{App, Msg};
 
 use crate::look::images::{self, Images};
@@ -30,7 +30,7 @@ fn places(cards: &[Card], width: i32) -> impl Iterator<Item = Rect> {
 }
 
 /// Width and height that the cards take within `width`.
-pub(super) fn size(cards: &[Card], width: i32) -> (i32, i32) {
+pub(in crate::view) fn size(cards: &[Card], width: i32) -> (i32, i32) {
     places(cards, width).fold((0, 0), |(w, _), place| (w.max(place.w), place.y + place.h + GAP))
 }
 
@@ -52,53 +52,50 @@ fn bar(card: &Card, place: Rect) -> Option<Rect> {
 
 /// Input for a click on a picture or on the button of a card.
 pub(super) fn click(app: &App, row_id: RowId, text: Rect, x: i32, y: i32) -> Option<Msg> {
-    let (index, (card, place)) =
-        placed(app, row_id, text).into_iter().enumerate().find(|(_, (_, place))| place.contains(x, y))?;
+    let (card, place) = placed(app, row_id, text).into_iter().find(|(_, place)| place.contains(x, y))?;
     match bar(&card, place).filter(|bar| bar.contains(x, y) && x >= bar.x + bar.w - BUTTON) {
         Some(_) => card.button.map(|_| card.press()),
-        None => card.picture.map(|_| Input::View(row_id, index).into()),
+        None => card.view(),
     }
 }
 
 pub(super) fn draw(app: &App, row_id: RowId, text: Rect, window: Rect, palette: &Palette, images: &mut Images) {
     for (card, place) in placed(app, row_id, text) {
-        let place = Rect { x: window.x + place.x, y: window.y + place.y, ..place };
-        match card.picture.map(|picture| images.preview(picture.preview)) {
-            Some(Some(mut image)) => {
-                let (wide, high) = images::scales(&image, place);
-                images::draw(&mut image, place, wide.max(high));
-            }
-            Some(None) => {
-                paint::fill(place, palette.surface);
-                paint::file_name(
-                    &card.name,
-                    Rect { h: place.h - STATUS / 2, ..place }.inset(8),
-                    SMALL,
-                    palette.text_dim,
-                );
-            }
-            None => paint::rounded(place, sizes::FIELD_RADIUS, palette.surface),
+        draw_card(&card, Rect { x: window.x + place.x, y: window.y + place.y, ..place }, palette, images);
+    }
+}
+
+pub(in crate::view) fn draw_card(card: &Card, place: Rect, palette: &Palette, images: &mut Images) {
+    match card.picture.map(|picture| images.preview(picture.preview)) {
+        Some(Some(mut image)) => {
+            let (wide, high) = images::scales(&image, place);
+            images::draw(&mut image, place, wide.max(high));
         }
-        let Some(bar) = bar(&card, place) else { continue };
-        let mut text = Rect { x: bar.x + 8, w: bar.w - 8 - card.button.map_or(8, |_| BUTTON), ..bar };
-        if card.picture.is_some() {
-            paint::fill(bar, palette.surface);
-        } else {
-            paint::paperclip(Rect { w: 40, ..bar }, palette.text_dim);
-            text = Rect::new(text.x + 32, bar.y + 26, text.w - 32, 18);
-            paint::file_name(&card.name, Rect { y: bar.y + 7, ..text }, BOLD, palette.text);
+        Some(None) => {
+            paint::fill(place, palette.surface);
+            paint::file_name(&card.name, Rect { h: place.h - STATUS / 2, ..place }.inset(8), SMALL, palette.text_dim);
         }
-        if card.is_saved() {
-            paint::file_name(&card.detail, text, SMALL, palette.text_dim);
-        } else {
-            paint::line(&card.detail, text, SMALL, palette.text_dim);
-        }
-        let button = Rect { x: bar.x + bar.w - BUTTON, w: BUTTON, ..bar };
-        card.button.inspect(|label| paint::centered(label, button, SMALL_BOLD, palette.accent));
-        if let Some(percent) = card.percent {
-            let track = Rect::new(bar.x + 8, bar.y + bar.h - 5, bar.w - 16, 2);
-            paint::fill(track, palette.line);
-            paint::fill(Rect { w: track.w * i32::from(percent) / 100, ..track }, palette.accent);
-        }
+        None => paint::rounded(place, sizes::FIELD_RADIUS, palette.surface),
+    }
+    let Some(bar) = bar(card, place) else { return };
+    let mut text = Rect { x: bar.x + 8, w: bar.w - 8 - card.button.map_or(8, |_| BUTTON), ..bar };
+    if card.picture.is_some() {
+        paint::fill(bar, palette.surface);
+    } else {
+        paint::paperclip(Rect { w: 40, ..bar }, palette.text_dim);
+        text = Rect::new(text.x + 32, bar.y + 26, text.w - 32, 18);
+        paint::file_name(&card.name, Rect { y: bar.y + 7, ..text }, BOLD, palette.text);
+    }
+    if card.is_saved() {
+        paint::file_name(&card.detail, text, SMALL, palette.text_dim);
+    } else {
+        paint::line(&card.detail, text, SMALL, palette.text_dim);
+    }
+    let button = Rect { x: bar.x + bar.w - BUTTON, w: BUTTON, ..bar };
+    card.button.inspect(|label| paint::centered(label, button, SMALL_BOLD, palette.accent));
+    if let Some(percent) = card.percent {
+        let track = Rect::new(bar.x + 8, bar.y + bar.h - 5, bar.w - 16, 2);
+        paint::fill(track, palette.line);
+        paint::fill(Rect { w: track.w * i32::from(percent) / 100, ..track }, palette.accent);
     }
 }

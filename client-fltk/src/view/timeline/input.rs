@@ -233,7 +233,7 @@ fn quick_reactions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
 /// Input that views or saves the first attachment of a message. Its menu has the others.
 fn open_attachment(app: &App, row_id: RowId) -> Option<Msg> {
     let card = files::cards(app, row_id).into_iter().next().filter(|_| row_id.number().is_some())?;
-    Some(if card.picture.is_some() { files::Input::View(row_id, 0).into() } else { card.press() })
+    card.view().or_else(|| Some(card.press()))
 }
 
 fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &mut Widget) -> bool {

@@ -34,6 +34,14 @@ pub(super) fn card(card: &Card, preview: Option<&String>) -> AnyView {
     block("attachment picture", parts)
 }
 
+/// An attachment in a row of the panel, which is a button as a whole.
+pub(crate) fn listed(ui: Ui, card: &Card) -> Vec<AnyView> {
+    let preview = card.picture.map(|picture| picture.preview);
+    let thumbnail = widgets::show_some(ui.memo(move |_| picture_url(preview?)), |url| picture(&url, ""));
+    let verb = card.button.filter(|_| preview.is_none()).map(|verb| text("value pill", verb));
+    [thumbnail, label(&card.name, &card.detail)].into_iter().chain(verb).collect()
+}
+
 fn picture(url: &str, name: &str) -> AnyView {
     html::img().attr("src", url.to_owned()).attr("alt", name.to_owned()).into_any()
 }
@@ -72,7 +80,7 @@ pub(super) fn staged(ui: Ui) -> AnyView {
 }
 
 /// The viewer. It is a modal `dialog`, so the browser keeps focus inside and returns it afterwards.
-pub(super) fn viewer(ui: Ui) -> AnyView {
+pub(crate) fn viewer(ui: Ui) -> AnyView {
     let viewed =
         ui.memo(|app| files::viewed(app).map(|card| (card.name, card.detail, card.button.unwrap_or_default())));
     let url = ui.memo(|app| {

@@ -236,7 +236,10 @@ impl Log {
                 ui.post(Msg::Toggle(number));
             }
             (Some(SHOW_QUOTED), _) => self.post_for(id, jump_to_quoted),
-            (Some(VIEW_PICTURE), _) => ui.post(files::Input::View(id, attachment_at(&target)).into()),
+            (Some(VIEW_PICTURE), _) => ui
+                .with(|app| files::cards(app, id).get(attachment_at(&target))?.view())
+                .into_iter()
+                .for_each(|view| ui.post(view)),
             (Some(PRESS_FILE), _) => {
                 ui.with(|app| files::cards(app, id))
                     .into_iter()

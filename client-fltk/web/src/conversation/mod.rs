@@ -5,7 +5,7 @@
 //! rows in the DOM, [`scroller`] decides which ones and where, and [`log`] connects that to the mouse, touch and keys.
 
 mod composer;
-mod files;
+pub(crate) mod files;
 mod footer;
 mod header;
 mod list;
@@ -24,8 +24,7 @@ use log::Log;
 /// View of whichever conversation is open. It stays mounted, and may be hidden with `display: none`.
 pub(crate) fn view(ui: Ui) -> AnyView {
     let log = Log::new(ui);
-    let parts =
-        [header::view(ui), log.view(), footer::view(ui, Composer::new(ui, log)), files::viewer(ui), announcer(ui)];
+    let parts = [header::view(ui), log.view(), footer::view(ui, Composer::new(ui, log)), announcer(ui)];
     html::section().class("conversation").attr("aria-label", strings::OPEN_CONVERSATION).child(parts).into_any()
 }
 

@@ -1,6 +1,8 @@
 //! Files: uploads, the record that a majority has one, and the checks of attachments (docs/adr/0055).
 //!
-//! Storage removes the files of a message together with the message.
+//! Storage removes a file together with the last message or report that has it.
+
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{
@@ -39,7 +41,7 @@ impl BeginFile {
     pub fn resumes(&self, known: &File) -> Result<(), FileRefusal> {
         match known.stage {
             _ if (known.size, known.sha256) != (self.size, self.sha256) => Err(FileRefusal::KeyTaken),
-            Stage::Sent { .. } => Err(FileRefusal::AlreadySent),
+            Stage::Sent => Err(FileRefusal::AlreadySent),
             Stage::Open | Stage::Stored => Ok(()),
         }
     }
@@ -124,7 +126,7 @@ impl Op for DiscardFile {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let unsent = state.upload(at.user, self.key)?.filter(|file| !matches!(file.stage, Stage::Sent { .. }));
+        let unsent = state.upload(at.user, self.key)?.filter(|file| file.stage != Stage::Sent);
         drop_all(state, unsent)?;
         Ok(Outcome::Done)
     }
@@ -171,12 +173,31 @@ pub(super) fn drop_all<S: State>(state: &mut S, files: impl IntoIterator<Item = 
     files.into_iter().try_for_each(|file| state.write(&Change::FileDropped(file.id)))
 }
 
+/// Whether the attachments of an op are within their bounds, and name distinct uploads.
+pub(super) fn are_valid(files: &[Attachment]) -> bool {
+    let mut keys = BTreeSet::new();
+    files.len() <= ATTACHMENTS_MAX
+        && files.iter().all(|one| one.is_bounded() && one.blobs().all(|blob| keys.insert(blob.file)))
+}
+
+/// Replaces the keys of the uploads of `user` by the ids of their files.
+pub(super) fn resolve_uploads<S: State>(
+    state: &S,
+    user: u64,
+    files: &mut [Attachment],
+) -> Result<(), Rejection<S::Error>> {
+    files
+        .iter_mut()
+        .flat_map(Attachment::blobs_mut)
+        .try_for_each(|blob| stored_upload(state, user, *blob).map(|id| blob.file = id))
+}
+
 /// Id of the upload of `user` that `blob` names by its key, if it can be attached.
 pub(super) fn stored_upload<S: State>(state: &S, user: u64, blob: Blob) -> Result<u64, Rejection<S::Error>> {
     match state.upload(user, blob.file)? {
         Some(file) if file.size != blob.size => refuse(FileRefusal::KeyTaken),
         Some(File { id, stage: Stage::Stored, .. }) => Ok(id),
-        Some(File { stage: Stage::Sent { .. }, .. }) => refuse(FileRefusal::AlreadySent),
+        Some(File { stage: Stage::Sent, .. }) => refuse(FileRefusal::AlreadySent),
         Some(File { stage: Stage::Open, .. }) | None => refuse(FileRefusal::NoSuchFile),
     }
 }

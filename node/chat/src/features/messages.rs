@@ -1,9 +1,9 @@
 //! Messages: sending and deletion. Deleting a message leaves a tombstone, which sync passes on to clients.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use wire::limits::{ATTACHMENTS_MAX, DELETE_INDICES_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX};
+use wire::limits::{DELETE_INDICES_MAX, ITEMS_PER_REQUEST_MAX, MESSAGE_TEXT_BYTES_MAX};
 use wire::names::{found_by, looks_like};
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
@@ -16,7 +16,7 @@ use super::conversations::{check_peer, check_peer_name, direct_with};
 use super::rooms::timeline;
 use super::{audit, files, revisions};
 use crate::admin::Subject;
-use crate::file::{Attachment, Stage};
+use crate::file::Stage;
 use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::resolve::{Chat, Resolved, resolve};
@@ -100,20 +100,17 @@ impl Op for SendMessage<'_> {
     }
 
     fn validate(&self) -> bool {
-        let (References { reply_to, mentions, files }, mut keys) = (&self.references, BTreeSet::new());
+        let References { reply_to, mentions, files } = &self.references;
         // Other recipients may create the conversation, after which the reply could no longer be refused.
         (*reply_to == 0 || matches!(self.to, Recipient::Chat(Chat::Id(_))))
             && (1..=MESSAGE_TEXT_BYTES_MAX).contains(&self.text.len())
             && revisions::are_valid_mentions(mentions)
-            && files.len() <= ATTACHMENTS_MAX
-            && files.iter().all(|one| one.is_bounded() && one.blobs().all(|blob| keys.insert(blob.file)))
+            && files::are_valid(files)
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let references = &mut self.references.clone();
-        for blob in references.files.iter_mut().flat_map(Attachment::blobs_mut) {
-            blob.file = files::stored_upload(state, at.user, *blob)?;
-        }
+        files::resolve_uploads(state, at.user, &mut references.files)?;
         let (conversation, reach) = match self.to {
             Recipient::Chat(Chat::Id(id)) if state.conversation(id)?.is_none() => {
                 (id, Some(timeline::check_post(state, id, at.user)?))

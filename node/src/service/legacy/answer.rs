@@ -121,6 +121,7 @@ pub(super) fn admin_refusal_text(refusal: &AdminRefusal) -> ErrorText {
         | AdminRefusal::NotBot
         | AdminRefusal::NoSuchMessage
         | AdminRefusal::NoSuchReport
+        | AdminRefusal::OwnAccount
         | AdminRefusal::TooManyInvitations
         | AdminRefusal::TooManyBlocks
         | AdminRefusal::TooManyReports

@@ -221,7 +221,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         }
         reply!(Reply::Reports(page)) => page.reports.iter_mut().for_each(|report| {
             [&mut report.by, &mut report.person].into_iter().for_each(person);
-            (report.name, report.webhook) = ("", "");
+            (report.name, report.webhook, report.files, report.screenshots) = Default::default();
         }),
         reply!(Reply::Audit(page)) => page.audit.iter_mut().for_each(|entry| {
             [&mut entry.by, &mut entry.person].into_iter().flatten().for_each(person);
@@ -349,6 +349,8 @@ mod tests {
         let (digest, conversations) = (&*"f".repeat(64), vec![big; wire::limits::INVITATION_ROOMS_MAX]);
         let link = Invitation { digest, by, person: by, admin: true, uses: 5000, expires_ms: time_ms, conversations };
         let report = Report {
+            files: Vec::new(),
+            screenshots: Vec::new(),
             id: big,
             time_ms,
             by: person,

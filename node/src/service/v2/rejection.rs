@@ -307,6 +307,7 @@ impl From<&AdminRefusal> for Rejection {
             )),
             AdminRefusal::DefaultRoomPrivate => not_allowed("the room that new accounts join must be public"),
             AdminRefusal::RoomCreation => not_allowed("only administrators can create rooms here"),
+            AdminRefusal::OwnAccount => not_allowed("you cannot report yourself"),
             AdminRefusal::NeedsPassword => (Code::PasswordNeeded, "enter your password again to do this".into()),
             AdminRefusal::DirectMessages => not_allowed("you can send direct messages only to administrators here"),
             AdminRefusal::Webhooks => not_allowed("only administrators can add webhooks here"),

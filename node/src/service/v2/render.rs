@@ -200,6 +200,8 @@ pub(crate) fn report(row: &ListedReport) -> Report<'_> {
         edited: row.report.edited,
         deleted: row.is_deleted,
         webhook: &row.report.webhook,
+        files: attachments(&row.report.files),
+        screenshots: attachments(&row.report.screenshots),
     }
 }
 

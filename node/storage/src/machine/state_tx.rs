@@ -517,6 +517,7 @@ impl Rows for Tx<'_> {
             }
             Change::FileDropped(id) => {
                 db.write("DELETE FROM files WHERE id = ?1", [sql(id)])?;
+                files::detach(db, "file = ?1", [sql(id)])?;
                 self.files.push(id);
             }
             Change::WebhookAdded { digest, webhook } => webhooks::add(db, digest, webhook)?,
@@ -553,6 +554,7 @@ impl Rows for Tx<'_> {
             Change::ReportAdded(report) => admin::add_report(db, report)?,
             Change::ReportDropped(id) => {
                 db.write("DELETE FROM reports WHERE id = ?1", [sql(id)])?;
+                self.files.extend(files::detach(db, "conversation = 0 AND number = 0 AND report = ?1", [sql(id)])?);
                 self.deleted = true;
             }
             Change::Audited(row) => admin::add_audit_row(db, row)?,

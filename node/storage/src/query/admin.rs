@@ -15,6 +15,9 @@ use crate::tables::admin::{INVITATION, REPORT, invitation_at, report_at};
 use crate::tables::records;
 use crate::tables::rows::{Prepared as _, capped, person_at, sql, u64_at};
 
+/// Upper bound of an attachment in a reply.
+const ATTACHMENT_BYTES: usize = 512;
+
 /// A live account as administrators see it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ListedAccount {
@@ -167,12 +170,15 @@ impl StateReader {
                 number <> 0 AND NOT EXISTS (SELECT 1 FROM messages
                     WHERE conversation = reports.conversation AND number = reports.number AND deleted = 0),
                 {REPORT}
-             FROM reports WHERE id < ?1 AND sender <> ?2 ORDER BY id DESC"
+             FROM reports WHERE id < ?1 ORDER BY id DESC"
         ))?;
-        let (mut rows, mut listed, mut bytes) = (statement.query([upper_bound(before), sql(reader)])?, Vec::new(), 0);
+        let (mut rows, mut listed, mut bytes) = (statement.query([upper_bound(before)])?, Vec::new(), 0);
         while let Some(row) = rows.next()? {
             let report = report_at(row, 3)?;
-            bytes += report.text.len() + report.reason.len();
+            if !report.is_open_to(reader) {
+                continue;
+            }
+            bytes += report.text.len() + report.reason.len() + report.attachments().count() * ATTACHMENT_BYTES;
             if listed.len() == count || bytes > REPLY_CONTENT_BYTES_MAX {
                 return Ok((listed, true));
             }

@@ -1,11 +1,11 @@
 //! Files: who may transfer one, and which ones a node should have.
 
-use chat_state::file::{Attachment, File, Stage};
+use chat_state::file::{Attachment, File};
 use rusqlite::params;
 
 use super::{QueryError, StateReader};
 use crate::tables::rows::{self, Prepared as _, capped, sql, u64_at};
-use crate::tables::{details, files};
+use crate::tables::{admin, details, files};
 
 impl StateReader {
     /// The file with this id.
@@ -18,20 +18,36 @@ impl StateReader {
         Ok(files::upload(&self.connection, owner, key)?)
     }
 
-    /// The file with this id and its attachment, if `user` may see its message.
+    /// The file with this id and its attachment, if `user` may see a message or a report that has it.
     pub fn attached_file(&self, user: u64, id: u64) -> Result<Option<(File, Attachment)>, QueryError> {
-        let Some(file @ File { stage: Stage::Sent { conversation, number }, .. }) = self.file(id)? else {
-            return Ok(None);
-        };
+        let query = "SELECT conversation, number, report FROM attachments WHERE file = ?1";
+        for holder in self.find_all(query, [sql(id)], |row| Ok([u64_at(row, 0)?, u64_at(row, 1)?, u64_at(row, 2)?]))? {
+            let mut visible = self.visible_attachments(user, holder)?.into_iter();
+            if let Some(attachment) = visible.find(|one| one.blobs().any(|blob| blob.file == id)) {
+                return Ok(self.file(id)?.map(|file| (file, attachment)));
+            }
+        }
+        Ok(None)
+    }
+
+    fn visible_attachments(
+        &self,
+        user: u64,
+        [conversation, number, report]: [u64; 3],
+    ) -> Result<Vec<Attachment>, QueryError> {
+        if let Some(report) = admin::report(&self.connection, report)? {
+            let is_visible = self.is_admin(user)? && report.is_open_to(user);
+            return Ok(report.attachments().filter(|_| is_visible).cloned().collect());
+        }
         let floor = match rows::member_receipts(&self.connection, conversation, user)? {
             Some(own) => own.cleared,
             None => self.joined(user, conversation)?.map_or(u64::MAX, |joined| joined.own.floor),
         };
-        if number <= floor {
-            return Ok(None);
-        }
-        let attachments = details::read(&self.connection, (conversation, number), user)?.references.files;
-        Ok(attachments.into_iter().find(|one| one.blobs().any(|blob| blob.file == id)).map(|one| (file, one)))
+        Ok(if number > floor {
+            details::read(&self.connection, (conversation, number), user)?.references.files
+        } else {
+            Vec::new()
+        })
     }
 
     /// The first `count` stored or sent files with an id above `after`.

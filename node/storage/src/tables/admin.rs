@@ -5,13 +5,15 @@ use rusqlite::{Connection, Row, params};
 use wire::limits::AUDIT_ROWS_MAX;
 use wire::v2::admin::Setting;
 
+use super::details::{encode, list_at};
 use super::rows::{Prepared as _, capped, postcard_at, sql, u64_at};
 
 /// Columns that [`invitation_at`] reads.
 pub(crate) const INVITATION: &str = "by, user, admin, uses, created_ms, expires_ms, rooms";
 
 /// Columns that [`report_at`] reads.
-pub(crate) const REPORT: &str = "time_ms, by, conversation, number, sender, text, reason, edited, webhook";
+pub(crate) const REPORT: &str =
+    "time_ms, by, conversation, number, sender, text, reason, edited, webhook, files, screenshots, involved";
 
 /// Reads the columns [`INVITATION`], from column `at` on.
 pub(crate) fn invitation_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Invitation> {
@@ -38,6 +40,9 @@ pub(crate) fn report_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Report> {
         reason: row.get(at + 6)?,
         edited: row.get(at + 7)?,
         webhook: row.get(at + 8)?,
+        files: list_at(row, at + 9)?,
+        screenshots: list_at(row, at + 10)?,
+        involved: list_at(row, at + 11)?,
     })
 }
 
@@ -107,11 +112,26 @@ pub(crate) fn reported(connection: &Connection) -> rusqlite::Result<Vec<(u64, u6
 }
 
 pub(crate) fn add_report(connection: &Connection, report: &Report) -> rusqlite::Result<()> {
-    let &Report { time_ms, by, conversation, number, sender, ref text, ref reason, edited, ref webhook } = report;
+    let &Report { time_ms, by, conversation, number, sender, ref text, ref reason, edited, ref webhook, .. } = report;
+    let [files, screenshots] = [&report.files, &report.screenshots].map(|list| encode(list));
     connection.write(
-        &format!("INSERT INTO reports ({REPORT}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"),
-        params![sql(time_ms), sql(by), sql(conversation), sql(number), sql(sender), text, reason, edited, webhook],
-    )
+        &format!("INSERT INTO reports ({REPORT}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
+        params![
+            sql(time_ms),
+            sql(by),
+            sql(conversation),
+            sql(number),
+            sql(sender),
+            text,
+            reason,
+            edited,
+            webhook,
+            files,
+            screenshots,
+            encode(&report.involved)
+        ],
+    )?;
+    super::files::attach(connection, [0, 0, connection.last_insert_rowid().cast_unsigned()], report.attachments())
 }
 
 pub(crate) fn add_audit_row(connection: &Connection, row: AuditRow<'_>) -> rusqlite::Result<()> {

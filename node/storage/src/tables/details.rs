@@ -13,7 +13,7 @@ use super::rows::{self, Prepared as _, sql, u64_at};
 pub(crate) type Key = (u64, u64);
 
 /// A list as its column holds it.
-fn encode<T: Serialize>(list: &[T]) -> Option<Vec<u8>> {
+pub(super) fn encode<T: Serialize>(list: &[T]) -> Option<Vec<u8>> {
     (!list.is_empty()).then(|| postcard::to_allocvec(list).expect("numbers and texts always encode"))
 }
 
@@ -54,7 +54,7 @@ pub(crate) fn add(
         "INSERT INTO details (conversation, number, reply_to, mentions, files) VALUES (?1, ?2, ?3, ?4, ?5)",
         params![sql(conversation), sql(number), sql(*reply_to), encode(mentions), encode(files)],
     )?;
-    super::files::attach(connection, (conversation, number), files)
+    super::files::attach(connection, [conversation, number, 0], files)
 }
 
 pub(crate) fn edit(

@@ -1,6 +1,4 @@
-//! The table `files`. [`chat_state::state::Rows`] describes the lookups.
-
-use std::ops::RangeInclusive;
+//! The tables `files` and `attachments`. [`chat_state::state::Rows`] describes the lookups.
 
 use chat_state::file::{Attachment, File, Stage};
 use rusqlite::{Connection, Params, Row, params};
@@ -10,15 +8,15 @@ use super::rows::{Prepared as _, capped, sql, u64_at};
 
 /// The files that an SQL `condition` selects.
 pub(crate) fn select(connection: &Connection, condition: &str, params: impl Params) -> rusqlite::Result<Vec<File>> {
-    let query = format!("SELECT id, owner, size, sha256, stored, conversation, number FROM files WHERE {condition}");
+    let query = format!("SELECT id, owner, size, sha256, stored, sent FROM files WHERE {condition}");
     connection.find_all(&query, params, file_at)
 }
 
 fn file_at(row: &Row<'_>) -> rusqlite::Result<File> {
-    let stage = match (row.get(4)?, u64_at(row, 5)?) {
+    let stage = match (row.get(4)?, row.get(5)?) {
         (false, _) => Stage::Open,
-        (true, 0) => Stage::Stored,
-        (true, conversation) => Stage::Sent { conversation, number: u64_at(row, 6)? },
+        (true, false) => Stage::Stored,
+        (true, true) => Stage::Sent,
     };
     Ok(File { id: u64_at(row, 0)?, owner: u64_at(row, 1)?, size: u64_at(row, 2)?, sha256: row.get(3)?, stage })
 }
@@ -32,12 +30,12 @@ pub(crate) fn upload(connection: &Connection, owner: u64, key: u64) -> rusqlite:
 }
 
 pub(crate) fn unsent(connection: &Connection, owner: u64) -> rusqlite::Result<Vec<File>> {
-    // The plus sign selects `files_by_message`, because few files are unsent.
-    select(connection, "conversation = 0 AND number = 0 AND +owner = ?1 ORDER BY id", [sql(owner)])
+    // The plus sign selects `files_unsent`, because few files are unsent.
+    select(connection, "NOT sent AND +owner = ?1 ORDER BY id", [sql(owner)])
 }
 
 pub(crate) fn abandoned(connection: &Connection, before_ms: u64, count_max: u32) -> rusqlite::Result<Vec<File>> {
-    let condition = "conversation = 0 AND number = 0 AND begun_ms < ?1 ORDER BY id LIMIT ?2";
+    let condition = "NOT sent AND begun_ms < ?1 ORDER BY id LIMIT ?2";
     select(connection, condition, params![capped(before_ms), count_max])
 }
 
@@ -47,23 +45,27 @@ pub(crate) fn bytes_of(connection: &Connection, owner: u64) -> rusqlite::Result<
     connection.count(query, [owner, FILE_QUOTA_BYTES_MIN].map(sql))
 }
 
-/// Ties the files of `attachments` to their message.
-pub(crate) fn attach(
+/// Ties the files of `attachments` to a message, or else to a report.
+pub(crate) fn attach<'a>(
     connection: &Connection,
-    (conversation, number): (u64, u64),
-    attachments: &[Attachment],
+    [conversation, number, report]: [u64; 3],
+    attachments: impl IntoIterator<Item = &'a Attachment>,
 ) -> rusqlite::Result<()> {
-    let statement = "UPDATE files SET conversation = ?2, number = ?3 WHERE id = ?1";
-    let mut blobs = attachments.iter().flat_map(Attachment::blobs);
-    blobs.try_for_each(|blob| connection.write(statement, [blob.file, conversation, number].map(sql)))
+    // An operator may have given a file up, which its message still names.
+    let statement = "INSERT OR IGNORE INTO attachments SELECT id, ?2, ?3, ?4 FROM files WHERE id = ?1";
+    attachments.into_iter().flat_map(Attachment::blobs).try_for_each(|blob| {
+        connection.write(statement, [blob.file, conversation, number, report].map(sql))?;
+        connection.write("UPDATE files SET sent = 1 WHERE id = ?1", [sql(blob.file)])
+    })
 }
 
-/// Removes the files of messages, and returns their ids.
-pub(crate) fn remove(
-    connection: &Connection,
-    conversation: u64,
-    numbers: &RangeInclusive<u64>,
-) -> rusqlite::Result<Vec<u64>> {
-    let statement = "DELETE FROM files WHERE conversation = ?1 AND number BETWEEN ?2 AND ?3 RETURNING id";
-    connection.find_all(statement, [conversation, *numbers.start(), *numbers.end()].map(sql), |row| u64_at(row, 0))
+/// Removes the attachments that an SQL `condition` selects. Deletes the files that have no other, and returns their ids.
+pub(crate) fn detach(connection: &Connection, condition: &str, params: impl Params) -> rusqlite::Result<Vec<u64>> {
+    let (statement, mut deleted) = (format!("DELETE FROM attachments WHERE {condition} RETURNING file"), Vec::new());
+    for file in connection.find_all(&statement, params, |row| u64_at(row, 0))? {
+        let unused =
+            "DELETE FROM files WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM attachments WHERE file = ?1) RETURNING id";
+        deleted.extend(connection.find_all(unused, [sql(file)], |row| u64_at(row, 0))?);
+    }
+    Ok(deleted)
 }

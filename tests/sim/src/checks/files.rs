@@ -15,6 +15,8 @@ pub(crate) enum FileChange {
     Dropped(u64),
     Sent { position: (u64, u64), caption: String, files: Vec<u64> },
     MessageDeleted((u64, u64)),
+    Reported(Vec<u64>),
+    ReportDropped(u64),
     NodeRemoved(u64),
 }
 
@@ -30,6 +32,10 @@ impl FileChange {
                 FileChange::Sent { position: (conversation, number), caption: caption(lines, text).to_owned(), files }
             }
             Change::MessageDeleted { conversation, number, .. } => FileChange::MessageDeleted((conversation, number)),
+            Change::ReportAdded(report) => {
+                FileChange::Reported(report.attachments().flat_map(|one| one.blobs()).map(|blob| blob.file).collect())
+            }
+            Change::ReportDropped(id) => FileChange::ReportDropped(id),
             Change::NodeRemoved { node, .. } => FileChange::NodeRemoved(node),
             _ => return None,
         })
@@ -56,6 +62,10 @@ pub(crate) struct Files {
     pub(crate) ever_stored: BTreeSet<[u8; 32]>,
     /// Captions of all messages with attachments, deleted or not.
     pub(crate) captions: BTreeSet<String>,
+    /// The files of each report, from id 1 on. A resolved one has none.
+    reports: Vec<Vec<u64>>,
+    /// Files that no message has, and that stay only as long as a report does.
+    released: BTreeSet<u64>,
     voters: Vec<Vec<u64>>,
     removed: BTreeSet<u64>,
 }
@@ -97,8 +107,21 @@ impl Files {
                     "one outbox item makes one message: {caption} is there twice"
                 );
             }
-            FileChange::MessageDeleted(position) => self.rows.retain(|_, row| row.position != Some(position)),
+            FileChange::MessageDeleted(position) => {
+                let deleted =
+                    self.rows.iter_mut().filter_map(|(id, row)| row.position.take_if(|at| *at == position).map(|_| id));
+                self.released.extend(deleted);
+            }
+            FileChange::Reported(files) => {
+                self.released
+                    .extend(files.iter().filter(|id| self.rows.get(id).is_some_and(|row| row.position.is_none())));
+                self.reports.push(files);
+            }
+            FileChange::ReportDropped(id) => self.reports[id as usize - 1].clear(),
             FileChange::NodeRemoved(node) => _ = self.removed.insert(node),
+        }
+        for id in self.released.extract_if(.., |id| !self.reports.iter().any(|files| files.contains(id))) {
+            self.rows.remove(&id);
         }
         Ok(())
     }

@@ -1,9 +1,10 @@
 //! Contents of the requests of administration (docs/wire.md, section 24).
 
-#[cfg(doc)]
 use super::Request;
 use crate::v2::List;
 use crate::v2::content::messages;
+#[cfg(doc)]
+use crate::v2::file::Attachment;
 
 messages! {
     /// Content of [`Request::Invitation`].
@@ -42,6 +43,8 @@ messages! {
         user: u64,
         /// Reason for the report, at most [`crate::limits::REPORT_REASON_BYTES_MAX`] bytes; may be empty.
         reason: &'a str,
+        /// Stored uploads of the reporter, at most 10.
+        screenshots: List<'a, Attachment<'a>>,
         /// Sequence number of the write.
         seq: u64,
     }

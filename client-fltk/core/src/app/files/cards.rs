@@ -50,6 +50,11 @@ impl Card {
         self.press.into()
     }
 
+    /// Input that opens its picture, if it has one.
+    pub fn view(&self) -> Option<Msg> {
+        self.picture.map(|picture| Input::View(picture.content).into())
+    }
+
     /// Whether the detail ends with the name under which the file was saved.
     pub fn is_saved(&self) -> bool {
         matches!(self.press, Input::ShowFolder(_))
@@ -84,7 +89,8 @@ fn box_of(width: u64, height: u64) -> (u32, u32) {
     (w as u32, (height * w / width).clamp(BOX_MIN.1, BOX_MAX.1) as u32)
 }
 
-fn card(app: &App, row_id: RowId, attachment: &Attachment) -> Card {
+/// The card of an attachment, which is in a row of the timeline or else on the panel.
+pub(in crate::app) fn card(app: &App, row_id: Option<RowId>, attachment: &Attachment) -> Card {
     let picture = preview_of(attachment).map(|preview| Picture {
         preview: id_of(preview),
         content: id_of(&attachment.content),
@@ -99,7 +105,7 @@ fn card(app: &App, row_id: RowId, attachment: &Attachment) -> Card {
         picture,
         press: Input::Save(attachment.clone()),
     };
-    if let RowId::Outgoing(key) = row_id {
+    if let Some(RowId::Outgoing(key)) = row_id {
         let is_queued = app.model.outbox.get(&key).is_some_and(|outgoing| outgoing.state == WriteState::Queued);
         let cancel = Input::Detach { key, content: attachment.content.key };
         return match app.model.upload.filter(|upload| upload.key == key) {
@@ -121,17 +127,32 @@ fn card(app: &App, row_id: RowId, attachment: &Attachment) -> Card {
 
 /// The attachments of a row.
 pub fn cards(app: &App, row_id: RowId) -> Vec<Card> {
-    attachments(app, row_id).iter().map(|attachment| card(app, row_id, attachment)).collect()
+    attachments(app, row_id).iter().map(|attachment| card(app, Some(row_id), attachment)).collect()
 }
 
-pub(super) fn viewed_attachment(app: &App) -> Option<&Attachment> {
-    let (row_id, index) = app.chat.as_ref()?.viewed?;
-    attachments(app, row_id).get(index).filter(|attachment| preview_of(attachment).is_some())
+/// The pictures that the viewer can show: those of the open conversation that are in memory, and those on the panel.
+fn gallery(app: &App) -> impl Iterator<Item = (Option<RowId>, &Attachment)> {
+    let rows = app.chat.iter().filter_map(|chat| app.model.conversations.get(&chat.id)).flat_map(|found| {
+        let outgoing = app.model.outgoing(found.id).map(|outgoing| RowId::Outgoing(outgoing.key));
+        found.messages.keys().copied().map(RowId::Message).chain(outgoing)
+    });
+    let in_rows = rows.flat_map(|row_id| attachments(app, row_id).iter().map(move |one| (Some(row_id), one)));
+    app.panel
+        .attachments()
+        .into_iter()
+        .map(|one| (None, one))
+        .chain(in_rows)
+        .filter(|(_, one)| preview_of(one).is_some())
+}
+
+pub(super) fn viewed_attachment(app: &App) -> Option<(Option<RowId>, &Attachment)> {
+    let id = app.files.viewed?;
+    gallery(app).find(|(_, attachment)| id_of(&attachment.content) == id)
 }
 
 /// The picture in the viewer, if that is open. It closes by itself when its message is deleted.
 pub fn viewed(app: &App) -> Option<Card> {
-    let (attachment, (row_id, _)) = (viewed_attachment(app)?, app.chat.as_ref()?.viewed?);
+    let (row_id, attachment) = viewed_attachment(app)?;
     let card = card(app, row_id, attachment);
     Some(match downloads::find(app, Use::View, id_of(&attachment.content)).filter(|_| !card.has_status) {
         Some(download) => Card { button: card.button, press: card.press.clone(), ..card.with_download(download) },
@@ -152,11 +173,9 @@ fn short_name(name: &str) -> String {
 /// Items for the menu of a row, so that the keyboard reaches every attachment.
 pub(in crate::app) fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
     let mut items = Vec::new();
-    for (index, card) in cards(app, row_id).into_iter().enumerate() {
+    for card in cards(app, row_id) {
         let name = short_name(&card.name);
-        items.extend(
-            card.picture.and(row_id.number()).map(|_| (strings::view_file(&name), Input::View(row_id, index).into())),
-        );
+        items.extend(row_id.number().and(card.view()).map(|view| (strings::view_file(&name), view)));
         items.extend(card.button.map(|verb| (format!("{verb} {name}"), card.press())));
     }
     items

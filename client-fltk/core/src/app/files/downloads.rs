@@ -77,11 +77,16 @@ fn fetch(job: &Job) -> Cmd {
     Cmd::Ask(Command::Fetch { file: job.id }, Purpose::Fetch(job.serial))
 }
 
-/// Inputs that load the previews of these rows, as far as the program has not `cached` them.
+/// Inputs that load the previews of the panel and of these rows, as far as the program has not `cached` them.
 pub fn missing_previews(app: &App, rows: &mut dyn Iterator<Item = RowId>, cached: &dyn Fn(u64) -> bool) -> Vec<Msg> {
     let is_running = |download: &&Download| download.job.purpose == Use::Preview && download.state == State::Running;
     let free = PREVIEWS_MAX.saturating_sub(app.files.downloads.iter().filter(is_running).count());
-    let previews = rows.flat_map(|row_id| attachments(app, row_id)).filter_map(preview_of);
+    let previews = app
+        .panel
+        .attachments()
+        .into_iter()
+        .chain(rows.flat_map(|row_id| attachments(app, row_id)))
+        .filter_map(preview_of);
     let missing = previews.filter(|blob| !cached(id_of(blob)) && find(app, Use::Preview, id_of(blob)).is_none());
     missing.take(free).map(|blob| Input::NeedPreview(blob.clone()).into()).collect()
 }

@@ -12,12 +12,12 @@ mod staging;
 mod tests;
 mod update;
 
-pub(super) use cards::actions;
 pub use cards::{Card, Picture, cards, viewed};
+pub(super) use cards::{actions, card};
 pub use downloads::{Ended, Job, Use, missing_previews};
 pub(super) use downloads::{fetched, retry_offline};
 pub use staging::{Prepared, attach, is_any_staged, picture_choice, staged};
-pub(super) use staging::{in_composer_sources, put_back, staged_actions, take};
+pub(super) use staging::{in_composer_sources, put_back, screenshots, staged_actions, take};
 pub(super) use update::{release_unused, update};
 
 use wire::limits::FILE_PREVIEW_BYTES_MAX;
@@ -33,6 +33,8 @@ pub struct Files {
     staged: Vec<staging::Staged>,
     downloads: Vec<downloads::Download>,
     last_serial: u64,
+    /// [`Picture::content`] of the picture in the viewer.
+    pub(super) viewed: Option<u64>,
 }
 
 /// Something that the user or the program has done with files.
@@ -53,8 +55,8 @@ pub enum Input {
     ToggleAsFiles,
     /// A view lacks this preview; see [`missing_previews`].
     NeedPreview(Blob),
-    /// The user opens the picture with this index in a row.
-    View(RowId, usize),
+    /// The user opens the picture with this [`Picture::content`].
+    View(u64),
     /// The user saves a file.
     Save(Attachment),
     /// The user cancels the download with this serial.

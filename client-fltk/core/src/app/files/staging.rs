@@ -10,6 +10,9 @@ use crate::app::{App, Cmd, Msg, rooms, strings};
 use crate::files::name_to_send;
 use crate::model::{Attachment, Text};
 
+/// In place of a conversation: the form for a report.
+pub(super) const REPORT: u64 = 0;
+
 #[derive(Debug)]
 pub(super) struct Staged {
     pub(super) source: u64,
@@ -66,8 +69,11 @@ impl super::Files {
     }
 }
 
-/// Id of the open conversation, if files can be added to its composer.
+/// Where files can be added: [`REPORT`], or the composer of the conversation with this id.
 fn destination(app: &App) -> Option<u64> {
+    if app.panel.is_report_form() {
+        return Some(REPORT);
+    }
     let chat = app.chat.as_ref().filter(|chat| !chat.is_editing())?;
     (rooms::why_disabled(app, chat.id).is_none() && rooms::why_read_only(app).is_none()).then_some(chat.id)
 }
@@ -167,6 +173,11 @@ pub(super) fn add(app: &mut App, source: u64, name: &str, size: u64) -> Vec<Cmd>
     };
     // An administrator may have raised the limit since the policy was read.
     vec![release, ask_policy()]
+}
+
+/// The files in the form for a report; `None` until all are read.
+pub(in crate::app) fn screenshots(app: &App) -> Option<Vec<&Attachment>> {
+    shown(app).map(|staged| Some(staged.prepared.as_ref()?.choose(false).0)).collect()
 }
 
 /// Takes the files of a message, and adds the commands that release their other forms.

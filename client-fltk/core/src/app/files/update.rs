@@ -14,9 +14,9 @@ pub(in crate::app) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
         Input::Detach { key, content } => return Vec::from_iter(detach(app, key, content)),
         Input::ToggleAsFiles => staging::toggle_as_files(app),
         Input::NeedPreview(blob) => return downloads::start(app, Use::Preview, &blob, ""),
-        Input::View(row_id, index) => {
-            app.chat.iter_mut().for_each(|chat| chat.viewed = Some((row_id, index)));
-            if let Some(content) = cards::viewed_attachment(app).map(|attachment| attachment.content.clone()) {
+        Input::View(id) => {
+            app.files.viewed = Some(id);
+            if let Some(content) = cards::viewed_attachment(app).map(|(_, attachment)| attachment.content.clone()) {
                 return downloads::start(app, Use::View, &content, "");
             }
         }
@@ -41,11 +41,15 @@ fn detach(app: &App, key: u64, content: u64) -> Option<Cmd> {
 pub(in crate::app) fn release_unused(app: &mut App) -> Vec<Cmd> {
     // The next driver deletes the bytes that belong to no message.
     let is_session_over = app.model.account.is_none() || app.model.is_revoked() || app.server.is_some();
-    let viewed = cards::viewed_attachment(app).map(|attachment| id_of(&attachment.content));
+    let viewed = cards::viewed_attachment(app).map(|(_, attachment)| id_of(&attachment.content));
     let mut cmds =
         downloads::cancel(app, |job| is_session_over || (job.purpose == Use::View && viewed != Some(job.id)));
-    if is_session_over {
-        cmds.extend(remove_all(app));
+    app.files.viewed = viewed;
+    let is_unused = |staged: &&staging::Staged| {
+        is_session_over || (staged.conversation == staging::REPORT && !app.panel.is_report_form())
+    };
+    for source in Vec::from_iter(app.files.staged.iter().filter(is_unused).map(|staged| staged.source)) {
+        cmds.extend(remove(app, source, false));
     }
     cmds
 }
@@ -76,9 +80,4 @@ fn remove(app: &mut App, source: u64, is_cancelling: bool) -> Vec<Cmd> {
         removed.filter_map(|staged| staged.prepared).flat_map(|prepared| prepared.release()).collect();
     cmds.extend(sending::drop_file(app, source, is_cancelling));
     cmds
-}
-
-fn remove_all(app: &mut App) -> Vec<Cmd> {
-    let sources: Vec<_> = app.files.staged.iter().map(|staged| staged.source).collect();
-    sources.into_iter().flat_map(|source| remove(app, source, false)).collect()
 }

@@ -15,9 +15,9 @@ use admin::Question;
 use super::admin::{AdminScreen, Period, QrCode, Reportable};
 use super::state::{Change, Field, Input, Listing, Page, Scope, Screen, Status, Switch};
 use crate::app::chat::RowId;
-use crate::app::{App, Avatar, Msg, blocks, rooms, strings};
+use crate::app::{App, Avatar, Msg, blocks, files, rooms, strings};
 use crate::command::ListedRoom;
-use crate::model::{LinkState, Model, Person, Role, Room, RoomSettings, Text};
+use crate::model::{Attachment, LinkState, Model, Person, Role, Room, RoomSettings, Text};
 
 /// Fields that a form has at most.
 pub const FIELDS_MAX: usize = 2;
@@ -70,7 +70,7 @@ pub struct Row {
 }
 
 /// Kind of a [`Row`].
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum RowKind {
     /// Heading of the rows below it.
@@ -98,6 +98,8 @@ pub enum RowKind {
     Quote(Text),
     /// QR code, which is always dark on white.
     Qr(QrCode),
+    /// Attachment. A view loads its preview as for the timeline.
+    File(Box<files::Card>),
     /// Cell of a grid with this emoji, whose label is its name. Consecutive cells share their lines.
     Emoji(String),
     /// Message that a search has found: a part of its text, and the bytes of that which match. The label is above it.
@@ -130,6 +132,12 @@ impl Row {
     fn confirmed(label: &str, change: Change) -> Self {
         let is_danger = confirmation(&change, "").is_danger;
         Self::new(RowKind::Link { is_danger }, label).on(Input::Push(Screen::Confirm(change)))
+    }
+
+    fn file(app: &App, attachment: &Attachment) -> Self {
+        let card = files::card(app, None, attachment);
+        let msg = card.view().or_else(|| Some(card.clone().press()));
+        Self { msg, ..Self::new(RowKind::File(Box::new(card)), &*attachment.name) }
     }
 
     fn button(label: &str, input: Input) -> Self {

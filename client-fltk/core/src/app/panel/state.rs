@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::admin::{Action, AdminScreen, Fetched};
 use crate::admin::Invitation;
 use crate::command::{ListedMember, ListedRoom};
-use crate::model::{Message, Person, Role, RoomSettings, Text};
+use crate::model::{Attachment, Message, Person, Role, RoomSettings, Text};
 use crate::secret::Secret;
 
 /// Content of the panel.
@@ -299,6 +299,17 @@ impl Panel {
     /// Whether the screens are those for administrators.
     pub fn is_administration(&self) -> bool {
         self.pages.first().is_some_and(|page| page.screen == Screen::Admin(AdminScreen::Home))
+    }
+
+    /// Whether the form for a report is on top.
+    pub(in crate::app) fn is_report_form(&self) -> bool {
+        matches!(self.screen(), Some(Screen::Admin(AdminScreen::NewReport(_))))
+    }
+
+    /// The files that the screen on top shows.
+    pub(in crate::app) fn attachments(&self) -> Vec<&Attachment> {
+        let Some(Screen::Admin(AdminScreen::Report(report))) = self.screen() else { return Vec::new() };
+        report.files.iter().chain(&report.screenshots).collect()
     }
 
     /// Code of an invitation, if it is remembered.

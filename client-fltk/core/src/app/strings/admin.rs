@@ -112,6 +112,8 @@ pub const WEBHOOK_URL_ABOUT: &str = "\
     program must trust the server's certificate, as your browser does. To revoke the URL, choose the webhook among the members.";
 pub const REVOKE_WEBHOOK_ITEM: &str = "Revoke webhook…";
 pub const REVOKE_WEBHOOK: &str = "Revoke webhook";
+pub const ADDED_BY_REPORTER: &str = "Added by the reporter";
+pub const ADD_SCREENSHOT: &str = "Add a screenshot…";
 
 pub fn revoke_webhook_question(name: &dyn Display) -> String {
     format!("The URL of {name} will stop working for good. Its messages stay.")

@@ -177,7 +177,7 @@ fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, suspended: boo
 }
 
 fn resolve<S: State>(state: &mut S, at: Context, id: u64, delete: bool) -> Result<(), Rejection<S::Error>> {
-    let Some(report) = state.report(id)?.filter(|report| at.user == 0 || report.sender != at.user) else {
+    let Some(report) = state.report(id)?.filter(|report| at.user == 0 || report.is_open_to(at.user)) else {
         return refuse(AdminRefusal::NoSuchReport);
     };
     let (conversation, number) = (report.conversation, report.number);

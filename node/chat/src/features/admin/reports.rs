@@ -4,17 +4,21 @@ use serde::{Deserialize, Serialize};
 use wire::limits::{REPORT_REASON_BYTES_MAX, REPORTS_MAX, REPORTS_PER_USER_MAX};
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
+use wire::v2::room::Role;
 use wire::v2::{Code, request};
 
 use crate::admin::Report;
+use crate::features::files;
+use crate::file::Attachment;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::resolve::is_member;
 use crate::room::RoomState;
 use crate::rule::{Context, Rejection, RuleResult, refuse, require};
-use crate::state::{Change, Rows, State};
+use crate::state::{Change, Lookup, Rows, State};
 
-/// Reports a message that the user was sent, a room or a person. Reporting a message again changes nothing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// Reports a message that the user was sent, a room or a person. Reporting a message again changes nothing, unless
+/// it adds screenshots.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SubmitReport<'a> {
     /// Id of the conversation or room; 0 for a person.
     pub conversation: u64,
@@ -24,13 +28,20 @@ pub struct SubmitReport<'a> {
     pub user: u64,
     /// Reason, at most [`REPORT_REASON_BYTES_MAX`] bytes.
     pub reason: &'a str,
+    /// Distinct uploads of the user.
+    pub screenshots: Vec<Attachment>,
 }
 
 impl Prepare for request::Report<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
-        let op =
-            SubmitReport { conversation: self.conversation, number: self.number, user: self.user, reason: self.reason };
-        if !op.validate() {
+        let op = SubmitReport {
+            conversation: self.conversation,
+            number: self.number,
+            user: self.user,
+            reason: self.reason,
+            screenshots: files::accept(&self.screenshots)?,
+        };
+        if op.reason.len() > REPORT_REASON_BYTES_MAX {
             return Err(Invalid::new(Code::Malformed, format!("a reason has at most {REPORT_REASON_BYTES_MAX} bytes")));
         }
         Ok(EncodedOp::new(&op))
@@ -47,11 +58,11 @@ impl Op for SubmitReport<'_> {
     }
 
     fn validate(&self) -> bool {
-        self.reason.len() <= REPORT_REASON_BYTES_MAX
+        self.reason.len() <= REPORT_REASON_BYTES_MAX && files::are_valid(&self.screenshots)
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let (SubmitReport { conversation, number, user, reason }, by) = (*self, at.user);
+        let (&SubmitReport { conversation, number, user, reason, .. }, by) = (self, at.user);
         let mut copy = match (conversation, number) {
             (0, _) => copy_person(state, by, user)?,
             (_, 0) => copy_room(state, by, conversation)?,
@@ -60,8 +71,10 @@ impl Op for SubmitReport<'_> {
         if let Some(webhook) = state.person(copy.sender)?.filter(|person| person.creator != 0) {
             (copy.sender, copy.webhook) = (webhook.creator, webhook.nickname);
         }
+        copy.screenshots.clone_from(&self.screenshots);
+        files::resolve_uploads(state, by, &mut copy.screenshots)?;
         let open = state.reported()?;
-        if copy.number != 0 && open.contains(&(by, conversation, number)) {
+        if copy.number != 0 && copy.screenshots.is_empty() && open.contains(&(by, conversation, number)) {
             return Ok(Outcome::Done);
         }
         let own = open.iter().filter(|(reporter, ..)| *reporter == by).count() as u64;
@@ -76,7 +89,8 @@ impl Op for SubmitReport<'_> {
 }
 
 fn copy_person<S: State>(state: &S, by: u64, user: u64) -> Result<Report, Rejection<S::Error>> {
-    let Some(person) = state.person(user)?.filter(|_| user != by) else {
+    require(user != by, AdminRefusal::OwnAccount)?;
+    let Some(person) = state.person(user)? else {
         return refuse(AdminRefusal::UnknownUser(user));
     };
     Ok(Report { sender: user, text: person.nickname, ..Report::default() })
@@ -88,7 +102,15 @@ fn copy_room<S: State>(state: &S, by: u64, conversation: u64) -> Result<Report, 
     let Some(room) = room else { return refuse(Refusal::NoSuchConversation) };
     let sender = state.successor(conversation, 0)?.map_or(0, |(owner, _)| owner);
     let text = format!("{}\n{}", room.name, room.topic).trim_end().to_owned();
-    Ok(Report { conversation, sender, text, ..Report::default() })
+    let (admins, mut involved) = (state.admins()?, Vec::new());
+    for &admin in &admins {
+        involved.extend(state.membership(conversation, admin)?.filter(|own| own.role == Role::Owner).map(|_| admin));
+    }
+    // Otherwise an owner could hide the report by making every administrator an owner too.
+    if involved == admins {
+        involved.clear();
+    }
+    Ok(Report { conversation, sender, text, involved, ..Report::default() })
 }
 
 fn copy_message<S: State>(state: &S, by: u64, conversation: u64, number: u64) -> Result<Report, Rejection<S::Error>> {
@@ -106,5 +128,13 @@ fn copy_message<S: State>(state: &S, by: u64, conversation: u64, number: u64) ->
     };
     let (text, details) =
         (state.text(conversation, number)?.unwrap_or_default(), state.details(conversation, number, by)?);
-    Ok(Report { conversation, number, sender, text, edited: details.edited_ms != 0, ..Report::default() })
+    Ok(Report {
+        conversation,
+        number,
+        sender,
+        text,
+        edited: details.edited_ms != 0,
+        files: details.references.files,
+        ..Report::default()
+    })
 }

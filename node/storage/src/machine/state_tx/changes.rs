@@ -142,7 +142,8 @@ impl Tx<'_> {
     }
 
     fn remove_details(&mut self, conversation: u64, numbers: RangeInclusive<u64>) -> rusqlite::Result<()> {
-        self.files.extend(files::remove(self.connection, conversation, &numbers)?);
+        let range = [conversation, *numbers.start(), *numbers.end()].map(sql);
+        self.files.extend(files::detach(self.connection, "conversation = ?1 AND number BETWEEN ?2 AND ?3", range)?);
         for user in details::remove(self.connection, conversation, numbers)? {
             self.free_text(user, REACTION_QUOTA_BYTES as i64);
         }

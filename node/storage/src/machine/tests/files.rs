@@ -1,6 +1,6 @@
 //! Tests of the rows of files.
 
-use chat_state::features::{BeginFile, DiscardFile, SetPolicy};
+use chat_state::features::{Administer, BeginFile, DiscardFile, SetPolicy};
 use chat_state::op::{EncodedOp, Prepare as _};
 use chat_state::resolve::Chat;
 use wire::limits::{UNSENT_FILE_MS_MAX, UNSENT_FILES_MAX};
@@ -151,4 +151,30 @@ fn unsent_files_are_bounded_in_number_and_age() {
     assert_eq!(ids(&uploads).len(), 1 + 4);
     uploads.machine.apply(with_password(uploads.users[1], ops::delete_account()));
     assert!(ids(&uploads).iter().eq(&[sent]));
+}
+
+#[test]
+fn report_keeps_its_files_for_the_other_administrators_until_it_is_resolved() {
+    let mut uploads = Uploads::new();
+    let ([ann, bob, cat], (file, conversation, number)) = (uploads.users, uploads.send(1, 5));
+    uploads.machine.write(bob, begin(2, 6));
+    let screenshot = uploads.reader.upload(bob, 2).unwrap().unwrap().id;
+    let screenshots = vec![Attachment {
+        name: "b.png",
+        content: Blob { key: 2, size: 6, ..Blob::default() },
+        ..Attachment::default()
+    }];
+    let report = request::Report { conversation, number, screenshots, ..Default::default() }.prepare().unwrap();
+    assert_eq!(uploads.machine.write(bob, report.clone()), refused(NoSuchFile.into()));
+    uploads.store(screenshot, &[1, 2]);
+    assert_eq!(uploads.machine.write(bob, report), Outcome::Done);
+    uploads.write(ops::delete(Chat::Id(conversation), vec![number]));
+    uploads.write(EncodedOp::new(&DiscardFile { key: 1 }));
+    assert_eq!([file, screenshot].map(|id| uploads.can_fetch(id)), [[false; 3]; 2]);
+    for user in [ann, cat] {
+        uploads.machine.apply(as_operator(EncodedOp::new(&Administer::SetAdmin { user, admin: true })));
+    }
+    assert_eq!([file, screenshot].map(|id| uploads.can_fetch(id)), [[false, false, true]; 2]);
+    uploads.machine.write(cat, EncodedOp::new(&Administer::Resolve { report: 1, delete: false }));
+    assert!(uploads.reader.file_ids().unwrap().is_empty());
 }

@@ -8,7 +8,7 @@ use client_native::net::files::Download;
 use contract::client::Client;
 use data_encoding::HEXLOWER;
 use fastrand::Rng;
-use wire::v2::request::{Clear, Fetch};
+use wire::v2::request::{Clear, Fetch, Report};
 use wire::v2::{Reply, Request};
 
 use super::READER;
@@ -30,7 +30,11 @@ fn sent() -> Vec<(u64, (u64, u64))> {
 pub(super) fn visit(address: SocketAddr, rng: &mut Rng) -> Result<()> {
     let mut client = log_in(address)?;
     while think_and_continue(rng) {
-        if let Some((id, _)) = rng.choice(sent()) {
+        if let Some((id, (conversation, number))) = rng.choice(sent()) {
+            if id.is_multiple_of(4) {
+                let seq = client.take_seq();
+                client.ask(Request::Report(Report { conversation, number, seq, ..Report::default() }), |_| Ok(()))?;
+            }
             download(&fetch(&mut client, address, id)?)?;
         }
     }

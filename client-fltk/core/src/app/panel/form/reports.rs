@@ -5,7 +5,7 @@ use crate::admin::{Report, SOLE_ADMIN_WARNING, report_notes};
 use crate::app::chat::RowId;
 use crate::app::panel::admin::{AccountAction, Action, AdminScreen, Reportable};
 use crate::app::panel::state::{Field, Input, Listing, Page};
-use crate::app::{App, Avatar, Msg, blocks, rooms, strings};
+use crate::app::{App, Avatar, Msg, blocks, files, rooms, strings};
 use crate::model::{Model, Role};
 
 /// Characters of a reported message in the list.
@@ -56,10 +56,14 @@ pub(super) fn one(app: &App, report: &Report) -> Vec<Row> {
         .collect::<Vec<_>>()
         .join("\n");
     let mut rows = Vec::from_iter((sender.user != 0).then(|| Row::person(model, sender, tag, false)));
-    rows.extend((!report.text.is_empty()).then(|| Row::new(RowKind::Quote(report.text.as_str().into()), label)));
+    let caption = wire::v2::file::caption(report.files.iter().map(|one| one.fallback_line()), &report.text);
+    rows.extend(report.files.iter().map(|one| Row::file(app, one)));
+    rows.extend((!caption.is_empty()).then(|| Row::new(RowKind::Quote(caption.into()), label)));
     rows.extend(notes.into_iter().map(|note| Row::new(RowKind::Warning, note)));
     rows.push(Row::text(facts));
     rows.extend(reason.map(Row::text));
+    rows.extend((!report.screenshots.is_empty()).then(|| Row::new(RowKind::Heading, strings::ADDED_BY_REPORTER)));
+    rows.extend(report.screenshots.iter().map(|one| Row::file(app, one)));
     rows.push(Row::msg_link(strings::COPY_REPORT, Msg::Copy(record)));
     rows.push(Row::confirm_link(model, strings::DISMISS_REPORT_ITEM, Action::Dismiss(report.id)));
     if report.number != 0 && !report.deleted {
@@ -82,7 +86,11 @@ pub(super) fn new(app: &App, page: &Page, what: Reportable) -> (Vec<FormField>, 
         Reportable::Message(number) => match app.shown(RowId::Message(number)).and_then(|message| message.body()) {
             Some(body) => vec![
                 Row::new(RowKind::Heading, strings::message_from(&model.name(body.by.unwrap_or_default()))),
-                quote(body.text, strings::MESSAGE),
+                quote(
+                    &crate::app::messages::references(app, RowId::Message(number))
+                        .map_or(body.text.into(), |it| it.text_with(body.text)),
+                    strings::MESSAGE,
+                ),
             ],
             None => vec![Row::text(strings::THIS_MESSAGE_WAS_DELETED)],
         },
@@ -95,6 +103,12 @@ pub(super) fn new(app: &App, page: &Page, what: Reportable) -> (Vec<FormField>, 
     } else {
         Row::text(strings::REPORT_ABOUT)
     });
+    for (source, name, detail) in files::staged(app) {
+        rows.push(
+            Row { detail, ..Row::msg_link(&name, files::Input::Remove(source).into()) }.tagged(strings::REMOVE, false),
+        );
+    }
+    rows.extend(files::attach(app).map(|choose| Row::msg_link(strings::ADD_SCREENSHOT, choose)));
     rows.push(Row::button(strings::SEND_REPORT, Input::Submit));
     (
         vec![FormField {

@@ -14,7 +14,7 @@ use crate::app::panel::admin::{
     USES_DEFAULT,
 };
 use crate::app::panel::state::{Edits, Field, Listing, Screen, Status};
-use crate::app::{App, Cmd, Purpose, blocks, rooms, strings};
+use crate::app::{App, Cmd, Purpose, blocks, files, rooms, strings};
 use crate::command::{Answer, Command, Failure, Password};
 use crate::limits::DAY_MS;
 use crate::model::{Model, Role, RoomSettings, Text};
@@ -260,23 +260,28 @@ pub(super) fn act(app: &mut App, action: Action) -> Vec<Cmd> {
 
 /// Sends a write. `secret` is the new code or token if the action needs one, or the reason why there is none.
 pub(in crate::app) fn send(app: &mut App, action: Action, secret: Result<Option<Secret>, String>) -> Vec<Cmd> {
-    let open = app.chat.as_ref().map_or(0, |chat| chat.id);
-    let Some(page) = app.panel.pages.last_mut().filter(|page| !page.is_writing) else { return Vec::new() };
+    let Some(page) = app.panel.pages.last().filter(|page| !page.is_writing) else { return Vec::new() };
     let secret = secret.map_err(|why| Status::error(strings::random_code_failed(&why), None));
-    match secret.and_then(|secret| Ok((command(&action, &page.edits, open, secret.as_ref())?, secret))) {
+    let (outcome, mut cmds) =
+        (secret.and_then(|secret| Ok((command(app, &action, &page.edits, secret.as_ref())?, secret))), Vec::new());
+    if outcome.is_ok() && app.panel.is_report_form() {
+        // Their bytes belong to the outbox from here on.
+        files::take(app, &files::in_composer_sources(app), &mut cmds);
+    }
+    let Some(page) = app.panel.pages.last_mut() else { return cmds };
+    match outcome {
         Ok((command, secret)) => {
             (page.status, page.is_writing) = (None, true);
-            vec![Cmd::Ask(command, Purpose::Admin { page: page.id, action, secret })]
+            cmds.push(Cmd::Ask(command, Purpose::Admin { page: page.id, action, secret }));
         }
-        Err(error) => {
-            page.status = Some(error);
-            Vec::new()
-        }
+        Err(error) => page.status = Some(error),
     }
+    cmds
 }
 
 /// Command for an action, or the error in its form.
-fn command(action: &Action, edits: &Edits, open: u64, secret: Option<&Secret>) -> Result<Command, Status> {
+fn command(app: &App, action: &Action, edits: &Edits, secret: Option<&Secret>) -> Result<Command, Status> {
+    let open = app.chat.as_ref().map_or(0, |chat| chat.id);
     let secret = || secret.ok_or_else(|| Status::error(strings::NO_CODE_GENERATED, None));
     Ok(match action {
         Action::Account(action, person) => {
@@ -324,11 +329,19 @@ fn command(action: &Action, edits: &Edits, open: u64, secret: Option<&Secret>) -
                 let text = strings::reason_too_long(&reason.len(), &REPORT_REASON_BYTES_MAX);
                 return Err(Status::error(text, Some(Field::Reason)));
             }
-            reason => match what {
-                Reportable::Message(number) => Command::report(open, number, reason),
-                Reportable::Room => Command::report(open, 0, reason),
-                Reportable::Person(user) => Command::report_person(user, reason),
-            },
+            reason => {
+                let (conversation, number, user) = match what {
+                    Reportable::Message(number) => (open, number, 0),
+                    Reportable::Room => (open, 0, 0),
+                    Reportable::Person(user) => (0, 0, user),
+                };
+                let read = files::screenshots(app).ok_or_else(|| Status::info(strings::READING_FILE))?;
+                let screenshots = read.into_iter().map(|one| one.wire()).collect();
+                Command::write(
+                    Request::Report(request::Report { conversation, number, user, reason, screenshots, seq: 0 }),
+                    None,
+                )
+            }
         },
         &Action::Unblock(user) => Command::block(user, false),
         &Action::Block(user) => Command::block(user, true),

@@ -9,7 +9,7 @@ use super::super::rooms::{PRIVATE, PUBLIC};
 use super::*;
 
 fn report(conversation: u64, number: u64) -> EncodedOp {
-    op(SubmitReport { conversation, number, user: 0, reason: "rude" })
+    op(SubmitReport { conversation, number, user: 0, reason: "rude", screenshots: Vec::new() })
 }
 
 #[test]
@@ -186,6 +186,6 @@ fn removed_member_reports_what_she_was_sent_and_nothing_else() {
 #[test]
 fn administrator_cannot_dismiss_a_report_about_herself() {
     let (mut f, [ann, bob]) = Fixture::administered(["ann", "bob"]);
-    f.accept(bob, op(SubmitReport { conversation: 0, number: 0, user: ann, reason: "" }));
+    f.accept(bob, op(SubmitReport { conversation: 0, number: 0, user: ann, reason: "", screenshots: Vec::new() }));
     assert_eq!(f.write(ann, op(Administer::Resolve { report: 1, delete: false })), no(AdminRefusal::NoSuchReport));
 }
