@@ -27,7 +27,7 @@ STUBS = {
 }
 
 
-def password(text="secret"):
+def password(text="correct horse battery"):
     """A password as clients send it."""
     return hashlib.sha256(text.encode()).hexdigest()
 

@@ -209,7 +209,7 @@ impl Device {
     /// # Panics
     /// When the sign-up is refused.
     pub fn sign_up(&mut self, name: &str) {
-        let password = Password::of(name);
+        let password = Password::of(&format!("the password of {name}"));
         self.ask_retrying(&Command::SignUp {
             username: name.into(),
             nickname: String::new(),
@@ -224,7 +224,10 @@ impl Device {
     /// # Panics
     /// When the login is refused.
     pub fn log_in(&mut self, name: &str) {
-        self.ask_retrying(&Command::LogIn { username: name.into(), password: Password::of(name) });
+        self.ask_retrying(&Command::LogIn {
+            username: name.into(),
+            password: Password::of(&format!("the password of {name}")),
+        });
         self.wait_synced();
     }
 

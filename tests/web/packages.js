@@ -74,6 +74,10 @@ test("three blank machines become a cluster", async (t) => {
     assert.ok(!needs_administrator);
     const options = ["--connect", client_link, "--data-dir", join(shared, "profile")];
     const chat = (...words) => run(chatProgram, [...options, ...words], { env: { SAMIRA_PASSWORD: PASSWORD } });
+    await assert.rejects(chat("signup", "bob"), /invitation/);
+    await chat("login", "ann");
+    await chat("admin", "policy", "set", "signup", "open");
+    await chat("logout");
     await chat("signup", "bob");
     const sent = ["Hello, lab"];
     let isUpgraded = false;

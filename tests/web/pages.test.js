@@ -161,7 +161,7 @@ test("a user's session", async (t) => {
 
   await t.test("settings are saved, and the theme survives a reload", async () => {
     await openTab(page, "Settings");
-    await field(page, "Nickname").fill("Ann Lee");
+    await field(page, "Display name").fill("Ann Lee");
     await page.keyboard.press("Enter");
     await page.getByText("Saved.").waitFor();
     assert.equal((await bob.ask("users", { pattern: "ann" })).people[0].nickname, "Ann Lee");

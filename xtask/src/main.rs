@@ -4,6 +4,7 @@
 //! `node`.
 
 mod bench;
+mod blocklist;
 mod cargo;
 mod chaos;
 mod client;
@@ -75,6 +76,8 @@ enum Task {
     Coverage(test::Args),
     /// Check dependency directions, import cycles and repository conventions
     Tidy,
+    /// Update the list of common passwords that servers refuse
+    Blocklist,
 }
 
 fn main() -> ExitCode {
@@ -111,6 +114,7 @@ fn command() -> Result<()> {
         Some(Task::Lint) => lint::run(),
         Some(Task::Coverage(args)) => coverage::run(&args),
         Some(Task::Tidy) => tidy::run(),
+        Some(Task::Blocklist) => blocklist::run(),
     }
 }
 

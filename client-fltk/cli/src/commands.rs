@@ -61,7 +61,7 @@ pub(crate) fn run(
             if let Some(code) = code {
                 invited::check_invitation(&mut exclusive()?, code)?;
             }
-            let password = secrets.new_one("SAMIRA_PASSWORD")?;
+            let password = secrets.new_one("SAMIRA_PASSWORD", invited::password_length(&mut exclusive()?)?)?;
             let (nickname, invitation) = (nickname.unwrap_or_default(), code.cloned());
             enter(exclusive()?, Command::SignUp { username: name, nickname, password, invitation }, out)?;
         }
@@ -71,7 +71,7 @@ pub(crate) fn run(
             if !out.json {
                 warn(format_args!("this sets the password of {}, and logs out all its devices", for_line(&username)));
             }
-            let password = secrets.new_one("SAMIRA_PASSWORD")?;
+            let password = secrets.new_one("SAMIRA_PASSWORD", invited::password_length(&mut exclusive()?)?)?;
             enter(exclusive()?, Command::Reset { code: code.clone(), username, password }, out)?;
         }
         ChatCommand::Login { name } => {
@@ -196,7 +196,7 @@ pub(crate) fn run(
             let mut client = exclusive()?;
             client.connect()?;
             let old = secrets.known("Password: ", "SAMIRA_PASSWORD")?;
-            let new = secrets.new_one("SAMIRA_NEW_PASSWORD")?;
+            let new = secrets.new_one("SAMIRA_NEW_PASSWORD", invited::password_length(&mut client)?)?;
             client.ask(Command::ChangePassword { old, new })?;
             out.done("changed; all other devices were logged out, and this one has a new login");
         }

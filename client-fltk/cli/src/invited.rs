@@ -1,7 +1,7 @@
 //! `chat signup` and `chat reset` with the code in a link.
 
-use client_core::admin::Invitation;
-use client_core::command::{Answer, Command};
+use client_core::admin::{Invitation, Setting};
+use client_core::command::{Answer, Command, Ticket};
 use client_core::link::{Link, LinkError};
 use client_core::sanitize::for_line;
 use client_core::secret::Secret;
@@ -35,11 +35,24 @@ pub(crate) fn account_to_reset(client: &mut Client, code: &Secret) -> Result<Str
     look_up(client, code)?.person.map(|person| person.username).ok_or_else(is_invitation)
 }
 
+/// Fewest characters of a new password.
+pub(crate) fn password_length(client: &mut Client) -> Result<u64, CliError> {
+    let ticket = ask_without_login(client, Command::About)?;
+    // The request with the password waits for a server, and reports if there is none.
+    Ok(if let Ok(Answer::About(about)) = client.answer(ticket) {
+        about.password_length
+    } else {
+        Setting::PasswordLength.default_value()
+    })
+}
+
+fn ask_without_login(client: &mut Client, command: Command) -> Result<Ticket, CliError> {
+    let ticket = client.send(command)?;
+    if client.wait(|client| Ok(client.has_answer(ticket)))? { Ok(ticket) } else { Err(client.unreachable()) }
+}
+
 fn look_up(client: &mut Client, code: &Secret) -> Result<Invitation, CliError> {
-    let ticket = client.send(Command::Invitation(code.clone()))?;
-    if !client.wait(|client| Ok(client.has_answer(ticket)))? {
-        return Err(client.unreachable());
-    }
+    let ticket = ask_without_login(client, Command::Invitation(code.clone()))?;
     // An earlier run may have timed out although the cluster applied it.
     let may_have_applied = client.is_refused_with(ticket, Code::BadInvitation);
     match client.answer(ticket) {

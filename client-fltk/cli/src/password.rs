@@ -20,10 +20,10 @@ impl Source {
     }
 
     /// Reads a new password, which people have to type twice.
-    pub(crate) fn new_one(&self, variable: &str) -> Result<Password, CliError> {
+    pub(crate) fn new_one(&self, variable: &str, length_min: u64) -> Result<Password, CliError> {
         let typed = self.read("New password: ", variable)?;
-        if typed.is_empty() {
-            return Err(CliError::Usage("the password must not be empty".to_owned()));
+        if let Some(why) = client_core::admin::password_too_short(&typed, length_min) {
+            return Err(CliError::Usage(format!("the password is too short. {why}")));
         }
         let by_person = !self.stdin && std::env::var_os(variable).is_none();
         if by_person && self.read("Confirm password: ", variable)? != typed {

@@ -5,7 +5,7 @@ pub use wire::v2::admin::{
     AdminAct, OwnedAccountInfo as AccountInfo, OwnedAuditEntry as AuditEntry, OwnedInvitation as Invitation,
     OwnedNodeHealth as NodeHealth, OwnedReport as Report, Setting, SignupMode, shortens_retention,
 };
-pub use wire::v2::reply::{OwnedHealth as Health, OwnedPolicy as Policy};
+pub use wire::v2::reply::{OwnedAbout as About, OwnedHealth as Health, OwnedPolicy as Policy};
 
 /// Part of a list.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -54,3 +54,10 @@ pub fn report_notes(report: &Report) -> Vec<String> {
 /// Tells somebody who reports the only administrator that nobody will read it.
 pub const SOLE_ADMIN_WARNING: &str = "This person is the only administrator, and cannot see reports about themselves. \
     Nobody will read yours until there is another one, so tell somebody you trust.";
+
+/// Why a new password is too short for [`Setting::PasswordLength`], if it is. Each Unicode code point counts as one.
+#[must_use]
+pub fn password_too_short(typed: &str, length_min: u64) -> Option<String> {
+    let length = zeroize::Zeroizing::new(wire::names::nfc(typed)).chars().count() as u64;
+    (length < length_min).then(|| format!("Use at least {length_min} characters. A few words make a good password."))
+}

@@ -8,7 +8,7 @@ pub use wire::v2::item::OwnedDevice as ListedDevice;
 pub use wire::v2::request::OwnedSearch as MessageSearch;
 use zeroize::Zeroizing;
 
-use crate::admin::{AccountInfo, AuditEntry, Health, Invitation, Page, Policy, Report};
+use crate::admin::{About, AccountInfo, AuditEntry, Health, Invitation, Page, Policy, Report};
 use crate::files::Location;
 use crate::model::{Delta, EncodedRequest, Message, Model, Person, Refusal, Role, RoomSettings, Target, Text, Write};
 use crate::secret::{Secret, hex_sha256};
@@ -64,6 +64,8 @@ pub enum Command {
     /// Looks up an invitation or a reset link without using it. It needs no login. Answered with [`Answer::Invitation`].
     #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
     Invitation(Secret),
+    /// Asks what the first page shows. It needs no login. Answered with [`Answer::About`].
+    About,
     /// Sets a new password with a reset link, which logs all devices out, and logs in. Answered with [`Answer::Done`].
     #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
     Reset {
@@ -331,6 +333,8 @@ pub enum Answer {
     Devices(Vec<ListedDevice>),
     /// Invitation or reset link that a code belongs to.
     Invitation(Box<Invitation>),
+    /// Name of the organisation, and its rules for new accounts.
+    About(About),
     /// Settings of the cluster.
     Policy(Policy),
     /// Accounts that a search found.

@@ -43,6 +43,7 @@ pub(super) struct LoginPage {
     forget: Button,
     server: Button,
     reveal: Button,
+    forgot: Button,
     /// Whether the form signed up, and whether it had a username, at the last sync.
     mode: (bool, bool),
 }
@@ -101,12 +102,14 @@ impl LoginPage {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::NoBox);
         let page = canvas(ui, draw);
-        AccessibleText::add(ui, &page, Role::Heading, false, |app| Some(format!("Samira. {}", app.login_view().head)));
+        AccessibleText::add(ui, &page, Role::Heading, false, |app| {
+            Some(format!("{}. {}", app.organisation(), app.login_view().head))
+        });
         AccessibleText::add(ui, &page, Role::Status, true, |app| {
             app.login.error.as_ref().map(|(_, error)| error.clone())
         });
         let mut username = Field::new(ui, FieldKind::Line, "").named("Username");
-        let mut nickname = Field::new(ui, FieldKind::Line, "Display name (optional)").named("Nickname");
+        let mut nickname = Field::new(ui, FieldKind::Line, "Optional").named("Display name");
         let mut password = Field::new(ui, FieldKind::Secret, "").named("Password");
         let form = {
             let (username, nickname, password) = (username.clone(), nickname.clone(), password.clone());
@@ -122,6 +125,7 @@ impl LoginPage {
         let forget = Button::with_state(ui, Style::Link, "Delete data…", forget);
         let server = Button::new(ui, Style::Link, "Open a link…", || Msg::ChangeServer);
         let reveal = Button::new(ui, Style::Link, "Show password", || Msg::TogglePassword);
+        let forgot = Button::new(ui, Style::Link, strings::FORGOT_PASSWORD, || Msg::ForgotPassword);
         super::end_group(&group);
         Self {
             group,
@@ -135,6 +139,7 @@ impl LoginPage {
             forget,
             server,
             reveal,
+            forgot,
             mode: (false, true),
         }
     }
@@ -150,10 +155,12 @@ impl LoginPage {
         self.reveal.resize(x + w - reveal, password - 1, reveal, LABEL);
         self.send.resize(x, send + 4, w, FIELD);
         let switch = self.switch.text_width();
-        self.switch.resize(x + (w + 110 - switch) / 2, send + 54, switch, 30);
+        self.switch.resize(x + (w + 110 - switch) / 2, send + 48, switch, 30);
         let (read, forget) = (self.read.text_width(), self.forget.text_width());
-        self.read.resize(x, send + 54, read, 30);
-        self.forget.resize(x + w - forget, send + 54, forget, 30);
+        self.read.resize(x, send + 48, read, 30);
+        self.forget.resize(x + w - forget, send + 48, forget, 30);
+        let forgot = self.forgot.text_width();
+        self.forgot.resize(x + (w - forgot) / 2, send + 76, forgot, 26);
         self.server.resize(x + w - 112, send + 116, 112, 28);
     }
 
@@ -177,10 +184,11 @@ impl LoginPage {
         self.password.set_name(view.password);
         self.send.set_text(view.submit);
         self.send.enable(view.can_submit);
-        self.switch.set_text(view.switch.1);
+        self.switch.set_text(view.switch.1.unwrap_or_default());
         self.read.set_text(view.leave.unwrap_or_default());
         let is_held = is_held(&app);
-        show(&mut *self.switch, !is_held);
+        show(&mut *self.switch, !is_held && view.switch.1.is_some());
+        show(&mut *self.forgot, view.forgot.is_some());
         show(&mut *self.read, is_held && view.leave.is_some());
         show(&mut *self.forget, is_held && view.has_username);
         self.forget.set_text(if app.prompt.is_some() { "Delete now" } else { "Delete data…" });
@@ -212,7 +220,7 @@ fn draw(page: &Widget, ui: &Ui) {
     let login = &app.login;
     let Form { x, w, title, username, nickname, password, send } = Form::of(&app, rect);
     let bold = Face { bold: true, size: sizes::TITLE };
-    paint::line("Samira", Rect::new(x, title, w, 32), bold, palette.text);
+    paint::line(app.organisation(), Rect::new(x, title, w, 32), bold, palette.text);
     let view = app.login_view();
     paint::lines(
         &view.head,
@@ -228,7 +236,7 @@ fn draw(page: &Widget, ui: &Ui) {
         label(username, "Username");
     }
     if view.has_nickname {
-        label(nickname, "Nickname");
+        label(nickname, "Display name");
     }
     label(password, view.password);
     if let Some((field, error)) = &login.error {
@@ -238,7 +246,12 @@ fn draw(page: &Widget, ui: &Ui) {
     if !is_held(&app) {
         let prompt = view.switch.0;
         let width = PLAIN.width(prompt).ceil() as i32;
-        paint::line(prompt, Rect::new(x + (w - 70 - width) / 2, send + 54, width + 4, 30), PLAIN, palette.text_dim);
+        paint::line(
+            prompt,
+            Rect::new(x + (w - view.switch.1.map_or(0, |_| 70) - width) / 2, send + 48, width + 4, 30),
+            PLAIN,
+            palette.text_dim,
+        );
     }
     paint::horizontal(x, send + 104, w, palette.line);
     let server = Rect::new(x, send + 116, w - 120, 28);

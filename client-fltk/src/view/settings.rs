@@ -116,7 +116,7 @@ impl Settings {
         AccessibleText::add(ui, &page, Role::Status, true, |app| {
             app.settings.result.as_ref().map(|(.., result)| result.clone())
         });
-        let mut nickname = Field::new(ui, FieldKind::Line, "").named("Nickname");
+        let mut nickname = Field::new(ui, FieldKind::Line, "").named("Display name");
         let save_nickname = nickname.with_button(ui, Style::Plain, "Save", Msg::Nickname);
         let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named("Unread messages at a time");
         let save_limit = limit.with_button(ui, Style::Plain, "Save", Msg::ViewLimit);
@@ -303,7 +303,7 @@ fn draw(page: &Widget, ui: &Ui) {
             paint::lines(text, (left, rect.y + top + 2), width, SMALL, rgb);
         }
     };
-    section(tops.nickname, "Nickname", &strings::known_as(&app.model));
+    section(tops.nickname, "Display name", &strings::known_as(&app.model));
     under(tops.nickname_field + FIELD, Setting::Nickname);
     section(tops.limit, "Unread messages at a time", "How many to load at once when you return.");
     under(tops.limit + SECTION_HEAD + FIELD, Setting::ViewLimit);

@@ -17,9 +17,13 @@ const PASSWORD: Field = Field::new("password", strings::PASSWORD, Kind::Password
 
 /// Page with the product's name above `content`.
 pub(crate) fn card(content: Vec<AnyView>) -> AnyView {
+    titled_card(strings::PRODUCT.into_any(), content)
+}
+
+fn titled_card(title: AnyView, content: Vec<AnyView>) -> AnyView {
     let logo = html::img().class("logo").attr("src", asset_url("icon")).attr("alt", "");
     let card = html::div().class("card").child(logo);
-    html::main().class("centred").child(card.child(html::h1().child(strings::PRODUCT)).child(content)).into_any()
+    html::main().class("centred").child(card.child(html::h1().child(title)).child(content)).into_any()
 }
 
 pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
@@ -46,12 +50,19 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
         field::result("login-error".to_owned(), error(ui, LoginField::Form)),
         field::submit(Style::Primary, submit),
     ];
-    card(vec![
-        field::result("purpose".to_owned(), head),
-        field::form("stack", enter, form),
-        alternatives(ui),
-        show(move || text("server", server.get())),
-    ])
+    let (title, forgot) = (ui.memo(|app| app.login_view().title), ui.memo(|app| app.login_view().forgot));
+    titled_card(
+        show(move || title.get()),
+        vec![
+            field::result("purpose".to_owned(), head),
+            field::form("stack", enter, form),
+            widgets::show_some(forgot, move |label| {
+                block("alternatives", vec![button(Style::Link, label, move || ui.post(Msg::ForgotPassword))])
+            }),
+            alternatives(ui),
+            show(move || text("server", server.get())),
+        ],
+    )
 }
 
 fn error(ui: Ui, field: LoginField) -> Memo<Feedback> {
@@ -110,7 +121,10 @@ fn alternatives(ui: Ui) -> AnyView {
         let (is_held, (question, switch), leave, may_delete) = state.get();
         let link = |label, msg: fn() -> Msg| button(Style::Link, label, move || ui.post(msg()));
         let links = match is_held {
-            false => vec![text("", question), link(switch, || Msg::SwitchLoginForm)],
+            false => [text("", question)]
+                .into_iter()
+                .chain(switch.map(|label| link(label, || Msg::SwitchLoginForm)))
+                .collect(),
             true => {
                 let delete = may_delete.then(|| link(strings::DELETE_DATA_ITEM, || Msg::LogOut));
                 leave.map(|label| link(label, || Msg::ReadOffline)).into_iter().chain(delete).collect()

@@ -17,7 +17,7 @@ use crate::widgets::{self, Icon, Style, block, button, icon, icon_button, paragr
 use crate::{conversation, login, panel, settings, sidebar, strings};
 
 pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts: Alerts) -> AnyView {
-    let page = ui.memo(App::page);
+    let page = ui.memo(|app| if app.login.is_loading { Page::Server } else { app.page() });
     let shown = Memo::new(move |_| session.stop.read().is_none().then(|| page.get()));
     // The columns stay mounted, so that the composer and the scroll position survive a stop or a new login.
     let content = vec![

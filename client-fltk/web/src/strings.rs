@@ -34,8 +34,8 @@ pub(crate) const CONTINUE_WITHOUT_SAVING: &str = "Continue without saving";
 pub(crate) const NO_RANDOMNESS: &str = "the browser refused";
 
 // The login page.
-pub(crate) const NICKNAME: &str = "Nickname";
-pub(crate) const NICKNAME_HINT: &str = "Display name (optional)";
+pub(crate) const NICKNAME: &str = "Display name";
+pub(crate) const NICKNAME_HINT: &str = "Optional, such as Ann Berg";
 pub(crate) const SHARED_COMPUTER: &str = "This is a shared computer";
 pub(crate) const SHARED_COMPUTER_ABOUT: &str = "Keep no messages. Closing the tab logs out.";
 pub(crate) const DAMAGED_LINK: &str = "This link is incomplete. Copy all of it, or ask for a new one.";

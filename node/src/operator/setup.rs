@@ -17,6 +17,7 @@ use admin_cli::qr;
 use node_base::program;
 use node_base::program::NODE;
 use serde::{Deserialize, Serialize};
+use wire::v2::admin::Setting;
 use wire::v2::file::Size;
 
 use super::admin::{self, NewCode, Readiness, Request, Status};
@@ -284,9 +285,12 @@ fn write_config(args: &SetupArgs, config: &Config, identity: &Identity, passphra
         read => Some(read?),
     };
     let backup_dir = config.backups.is_none().then_some(BACKUP_DIR);
+    // It only seeds the policy of a new cluster.
+    let signup = (args.join.is_none() && config.policy.contains(&(Setting::Signup, None))).then_some("invitation");
     let settings = [
         ("expect_cluster", Some(&*identity.cluster_id)),
         ("backup_dir", backup_dir),
+        ("signup", signup),
         ("backup_passphrase_file", passphrase_file.to_str()),
         ("name", args.name.as_deref()),
         ("listen", args.listen.as_deref()),

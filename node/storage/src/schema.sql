@@ -362,6 +362,12 @@ CREATE TABLE policy (
     value    INTEGER NOT NULL
 );
 
+-- At most one row.
+CREATE TABLE organisation (
+    only  INTEGER PRIMARY KEY CHECK (only = 0),
+    name  TEXT    NOT NULL
+);
+
 -- Invitations and password reset links. One that is used up or revoked has no row.
 CREATE TABLE invitations (
     -- SHA-256 of the code.

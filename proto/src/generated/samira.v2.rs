@@ -1055,6 +1055,8 @@ pub struct Policy {
     pub direct_messages: u64,
     #[prost(uint64, tag = "12")]
     pub sole_admin: u64,
+    #[prost(uint64, tag = "13")]
+    pub password_length: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1691,6 +1693,7 @@ pub enum Setting {
     FileQuotaMb = 7,
     Webhooks = 8,
     DirectMessages = 9,
+    PasswordLength = 10,
 }
 impl Setting {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1709,6 +1712,7 @@ impl Setting {
             Self::FileQuotaMb => "SETTING_FILE_QUOTA_MB",
             Self::Webhooks => "SETTING_WEBHOOKS",
             Self::DirectMessages => "SETTING_DIRECT_MESSAGES",
+            Self::PasswordLength => "SETTING_PASSWORD_LENGTH",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1724,6 +1728,7 @@ impl Setting {
             "SETTING_FILE_QUOTA_MB" => Some(Self::FileQuotaMb),
             "SETTING_WEBHOOKS" => Some(Self::Webhooks),
             "SETTING_DIRECT_MESSAGES" => Some(Self::DirectMessages),
+            "SETTING_PASSWORD_LENGTH" => Some(Self::PasswordLength),
             _ => None,
         }
     }

@@ -395,7 +395,7 @@ fn admin_refusals_match_the_goldens() {
 fn settings_keep_their_index_in_the_log() {
     assert_eq!(
         Setting::ALL.map(|setting| encode(&setting)),
-        [0, 1, 2, 3, 4, 5, 6, 7, 8].map(|index| vec![VERSION, index])
+        [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map(|index| vec![VERSION, index])
     );
 }
 

@@ -271,6 +271,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Fetch(request::Fetch { file: 4709 }),
         Request::Webhook(request::Webhook { conversation: 8, nickname: "Alerts", digest: DIGEST, seq: 90 }),
         Request::Reauthenticate(request::Reauthenticate { password: PASSWORD }),
+        Request::About(request::Nothing {}),
     ]
 }
 
@@ -406,6 +407,7 @@ fn admin_replies() -> Vec<Reply<'static>> {
             room_creation: 1,
             webhook_creation: 1,
             direct_messages: 1,
+            password_length: 8,
             sole_admin: 1,
             days: 365,
             device_days: 90,
@@ -514,7 +516,16 @@ fn replies_match_the_goldens() {
     let url = "/f/4709?t=TICKET";
     let transfer =
         reply::Transfer { file: 4709, size: 2_100_000, digest: DIGEST, offset: 65_536, stored: true, url, stale: true };
-    let replies = [replies(), admin_replies(), vec![Reply::Found(found), Reply::Transfer(transfer)]].concat();
+    let replies = [
+        replies(),
+        admin_replies(),
+        vec![
+            Reply::Found(found),
+            Reply::Transfer(transfer),
+            Reply::About(reply::About { name: "Fjord School", signup: 2, password_length: 8 }),
+        ],
+    ]
+    .concat();
     assert_eq!(replies.iter().map(Reply::name).collect::<Vec<_>>(), Reply::NAMES);
     replies.into_iter().for_each(|body| reply(body.name(), body));
 }

@@ -28,7 +28,7 @@ pub fn serial_address(node: &Node) -> SocketAddr {
 /// Runs `chat` as the account `sensor`, with its profile in `directory`, and returns the output.
 pub fn chat(node: &Node, directory: &Path, arguments: &[&str]) -> String {
     let mut command = program("chat");
-    command.env("SAMIRA_PASSWORD", "sensor").arg("--data-dir").arg(directory.join("sensor"));
+    command.env("SAMIRA_PASSWORD", "the password of a sensor").arg("--data-dir").arg(directory.join("sensor"));
     if arguments[0] == "signup" {
         command.args(["--connect", &link(node).to_string()]);
     }

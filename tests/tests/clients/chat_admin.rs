@@ -44,9 +44,9 @@ fn administrator_invites_resets_suspends_and_deletes() {
     assert!(column(&ann, "admin invite list", "invitation", "id").is_empty());
 
     let reset = line(&ann, "admin account reset bob");
-    bob.with_profile("laptop").chat_with_password("new", &["--connect", &reset, "reset"]).done();
+    bob.with_profile("laptop").chat_with_password("a new password", &["--connect", &reset, "reset"]).done();
     run(&bob, "status").failed(NOT_LOGGED_IN, "log in");
-    assert_ne!(bob.chat_with_password("new", &["login", "bob", "--json"]).json()[0]["reset_ms"], 0);
+    assert_ne!(bob.chat_with_password("a new password", &["login", "bob", "--json"]).json()[0]["reset_ms"], 0);
     for (code, person) in [(&invitation, "ann"), (&invitation, "bob"), (&reset, "ann"), (&reset, "laptop")] {
         let code = code.rsplit_once('/').unwrap().1.as_bytes();
         for file in std::fs::read_dir(cluster.profile(person)).unwrap() {
@@ -56,9 +56,9 @@ fn administrator_invites_resets_suspends_and_deletes() {
     }
 
     run(&ann, "admin account suspend bob").done();
-    bob.chat_with_password("new", &["login", "bob"]).failed(REFUSED, "suspended");
+    bob.chat_with_password("a new password", &["login", "bob"]).failed(REFUSED, "suspended");
     run(&ann, "admin account unsuspend bob").done();
-    bob.chat_with_password("new", &["login", "bob"]).done();
+    bob.chat_with_password("a new password", &["login", "bob"]).done();
 
     let token = line(&ann, "admin bot add ci");
     bot.chat_with_password(&token, &["login", "ci"]).done();

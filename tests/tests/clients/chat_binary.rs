@@ -585,9 +585,9 @@ fn messages_lost_in_a_server_rollback_stay_readable_locally() {
 fn passwords_are_unicode_normalized() {
     let cluster = Cluster::start(1);
     let ann = Terminal::new(&cluster, "ann", 0);
-    Ran::of(ann.command(&["signup", "ann"]).env("SAMIRA_PASSWORD", "Zo\u{eb}")).done();
+    Ran::of(ann.command(&["signup", "ann"]).env("SAMIRA_PASSWORD", "My name is Zo\u{eb}")).done();
     ann.chat(&["logout"]).done();
-    Ran::of(ann.command(&["login", "ann"]).env("SAMIRA_PASSWORD", "Zoe\u{308}")).done();
+    Ran::of(ann.command(&["login", "ann"]).env("SAMIRA_PASSWORD", "My name is Zoe\u{308}")).done();
 }
 
 /// A URL wrapped at 80 columns cannot be followed, and a script would take the rest for another message.

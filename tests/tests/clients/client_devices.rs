@@ -437,7 +437,10 @@ fn a_password_change_logs_out_a_copy_of_the_profile_but_not_its_owner() {
     thief.ask_retrying(&Command::devices());
 
     // The message is queued while the change is under way, and must not get lost with the old device.
-    let change = ann.send(Command::ChangePassword { old: Password::of("ann"), new: Password::of("new") });
+    let change = ann.send(Command::ChangePassword {
+        old: Password::of("the password of ann"),
+        new: Password::of("a new password"),
+    });
     let note = |text: &str| Command::Send { to: Target::Username("ann".into()), text: text.to_owned().into() };
     assert!(matches!(ann.ask(note("during")), Ok(Answer::Stored { .. })));
     wait_until("the change to be answered", || {

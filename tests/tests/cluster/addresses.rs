@@ -224,7 +224,7 @@ fn nodes_and_clients_use_the_last_working_addresses_while_dns_is_down() {
     let chat = |lan: &Lan, words: &[&str]| {
         let mut command = program("chat");
         lan.machines[3].prepare(&mut command);
-        command.env("SAMIRA_PROFILE_DIR", profile.path()).env("SAMIRA_PASSWORD", "secret").args(words);
+        command.env("SAMIRA_PROFILE_DIR", profile.path()).env("SAMIRA_PASSWORD", "correct horse battery").args(words);
         let output = run_to_end(&mut command);
         assert!(output.status.success(), "{words:?}: {}", String::from_utf8_lossy(&output.stderr));
     };

@@ -242,6 +242,8 @@ pub const KEYS: &[&str] = &[
     "reauthenticate",
     "sole_admin",
     "screenshots",
+    "password_length",
+    "about",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -197,6 +197,8 @@ numbered! {
         Webhooks = 8,
         /// With whom people may have direct messages: 0 everybody, 1 only administrators and bots.
         DirectMessages = 9,
+        /// Fewest characters of a new password. Clients enforce it, because nodes see only a digest.
+        PasswordLength = 10,
     }
 }
 
@@ -227,7 +229,7 @@ impl OwnedNodeHealth {
 
 impl Setting {
     /// All settings, in the order of their numbers.
-    pub const ALL: [Setting; 9] = [
+    pub const ALL: [Setting; 10] = [
         Setting::Signup,
         Setting::RoomCreation,
         Setting::MessageDays,
@@ -237,6 +239,7 @@ impl Setting {
         Setting::FileQuotaMb,
         Setting::Webhooks,
         Setting::DirectMessages,
+        Setting::PasswordLength,
     ];
 
     /// Name of the setting on command lines and in exports.
@@ -252,6 +255,7 @@ impl Setting {
             Setting::FileQuotaMb => "file-quota-mb",
             Setting::Webhooks => "webhooks",
             Setting::DirectMessages => "direct-messages",
+            Setting::PasswordLength => "password-length",
         }
     }
 
@@ -266,6 +270,7 @@ impl Setting {
             | Setting::MessageDays
             | Setting::DefaultRoom => 0,
             Setting::DeviceDays => 90,
+            Setting::PasswordLength => 8,
             Setting::FileMaxMb => 1 << 10,
             Setting::FileQuotaMb => 4 << 10,
         }
@@ -296,7 +301,8 @@ impl Setting {
             | Setting::DeviceDays
             | Setting::DefaultRoom
             | Setting::FileMaxMb
-            | Setting::FileQuotaMb => &[],
+            | Setting::FileQuotaMb
+            | Setting::PasswordLength => &[],
         }
     }
 
@@ -309,6 +315,7 @@ impl Setting {
             Setting::MessageDays => "a number from 1 to 36500, or 0 for no limit",
             Setting::DeviceDays => "a number from 7 to 36500, or 0 for no limit",
             Setting::DefaultRoom => "the name or id of a public room, or 0 for none",
+            Setting::PasswordLength => "a number from 1 to 64",
             Setting::FileMaxMb => "a number of MiB, or 0 for no files",
             Setting::FileQuotaMb => "a number of MiB, or 0 for no limit",
         }
@@ -325,6 +332,7 @@ impl Setting {
             // A shorter time would log out everybody who is away for a few days.
             Setting::DeviceDays => value == 0 || (7..=crate::limits::POLICY_DAYS_MAX).contains(&value),
             Setting::DefaultRoom => true,
+            Setting::PasswordLength => (1..=64).contains(&value),
             Setting::FileMaxMb | Setting::FileQuotaMb => value <= crate::limits::POLICY_MB_MAX,
         }
     }
@@ -439,6 +447,7 @@ impl AuditEntry<'_> {
             (Some(Setting::DirectMessages), _) => {
                 write!(f, "{by} limited direct messages to those with an administrator")
             }
+            (Some(Setting::PasswordLength), _) => write!(f, "{by} set the minimum length of passwords to {value}"),
             (None, _) => write!(f, "{by} changed a setting"),
         }
     }

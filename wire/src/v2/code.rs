@@ -152,6 +152,8 @@ codes! {
     FilesFull = 231 GiveUp,
     /// The write needs a recent password. Send `reauthenticate`, and then the write under a new number.
     PasswordNeeded = 232 GiveUp,
+    /// The new password is a common one, or the name of its account.
+    WeakPassword = 233 GiveUp,
 }
 
 impl Code {

@@ -62,6 +62,8 @@ super::frame::bodies! {
         found: Found(Found<'a>),
         /// Answers `upload` and `fetch`.
         transfer: Transfer(Transfer<'a>),
+        /// Answers `about`.
+        about: About(About<'a>),
     }
 }
 
@@ -342,6 +344,8 @@ messages! {
         count: u64,
         /// Whether no majority confirmed this reply.
         stale: bool,
+        /// Fewest characters of a new password.
+        password_length: u64,
     }
 
     /// Content of [`Reply::Accounts`].
@@ -395,6 +399,16 @@ messages! {
         /// Whether no majority answers.
         stale: bool,
     }
+
+    /// Content of [`Reply::About`], which anybody may read. It is the node's own state, and may be outdated.
+    About<'a> as OwnedAbout {
+        /// Name of the organisation; empty until one is set.
+        name: &'a str,
+        /// Number of the [`SignupMode`](super::admin::SignupMode).
+        signup: u64,
+        /// Fewest characters of a new password.
+        password_length: u64,
+    }
 }
 
 impl Policy {
@@ -410,6 +424,7 @@ impl Policy {
             Setting::FileQuotaMb => &mut self.quota_mb,
             Setting::Webhooks => &mut self.webhook_creation,
             Setting::DirectMessages => &mut self.direct_messages,
+            Setting::PasswordLength => &mut self.password_length,
         }
     }
 }

@@ -235,6 +235,8 @@ requests! {
     webhook: Webhook(Webhook<'a>) => done, LoggedIn open IdempotentWrite, AddWebhook, log 30;
     /// Proves the password again, for the writes that need a recent one.
     reauthenticate: Reauthenticate(Reauthenticate<'a>) => done, LoggedIn secret Write, Reauthenticate, log 31;
+    /// Returns what a client needs for its first page.
+    about: About(Nothing) => about, Greeted open None;
 }
 
 /// One row of the table of requests.

@@ -4,7 +4,7 @@ use wire::limits::NAME_CHARS_MAX;
 use wire::v2::Code;
 
 use super::{App, Cmd, Page, Purpose, strings};
-use crate::admin::Invitation;
+use crate::admin::{Invitation, Setting, SignupMode, password_too_short};
 use crate::command::{Answer, Command, Failure};
 use crate::model::{LinkState, Person};
 use crate::secret::Secret;
@@ -31,6 +31,10 @@ pub struct LoginForm {
     pub error: Option<(LoginField, String)>,
     /// True if the password is shown as it is typed.
     pub shows_password: bool,
+    /// True until the server has said whether sign-up is open, which decides the form.
+    pub is_loading: bool,
+    /// True once the user has chosen "Forgot password?".
+    pub(super) shows_help: bool,
     link: Lookup,
 }
 
@@ -51,6 +55,8 @@ enum Lookup {
 /// Texts and fields of the login page.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoginView {
+    /// Name of the organisation, or else of the product.
+    pub title: String,
     /// Text under the title.
     pub head: String,
     /// True if that text reports a problem.
@@ -65,8 +71,10 @@ pub struct LoginView {
     pub submit: &'static str,
     /// False while an answer is pending.
     pub can_submit: bool,
-    /// Question before the link to the other form, and the label of that link.
-    pub switch: (&'static str, &'static str),
+    /// Text below the form, and the label of the link to the other form if that can be used.
+    pub switch: (&'static str, Option<&'static str>),
+    /// Label of the link that posts [`Msg::ForgotPassword`](super::Msg::ForgotPassword), if the form logs in.
+    pub forgot: Option<&'static str>,
     /// Label of the link that returns to the messages on this device; `None` if they were erased.
     pub leave: Option<&'static str>,
 }
@@ -89,7 +97,7 @@ impl LoginForm {
         if !matches!(self.link, Lookup::Valid(..)) {
             self.link = Lookup::None;
         }
-        (self.is_signup, self.error) = (!self.is_signup, None);
+        (self.is_signup, self.error, self.shows_help) = (!self.is_signup, None, false);
     }
 
     /// Asks what the code of a link is for.
@@ -124,7 +132,7 @@ impl LoginForm {
     }
 
     /// Checks the input before it is sent. Returns the first error, with its field.
-    pub fn check(&self, username: &str, password: &str) -> Option<(LoginField, String)> {
+    pub fn check(&self, username: &str, password: &str, length_min: u64) -> Option<(LoginField, String)> {
         let wrong = |field, text: &str| Some((field, text.to_owned()));
         let chars = username.chars().count();
         if username.is_empty() {
@@ -136,7 +144,8 @@ impl LoginForm {
         if password.is_empty() {
             return wrong(LoginField::Password, strings::ENTER_A_PASSWORD);
         }
-        None
+        let is_new = self.is_signup || self.reset_of().is_some();
+        password_too_short(password, length_min).filter(|_| is_new).map(|text| (LoginField::Password, text))
     }
 
     /// Shows a refusal at the field that it belongs to.
@@ -155,12 +164,26 @@ impl LoginForm {
             }
             Some(Code::SignupClosed) if self.invitation().is_some() => (LoginField::Form, strings::SIGNUP_CLOSED),
             Some(Code::SignupClosed) => (LoginField::Form, strings::SIGNUP_NEEDS_INVITATION),
+            Some(Code::WeakPassword) => (LoginField::Password, &*other),
             Some(Code::Suspended) => (LoginField::Form, strings::ACCOUNT_SUSPENDED),
             Some(Code::BadInvitation) => (LoginField::Form, strings::INVALID_LINK),
             _ => (LoginField::Form, &*other),
         };
         self.error = Some((field, text.to_owned()));
     }
+}
+
+pub(super) fn ask_about() -> Cmd {
+    Cmd::Ask(Command::About, Purpose::About)
+}
+
+/// Handles the answer to [`ask_about`].
+pub(super) fn described(app: &mut App, outcome: Result<Answer, Failure>) -> Vec<Cmd> {
+    if let Ok(Answer::About(about)) = outcome {
+        app.about = Some(about);
+    }
+    app.login.is_signup &= app.login.waiting || app.may_sign_up();
+    Vec::from_iter(std::mem::take(&mut app.login.is_loading).then_some(Cmd::FocusFirst))
 }
 
 /// Handles the answer to the lookup of a code.
@@ -209,12 +232,33 @@ fn purpose(invitation: &Invitation) -> String {
     match (&invitation.person, &invitation.by) {
         (Some(person), _) => strings::choose_password_for(&person.username),
         _ if invitation.admin => strings::CREATE_THE_ADMINISTRATOR_ACCOUNT.to_owned(),
-        (None, Some(by)) => strings::invited_by(&by.username),
+        (None, Some(by)) => strings::invited_by(&by.nickname),
         (None, None) => strings::YOU_ARE_INVITED.to_owned(),
     }
 }
 
 impl App {
+    /// Whether anybody may sign up, or that is not known yet.
+    pub(super) fn is_signup_open(&self) -> bool {
+        self.about.as_ref().is_none_or(|about| about.signup == SignupMode::Open.number())
+    }
+
+    fn may_sign_up(&self) -> bool {
+        self.is_signup_open() || !matches!(self.login.link, Lookup::None | Lookup::Invalid(_))
+    }
+
+    /// Fewest characters of a new password.
+    pub(super) fn password_length(&self) -> u64 {
+        let known =
+            self.policy.map(|policy| policy.password_length).or(self.about.as_ref().map(|about| about.password_length));
+        known.unwrap_or(Setting::PasswordLength.default_value())
+    }
+
+    /// Name of the organisation, or else of the product.
+    pub fn organisation(&self) -> &str {
+        self.about.as_ref().map(|about| &*about.name).filter(|name| !name.is_empty()).unwrap_or("Samira")
+    }
+
     /// Describes the login page.
     pub fn login_view(&self) -> LoginView {
         let (form, unavailable) = (&self.login, self.why_login_unavailable());
@@ -232,6 +276,7 @@ impl App {
         };
         let (head, is_error) = match (&self.prompt, &form.link, unavailable) {
             (Some(prompt), ..) => (prompt.texts().0, true),
+            _ if form.shows_help => (strings::FORGOT_PASSWORD_HELP.to_owned(), false),
             (_, Lookup::Failed(_, why), _) => (why.clone(), true),
             (_, _, Some(why)) => (why, true),
             (_, Lookup::Invalid(why), _) => (why.clone(), true),
@@ -240,17 +285,20 @@ impl App {
             _ => (self.why_login().unwrap_or_else(|| strings::LOG_IN.to_owned()), false),
         };
         LoginView {
+            title: self.organisation().to_owned(),
+            forgot: (!is_reset && !form.is_signup).then_some(strings::FORGOT_PASSWORD),
             head,
             is_error,
             has_username: !is_reset,
-            has_nickname: form.is_signup && matches!(form.link, Lookup::None | Lookup::Invalid(_)),
+            has_nickname: form.is_signup,
             password: if is_reset { strings::NEW_PASSWORD } else { strings::PASSWORD },
             submit,
             can_submit: !form.waiting && !matches!(form.link, Lookup::Pending(_)),
             switch: match () {
-                () if is_reset => (strings::REMEMBERED_IT, strings::LOG_IN),
-                () if form.is_signup => (strings::HAVE_AN_ACCOUNT, strings::LOG_IN),
-                () => (strings::NO_ACCOUNT_YET, strings::SIGN_UP),
+                () if is_reset => (strings::REMEMBERED_IT, Some(strings::LOG_IN)),
+                () if form.is_signup => (strings::HAVE_AN_ACCOUNT, Some(strings::LOG_IN)),
+                () if self.may_sign_up() => (strings::NO_ACCOUNT_YET, Some(strings::SIGN_UP)),
+                () => (strings::ASK_FOR_AN_INVITATION, None),
             },
             leave: if is_reset {
                 Some(strings::CANCEL)

@@ -37,7 +37,7 @@ pub mod update;
 
 use wire::names::Pattern;
 
-use crate::admin::Policy;
+use crate::admin::{About, Policy};
 use crate::format::Formatted;
 use crate::model::{BLOCKED_MESSAGE, LinkState, Model, Person, WriteState, is_orphaned, only};
 use crate::sanitize::isolated;
@@ -93,6 +93,8 @@ pub struct App {
     pub panel: Panel,
     /// Policy of the cluster as it was last fetched. It only decides what is offered.
     pub policy: Option<Policy>,
+    /// Name of the organisation and its rules for new accounts, once they were fetched.
+    pub about: Option<About>,
     /// Number of open reports, if the user is an administrator.
     pub report_count: ReportCount,
     alerts: alerts::Alerts,

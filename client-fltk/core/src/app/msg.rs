@@ -43,6 +43,8 @@ pub enum Msg {
     Enter { username: String, nickname: String, password: String },
     /// The user wants the other form, to sign up or to log in.
     SwitchLoginForm,
+    /// The user asks how to get a new password.
+    ForgotPassword,
     /// The user wants to see the password in the login form, or to hide it again.
     TogglePassword,
     /// A user who is logged out wants to log in.
@@ -247,6 +249,8 @@ pub enum Purpose {
     Login,
     /// Looks up the code of a link.
     Invitation,
+    /// Fetches [`App::about`](super::App::about).
+    About,
     /// Fetches the policy.
     Policy,
     /// Counts the open reports.

@@ -3,6 +3,7 @@
 use wire::limits::VIEW_LIMIT_MAX;
 
 use super::{App, Cmd, Purpose, Setting, strings};
+use crate::admin::password_too_short;
 use crate::command::{Command, ListedDevice, Password};
 
 /// Colour theme.
@@ -83,7 +84,8 @@ pub(super) fn set_view_limit(app: &mut App, text: &str, cmds: &mut Vec<Cmd>) {
 }
 
 pub(super) fn change_password(app: &mut App, old: &str, new: &str, again: &str, cmds: &mut Vec<Cmd>) {
-    match password_error(old, new, again) {
+    match password_error(old, new, again).map(str::to_owned).or_else(|| password_too_short(new, app.password_length()))
+    {
         Some(error) => app.settings.show_result(Setting::Password, false, error),
         None => {
             let command = Command::ChangePassword { old: Password::of(old), new: Password::of(new) };

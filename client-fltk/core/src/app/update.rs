@@ -99,6 +99,7 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
         Msg::Wide(is_wide) => app.is_wide = is_wide,
         Msg::Connect(link) => connect(app, link, cmds),
         Msg::Code(code) => cmds.push(app.login.look_up(code)),
+        Msg::ForgotPassword => app.login.shows_help = true,
         Msg::LinkRefused(why) => {
             app.wanted.clear();
             login::refuse_link(app, strings::sentence(&why));
@@ -212,7 +213,9 @@ fn started(app: &mut App, model: Model, cmds: &mut Vec<Cmd>) {
     (app.watched, app.viewed) = (Vec::new(), None);
     app.server = None;
     app.policy = None;
-    app.login.restart(app.model.account.is_none());
+    app.login.restart(app.model.account.is_none() && app.is_signup_open());
+    app.login.is_loading = app.model.account.is_none() && app.about.is_none();
+    cmds.extend(app.model.account.is_none().then(login::ask_about));
     app.wants_login = app.model.link.state != LinkState::Online;
 }
 
@@ -237,7 +240,7 @@ fn model_changed(app: &mut App, deltas: &[Delta], cmds: &mut Vec<Cmd>) {
 fn connect(app: &mut App, link: String, cmds: &mut Vec<Cmd>) {
     app.server = Some(String::new());
     // The new driver has another model, and the settings page would hide a notice about the link.
-    (app.chat, app.tab) = (None, Tab::Chats);
+    (app.chat, app.tab, app.about) = (None, Tab::Chats, None);
     let host = link.trim().split_once("://").map_or(link.trim(), |(_, rest)| rest);
     host.split(['/', '#']).next().unwrap_or_default().clone_into(&mut app.wanted);
     cmds.extend(app.drafts.save());
@@ -252,7 +255,7 @@ fn show_tab(app: &mut App, tab: Tab, cmds: &mut Vec<Cmd>) {
         app.settings.result = None;
         app.settings.loss = None;
         cmds.push(Cmd::Ask(Command::devices(), Purpose::Devices));
-        cmds.push(Cmd::ClearSettings);
+        cmds.extend([Cmd::ClearSettings, panel::admin::ask_policy()]);
     } else {
         cmds.extend(search(app));
         // What is typed next is a name, and not a message to the open conversation.
@@ -388,7 +391,7 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
     }
     let reset = app.login.reset_of().map(|person| person.username.clone());
     let username = reset.as_deref().unwrap_or(username.trim());
-    app.login.error = app.login.check(username, password);
+    app.login.error = app.login.check(username, password, app.password_length());
     if app.login.error.is_some() {
         return None;
     }
@@ -423,7 +426,7 @@ fn back(app: &mut App) -> Vec<Cmd> {
 
 /// Repeats requests for what is on the screen, if they failed without a connection.
 fn ask_again(app: &mut App) -> Vec<Cmd> {
-    let mut cmds = vec![panel::admin::ask_policy()];
+    let mut cmds = vec![panel::admin::ask_policy(), login::ask_about()];
     cmds.extend(files::retry_offline(app));
     if app.search.failure.is_some() {
         cmds.extend(search(app));
@@ -642,6 +645,7 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         }
         (Purpose::Login, Err(failure)) => app.login.refused(&failure),
         (Purpose::Invitation, outcome) => return login::looked_up(app, outcome),
+        (Purpose::About, outcome) => return login::described(app, outcome),
         (Purpose::Policy, Ok(Answer::Policy(policy))) => app.policy = Some(policy),
         (Purpose::ReportCount, Ok(Answer::Reports(page))) => app.report_count.set(&page),
         (Purpose::Alerts, Ok(Answer::Health(health))) => panel::admin::polled(app, health),

@@ -12,14 +12,14 @@
 //!
 //! This file and [`requests`] dispatch each input to the components, which have their own state and do not depend on
 //! the engine: [`Wire`] (the connection), [`Login`], [`PendingRequests`], [`SyncState`] (sync and receipts), [`Outbox`]
-//! (idempotent writes), [`Fetcher`], [`InvitationLookup`] and [`Addresses`]. All of them change the model and
+//! (idempotent writes), [`Fetcher`], [`Lookups`] and [`Addresses`]. All of them change the model and
 //! answer commands through [`Local`].
 
 mod addresses;
 mod fetch;
-mod invitation;
 mod local;
 mod login;
+mod lookup;
 mod outbox;
 mod pending;
 mod requests;
@@ -40,10 +40,10 @@ use ::wire::v2::{Code, Event as NodeEvent, Reply, Request};
 
 use self::addresses::Addresses;
 use self::fetch::Fetcher;
-use self::invitation::InvitationLookup;
 use self::local::Local;
 pub use self::local::Now;
 use self::login::{Login, LoginKind};
+use self::lookup::Lookups;
 use self::outbox::Outbox;
 use self::pending::{PendingRequests, Purpose};
 use self::sync::SyncState;
@@ -70,7 +70,7 @@ pub struct Engine {
     sync: SyncState,
     outbox: Outbox,
     fetcher: Fetcher,
-    lookup: InvitationLookup,
+    lookup: Lookups,
     /// Whether the node closed the connection because it is shutting down.
     is_node_stopping: bool,
     /// Address to redial immediately, because the current connection is being closed although its node is healthy.
@@ -121,7 +121,7 @@ impl Engine {
             sync: SyncState::default(),
             outbox,
             fetcher: Fetcher::default(),
-            lookup: InvitationLookup::default(),
+            lookup: Lookups::default(),
         };
         if !engine.wants_connection() {
             engine.need_account();
@@ -146,7 +146,7 @@ impl Engine {
         self.local.identity()
     }
 
-    /// Whether there is an account or an invitation to connect for.
+    /// Whether there is an account or a lookup to connect for.
     pub(crate) fn wants_connection(&self) -> bool {
         self.login.has_account(self.local.identity()) || self.lookup.is_wanted()
     }
@@ -353,7 +353,7 @@ impl Engine {
         }
         let failure = self.local.offline(retry_ms);
         self.requests.fail_waiting(&mut self.local, &failure);
-        self.lookup.finish(&mut self.local, Err(failure));
+        self.lookup.fail(&mut self.local, &failure);
         if !self.wants_connection() {
             self.need_account();
         }
@@ -364,7 +364,7 @@ impl Engine {
         self.local.time = now;
         self.local.set_link(LinkState::Stopped { why: why.to_owned() });
         self.requests.fail_waiting(&mut self.local, &Failure::Offline(why.to_owned()));
-        self.lookup.finish(&mut self.local, Err(Failure::Offline(why.to_owned())));
+        self.lookup.fail(&mut self.local, &Failure::Offline(why.to_owned()));
         self.fail_login(Failure::Offline(why.to_owned()));
     }
 

@@ -41,7 +41,8 @@ impl Engine {
             Command::Reset { code, username, password } => {
                 return self.want_login(ticket, username, password, LoginKind::Reset(code));
             }
-            Command::Invitation(code) => return self.lookup.want(&mut self.local, ticket, code),
+            Command::Invitation(code) => return self.lookup.want(&mut self.local, ticket, Some(code)),
+            Command::About => return self.lookup.want(&mut self.local, ticket, None),
             Command::LogOut if !self.wire.is_ready() => return self.log_out(ticket),
             Command::History { conversation, before, limit } => {
                 return self.history(ticket, conversation, before, limit);

@@ -121,7 +121,10 @@ impl Op for LoginDevice<'_> {
             state.write(&Change::TokenSet { device, hash, role: TokenRole::Current, rank: 1 })?;
         }
         state.write(&Change::DeviceSeen { id: device, name: Some(name), time_ms: at.time_ms })?;
-        state.write(&Change::PasswordEntered { device, time_ms: at.time_ms })?;
+        // A client that gets no token repeats its login at each reconnect, with nobody typing.
+        if self.token_hash.is_some() {
+            state.write(&Change::PasswordEntered { device, time_ms: at.time_ms })?;
+        }
         Ok(Outcome::DeviceAdded { device })
     }
 

@@ -38,7 +38,7 @@ use crate::storage::query::{Page, StateReader};
 use crate::storage::testing::{Machine, START_MS, as_device, command, ops};
 
 /// Digest that the tests send in place of a password.
-const PASSWORD: &str = "03ac674216f3e15c761ee1a5e255f067953623c8b388b4459e13f978d7c846f4";
+const PASSWORD: &str = "9028ea0d15decaa35b2da21c0290af3b1a5ba0a30a591906f89b5074e209ea72";
 
 /// Creates the event of a new connection from this machine.
 fn opened(conn: ConnId, codec: Codec) -> Event {

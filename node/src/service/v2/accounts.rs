@@ -5,7 +5,7 @@ use chat_state::features::admin::ResetPassword;
 use chat_state::features::settings::check_nickname;
 use chat_state::features::{AddDevice, DeleteAccount, LoginDevice, Reauthenticate, RevokeDevice, SetPassword};
 use chat_state::op::EncodedOp;
-use chat_state::state::{Lookup, Revocation};
+use chat_state::state::{Lookup, Person, Revocation};
 use sha2::{Digest, Sha256};
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
@@ -162,7 +162,7 @@ async fn sign_up<C: Cluster>(
     let nickname = if nickname.is_empty() { username } else { nickname };
     checks::username(username)?;
     check_nickname(nickname)?;
-    checks::password(&password)?;
+    checks::new_password(&password, &[username, nickname])?;
     backend.may_sign_up(invitation.is_some())?;
     let hash = backend.passwords.hash(password).await?;
     match backend.register(username, nickname, &hash, invitation.map(|code| code.0)).await? {
@@ -174,8 +174,8 @@ async fn sign_up<C: Cluster>(
 
 /// Sets a password with a reset link. Returns the id of the account, and the credential for adding a device.
 async fn reset<C: Cluster>(backend: &Backend<C>, code: CodeDigest, password: String) -> Result<(u64, Auth), Rejection> {
-    checks::password(&password)?;
-    find_code(backend, code, |found| found.person.is_some()).await?;
+    let owner = find_code(backend, code, |found| found.person.is_some()).await?.value.person;
+    checks::new_password(&password, &names(owner.as_ref()))?;
     let hash = backend.passwords.hash(password).await?;
     let op = EncodedOp::new(&ResetPassword { digest: code.0, password_hash: &hash });
     match backend.write(Auth::Anonymous, &op).await? {
@@ -333,7 +333,8 @@ pub(super) async fn run<C: Cluster>(
             Ok(requester.reply(Reply::Devices(render::devices(rest, device, stale))))
         }
         AccountJob::Password { old, new } => {
-            checks::password(&new)?;
+            let owner = backend.queries.run(move |reader| reader.person(user)).await?;
+            checks::new_password(&new, &names(owner.as_ref()))?;
             let auth = prove(backend, who, old, true).await?;
             let hash = backend.passwords.hash(new).await?;
             // This device is logged out too. Whoever has copied its token is the same device to the cluster, and only
@@ -387,6 +388,10 @@ async fn prove<C: Cluster>(
         false if stale => unconfirmed(),
         false => Err(wrong_password()),
     }
+}
+
+fn names(person: Option<&Person>) -> [&str; 2] {
+    person.map_or([""; 2], |person| [&person.username, &person.nickname])
 }
 
 fn wrong_password() -> Rejection {

@@ -2,10 +2,11 @@
 //! because apply authorizes them.
 
 use chat_state::features::admin::invitations::code_digest;
+use chat_state::state::Lookup as _;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::names::Pattern;
 use wire::replication::command::{AdminRefusal, RoomRefusal};
-use wire::v2::admin::{Invitation, NodeHealth};
+use wire::v2::admin::{Invitation, NodeHealth, Setting};
 use wire::v2::room::Role;
 use wire::v2::{Reply, reply, request};
 
@@ -150,6 +151,18 @@ fn retention_refusal(reader: &StateReader, user: u64, room: u64, stale: bool) ->
         Some(role) if role.is_member() => Some(Rejection::from(&RoomRefusal::NeedsOwner)),
         Some(_) | None => Some(Rejection::no_such_conversation(stale)),
     })
+}
+
+/// Answers `about`, which needs no login. It does not wait for a majority, because a login page waits for it.
+///
+/// # Errors
+/// [`Rejection`] when the read fails.
+pub(super) async fn about<C: Cluster>(backend: &Backend<C>, requester: Requester) -> Result<Done, Rejection> {
+    let read = backend.queries.run(move |reader| {
+        let (signup, password_length) = (reader.setting(Setting::Signup)?, reader.setting(Setting::PasswordLength)?);
+        Ok(requester.reply(Reply::About(reply::About { name: &reader.organisation()?, signup, password_length })))
+    });
+    Ok(read.await?)
 }
 
 /// Answers `invitation`, which needs no login. The reply has neither the rooms nor the uses that are left.

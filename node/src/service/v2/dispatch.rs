@@ -104,6 +104,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
             device_name: reset.device_name.to_owned(),
         }),
         Request::Invitation(link) => Ok(Plan::Job(V2Job::Invitation(CodeDigest::of(link.invitation)))),
+        Request::About(_) => Ok(Plan::Job(V2Job::About)),
         Request::Login(login) => enter(Authenticate::LogIn {
             username: login.username.to_owned(),
             password: login.password.to_owned(),

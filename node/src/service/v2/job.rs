@@ -55,6 +55,7 @@ pub(super) enum V2Job {
     Policy(request::Policy),
     /// Looks up an invitation or a reset link.
     Invitation(CodeDigest),
+    About,
     /// Reads the changes after a cursor, for a reply, or for an event if no request waits.
     Sync {
         from: From,
@@ -138,6 +139,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
     let undone = job.undone();
     let done = match job {
         V2Job::Authenticate { enter, secure } => accounts::enter(&backend, enter, secure, requester).await,
+        V2Job::About => admin::about(&backend, requester).await,
         V2Job::Invitation(code) => admin::invitation(&backend, code, requester).await,
         _ if requester.who == ANONYMOUS => {
             // Work of the session itself may begin after its login has ended. Nobody waits for an answer to that.

@@ -11,7 +11,7 @@ use wire::v2::request::Block;
 
 use super::people::{Person, Search};
 use super::{QueryError, StateReader};
-use crate::tables::admin::{INVITATION, REPORT, invitation_at, report_at};
+use crate::tables::admin::{self, INVITATION, REPORT, invitation_at, report_at};
 use crate::tables::records;
 use crate::tables::rows::{Prepared as _, capped, person_at, sql, u64_at};
 
@@ -97,6 +97,11 @@ impl StateReader {
     /// Whether `user` is an administrator whose account is neither deleted nor suspended.
     pub fn is_admin(&self, user: u64) -> Result<bool, QueryError> {
         Ok(self.user(user)?.is_some_and(|account| account.live && account.flags.admin && !account.flags.suspended))
+    }
+
+    /// Name of the organisation; empty until one is set.
+    pub fn organisation(&self) -> Result<String, QueryError> {
+        Ok(admin::organisation(&self.connection)?)
     }
 
     /// Whether either of two users has blocked the other.

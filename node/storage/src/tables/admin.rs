@@ -50,6 +50,10 @@ pub(crate) fn policy(connection: &Connection, setting: Setting) -> rusqlite::Res
     connection.find_one("SELECT value FROM policy WHERE setting = ?1", [sql(setting.number())], |row| u64_at(row, 0))
 }
 
+pub(crate) fn organisation(connection: &Connection) -> rusqlite::Result<String> {
+    Ok(connection.find_one("SELECT name FROM organisation", [], |row| row.get(0))?.unwrap_or_default())
+}
+
 pub(crate) fn set_policy(connection: &Connection, setting: Setting, value: u64) -> rusqlite::Result<()> {
     connection
         .write("INSERT OR REPLACE INTO policy (setting, value) VALUES (?1, ?2)", [setting.number(), value].map(sql))

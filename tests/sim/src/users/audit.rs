@@ -7,7 +7,6 @@ use anyhow::{Context, Result, bail, ensure};
 use client_core::app::conversations::is_pinned;
 use client_core::model::{Message, Model, Summary, is_orphaned};
 use contract::client::Client;
-use sha2::{Digest, Sha256};
 use wire::v2::item::is_mentioned;
 use wire::v2::request::{History, Login, Page, Pin, Sync};
 use wire::v2::{Reply, Request};
@@ -15,6 +14,7 @@ use wire::v2::{Reply, Request};
 use super::workload::greet;
 use crate::checks::messages::Position;
 use crate::run_outcome::require;
+use crate::users::workload::password_of;
 use crate::watch::{self, messages};
 
 /// A session that reads for an account.
@@ -33,8 +33,8 @@ pub(crate) struct AccountState {
 
 impl Auditor {
     pub(crate) fn log_in(address: SocketAddr, account: &'static str) -> Result<Self> {
-        let (mut client, password) = (greet(address)?, data_encoding::HEXLOWER.encode(&Sha256::digest(account)));
-        let login = Request::Login(Login { username: account, password: &password, ..Login::default() });
+        let (mut client, password) = (greet(address)?, password_of(account));
+        let login = Request::Login(Login { username: account, password: password.wire(), ..Login::default() });
         let user = client.ask(login, |reply| match reply {
             Reply::Session(session) if !session.stale => Ok(session.user),
             other => bail!("to the login: {other:?}"),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use client_core::app::conversations::pin;
-use client_core::command::{Answer, Command, Event, Failure, Password, Ticket};
+use client_core::command::{Answer, Command, Event, Failure, Ticket};
 use client_core::link::Link;
 use client_core::model::{Delta, LinkState, MessageSource, Model, Target, Write, WriteState, is_orphaned};
 use client_native::net::driver::{Driver, Settings};
@@ -25,6 +25,7 @@ use crate::checks::visibility::Viewer;
 use crate::plan::pick;
 use crate::run_outcome::{count, has_counted, lock, require};
 use crate::time::ms;
+use crate::users::workload::password_of;
 use crate::watch::{self, messages};
 
 pub(crate) struct Device {
@@ -79,7 +80,7 @@ impl Device {
         let sign_up = Command::SignUp {
             username: account.into(),
             nickname: String::new(),
-            password: Password::of(account),
+            password: password_of(account),
             invitation: None,
         };
         device.start(vec![if signs_up { sign_up } else { device.log_in() }]);
@@ -350,7 +351,7 @@ impl Device {
     }
 
     fn log_in(&self) -> Command {
-        Command::LogIn { username: self.account.into(), password: Password::of(self.account) }
+        Command::LogIn { username: self.account.into(), password: password_of(self.account) }
     }
 
     fn person(&self) -> MutexGuard<'_, Person> {

@@ -6,6 +6,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::Result;
+use client_core::command::Password;
 use contract::client::Client;
 use fastrand::Rng;
 use wire::codec::Codec;
@@ -16,6 +17,11 @@ use crate::time::ms;
 
 /// Accounts that write to each other. The last one has a legacy client.
 pub(crate) const PEOPLE: [&str; 3] = ["ann", "bob", "lee"];
+
+/// Password of an account that uses the client engine, which refuses weak ones.
+pub(crate) fn password_of(account: &str) -> Password {
+    Password::of(&format!("the password of {account}"))
+}
 
 /// Connect timeout of the simple clients.
 const CONNECT_TIMEOUT: Duration = ms(500);

@@ -114,6 +114,7 @@ pub const REVOKE_WEBHOOK_ITEM: &str = "Revoke webhook…";
 pub const REVOKE_WEBHOOK: &str = "Revoke webhook";
 pub const ADDED_BY_REPORTER: &str = "Added by the reporter";
 pub const ADD_SCREENSHOT: &str = "Add a screenshot…";
+pub const PASSWORD_LENGTH_HEADING: &str = "Shortest new password";
 
 pub fn revoke_webhook_question(name: &dyn Display) -> String {
     format!("The URL of {name} will stop working for good. Its messages stay.")

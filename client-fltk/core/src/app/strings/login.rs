@@ -28,6 +28,10 @@ pub const HAVE_AN_ACCOUNT: &str = "Have an account?";
 pub const NO_ACCOUNT_YET: &str = "No account yet?";
 pub const READ_OFFLINE: &str = "Read offline";
 pub const REVIEW_UNSENT: &str = "Review";
+pub const FORGOT_PASSWORD: &str = "Forgot password?";
+pub const FORGOT_PASSWORD_HELP: &str =
+    "Ask an administrator for a reset link. It lets you choose a new password, and you keep your messages.";
+pub const ASK_FOR_AN_INVITATION: &str = "No account yet? Ask for an invitation.";
 
 pub fn unconfirmed_messages(messages: &dyn Display) -> String {
     format!("{messages} could not be sent because this device was logged out.")

@@ -25,6 +25,7 @@ use super::accounts;
 use crate::run_outcome::{count, lock};
 use crate::servers::Server;
 use crate::users::workload::PEOPLE;
+use crate::users::workload::password_of;
 use crate::watch::messages;
 
 /// Name of the imported rooms.
@@ -55,7 +56,7 @@ struct Source {
 
 /// Imports the account of two devices, and the first accounts of this workload.
 pub(super) fn first(server: &Server) -> Result<()> {
-    let device = (PEOPLE[0].to_owned(), HEXLOWER.encode(&code_digest(PEOPLE[0])));
+    let device = (PEOPLE[0].to_owned(), password_of(PEOPLE[0]).wire().to_owned());
     let source = Source::new([device].into_iter().chain((0..5).map(|_| new_person())));
     source.send(server, 0, usize::MAX).map(drop)
 }

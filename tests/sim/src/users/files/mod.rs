@@ -12,7 +12,6 @@ use std::path::Path;
 use std::thread::sleep;
 
 use anyhow::{Context, Result, ensure};
-use client_core::command::Password;
 use contract::client::signup;
 use fastrand::Rng;
 use node::files::census::Census;
@@ -26,6 +25,7 @@ use crate::plan::{Plan, pick};
 use crate::run_outcome::{count, fail, require};
 use crate::servers::{self, Server};
 use crate::time::{STAGE_TIMEOUT, ms, retry_until};
+use crate::users::workload::password_of;
 use crate::{copies, disks, watch};
 
 const SENDER: &str = "fay";
@@ -36,7 +36,7 @@ const MARKER: &[u8] = b"bytes of an attachment";
 
 /// Signs the clients up, and returns the link for the sender.
 pub(crate) fn set_up(address: SocketAddr) -> Result<String> {
-    let sender = greet(address)?.authenticate(signup(SENDER, Password::of(SENDER).wire()))?;
+    let sender = greet(address)?.authenticate(signup(SENDER, password_of(SENDER).wire()))?;
     ensure!(sender.is_ok() && greet(address)?.sign_up(READER)?, "a sign-up was refused");
     Ok(servers::all()[0].status()?.client_link)
 }

@@ -6,7 +6,7 @@ use std::sync::{LazyLock, Mutex};
 use std::thread::{self, sleep};
 
 use anyhow::{Context, Result, ensure};
-use client_core::command::{Command, Event, Password};
+use client_core::command::{Command, Event};
 use client_core::model::{Attachment, Blob, LinkState, Model, Outgoing, References, Target, Write, WriteState};
 use client_native::net::driver::{Driver, Settings};
 use client_native::net::files::Outbox;
@@ -20,6 +20,7 @@ use super::{MARKER, READER, SENDER};
 use crate::plan::pick;
 use crate::run_outcome::{count, fail, lock, require};
 use crate::time::{POLL_INTERVAL, ms};
+use crate::users::workload::password_of;
 use crate::users::workload::{is_workload_running, think_time};
 use crate::watch;
 
@@ -85,7 +86,7 @@ fn run(link: &str, rng: &mut Rng) -> Result<()> {
         }
         act_at = sim_os::now() + think_time(rng) / 2;
         if login.is_none() && (model.account.is_none() || matches!(model.link.state, LinkState::LogInNeeded { .. })) {
-            login = driver.send(Command::LogIn { username: SENDER.into(), password: Password::of(SENDER) }).ok();
+            login = driver.send(Command::LogIn { username: SENDER.into(), password: password_of(SENDER) }).ok();
         } else if is_workload_running() && model.account.is_some() {
             act(&driver, &model, rng)?;
         }

@@ -50,8 +50,12 @@ pub(super) fn all(model: &Model, listing: &Listing) -> Vec<Row> {
         let current = policy.value(setting);
         // `chat admin policy` can set any size.
         let values = offered.into_iter().chain((!offered.contains(&current)).then_some(current));
-        let label = |mb| if mb == 0 { zero.to_owned() } else { strings::mebibytes(mb) };
-        let choices = values.map(|mb| choice(&label(mb), "", setting, mb, current));
+        let label = |size| match (setting, size) {
+            (_, 0) => zero.to_owned(),
+            (Setting::PasswordLength, _) => strings::count(size, "character"),
+            _ => strings::mebibytes(size),
+        };
+        let choices = values.map(|size| choice(&label(size), "", setting, size, current));
         Vec::from_iter([Row::new(RowKind::Heading, heading)].into_iter().chain(choices))
     };
     let mut rows = vec![
@@ -69,6 +73,7 @@ pub(super) fn all(model: &Model, listing: &Listing) -> Vec<Row> {
         restriction(Setting::DirectMessages, strings::LIMIT_DIRECT_MESSAGES, strings::LIMIT_DIRECT_MESSAGES_ABOUT),
         restriction(Setting::Webhooks, strings::LIMIT_WEBHOOKS, strings::LIMIT_WEBHOOKS_ABOUT),
     ];
+    rows.extend(sizes(strings::PASSWORD_LENGTH_HEADING, Setting::PasswordLength, "", [6, 8, 12, 15]));
     rows.extend(sizes(
         strings::FILES_HEADING,
         Setting::FileMaxMb,

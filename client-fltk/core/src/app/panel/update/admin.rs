@@ -142,6 +142,7 @@ pub(super) fn store(listing: &mut Listing, answer: Answer, is_next: bool) {
         | Answer::People { .. }
         | Answer::Devices(_)
         | Answer::Location(_)
+        | Answer::About(_)
         | Answer::Invitation(_) => {}
     }
 }
