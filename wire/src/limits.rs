@@ -237,6 +237,9 @@ pub const INVITATION_VALID_MS_MAX: u64 = 90 * 24 * 60 * 60 * 1000;
 /// Rooms that an invitation can name.
 pub const INVITATION_ROOMS_MAX: usize = 8;
 
+/// Milliseconds after its expiry for which a used invitation stays listed, with the people who have used it.
+pub const INVITATION_KEPT_MS: u64 = 90 * 24 * 60 * 60 * 1000;
+
 /// Longest validity of an administrator's password reset link in milliseconds: 4 hours. Whoever has the link has the
 /// account.
 pub const RESET_VALID_MS_MAX: u64 = 4 * 60 * 60 * 1000;

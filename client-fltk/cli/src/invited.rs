@@ -51,7 +51,7 @@ fn ask_without_login(client: &mut Client, command: Command) -> Result<Ticket, Cl
     if client.wait(|client| Ok(client.has_answer(ticket)))? { Ok(ticket) } else { Err(client.unreachable()) }
 }
 
-fn look_up(client: &mut Client, code: &Secret) -> Result<Invitation, CliError> {
+pub(crate) fn look_up(client: &mut Client, code: &Secret) -> Result<Invitation, CliError> {
     let ticket = ask_without_login(client, Command::Invitation(code.clone()))?;
     // An earlier run may have timed out although the cluster applied it.
     let may_have_applied = client.is_refused_with(ticket, Code::BadInvitation);

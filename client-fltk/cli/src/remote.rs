@@ -148,8 +148,8 @@ impl Cluster for Remote<'_> {
         )
     }
 
-    fn invite(&mut self, uses: u64, valid: Duration, conversations: Vec<u64>) -> Result<Link, CliError> {
-        self.link(valid, request::Invite { uses, conversations, ..Default::default() })
+    fn invite(&mut self, uses: u64, valid: Duration, conversations: Vec<u64>, label: &str) -> Result<Link, CliError> {
+        self.link(valid, request::Invite { uses, conversations, label, ..Default::default() })
     }
 
     fn invite_first_admin(&mut self, _: Duration) -> Result<Link, CliError> {

@@ -127,8 +127,9 @@ impl Command {
 
     /// Creates an invitation whose accounts join `rooms`. [`request::Invite`] has the bounds.
     #[must_use]
-    pub fn invite(code: &Secret, uses: u64, valid_ms: u64, rooms: Vec<u64>) -> Self {
-        let invite = request::Invite { digest: &code.digest(), uses, valid_ms, conversations: rooms, user: 0, seq: 0 };
+    pub fn invite(code: &Secret, uses: u64, valid_ms: u64, rooms: Vec<u64>, label: &str) -> Self {
+        let invite =
+            request::Invite { digest: &code.digest(), uses, valid_ms, conversations: rooms, label, user: 0, seq: 0 };
         Self::write(Request::Invite(invite), None)
     }
 
@@ -177,6 +178,12 @@ impl Command {
     pub fn set_room_days(conversation: u64, days: u64) -> Self {
         let key = Setting::MessageDays.number();
         Self::write(Request::SetPolicy(request::SetPolicy { key, value: days, conversation, seq: 0 }), None)
+    }
+
+    /// Joins the rooms of an invitation.
+    #[must_use]
+    pub fn accept(code: &Secret) -> Self {
+        Self::write(Request::Accept(request::Accept { invitation: code.as_str(), seq: 0 }), None)
     }
 }
 

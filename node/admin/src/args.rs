@@ -22,7 +22,7 @@ pub enum AccountCommand {
     Show(UserArg),
     /// Make somebody an administrator
     Promote(UserArg),
-    /// Make an administrator an ordinary user. Administrators can demote only themselves
+    /// Make an administrator an ordinary user. Administrators can demote those who were promoted later
     Demote(UserArg),
     /// Log out all devices of an account, and refuse its logins
     Suspend(UserArg),
@@ -68,11 +68,14 @@ pub enum InviteCommand {
         /// Name or id of a room that the new accounts join; can be repeated
         #[arg(long = "room", value_name = "ROOM")]
         rooms: Vec<String>,
+        /// A name for the list, such as "Class 7b"
+        #[arg(long, value_name = "TEXT")]
+        label: Option<String>,
         /// For operators: make a link that creates the first administrator, in place of an earlier one
         #[arg(long, conflicts_with_all = ["uses", "rooms"])]
         admin: bool,
     },
-    /// List the invitations and password reset links that can still be used
+    /// List the invitations and password reset links, and who has used them
     List,
     /// Revoke an invitation or a password reset link
     Revoke {

@@ -33,10 +33,10 @@ pub trait Cluster {
     /// Makes a password reset link, or replaces the token of a bot.
     fn reset(&mut self, person: &OwnedPerson, valid: Duration) -> Result<Credential, Self::Error>;
 
-    /// The invitations and reset links that can still be used, the newest first.
+    /// The invitations and reset links that can be used or were used, the newest first.
     fn invitations(&mut self) -> Result<Vec<OwnedInvitation>, Self::Error>;
     /// Makes an invitation whose accounts join `rooms`.
-    fn invite(&mut self, uses: u64, valid: Duration, rooms: Vec<u64>) -> Result<Link, Self::Error>;
+    fn invite(&mut self, uses: u64, valid: Duration, rooms: Vec<u64>, label: &str) -> Result<Link, Self::Error>;
     /// Makes the link that creates the first administrator.
     fn invite_first_admin(&mut self, valid: Duration) -> Result<Link, Self::Error>;
     /// Revokes an invitation or a reset link.

@@ -23,7 +23,7 @@ pub struct Flags {
 }
 
 /// An invitation to sign up, or a password reset link. It is stored under the SHA-256 of its code.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Invitation {
     /// Id of the administrator who made it; 0 for an operator.
     pub by: u64,
@@ -31,7 +31,7 @@ pub struct Invitation {
     pub user: u64,
     /// Whether the new account becomes the first administrator.
     pub admin: bool,
-    /// Uses that are left, at least 1.
+    /// Uses that are left.
     pub uses: u64,
     /// Time of its creation in milliseconds since 1970.
     pub created_ms: u64,
@@ -39,6 +39,15 @@ pub struct Invitation {
     pub expires_ms: u64,
     /// Ids of the rooms that a new account joins.
     pub rooms: Vec<u64>,
+    /// What administrators call it.
+    pub label: String,
+}
+
+impl Invitation {
+    /// Whether it can be used at this time, in milliseconds since 1970.
+    pub fn is_valid(&self, time_ms: u64) -> bool {
+        self.uses > 0 && time_ms < self.expires_ms
+    }
 }
 
 /// Selects invitations.

@@ -351,6 +351,7 @@ impl Effects {
             | Change::ReportAdded(_)
             | Change::ReportDropped(_)
             | Change::Audited(_)
+            | Change::InvitationUsed { .. }
             | Change::ImportAdvanced { .. }
             | Change::PasswordSet { .. }
             | Change::DeviceAdded { .. }

@@ -190,6 +190,9 @@ pub trait Rows: Lookup + Sized {
     /// Text of a message, or `None` if it was deleted or never sent.
     fn text(&self, conversation: u64, number: u64) -> Result<Option<String>, Self::Error>;
 
+    /// Whether `user` has used the invitation with this digest.
+    fn has_used(&self, digest: &[u8; 32], user: u64) -> Result<bool, Self::Error>;
+
     /// The open report with this id.
     fn report(&self, id: u64) -> Result<Option<Report>, Self::Error>;
 

@@ -183,8 +183,8 @@ impl Cluster for Manager {
         self.list(usize::MAX, |all| Action::ListInvitations { skip: all.len() as u64 })
     }
 
-    fn invite(&mut self, uses: u64, valid: Duration, rooms: Vec<u64>) -> Result<Link, CommandError> {
-        self.ask(Action::Invite { uses, valid_s: valid.as_secs(), rooms })
+    fn invite(&mut self, uses: u64, valid: Duration, rooms: Vec<u64>, label: &str) -> Result<Link, CommandError> {
+        self.ask(Action::Invite { uses, valid_s: valid.as_secs(), rooms, label: label.to_owned() })
     }
 
     fn invite_first_admin(&mut self, valid: Duration) -> Result<Link, CommandError> {

@@ -148,7 +148,7 @@ impl Operator<'_> {
             Action::Administer(request) => json(self.request(request).await?),
             Action::Reset { account, valid_s } => json(self.reset(&account, valid_s).await?),
             Action::TemporaryPassword { account } => json(self.temporary_password(&account).await?),
-            Action::Invite { uses, valid_s, rooms } => json(self.invite(uses, valid_s, rooms).await?),
+            Action::Invite { uses, valid_s, rooms, label } => json(self.invite(uses, valid_s, rooms, &label).await?),
             Action::SetUp { valid_s } => json(self.set_up(valid_s).await?),
             Action::ListInvitations { skip } => json(self.invitations(skip).await?),
             Action::Revoke { ref digest } => {

@@ -368,7 +368,7 @@ CREATE TABLE organisation (
     name  TEXT    NOT NULL
 );
 
--- Invitations and password reset links. One that is used up or revoked has no row.
+-- Invitations and password reset links. One that has ended keeps its row only if somebody has used it.
 CREATE TABLE invitations (
     -- SHA-256 of the code.
     digest      BLOB    PRIMARY KEY,
@@ -382,10 +382,17 @@ CREATE TABLE invitations (
     created_ms  INTEGER NOT NULL,
     expires_ms  INTEGER NOT NULL,
     -- Ids of the rooms to join, postcard.
-    rooms       BLOB    NOT NULL
+    rooms       BLOB    NOT NULL,
+    label       TEXT    NOT NULL DEFAULT ''
 ) WITHOUT ROWID;
 CREATE INDEX invitations_by_user ON invitations (user);
 CREATE INDEX invitations_by_end ON invitations (expires_ms);
+
+CREATE TABLE invitation_uses (
+    digest  BLOB    NOT NULL REFERENCES invitations (digest),
+    user    INTEGER NOT NULL REFERENCES users (id),
+    PRIMARY KEY (digest, user)
+) WITHOUT ROWID;
 
 -- Open reports. AUTOINCREMENT, so that a late request cannot resolve another report under the same id.
 CREATE TABLE reports (

@@ -89,6 +89,7 @@ fn grpc_messages_have_the_v2_keys() {
         bot SetBotRequest,
         webhook AddWebhookRequest,
         reauthenticate ReauthenticateRequest,
+        accept AcceptInvitationRequest,
         accounts ListAccountsRequest,
         reports ListReportsRequest,
         audit GetAuditLogRequest,

@@ -246,6 +246,7 @@ fn requests() -> Vec<Request<'static>> {
             valid_ms: 86_400_000,
             conversations: list([8, 300]),
             user: 0,
+            label: "Class 7b",
             seq: 83,
         }),
         Request::Bot(request::Bot { user: 0, username: "freezer", nickname: "Freezer 2", digest: DIGEST, seq: 84 }),
@@ -272,6 +273,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Webhook(request::Webhook { conversation: 8, nickname: "Alerts", digest: DIGEST, seq: 90 }),
         Request::Reauthenticate(request::Reauthenticate { password: PASSWORD }),
         Request::About(request::Nothing {}),
+        Request::Accept(request::Accept { invitation: CODE, seq: 90 }),
     ]
 }
 
@@ -425,7 +427,16 @@ fn admin_replies() -> Vec<Reply<'static>> {
         }),
         Reply::Invitations(reply::Invitations {
             invitations: list([
-                Invitation { by: Some(ALICE), uses: 25, conversations: list([8, 300]), ..invitation.clone() },
+                Invitation {
+                    by: Some(ALICE),
+                    uses: 25,
+                    conversations: list([8, 300]),
+                    label: "Class 7b",
+                    room_names: list(["lab", "7b"]),
+                    count: 1,
+                    usernames: list(["bob"]),
+                    ..invitation.clone()
+                },
                 Invitation { person: Some(BOB), ..invitation.clone() },
                 Invitation { admin: true, ..invitation },
             ]),

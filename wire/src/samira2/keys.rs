@@ -244,6 +244,9 @@ pub const KEYS: &[&str] = &[
     "screenshots",
     "password_length",
     "about",
+    "label",
+    "room_names",
+    "accept",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

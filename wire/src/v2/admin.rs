@@ -27,7 +27,7 @@ messages! {
         webhooks: List<'a, &'a str>,
     }
 
-    /// An invitation or a password reset link that can still be used.
+    /// An invitation or a password reset link. One that was used stays listed after it has ended.
     Invitation<'a> as OwnedInvitation {
         /// SHA-256 of the code, in lowercase hexadecimal form. It identifies the invitation, and is no secret.
         digest: &'a str,
@@ -37,12 +37,20 @@ messages! {
         person: Option<Person<'a>>,
         /// Whether the new account becomes the first administrator.
         admin: bool,
-        /// Number of uses that are left.
+        /// Number of uses that are left; 0 once it has ended.
         uses: u64,
         /// End of validity, in milliseconds since 1970, UTC.
         expires_ms: u64,
         /// Ids of the rooms that a new account joins.
         conversations: List<'a, u64>,
+        /// What administrators call it; may be empty.
+        label: &'a str,
+        /// Names of its rooms, in the same order; empty for one that was deleted.
+        room_names: List<'a, &'a str>,
+        /// Number of people who have used it.
+        count: u64,
+        /// User names of the first 200 of them, in alphabetical order.
+        usernames: List<'a, &'a str>,
     }
 
     /// A message that a user has reported to the administrators.

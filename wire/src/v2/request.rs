@@ -237,6 +237,8 @@ requests! {
     reauthenticate: Reauthenticate(Reauthenticate<'a>) => done, LoggedIn secret Write, Reauthenticate, log 31;
     /// Returns what a client needs for its first page.
     about: About(Nothing) => about, Greeted open None;
+    /// Joins the rooms of an invitation with an existing account, which takes one of its uses.
+    accept: Accept(Accept<'a>) => done, LoggedIn secret IdempotentWrite, AcceptInvitation, log 32;
 }
 
 /// One row of the table of requests.

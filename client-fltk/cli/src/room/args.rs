@@ -27,7 +27,7 @@ pub(crate) enum RoomCommand {
     },
     /// Show the settings of a room
     Show(RoomArg),
-    /// Join a public room
+    /// Join a public room, or the rooms of an invitation link
     Join(RoomArg),
     /// Leave a room
     Leave {

@@ -3,9 +3,11 @@
 mod args;
 mod lookup;
 
+use admin_cli::Cluster;
 use admin_cli::policy::set_retention;
 use client_core::app::conversations::in_order;
 use client_core::command::{Answer, Command};
+use client_core::link::Link;
 use client_core::model::{Person, Role, Room, RoomSettings};
 use client_core::sanitize::for_line;
 use wire::v2::Code;
@@ -177,6 +179,17 @@ fn show(id: u64, Room { settings, role, .. }: &Room, out: &mut Output) {
 }
 
 fn join(client: &mut Client, room: &str, out: &mut Output) -> Result<(), CliError> {
+    if let Some(code) = room.parse::<Link>().ok().and_then(|link| link.code) {
+        let rooms = crate::invited::look_up(client, &code)?.conversations;
+        if rooms.is_empty() {
+            return Err(CliError::Refused("this link invites to no room".to_owned()));
+        }
+        client.write(Command::accept(&code))?;
+        for id in rooms.into_iter().filter(|&id| client.model.room(id).is_some_and(|room| room.role.is_member())) {
+            report(client, id, "joined", out);
+        }
+        return Ok(());
+    }
     let id = lookup::public_room(client, room)?;
     if client.model.room(id).is_some_and(|room| room.role.is_member()) {
         report(client, id, "already in", out);
@@ -291,12 +304,18 @@ fn configure(
     out: &mut Output,
     edit: impl FnOnce(RoomSettings) -> RoomSettings,
 ) -> Result<(), CliError> {
-    let (id, room) = joined_room(client, room)?;
-    let settings = edit(room.settings.clone());
-    if settings != room.settings {
+    let (id, old) = match joined_room(client, room) {
+        // An archived room may have nobody left in it.
+        Err(_) if client.model.is_admin() => {
+            Remote::new(client).rooms()?.find(room).map(|(id, found)| (id, found.clone())).map_err(CliError::Refused)?
+        }
+        found => found.map(|(id, found)| (id, found.settings))?,
+    };
+    let settings = edit(old.clone());
+    if settings != old {
         client.write(Command::configure_room(id, &settings))?;
     }
-    match client.model.room(id) {
+    match client.model.room(id).filter(|room| room.role.is_member()) {
         Some(room) => show(id, room, out),
         None => out.done("changed"),
     }

@@ -3,7 +3,9 @@
 use wire::limits::NAME_CHARS_MAX;
 use wire::v2::Code;
 
-use super::{App, Cmd, Page, Purpose, strings};
+use super::panel::admin::{Action, AdminScreen};
+use super::panel::state::Input;
+use super::{App, Cmd, Msg, Page, Purpose, rooms, strings};
 use crate::admin::{Invitation, Setting, SignupMode, password_too_short};
 use crate::command::{Answer, Command, Failure};
 use crate::model::{LinkState, Person};
@@ -73,7 +75,7 @@ pub struct LoginView {
     pub can_submit: bool,
     /// Text below the form, and the label of the link to the other form if that can be used.
     pub switch: (&'static str, Option<&'static str>),
-    /// Label of the link that posts [`Msg::ForgotPassword`](super::Msg::ForgotPassword), if the form logs in.
+    /// Label of the link that posts [`Msg::ForgotPassword`], if the form logs in.
     pub forgot: Option<&'static str>,
     /// Label of the link that returns to the messages on this device; `None` if they were erased.
     pub leave: Option<&'static str>,
@@ -191,6 +193,10 @@ pub(super) fn looked_up(app: &mut App, outcome: Result<Answer, Failure>) -> Vec<
     let Lookup::Pending(code) = &app.login.link else { return Vec::new() };
     let (code, own) = (code.clone(), app.model.account.as_ref());
     let link = match (outcome, own) {
+        (Ok(Answer::Invitation(found)), Some(_)) if has_rooms(&found) => {
+            app.login.link = Lookup::Valid(code, found);
+            return Vec::new();
+        }
         (Ok(Answer::Invitation(found)), Some(own)) if found.person.as_ref().is_none_or(|one| one.user != own.user) => {
             let name = &own.username;
             Lookup::Invalid(strings::link_for_other_account(&name))
@@ -216,6 +222,37 @@ pub(super) fn looked_up(app: &mut App, outcome: Result<Answer, Failure>) -> Vec<
     }
     app.login.link = link;
     vec![Cmd::FocusFirst]
+}
+
+fn has_rooms(invitation: &Invitation) -> bool {
+    !invitation.admin && invitation.room_names.iter().any(|name| !name.is_empty())
+}
+
+/// Handles a successful sign-up, reset or login. After a login, the invitation is still to be accepted.
+pub(super) fn entered(app: &mut App) {
+    let LoginForm { is_signup, link, .. } = std::mem::take(&mut app.login);
+    match link {
+        Lookup::Valid(_, found) if has_rooms(&found) && is_signup => app.landing = found.conversations,
+        Lookup::Valid(_, ref found) if has_rooms(found) => app.login.link = link,
+        _ => {}
+    }
+}
+
+/// The next step of an invitation, once the user is logged in: the offer to join its rooms, or the first of them.
+pub(super) fn poll_invitation(app: &mut App) -> Option<Msg> {
+    if app.page() != Page::Main || !app.model.synced || app.login.waiting {
+        return None;
+    }
+    let is_joined = |id: &u64| rooms::joined(&app.model, *id).is_some();
+    if app.login.invitation().is_some_and(has_rooms)
+        && let Lookup::Valid(code, found) = std::mem::take(&mut app.login.link)
+    {
+        if !found.conversations.iter().all(is_joined) {
+            return Some(Msg::Panel(Input::Show(AdminScreen::Confirm(Action::Accept(code, found)).into())));
+        }
+        app.landing = found.conversations;
+    }
+    std::mem::take(&mut app.landing).into_iter().find(is_joined).map(Msg::Open)
 }
 
 /// Shows on the present page why a link cannot be used.

@@ -121,6 +121,8 @@ pub struct App {
     pub now_ms: u64,
     /// Fatal storage error.
     pub broken: Option<String>,
+    /// Rooms of an invitation that was just used. The first that arrives is opened.
+    landing: Vec<u64>,
     wants_attention: bool,
     notifier: notifications::Notifier,
     watched: Vec<u64>,

@@ -76,7 +76,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         app.wants_attention = !app.has_focus;
         cmds.push(Cmd::Attention(app.wants_attention));
     }
-    if let Some(chosen) = poll_submitted(app) {
+    if let Some(chosen) = poll_submitted(app).or_else(|| login::poll_invitation(app)) {
         cmds.extend(update(app, chosen, now_ms));
     }
     cmds
@@ -639,7 +639,7 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::Editing { .. } | Purpose::Completion { .. } | Purpose::Locating(_), _) => {}
         (Purpose::Login, Ok(_)) => {
             let is_new = app.login.is_signup && app.login.reset_of().is_none();
-            app.login.restart(false);
+            login::entered(app);
             // The node's default is that of the original, whose clients expect it.
             return Vec::from_iter(is_new.then(|| Cmd::Ask(settings::no_view_limit(), Purpose::Nothing)));
         }

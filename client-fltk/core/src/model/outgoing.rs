@@ -182,6 +182,7 @@ impl Write {
                 Request::Create(_)
                     | Request::Configure(_)
                     | Request::SetRole(_)
+                    | Request::Accept(_)
                     | Request::Webhook(_)
                     | Request::SetPolicy(request::SetPolicy { conversation: 1.., .. })
             )

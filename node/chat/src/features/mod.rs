@@ -72,4 +72,5 @@ crate::op::ops! {
     void: void::Void,
     webhook: webhooks::AddWebhook<'a>,
     post_webhook: webhooks::PostWebhook<'a>,
+    accept: admin::AcceptInvitation,
 }

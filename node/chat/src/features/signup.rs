@@ -11,7 +11,7 @@ use wire::v2::room::Role;
 use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
 use super::audit;
 use super::rooms::members::admit;
-use crate::admin::{Invitation, InvitationFilter, Subject};
+use crate::admin::{Invitation, Subject};
 use crate::op::{Cost, EncodedOp, Op};
 use crate::rule::{Context, Rejection, RuleResult, key_is_bounded, name_is_bounded, refuse, require};
 use crate::state::{Change, Lookup, NameKeys, Rows, State};
@@ -140,18 +140,13 @@ impl Op for Register<'_> {
             audit::record(state, at, AdminAct::AddAccount, Subject::user(user))?;
             return Ok(Outcome::UserCreated { user });
         };
-        let found = state.invitation(digest)?.filter(|found| found.user == 0 && at.time_ms < found.expires_ms);
+        let found = state.invitation(digest)?.filter(|found| found.user == 0 && found.is_valid(at.time_ms));
         let Some(invitation) = found else { return refuse(AdminRefusal::BadInvitation) };
         require(!invitation.admin || state.admins()?.is_empty(), AdminRefusal::BadInvitation)?;
         require(invitation.admin || signup_mode(state)? != SignupMode::Closed, AdminRefusal::SignupClosed)?;
         let user = self.signup.add(state, at)?;
 
-        if invitation.uses > 1 {
-            let invitation = &Invitation { uses: invitation.uses - 1, ..invitation.clone() };
-            state.write(&Change::InvitationSet { digest, invitation })?;
-        } else {
-            state.write(&Change::InvitationsDropped(InvitationFilter::Digest(digest)))?;
-        }
+        state.write(&Change::InvitationUsed { digest, user })?;
         if invitation.admin {
             change_flags(state, user, |flags| flags.admin = true)?;
             audit::record(state, at, AdminAct::Promote, Subject::user(user))?;

@@ -382,14 +382,14 @@ pub enum Change<'a> {
         /// Its new value.
         value: u64,
     },
-    /// An invitation or reset link is new, or has fewer uses left.
+    /// An invitation or reset link is new.
     InvitationSet {
         /// SHA-256 of its code.
         digest: &'a [u8; 32],
         /// The invitation as it is afterwards.
         invitation: &'a Invitation,
     },
-    /// Invitations and reset links are removed, if there are any.
+    /// Invitations and reset links end, if there are any. Those that nobody has used are removed.
     InvitationsDropped(InvitationFilter<'a>),
     /// A new report, under an id above all earlier ones.
     ReportAdded(&'a Report),
@@ -521,5 +521,12 @@ pub enum Change<'a> {
         floor: u64,
         /// Number of the newest message.
         last: u64,
+    },
+    /// Somebody has taken one use of an invitation.
+    InvitationUsed {
+        /// SHA-256 of its code.
+        digest: &'a [u8; 32],
+        /// Id of the user.
+        user: u64,
     },
 }

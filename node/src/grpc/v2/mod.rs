@@ -339,6 +339,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("audit", request, |reply| reply.audit).await
     }
 
+    async fn accept_invitation(&self, request: Request<pb::AcceptInvitationRequest>) -> Answer<pb::Done> {
+        self.ask("accept", request, |reply| reply.done).await
+    }
+
     async fn get_health(&self, request: Request<pb::GetHealthRequest>) -> Answer<pb::Health> {
         self.ask("health", request, |reply| reply.health).await
     }

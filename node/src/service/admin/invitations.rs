@@ -4,12 +4,12 @@ use admin_cli::Link;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::admin::{Invite, SetUp};
 use chat_state::features::rooms::settings::Settings;
-use chat_state::op::{EncodedOp, Op as _};
+use chat_state::op::{EncodedOp, Prepare as _};
 use node_base::program::NODE;
-use wire::limits::{INVITATION_ROOMS_MAX, INVITATION_USES_MAX};
 use wire::names::search_key;
 use wire::v2::admin::OwnedInvitation;
 use wire::v2::owned::Twin as _;
+use wire::v2::request;
 
 use super::protocol::Secret;
 use super::{Operator, PAGE_ROWS_MAX, WEEK_S};
@@ -39,20 +39,29 @@ impl Operator<'_> {
         self.store_link(&code, EncodedOp::new(&op)).await
     }
 
-    pub(super) async fn invite(&self, uses: u64, valid_s: u64, rooms: Vec<u64>) -> Result<Link, String> {
-        let code = self.new_code()?;
-        let op = Invite { digest: code_digest(&code.0), uses, valid_ms: valid_s.saturating_mul(1000), rooms, user: 0 };
-        if uses == 0 || !op.validate() {
-            return Err(format!(
-                "an invitation has 1 to {INVITATION_USES_MAX} uses and at most {INVITATION_ROOMS_MAX} rooms, and is valid for up to 90 days"
-            ));
+    pub(super) async fn invite(
+        &self,
+        uses: u64,
+        valid_s: u64,
+        conversations: Vec<u64>,
+        label: &str,
+    ) -> Result<Link, String> {
+        if uses == 0 {
+            return Err("an invitation has at least one use".to_owned());
         }
-        self.store_link(&code, EncodedOp::new(&op)).await
+        let (code, valid_ms) = (self.new_code()?, valid_s.saturating_mul(1000));
+        let request =
+            request::Invite { digest: &code.digest().0, uses, valid_ms, conversations, label, ..Default::default() };
+        self.store_link(&code, request.prepare().map_err(|invalid| invalid.text)?).await
     }
 
     pub(super) async fn reset_link(&self, code: &Secret, user: u64, valid_s: u64) -> Result<Link, String> {
         let (digest, valid_ms) = (code_digest(&code.0), valid_s.saturating_mul(1000));
-        self.store_link(code, EncodedOp::new(&Invite { digest, uses: 1, valid_ms, rooms: Vec::new(), user })).await
+        self.store_link(
+            code,
+            EncodedOp::new(&Invite { digest, uses: 1, valid_ms, rooms: Vec::new(), user, label: String::new() }),
+        )
+        .await
     }
 
     /// Applies the op that stores the link with this code. The link is read back, because the entry's time sets its expiry.

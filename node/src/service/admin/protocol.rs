@@ -74,6 +74,9 @@ pub enum Action {
         /// Rooms that the new accounts join.
         #[serde(default)]
         rooms: Vec<u64>,
+        /// What administrators call it.
+        #[serde(default)]
+        label: String,
     },
     /// Makes the link that creates the first administrator.
     SetUp {

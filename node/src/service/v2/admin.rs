@@ -165,7 +165,7 @@ pub(super) async fn about<C: Cluster>(backend: &Backend<C>, requester: Requester
     Ok(read.await?)
 }
 
-/// Answers `invitation`, which needs no login. The reply has neither the rooms nor the uses that are left.
+/// Answers `invitation`, which needs no login. The reply has neither the label nor the uses.
 ///
 /// # Errors
 /// The errors of [`find_code`].
@@ -175,7 +175,8 @@ pub(super) async fn invitation<C: Cluster>(
     requester: Requester,
 ) -> Result<Done, Rejection> {
     let Read { value: found, stale } = find_code(backend, code, |_| true).await?;
-    let invitations = vec![Invitation { uses: 0, conversations: Vec::new(), ..render::invitation(&found) }];
+    let invitations =
+        vec![Invitation { uses: 0, label: "", count: 0, usernames: Vec::new(), ..render::invitation(&found) }];
     Ok(requester.reply(Reply::Invitations(reply::Invitations { invitations, more: false, stale })))
 }
 

@@ -211,6 +211,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         }
         reply!(Reply::Members(page)) => page.members.iter_mut().for_each(|member| person(&mut member.person)),
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
+        reply!(Reply::About(about)) => about.name = "",
         reply!(Reply::Users(page)) => page.people.iter_mut().for_each(person),
         reply!(Reply::Accounts(page)) => page.accounts.iter_mut().for_each(|account| {
             person(&mut account.person);
@@ -218,6 +219,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         }),
         reply!(Reply::Invitations(page)) => {
             page.invitations.iter_mut().flat_map(|one| [&mut one.by, &mut one.person]).flatten().for_each(person);
+            page.invitations.iter_mut().for_each(|one| (one.label, one.room_names, one.usernames) = Default::default());
         }
         reply!(Reply::Reports(page)) => page.reports.iter_mut().for_each(|report| {
             [&mut report.by, &mut report.person].into_iter().for_each(person);
@@ -347,7 +349,19 @@ mod tests {
             webhooks: vec![name; 3],
         };
         let (digest, conversations) = (&*"f".repeat(64), vec![big; wire::limits::INVITATION_ROOMS_MAX]);
-        let link = Invitation { digest, by, person: by, admin: true, uses: 5000, expires_ms: time_ms, conversations };
+        let link = Invitation {
+            digest,
+            by,
+            person: by,
+            admin: true,
+            uses: 5000,
+            expires_ms: time_ms,
+            conversations,
+            label: digest,
+            count: 200,
+            room_names: vec![digest; 8],
+            usernames: vec![digest; 200],
+        };
         let report = Report {
             files: Vec::new(),
             screenshots: Vec::new(),

@@ -183,6 +183,10 @@ pub(crate) fn invitation(row: &ListedInvitation) -> Invitation<'_> {
         uses: row.invitation.uses,
         expires_ms: row.invitation.expires_ms,
         conversations: row.invitation.rooms.clone(),
+        label: &row.invitation.label,
+        room_names: row.room_names.iter().map(String::as_str).collect(),
+        count: row.used,
+        usernames: row.used_by.iter().map(String::as_str).collect(),
     }
 }
 

@@ -469,6 +469,12 @@ impl Rows for Tx<'_> {
         webhooks::users(self.connection, which)
     }
 
+    fn has_used(&self, digest: &[u8; 32], user: u64) -> rusqlite::Result<bool> {
+        self.connection
+            .prepare_cached("SELECT 1 FROM invitation_uses WHERE (digest, user) = (?1, ?2)")?
+            .exists(params![digest, sql(user)])
+    }
+
     fn webhook_message(&self, user: u64, key: &[u8; 32], since_ms: u64) -> rusqlite::Result<Option<u64>> {
         webhooks::message(self.connection, (user, key), since_ms)
     }
@@ -557,6 +563,7 @@ impl Rows for Tx<'_> {
                 self.files.extend(files::detach(db, "conversation = 0 AND number = 0 AND report = ?1", [sql(id)])?);
                 self.deleted = true;
             }
+            Change::InvitationUsed { digest, user } => admin::use_invitation(db, digest, user)?,
             Change::Audited(row) => admin::add_audit_row(db, row)?,
             Change::ImportAdvanced { digest, progress } => self.advance_import(digest, progress)?,
             Change::MessageDeleted { conversation, number, changed } => {

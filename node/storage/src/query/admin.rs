@@ -11,7 +11,7 @@ use wire::v2::request::Block;
 
 use super::people::{Person, Search};
 use super::{QueryError, StateReader};
-use crate::tables::admin::{self, INVITATION, REPORT, invitation_at, report_at};
+use crate::tables::admin::{self, INVITATION, REPORT, WAS_USED, invitation_at, report_at};
 use crate::tables::records;
 use crate::tables::rows::{Prepared as _, capped, person_at, sql, u64_at};
 
@@ -48,6 +48,12 @@ pub struct ListedInvitation {
     pub person: Option<Person>,
     /// The stored row.
     pub invitation: Invitation,
+    /// Names of its rooms.
+    pub room_names: Vec<String>,
+    /// Number of people who have used it.
+    pub used: u64,
+    /// User names of the first 200 of them, in alphabetical order.
+    pub used_by: Vec<String>,
 }
 
 /// An open report, with the people and the room that it names.
@@ -144,27 +150,48 @@ impl StateReader {
 
     /// The invitation or reset link with this digest, if it is valid at `now_ms`.
     pub fn valid_invitation(&self, digest: &[u8; 32], now_ms: u64) -> Result<Option<ListedInvitation>, QueryError> {
-        let found = self.invitation(digest)?.filter(|found| now_ms < found.expires_ms);
+        let found = self.invitation(digest)?.filter(|found| found.is_valid(now_ms));
         found.map(|invitation| self.listed_invitation(digest, invitation)).transpose()
     }
 
-    /// At most `count` invitations and reset links that are valid at `now_ms`, the newest first, after the first `skip`.
+    /// At most `count` invitations and reset links that are valid at `now_ms` or were used, the newest first,
+    /// after the first `skip`.
     pub fn invitations(&self, now_ms: u64, skip: u64, count: usize) -> Result<Page<ListedInvitation>, QueryError> {
         let rows = self.find_all(
             &format!(
-                "SELECT digest, {INVITATION} FROM invitations WHERE expires_ms > ?1
+                "SELECT digest, {INVITATION} FROM invitations WHERE (expires_ms > ?1 AND uses > 0) OR (NOT admin AND {WAS_USED})
                  ORDER BY created_ms DESC, digest LIMIT ?2 OFFSET ?3"
             ),
             [capped(now_ms), one_more(count), capped(skip)],
             |row| Ok((row.get::<_, [u8; 32]>(0)?, invitation_at(row, 1)?)),
         )?;
-        let listed = rows.into_iter().map(|(digest, invitation)| self.listed_invitation(&digest, invitation));
-        Ok(page(listed.collect::<Result<_, _>>()?, count))
+        let (mut listed, mut bytes) = (Vec::new(), 0);
+        for (digest, found) in rows {
+            let one = self.listed_invitation(
+                &digest,
+                Invitation { uses: if found.is_valid(now_ms) { found.uses } else { 0 }, ..found },
+            )?;
+            bytes += one.used_by.iter().chain(&one.room_names).map(|name| name.len() + 2).sum::<usize>();
+            if bytes > REPLY_CONTENT_BYTES_MAX {
+                return Ok((listed, true));
+            }
+            listed.push(one);
+        }
+        Ok(page(listed, count))
     }
 
     fn listed_invitation(&self, digest: &[u8; 32], invitation: Invitation) -> Result<ListedInvitation, QueryError> {
         let (by, person) = (self.person(invitation.by)?, self.person(invitation.user)?);
-        Ok(ListedInvitation { digest: HEXLOWER.encode(digest), by, person, invitation })
+        let name = |&id: &u64| {
+            self.find_one("SELECT name FROM rooms WHERE id = ?1", [sql(id)], |row| row.get(0))
+                .map(Option::unwrap_or_default)
+        };
+        let room_names = invitation.rooms.iter().map(name).collect::<Result<_, _>>()?;
+        let used = self.count("SELECT count(*) FROM invitation_uses WHERE digest = ?1", [digest])?;
+        let query =
+            "SELECT name FROM invitation_uses JOIN users ON id = user WHERE digest = ?1 ORDER BY search LIMIT 200";
+        let used_by = self.find_all(query, [digest], |row| row.get(0))?;
+        Ok(ListedInvitation { digest: HEXLOWER.encode(digest), by, person, invitation, room_names, used, used_by })
     }
 
     /// The newest reports below the id `before`, or 0 for all, that are not about `reader`. A page ends after `count`

@@ -1,15 +1,19 @@
 //! The tables `policy`, `invitations`, `reports` and `audit`, and the flags in `users`.
 
 use chat_state::admin::{AuditRow, Flags, Invitation, InvitationFilter, Report, Subject};
+use rusqlite::types::Value;
 use rusqlite::{Connection, Row, params};
-use wire::limits::AUDIT_ROWS_MAX;
+use wire::limits::{AUDIT_ROWS_MAX, INVITATION_KEPT_MS};
 use wire::v2::admin::Setting;
 
 use super::details::{encode, list_at};
 use super::rows::{Prepared as _, capped, postcard_at, sql, u64_at};
 
 /// Columns that [`invitation_at`] reads.
-pub(crate) const INVITATION: &str = "by, user, admin, uses, created_ms, expires_ms, rooms";
+pub(crate) const INVITATION: &str = "by, user, admin, uses, created_ms, expires_ms, rooms, label";
+
+/// Condition on a row of `invitations`.
+pub(crate) const WAS_USED: &str = "EXISTS (SELECT 1 FROM invitation_uses WHERE digest = invitations.digest)";
 
 /// Columns that [`report_at`] reads.
 pub(crate) const REPORT: &str =
@@ -25,6 +29,7 @@ pub(crate) fn invitation_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Invita
         created_ms: u64_at(row, at + 4)?,
         expires_ms: u64_at(row, at + 5)?,
         rooms: postcard_at(row, at + 6)?,
+        label: row.get(at + 7)?,
     })
 }
 
@@ -81,28 +86,39 @@ pub(crate) fn invitation(connection: &Connection, digest: &[u8; 32]) -> rusqlite
 
 /// See [`chat_state::state::Rows::invitation_count`].
 pub(crate) fn invitation_count(connection: &Connection, time_ms: u64) -> rusqlite::Result<u64> {
-    connection.count("SELECT count(*) FROM invitations WHERE user = 0 AND expires_ms > ?1", [capped(time_ms)])
+    connection
+        .count("SELECT count(*) FROM invitations WHERE user = 0 AND uses > 0 AND expires_ms > ?1", [capped(time_ms)])
 }
 
 pub(crate) fn set_invitation(connection: &Connection, digest: &[u8; 32], new: &Invitation) -> rusqlite::Result<()> {
-    let &Invitation { by, user, admin, uses, created_ms, expires_ms, ref rooms } = new;
+    let &Invitation { by, user, admin, uses, created_ms, expires_ms, ref rooms, ref label } = new;
     let rooms = postcard::to_allocvec(rooms).expect("numbers always encode");
     connection.write(
-        &format!("INSERT OR REPLACE INTO invitations (digest, {INVITATION}) VALUES (?, ?, ?, ?, ?, ?, ?, ?)"),
-        params![digest, sql(by), sql(user), admin, sql(uses), sql(created_ms), capped(expires_ms), rooms],
+        &format!("INSERT OR REPLACE INTO invitations (digest, {INVITATION}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"),
+        params![digest, sql(by), sql(user), admin, sql(uses), sql(created_ms), capped(expires_ms), rooms, label],
     )
 }
 
+pub(crate) fn use_invitation(connection: &Connection, digest: &[u8; 32], user: u64) -> rusqlite::Result<()> {
+    connection.write("UPDATE invitations SET uses = uses - 1 WHERE digest = ?1", [digest])?;
+    connection.write("INSERT INTO invitation_uses VALUES (?1, ?2)", params![digest, sql(user)])
+}
+
 pub(crate) fn drop_invitations(connection: &Connection, which: InvitationFilter<'_>) -> rusqlite::Result<()> {
-    match which {
-        InvitationFilter::Digest(digest) => connection.write("DELETE FROM invitations WHERE digest = ?1", [digest]),
-        InvitationFilter::ResetOf(user) => connection.write("DELETE FROM invitations WHERE user = ?1", [sql(user)]),
-        InvitationFilter::MadeBy(user) => connection.write("DELETE FROM invitations WHERE by = ?1", [sql(user)]),
-        InvitationFilter::FirstAdmin => connection.write("DELETE FROM invitations WHERE admin", []),
+    let (condition, value): (_, Value) = match which {
+        InvitationFilter::Digest(digest) => ("digest = ?1", digest.to_vec().into()),
+        InvitationFilter::ResetOf(user) => ("user = ?1", sql(user).into()),
+        InvitationFilter::MadeBy(user) => ("by = ?1", sql(user).into()),
+        InvitationFilter::FirstAdmin => ("admin = ?1", true.into()),
         InvitationFilter::Expired(at) => {
-            connection.write("DELETE FROM invitations WHERE expires_ms <= ?1", [capped(at)])
+            let old =
+                "DELETE FROM invitation_uses WHERE digest IN (SELECT digest FROM invitations WHERE expires_ms <= ?1)";
+            connection.write(old, [capped(at.saturating_sub(INVITATION_KEPT_MS))])?;
+            ("expires_ms <= ?1", capped(at).into())
         }
-    }
+    };
+    connection.write(&format!("DELETE FROM invitations WHERE {condition} AND NOT {WAS_USED}"), [&value])?;
+    connection.write(&format!("UPDATE invitations SET uses = 0 WHERE {condition} AND uses > 0"), [&value])
 }
 
 pub(crate) fn report(connection: &Connection, id: u64) -> rusqlite::Result<Option<Report>> {

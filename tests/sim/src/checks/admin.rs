@@ -178,10 +178,15 @@ impl Administration {
             }
             Row::Invitation { digest, ref invitation } => self.add_link(digest, invitation, group)?,
             Row::InvitationDropped { digest } => {
-                // Its last use drops an invitation too.
                 if self.links.get_mut(&digest).is_some_and(|link| std::mem::take(&mut link.uses) > 0) {
                     group.require_audit(&[AdminAct::RevokeInvitation], 0, &self.admins())?;
                 }
+            }
+            // A sign-up has taken its use already.
+            Row::InvitationUsed { digest, user } if group.author == Some(user) => {
+                self.take_use(digest, 0, group.commands.time_ms).with_context(|| {
+                    format!("an invitation creates at most its number of accounts: user {user} joins")
+                })?;
             }
             Row::Report { conversation, number } => self.reports.push(Some((conversation, number))),
             Row::ReportDropped { id } => {
@@ -193,7 +198,11 @@ impl Administration {
                 group.require_audit(&[AdminAct::Import], 0, &[])?
             }
             Row::Room { .. } | Row::Membership { .. } => self.check_room(row, group)?,
-            Row::ImportBatch { .. } | Row::Read { .. } | Row::Floor { .. } | Row::End { .. } => {}
+            Row::ImportBatch { .. }
+            | Row::InvitationUsed { .. }
+            | Row::Read { .. }
+            | Row::Floor { .. }
+            | Row::End { .. } => {}
         }
         Ok(())
     }
@@ -317,10 +326,6 @@ impl Administration {
     }
 
     fn add_link(&mut self, digest: [u8; 32], new: &Invitation, group: &Group<'_>) -> Result<()> {
-        // Later rows only count its uses.
-        if self.links.contains_key(&digest) {
-            return Ok(());
-        }
         let act = if new.user == 0 { AdminAct::Invite } else { AdminAct::CreateResetLink };
         group.require_audit(&[act], new.user, &if new.admin { Vec::new() } else { self.superiors(new.user) })?;
         self.void_links(|old| (new.admin && old.admin) || (new.user != 0 && old.user == new.user));
@@ -395,8 +400,10 @@ impl Administration {
             }
             Row::Membership { user, membership, .. } => {
                 let (old, new) = (room.membership(user).role, membership.role);
-                let joins =
-                    was.public && (old, new) == (Role::Out, Role::Member) && (user == author || own.is_member());
+                let invites = |row: &Row| matches!(row, Row::InvitationUsed { digest, user: guest } if *guest == user && self.links[digest].rooms.contains(&id));
+                let joins = (was.public || group.rows.iter().any(invites))
+                    && (old, new) == (Role::Out, Role::Member)
+                    && (user == author || own.is_member());
                 let steps_down = user == author && new < old;
                 let moderates = own >= Role::Moderator && own > old && (new <= Role::Member || own == Role::Owner);
                 if old == new || joins || steps_down || moderates {
@@ -437,7 +444,7 @@ mod tests {
     }
 
     fn link(user: u64) -> Invitation {
-        Invitation { by: 1, user, admin: false, uses: 1, created_ms: 0, expires_ms: u64::MAX, rooms: Vec::new() }
+        Invitation { by: 1, user, uses: 1, expires_ms: u64::MAX, ..Invitation::default() }
     }
 
     fn audit(by: u64, act: AdminAct, user: u64) -> Row {

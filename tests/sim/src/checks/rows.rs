@@ -102,6 +102,7 @@ pub(crate) enum Row {
     InvitationDropped { digest: [u8; 32] },
     Report { conversation: u64, number: u64 },
     ReportDropped { id: u64 },
+    InvitationUsed { digest: [u8; 32], user: u64 },
     Audit(Audit),
     ImportBatch { digest: [u8; 32] },
     // The last row of a device's idempotent write, or of a node's run of commands.
@@ -158,6 +159,7 @@ impl Row {
             // The oracle decides by itself when the other ways void an invitation.
             Change::InvitationsDropped(InvitationFilter::Digest(digest)) => Row::InvitationDropped { digest: *digest },
             Change::ReportAdded(report) => Row::Report { conversation: report.conversation, number: report.number },
+            Change::InvitationUsed { digest, user } => Row::InvitationUsed { digest: *digest, user },
             Change::ReportDropped(id) => Row::ReportDropped { id },
             Change::Audited(AuditRow { by, act, subject, .. }) => Row::Audit(Audit { by, act, subject }),
             Change::ImportAdvanced { digest, .. } => Row::ImportBatch { digest: *digest },

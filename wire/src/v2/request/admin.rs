@@ -95,6 +95,8 @@ messages! {
         conversations: List<'a, u64>,
         /// Id of the user whose password the link resets; 0 for an invitation to sign up.
         user: u64,
+        /// What administrators call the invitation, at most 64 characters; may be empty.
+        label: &'a str,
         /// Sequence number of the write.
         seq: u64,
     }
@@ -119,6 +121,14 @@ messages! {
         before: u64,
         /// Maximum number of items in the reply; 0 lets the node choose.
         limit: u64,
+    }
+
+    /// Content of [`Request::Accept`].
+    Accept<'a> {
+        /// Code of the invitation.
+        invitation: &'a str,
+        /// Sequence number of the write.
+        seq: u64,
     }
 }
 

@@ -5,6 +5,7 @@ use std::fmt;
 use crate::admin::{AccountInfo, AuditEntry, Health, Invitation, Policy, Report, Setting};
 use crate::command::ListedRoom;
 use crate::model::{Person, Text};
+use crate::secret::Secret;
 
 /// Default number of uses of an invitation: a class, and a few who need a second attempt.
 pub(super) const USES_DEFAULT: u64 = 40;
@@ -147,6 +148,8 @@ pub enum Action {
     Report(Reportable),
     /// Unblocks the user with this id.
     Unblock(u64),
+    /// Joins the rooms of the invitation with this code.
+    Accept(Secret, Box<Invitation>),
     /// Blocks the user with this id.
     Block(u64),
 }

@@ -20,7 +20,7 @@ use crate::command::ListedRoom;
 use crate::model::{Attachment, LinkState, Model, Person, Role, Room, RoomSettings, Text};
 
 /// Fields that a form has at most.
-pub const FIELDS_MAX: usize = 2;
+pub const FIELDS_MAX: usize = 3;
 
 /// Everything that the panel shows.
 #[derive(Debug)]

@@ -30,7 +30,7 @@ pub const SEARCH_ACCOUNTS: &str = "Search accounts";
 pub const SEARCH_ALL_ROOMS: &str = "Search all rooms";
 pub const CHECK_AGAIN: &str = "Check again";
 pub const PEOPLE_ABOUT: &str = "Password resets, suspensions and bots";
-pub const USABLE_LINKS: &str = "Links that can still be used";
+pub const LINKS_AND_USES: &str = "Links, and who has used them";
 pub const ALL_ROOMS_ABOUT: &str = "Take over, archive or delete any room";
 pub const POLICY_ABOUT: &str = "Sign-up, rooms, retention and files";
 pub const REPORTS_ABOUT: &str = "Messages, rooms and people";
@@ -115,6 +115,10 @@ pub const REVOKE_WEBHOOK: &str = "Revoke webhook";
 pub const ADDED_BY_REPORTER: &str = "Added by the reporter";
 pub const ADD_SCREENSHOT: &str = "Add a screenshot…";
 pub const PASSWORD_LENGTH_HEADING: &str = "Shortest new password";
+pub const LABEL: &str = "Label";
+pub const LABEL_HINT: &str = "Optional, such as Class 7b";
+pub const INVITATION_ENDED: &str = "ended";
+pub const UNUSED: &str = "Nobody has used it yet.";
 
 pub fn revoke_webhook_question(name: &dyn Display) -> String {
     format!("The URL of {name} will stop working for good. Its messages stay.")
@@ -359,20 +363,12 @@ pub fn reset_link_for(username: &dyn Display) -> String {
     format!("Password reset for @{username}")
 }
 
-pub fn invitation_uses_left(uses: &dyn Display) -> String {
-    format!("Invitation, {uses} left")
-}
-
 pub fn created_by(name: &dyn Display) -> String {
     format!("by {name}")
 }
 
 pub fn valid_until(time: &dyn Display) -> String {
     format!("until {time}")
-}
-
-pub fn unknown_room_lower(id: &dyn Display) -> String {
-    format!("room {id}")
 }
 
 pub fn everybody_joins(room: &dyn Display) -> String {
@@ -481,4 +477,20 @@ pub fn room_deleted(name: &dyn Display) -> String {
 
 pub fn unblocked(name: &dyn Display) -> String {
     format!("{name} is no longer blocked.")
+}
+
+pub fn accept_question(rooms: &dyn Display, name: &dyn Display) -> String {
+    format!("Join {rooms} as {name}?")
+}
+
+pub fn used_by(count: &dyn Display) -> String {
+    format!("Used by {count}")
+}
+
+pub fn uses_left(uses: &dyn Display) -> String {
+    format!("{uses} left")
+}
+
+pub fn and_more(count: &dyn Display) -> String {
+    format!("and {count} more")
 }

@@ -203,7 +203,7 @@ fn block_collapses_room_messages_and_closes_the_direct_conversation() {
 #[test]
 fn writes_carry_only_digests_of_secrets() {
     let mut client = logged_in();
-    client.command(Command::invite(&code(), 2, 1_000, vec![ROOM]));
+    client.command(Command::invite(&code(), 2, 1_000, vec![ROOM], ""));
     client.command(Command::add_bot("ci", "", &code()));
     let digest = hex_sha256(code().as_str());
     let invite = json!({"digest": digest, "uses": 2, "valid_ms": 1_000, "conversations": [ROOM], "seq": 1});

@@ -2,6 +2,8 @@
 //!
 //! The log and the state hold only the SHA-256 of a code, so neither a backup nor a cached outcome reveals one.
 
+use std::collections::BTreeSet;
+
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -18,11 +20,12 @@ use crate::admin::{Invitation, InvitationFilter, Subject};
 use crate::features::accounts::{PASSWORD_HASH_BYTES_MAX, set_password};
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::reauthentication::require_recent_password;
+use crate::features::rooms::roles;
 use crate::features::rooms::settings::Settings;
 use crate::features::signup::may_invite;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::{Room, RoomState};
-use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
+use crate::rule::{Context, Rejection, RuleResult, change_number, name_is_bounded, refuse, require};
 use crate::state::{Change, Lookup, Revocation, Rows, State};
 
 /// Digest under which the invitation or reset link with this code is stored.
@@ -37,7 +40,7 @@ pub(crate) fn parse_digest(hex: &str) -> Result<[u8; 32], Invalid> {
 }
 
 /// Creates or revokes an invitation or a password reset link.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invite {
     /// SHA-256 of the code.
     pub digest: [u8; 32],
@@ -50,12 +53,25 @@ pub struct Invite {
     pub rooms: Vec<u64>,
     /// Id of the user whose password the link resets; 0 for an invitation to sign up.
     pub user: u64,
+    /// What administrators call it; may be empty.
+    pub label: String,
 }
 
 impl Prepare for request::Invite<'_> {
     fn prepare(&self) -> Result<EncodedOp, Invalid> {
         let &request::Invite { uses, valid_ms, user, .. } = self;
-        let op = Invite { digest: parse_digest(self.digest)?, uses, valid_ms, rooms: self.conversations.clone(), user };
+        if !self.label.is_empty() {
+            wire::names::check_nickname(self.label)
+                .map_err(|why| Invalid::new(Code::NameRefused, format!("this label {why}")))?;
+        }
+        let op = Invite {
+            digest: parse_digest(self.digest)?,
+            uses,
+            valid_ms,
+            rooms: self.conversations.clone(),
+            user,
+            label: self.label.to_owned(),
+        };
         if !op.validate() {
             let text = format!(
                 "an invitation has at most {INVITATION_USES_MAX} uses and {INVITATION_ROOMS_MAX} rooms, and is valid \
@@ -79,6 +95,7 @@ impl Op for Invite {
     fn validate(&self) -> bool {
         let (uses_max, rooms_max) = if self.user == 0 { (INVITATION_USES_MAX, INVITATION_ROOMS_MAX) } else { (1, 0) };
         self.uses <= uses_max
+            && (self.label.is_empty() || name_is_bounded(&self.label))
             && self.rooms.len() <= rooms_max
             && (self.uses == 0 || (1..=INVITATION_VALID_MS_MAX).contains(&self.valid_ms))
     }
@@ -87,7 +104,7 @@ impl Op for Invite {
         require_admin(state, at)?;
         let Invite { ref digest, uses, mut valid_ms, user, .. } = *self;
         if uses == 0 {
-            if let Some(found) = state.invitation(digest)? {
+            if let Some(found) = state.invitation(digest)?.filter(|found| found.uses > 0) {
                 state.write(&Change::InvitationsDropped(InvitationFilter::Digest(digest)))?;
                 audit::record(state, at, AdminAct::RevokeInvitation, Subject::user(found.user))?;
             }
@@ -108,7 +125,8 @@ impl Op for Invite {
             audit::record(state, at, AdminAct::CreateResetLink, Subject::user(user))?;
         }
         state.write(&Change::InvitationsDropped(InvitationFilter::Expired(at.time_ms)))?;
-        let invitation = &Invitation { user, uses, rooms: self.rooms.clone(), ..one_use(at, valid_ms) };
+        let invitation =
+            &Invitation { user, uses, rooms: self.rooms.clone(), label: self.label.clone(), ..one_use(at, valid_ms) };
         state.write(&Change::InvitationSet { digest, invitation })?;
         Ok(Outcome::Done)
     }
@@ -133,7 +151,63 @@ impl Invite {
 
 fn one_use(at: Context, valid_ms: u64) -> Invitation {
     let (created_ms, expires_ms) = (at.time_ms, at.time_ms.saturating_add(valid_ms));
-    Invitation { by: at.user, user: 0, admin: false, uses: 1, created_ms, expires_ms, rooms: Vec::new() }
+    Invitation { by: at.user, uses: 1, created_ms, expires_ms, ..Invitation::default() }
+}
+
+/// Joins the rooms of an invitation with an existing account. It takes a use only if there is a room to join.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AcceptInvitation {
+    /// SHA-256 of the code. The request has the code itself, because digests are no secret.
+    pub digest: [u8; 32],
+}
+
+impl Prepare for request::Accept<'_> {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        Ok(EncodedOp::new(&AcceptInvitation { digest: code_digest(self.invitation) }))
+    }
+}
+
+impl Op for AcceptInvitation {
+    fn cost(&self) -> Cost {
+        Cost { needs_free_space: true, ..Cost::SMALL }
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. })
+    }
+
+    fn validate(&self) -> bool {
+        true
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        let (digest, user) = (&self.digest, at.user);
+        let found =
+            state.invitation(digest)?.filter(|found| found.user == 0 && !found.admin && found.is_valid(at.time_ms));
+        let Some(invitation) = found else { return refuse(AdminRefusal::BadInvitation) };
+        let (mut rooms, mut obstacle) = (BTreeSet::new(), None);
+        for &room in &invitation.rooms {
+            match roles::check_invited(state, room, user) {
+                Ok(true) if may_invite(state, room, invitation.by)? => _ = rooms.insert(room),
+                Ok(true) => obstacle = Some(AdminRefusal::BadInvitation.into()),
+                Ok(false) => {}
+                Err(Rejection::Refused(why)) => obstacle = Some(why),
+                Err(failed) => return Err(failed),
+            }
+        }
+        if rooms.is_empty() {
+            return obstacle.map_or(Ok(Outcome::Done), refuse);
+        }
+        // Otherwise somebody who was removed from a room could return again and again.
+        require(!state.has_used(digest, user)?, AdminRefusal::BadInvitation)?;
+        state.write(&Change::InvitationUsed { digest, user })?;
+        rooms.into_iter().try_for_each(|room| roles::join_invited(state, at, room))?;
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        Ok(*first == Outcome::Done)
+    }
 }
 
 /// Sets a password with a reset link, and logs the user out everywhere. The link is the credential, so the write itself
@@ -160,7 +234,7 @@ impl Op for ResetPassword<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let found = state.invitation(&self.digest)?.filter(|found| found.user != 0 && at.time_ms < found.expires_ms);
+        let found = state.invitation(&self.digest)?.filter(|found| found.user != 0 && found.is_valid(at.time_ms));
         let Some(Invitation { by, user, .. }) = found else { return refuse(AdminRefusal::BadInvitation) };
         set_password(state, at, user, self.password_hash, Revocation::PasswordReset)?;
         audit::record(state, Context { user: by, ..at }, AdminAct::UseResetLink, Subject::user(user))?;

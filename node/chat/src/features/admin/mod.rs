@@ -17,6 +17,6 @@ pub mod reports;
 
 pub use accounts::Administer;
 pub use bots::SetBot;
-pub use invitations::{Invite, ResetPassword, SetUp};
+pub use invitations::{AcceptInvitation, Invite, ResetPassword, SetUp};
 pub use policy::SetPolicy;
 pub use reports::SubmitReport;

@@ -225,6 +225,29 @@ impl SetRole {
     }
 }
 
+/// Checks that an invited user may join a room. Returns false for one who is a member already.
+pub(crate) fn check_invited<S: State>(state: &S, id: u64, user: u64) -> Result<bool, Rejection<S::Error>> {
+    let (room, was) = (state.room(id)?.unwrap_or_default(), state.membership(id, user)?.unwrap_or(Membership::NONE));
+    require(room.state != RoomState::Gone, RoomRefusal::Deleted)?;
+    if was.role.is_member() {
+        return Ok(false);
+    }
+    require(room.size < ROOM_MEMBERS_MAX, RoomRefusal::Full)?;
+    check_new_member(state, &room, user, was.role).map(|()| true)
+}
+
+/// Makes the acting user a member, after [`check_invited`].
+pub(crate) fn join_invited<S: State>(state: &mut S, at: Context, id: u64) -> Result<(), S::Error> {
+    let (room, was) = (state.room(id)?.unwrap_or_default(), state.membership(id, at.user)?.unwrap_or(Membership::NONE));
+    let membership = new_member(state, id, &room, was)?;
+    set_membership(state, id, at.user, membership)?;
+    resize(state, id, &room, room.size + 1)?;
+    if is_small(&room, room.size + 1) {
+        add_notice(state, at, id, (Act::Joined, &[at.user], ""))?;
+    }
+    Ok(())
+}
+
 /// Whether a write is refused only because of a role, which does not bind an administrator.
 fn is_missing_role(why: &RoomRefusal) -> bool {
     use RoomRefusal::{Banned, NeedsHigherRole, NeedsModerator, NeedsOwner, NotAdded, NotMember};

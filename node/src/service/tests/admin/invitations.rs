@@ -13,7 +13,14 @@ fn invited(name: &str, code: &str) -> Value {
 }
 
 fn operators_invitation(code: &str) -> EncodedOp {
-    EncodedOp::new(&Invite { digest: code_digest(code), uses: 1, valid_ms: HOUR_MS, rooms: Vec::new(), user: 0 })
+    EncodedOp::new(&Invite {
+        digest: code_digest(code),
+        uses: 1,
+        valid_ms: HOUR_MS,
+        rooms: Vec::new(),
+        user: 0,
+        label: String::new(),
+    })
 }
 
 #[tokio::test]

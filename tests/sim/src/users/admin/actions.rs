@@ -6,6 +6,7 @@ use client_core::secret::Secret;
 use fastrand::Rng;
 use wire::v2::admin::{AdminAct, Setting, SignupMode};
 use wire::v2::room::Role;
+use wire::v2::{Request, request};
 
 use super::accounts::{self, prefer};
 use super::import::PERIODS_DAYS;
@@ -24,7 +25,7 @@ pub(super) fn administer(rng: &mut Rng) -> Option<Command> {
         }
         6..9 => {
             let rooms = Vec::from_iter(any_room(rng).filter(|_| rng.bool()));
-            Command::invite(&new_code(rng), rng.u64(1..4), pick(rng, &[500, 60_000, 60_000]), rooms)
+            Command::invite(&new_code(rng), rng.u64(1..4), pick(rng, &[500, 60_000, 60_000]), rooms, "")
         }
         9..12 => {
             // A second link for the same account must replace the first.
@@ -63,11 +64,12 @@ pub(super) fn take_part(me: u64, rng: &mut Rng) -> Option<Command> {
     let blocks = Vec::from_iter(watch::administration().blocks.iter().copied());
     let rooms = Vec::from_iter(watch::rooms().of(me).map(|(id, _)| id));
     let send = |to, text: String| Command::Send { to, text: text.into() };
-    Some(match rng.u8(..10) {
+    Some(match rng.u8(..11) {
         0 | 1 => Command::block(prefer(rng, |_| true)?, true),
         2 => Command::block(rng.choice(Vec::from_iter(blocks.iter().filter(|(by, _)| *by == me)))?.1, false),
         3..6 => send(Target::Username(peer(me, rng)?), "unless blocked".into()),
         6 => send(Target::Username(PEOPLE[0].into()), messages().write("user", ["user", PEOPLE[0]], 0)),
+        8 => Command::write(Request::Accept(request::Accept { invitation: &links::newest(), seq: 0 }), None),
         7 => Actor { device: "user", account: "user" }.post(rng.choice(rooms)?, 0),
         _ => {
             let state = watch::administration();

@@ -8,6 +8,7 @@ use crate::app::panel::state::{Field, Input, Listing, Page};
 use crate::app::{App, Avatar, Msg, rooms, strings};
 use crate::command::ListedRoom;
 use crate::model::{LinkState, Model, Role};
+use crate::sanitize::isolated;
 
 /// Texts of a confirmation.
 pub(super) struct Question {
@@ -139,7 +140,7 @@ fn home(app: &App, listing: &Listing) -> Vec<Row> {
     rows.extend(invitations::signup_switch(app));
     rows.extend([
         Row::item(strings::PEOPLE, strings::PEOPLE_ABOUT, AdminScreen::People),
-        Row::item(strings::INVITATIONS, strings::USABLE_LINKS, AdminScreen::Invitations),
+        Row::item(strings::INVITATIONS, strings::LINKS_AND_USES, AdminScreen::Invitations),
         Row::item(strings::ROOMS, strings::ALL_ROOMS_ABOUT, AdminScreen::Rooms),
         Row::item(strings::POLICY, strings::POLICY_ABOUT, AdminScreen::Policy),
         Row::item(strings::REPORTS, strings::REPORTS_ABOUT, AdminScreen::Reports).tagged(open, true),
@@ -236,6 +237,12 @@ fn question(model: &Model, action: &Action) -> Option<Question> {
                     (strings::DELETE_ROOM_TITLE, strings::DELETE_ROOM, true, text)
                 }
             }
+        }
+        Action::Accept(_, invitation) => {
+            let rooms =
+                Vec::from_iter(invitation.room_names.iter().filter(|name| !name.is_empty()).map(|name| isolated(name)))
+                    .join(", ");
+            (strings::YOU_ARE_INVITED, strings::JOIN, false, strings::accept_question(&rooms, &model.name(model.me())))
         }
         Action::Revoke(_) => {
             let text = strings::REVOKE_LINK_QUESTION.to_owned();

@@ -23,42 +23,52 @@ pub(super) fn signup_switch(app: &App) -> Vec<Row> {
 }
 
 /// Row that says what an invitation is for, who has made it, and when it expires.
-fn summary(app: &App, invitation: &Invitation) -> Row {
+fn summary(invitation: &Invitation) -> Row {
     let label = match &invitation.person {
         Some(person) => strings::reset_link_for(&person.username),
         None if invitation.admin => strings::FIRST_ADMINISTRATOR_LINK.to_owned(),
-        None => strings::invitation_uses_left(&strings::count(invitation.uses, strings::USE_NOUN)),
+        None if invitation.label.is_empty() => strings::INVITATION.to_owned(),
+        None => invitation.label.clone(),
     };
     let by = strings::created_by(&invitation.by.as_ref().map_or(strings::AN_OPERATOR_LOWER, |by| &by.username));
-    let until = strings::valid_until(&strings::day_and_time(invitation.expires_ms));
-    let name = |&id: &u64| {
-        app.model.room(id).map_or_else(|| strings::unknown_room_lower(&id), |room| room.settings.name.clone())
+    let (tag, until) = match invitation.uses {
+        0 => (strings::INVITATION_ENDED.to_owned(), String::new()),
+        uses => (
+            strings::uses_left(&strings::count(uses, strings::USE_NOUN)),
+            strings::valid_until(&strings::day_and_time(invitation.expires_ms)),
+        ),
     };
-    let rooms = invitation.conversations.iter().map(name).collect::<Vec<_>>().join(", ");
-    Row { detail: strings::dotted([&*rooms, &by, &until]), ..Row::text(label) }.tagged("", false)
+    Row { detail: strings::dotted([&*invitation.room_names.join(", "), &by, &until]), ..Row::text(label) }
+        .tagged(tag, false)
 }
 
 pub(super) fn list(app: &App, listing: &Listing) -> Vec<Row> {
     let open = |one: &Invitation| Input::Push(AdminScreen::Invitation(Box::new(one.clone())).into());
-    let entries = listing.admin.invitations.iter().map(|one| summary(app, one).on(open(one))).collect();
+    let entries = listing.admin.invitations.iter().map(|one| summary(one).on(open(one))).collect();
     let mut rows = vec![Row::button(strings::INVITE_PEOPLE, Input::Push(AdminScreen::NewInvitation.into()))];
     rows.extend(signup_switch(app));
-    rows.push(Row::new(RowKind::Heading, strings::USABLE_LINKS));
+    rows.push(Row::new(RowKind::Heading, strings::LINKS_AND_USES));
     rows.extend(with_state(entries, listing, strings::NO_LINKS));
     rows
 }
 
 pub(super) fn one(app: &App, invitation: &Invitation) -> Vec<Row> {
-    let Row { label, detail, .. } = summary(app, invitation);
-    let link = match app.panel.code_of(invitation) {
-        Some(_) => Row::link(strings::SHOW_LINK, Input::ShowLink(Box::new(invitation.clone()))),
-        None => Row::text(strings::LINK_NOT_STORED),
-    };
-    vec![
-        Row::new(RowKind::Text { is_dim: false }, format!("{label}\n{detail}")),
-        link,
-        Row::confirm_link(&app.model, strings::REVOKE_LINK_ITEM, Action::Revoke(invitation.digest.clone())),
-    ]
+    let mut rows = vec![summary(invitation)];
+    if invitation.uses > 0 {
+        rows.push(match app.panel.code_of(invitation) {
+            Some(_) => Row::link(strings::SHOW_LINK, Input::ShowLink(Box::new(invitation.clone()))),
+            None => Row::text(strings::LINK_NOT_STORED),
+        });
+        rows.push(Row::confirm_link(&app.model, strings::REVOKE_LINK_ITEM, Action::Revoke(invitation.digest.clone())));
+    }
+    let unnamed = invitation.count.saturating_sub(invitation.usernames.len() as u64);
+    rows.push(match invitation.count {
+        0 => Row::text(strings::UNUSED),
+        count => Row::new(RowKind::Heading, strings::used_by(&count)),
+    });
+    rows.extend(invitation.usernames.iter().map(|name| Row::text(format!("@{name}")).tagged("", false)));
+    rows.extend((unnamed > 0).then(|| Row::text(strings::and_more(&unnamed))));
+    rows
 }
 
 pub(super) fn new(app: &App, page: &Page) -> (Vec<FormField>, Vec<Row>) {
@@ -70,6 +80,12 @@ pub(super) fn new(app: &App, page: &Page) -> (Vec<FormField>, Vec<Row>) {
     let fields = vec![
         field(Field::Uses, strings::NUMBER_OF_PEOPLE, &edits.uses, USES_DEFAULT),
         field(Field::Days, strings::INVITATION_DAYS, &edits.days, DAYS_DEFAULT),
+        FormField {
+            field: Field::Name,
+            label: strings::LABEL,
+            hint: strings::LABEL_HINT,
+            value: edits.name.clone().unwrap_or_default(),
+        },
     ];
     let default = app.policy.as_ref().map_or(0, |policy| policy.value(Setting::DefaultRoom));
     let mut offered = Vec::from_iter(model.rooms().filter(|&(id, room)| {

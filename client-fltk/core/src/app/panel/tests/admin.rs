@@ -100,7 +100,7 @@ fn invitation_is_validated_sent_once_and_shown_again_from_the_list() {
     choose(&mut app, "Lab");
     let submitted = input(&mut app, Input::Submit);
     let cmds = generate(&mut app, &submitted);
-    assert_eq!(commands(&cmds), [&Command::invite(&secret(), 40, 90 * DAY_MS, vec![CHAT])]);
+    assert_eq!(commands(&cmds), [&Command::invite(&secret(), 40, 90 * DAY_MS, vec![CHAT], "")]);
     assert!(generate(&mut app, &submitted).is_empty(), "a double click");
     assert_eq!(quote(&app), None, "the link does not work yet");
     answer(&mut app, &cmds, Ok(Answer::Done));

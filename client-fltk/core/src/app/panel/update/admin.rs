@@ -299,18 +299,19 @@ fn command(app: &App, action: &Action, edits: &Edits, secret: Option<&Secret>) -
                 AccountAction::RevokeToken => Command::set_bot_token(person.user, None),
             }
         }
-        Action::AddBot => match bot_name(edits) {
+        Action::AddBot => match typed_name(edits) {
             "" => return Err(Status::error(strings::ENTER_A_USERNAME, Some(Field::Name))),
             username => Command::add_bot(username, "", secret()?),
         },
-        Action::AddWebhook => match bot_name(edits) {
+        Action::AddWebhook => match typed_name(edits) {
             "" => return Err(Status::error(strings::ENTER_A_WEBHOOK_NAME, Some(Field::Name))),
             name => Command::add_webhook(open, name, secret()?),
         },
         Action::Invite => {
             let (uses, valid_ms) = invitation_limits(edits)?;
-            Command::invite(secret()?, uses, valid_ms, edits.rooms.iter().copied().collect())
+            Command::invite(secret()?, uses, valid_ms, edits.rooms.iter().copied().collect(), typed_name(edits))
         }
+        Action::Accept(code, _) => Command::accept(code),
         Action::Revoke(digest) => Command::revoke_invitation(digest),
         Action::Room(action, room) => match *action {
             RoomAction::TakeOwnership => Command::set_role(room.conversation, Vec::new(), Role::Owner),
@@ -349,7 +350,7 @@ fn command(app: &App, action: &Action, edits: &Edits, secret: Option<&Secret>) -
     })
 }
 
-fn bot_name(edits: &Edits) -> &str {
+fn typed_name(edits: &Edits) -> &str {
     edits.name.as_deref().unwrap_or_default().trim()
 }
 
@@ -416,11 +417,14 @@ pub(in crate::app) fn applied(
         page.status = Some(Status::error(strings::failure(&failure), is_name.then_some(Field::Name)));
         return Vec::new();
     }
+    if let Action::Accept(_, invitation) = action {
+        app.landing.clone_from(&invitation.conversations);
+    }
     let kind = match action {
         Action::Invite => invitation_limits(&page.edits)
             .ok()
             .map(|(uses, valid_ms)| SecretKind::Invitation { uses, expires_ms: app.now_ms + valid_ms }),
-        Action::AddBot => Some(SecretKind::Token { username: bot_name(&page.edits).to_owned() }),
+        Action::AddBot => Some(SecretKind::Token { username: typed_name(&page.edits).to_owned() }),
         Action::AddWebhook => Some(SecretKind::Webhook),
         Action::Account(AccountAction::ReplaceToken, bot) => Some(SecretKind::Token { username: bot.username.clone() }),
         Action::Account(AccountAction::ResetLink, person) => {
@@ -437,6 +441,7 @@ pub(in crate::app) fn applied(
             | AccountAction::Erase,
             _,
         )
+        | Action::Accept(..)
         | Action::Revoke(_)
         | Action::Room(..)
         | Action::Set(..)
@@ -537,6 +542,7 @@ fn result(model: &Model, action: &Action) -> String {
         | Action::AddBot
         | Action::AddWebhook
         | Action::Invite
+        | Action::Accept(..)
         | Action::Report(_) => strings::SAVED.to_owned(),
     }
 }

@@ -15,7 +15,7 @@ fn ordinary_user_cannot_administer() {
         op(Administer::SetSuspended { user: ann, suspended: true }),
         op(Administer::Delete { user: bob, with_messages: true }),
         op(Administer::Resolve { report: 1, delete: true }),
-        op(Invite { digest: [1; 32], uses: 1, valid_ms: 1000, rooms: vec![], user: 0 }),
+        op(Invite { digest: [1; 32], uses: 1, valid_ms: 1000, rooms: vec![], user: 0, label: String::new() }),
         policy(Setting::MessageDays, 1),
         request::Bot { username: "robot", ..Default::default() }.prepare().unwrap(),
     ];
@@ -33,7 +33,7 @@ fn only_an_operator_acts_against_an_earlier_administrator() {
     f.write(bob, op(Administer::SetAdmin { user: ann, admin: true }));
     assert_eq!(f.last_audited(), (AdminAct::Promote, bob, ann));
     let writes = [
-        op(Invite { digest: [1; 32], uses: 1, valid_ms: 1000, rooms: vec![], user: bob }),
+        op(Invite { digest: [1; 32], uses: 1, valid_ms: 1000, rooms: vec![], user: bob, label: String::new() }),
         op(Administer::SetSuspended { user: bob, suspended: true }),
         op(Administer::SetAdmin { user: bob, admin: false }),
         op(Administer::Delete { user: bob, with_messages: false }),
@@ -133,7 +133,7 @@ fn takeover_and_destruction_need_a_recent_password() {
     let until_ms = f.time_ms() + wire::limits::RECENT_PASSWORD_MS;
     f.later_than(until_ms);
     let writes = [
-        op(Invite { digest: [1; 32], uses: 1, valid_ms: 1000, rooms: vec![], user: bob }),
+        op(Invite { digest: [1; 32], uses: 1, valid_ms: 1000, rooms: vec![], user: bob, label: String::new() }),
         op(Administer::SetAdmin { user: bob, admin: true }),
         op(Administer::Delete { user: cat, with_messages: false }),
         policy(Setting::MessageDays, 30),

@@ -39,7 +39,14 @@ fn with_credentials() -> Fixture {
     m.write(ann, request::Webhook { conversation, nickname: "Alerts", digest, seq: 0 }.prepare().unwrap());
     m.operate(request::Bot { username: "bot", digest, ..Default::default() }.prepare().unwrap());
     for user in [0, bob] {
-        m.operate(op(Invite { digest: [user as u8; 32], uses: 1, valid_ms: 1 << 30, rooms: Vec::new(), user }));
+        m.operate(op(Invite {
+            digest: [user as u8; 32],
+            uses: 1,
+            valid_ms: 1 << 30,
+            rooms: Vec::new(),
+            user,
+            label: String::new(),
+        }));
     }
     m.apply(with_password(bob, ops::add_device(77, "phone", Some([7; 32]))));
     m.apply(with_password(bob, ops::bind([1; 16], 1 << 40)));

@@ -13,7 +13,7 @@ use super::*;
 const HOUR_MS: u64 = 60 * 60 * 1000;
 
 fn invite(code: u8, uses: u64) -> Invite {
-    Invite { digest: [code; 32], uses, valid_ms: 24 * HOUR_MS, rooms: vec![], user: 0 }
+    Invite { digest: [code; 32], uses, valid_ms: 24 * HOUR_MS, rooms: vec![], user: 0, label: String::new() }
 }
 
 fn set_up(code: u8) -> EncodedOp {
