@@ -128,6 +128,10 @@ impl Cluster for Remote<'_> {
         self.client.write(Command::administer(act, user)).map(drop)
     }
 
+    fn rename(&mut self, user: u64, username: &str, name: &str) -> Result<(), CliError> {
+        self.client.write(Command::rename(user, username, name)).map(drop)
+    }
+
     fn reset(&mut self, &Person { user, bot, .. }: &Person, valid: Duration) -> Result<Credential, CliError> {
         if bot {
             let token = self.write_secret(|token| Command::set_bot_token(user, Some(token)))?;

@@ -185,6 +185,12 @@ impl Command {
     pub fn accept(code: &Secret) -> Self {
         Self::write(Request::Accept(request::Accept { invitation: code.as_str(), seq: 0 }), None)
     }
+
+    /// Sets both names of the account `user`, or with 0 the `name` of the organisation.
+    #[must_use]
+    pub fn rename(user: u64, username: &str, name: &str) -> Self {
+        Self::write(Request::Rename(request::Rename { user, username, name, seq: 0 }), None)
+    }
 }
 
 /// Digest of what a bot sends as its password. The outbox stores it, and it is not enough to log in.

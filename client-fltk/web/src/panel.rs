@@ -132,6 +132,7 @@ fn text_field(ui: Ui, shown: Memo<Form>, at: usize) -> AnyView {
     show_some(spec, move |(which, label, hint)| {
         let (id, kind) = match which {
             panel::Field::Name => ("panel-name", Kind::Text),
+            panel::Field::Username => ("panel-username", Kind::Text),
             panel::Field::Topic => ("panel-topic", Kind::Text),
             panel::Field::Reason => ("panel-reason", Kind::Text),
             panel::Field::Password => ("panel-password", Kind::Password),

@@ -33,6 +33,15 @@ pub fn run<C: Cluster>(cluster: &mut C, command: AccountCommand) -> Result<Outpu
             let text = table(TITLES.into_iter().zip(cells(&account)).map(|(title, cell)| [title.to_owned(), cell]));
             return Ok(Output { text, objects: vec![object(&account)], ..Output::default() });
         }
+        AccountCommand::Rename { user, new_name, nickname } => {
+            let mut account = cluster.account(&user.name)?;
+            let person = &mut account.person;
+            let username = new_name.unwrap_or_else(|| person.username.clone());
+            let kept = if person.nickname == person.username { &username } else { &person.nickname };
+            (person.nickname, person.username) = (nickname.unwrap_or_else(|| kept.clone()), username);
+            cluster.rename(person.user, &person.username, &person.nickname)?;
+            return Ok(sentence(&account, &format!("is the user name of {}", account.person.nickname)));
+        }
         AccountCommand::Reset { user, valid } => {
             let person = cluster.account(&user.name)?.person;
             return Ok(credential(&person.username, &cluster.reset(&person, valid)?));

@@ -26,6 +26,17 @@ pub enum AccountCommand {
     Demote(UserArg),
     /// Log out all devices of an account, and refuse its logins
     Suspend(UserArg),
+    /// Change the user name or the display name of an account
+    Rename {
+        #[command(flatten)]
+        user: UserArg,
+        /// The new user name
+        #[arg(required_unless_present = "nickname")]
+        new_name: Option<String>,
+        /// The new display name
+        #[arg(long)]
+        nickname: Option<String>,
+    },
     /// End a suspension
     Unsuspend(UserArg),
     /// Print a one-time link with which the owner chooses a new password. For a bot, replace its token
@@ -88,6 +99,11 @@ pub enum InviteCommand {
 pub enum PolicyCommand {
     /// Show the settings in effect
     Get,
+    /// Set the name of the organisation, which the first page shows
+    Name {
+        /// The name, such as "Fjord School"
+        name: String,
+    },
     /// Change a setting
     Set {
         /// The setting

@@ -30,6 +30,8 @@ pub trait Cluster {
     fn account(&mut self, name: &str) -> Result<OwnedAccountInfo, Self::Error>;
     /// Applies an act from [`AdminAct::Promote`] to [`AdminAct::EraseAccount`].
     fn administer(&mut self, act: AdminAct, user: u64) -> Result<(), Self::Error>;
+    /// Sets both names of the account `user`, or with 0 the `name` of the organisation.
+    fn rename(&mut self, user: u64, username: &str, name: &str) -> Result<(), Self::Error>;
     /// Makes a password reset link, or replaces the token of a bot.
     fn reset(&mut self, person: &OwnedPerson, valid: Duration) -> Result<Credential, Self::Error>;
 

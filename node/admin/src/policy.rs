@@ -13,6 +13,10 @@ use crate::terminal::{Output, count, escaped, table};
 /// # Errors
 /// See [`Cluster::Error`].
 pub fn run<C: Cluster>(cluster: &mut C, command: PolicyCommand) -> Result<Output, C::Error> {
+    if let PolicyCommand::Name { name } = command {
+        cluster.rename(0, "", &name)?;
+        return Ok(Output::line(json!({ "type": "done" }), &format!("The organisation is called {name}.")));
+    }
     let rooms = cluster.rooms()?;
     let PolicyCommand::Set { setting, value, room, yes } = command else { return get(cluster, &rooms) };
     let room = room.map(|room| rooms.find(&room)).transpose().map_err(C::not_found)?;

@@ -158,8 +158,8 @@ pub struct AuditRow<'a> {
     pub act: AdminAct,
     /// What it was done to.
     pub subject: Subject,
-    /// Name of the subject's room, which a deleted room does not keep.
-    pub room_name: &'a str,
+    /// Name of the subject, which a deleted room or a renamed account does not keep.
+    pub name: &'a str,
 }
 
 /// An import, finished or not; see [`crate::features::import`]. It is stored under the SHA-256 of its file.

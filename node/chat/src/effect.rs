@@ -351,6 +351,8 @@ impl Effects {
             | Change::ReportAdded(_)
             | Change::ReportDropped(_)
             | Change::Audited(_)
+            | Change::UserRenamed { .. }
+            | Change::OrganisationNamed(_)
             | Change::InvitationUsed { .. }
             | Change::ImportAdvanced { .. }
             | Change::PasswordSet { .. }

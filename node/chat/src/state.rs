@@ -34,7 +34,7 @@ pub trait Lookup {
     fn user_folded(&self, fold: &str) -> Result<Option<u64>, Self::Error>;
 
     /// Ids of the accounts whose names collide with `name` (see [`wire::names::collide`]), given its fold and skeleton
-    /// keys, in ascending order. Accounts deleted after `since_ms` count too; `u64::MAX` selects live ones only.
+    /// keys, in ascending order. So do names that were deleted or changed after `since_ms`, unless it is `u64::MAX`.
     fn users_colliding(&self, name: &str, keys: (&str, &str), since_ms: u64) -> Result<Vec<u64>, Self::Error>;
 
     /// Id of the live account with exactly this name, or else of the only one with its fold key, or else of the only one

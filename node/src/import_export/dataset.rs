@@ -53,6 +53,7 @@ pub(super) struct Dataset {
     /// Each is a person, and the person whom they have blocked.
     pub(super) blocks: Vec<(u64, u64)>,
     pub(super) policy: BTreeMap<Setting, u64>,
+    pub(super) organisation: Option<String>,
     pub(super) changes: Changes,
     /// Numbers of the direct conversations, by their people in ascending order.
     directs: BTreeMap<[u64; 2], u64>,

@@ -139,6 +139,7 @@ impl<'d> Plan<'d> {
             }
         }
         after.extend(data.policy.iter().map(|(&setting, &value)| Item::Policy { setting, value }));
+        after.extend(data.organisation.as_deref().map(Item::Organisation));
         after.append(&mut activations);
         let items = (1 + before.len() + data.timeline(0).len() + after.len()) as u64;
         let (people, conversations) = (data.people.len() as u64, data.conversations.len() as u64);

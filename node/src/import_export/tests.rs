@@ -50,6 +50,9 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
         13 => prepare(&Pin { conversation, pinned: a || b, seq }),
         14 => prepare(&Notify { conversation, notify: bits % 3, until_ms: bits, seq }),
         15 => prepare(&Block { user: other, on: a, seq }),
+        16 if b => {
+            prepare(&wire::v2::request::Rename { user: if a { other } else { 0 }, username: text, name: text, seq })
+        }
         16 if a => prepare(&SetPolicy { key: Setting::MessageDays.number(), value: bits, conversation, seq }),
         16 => prepare(&SetPolicy { key: Setting::FileQuotaMb.number(), value: bits, conversation: 0, seq }),
         17 => prepare(&Webhook { conversation, nickname: text, digest: &HEXLOWER.encode(&digest), seq }),
@@ -141,7 +144,7 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
         }
         conversations.push((summary, messages, records(&|is_block, key| !is_block && key == id)));
     }
-    let policy = Setting::ALL.map(|setting| reader.setting(setting).unwrap());
+    let policy = (Setting::ALL.map(|setting| reader.setting(setting).unwrap()), reader.organisation().unwrap());
     let webhook = reader.webhook(&[user as u8; 32]).unwrap().map(|webhook| (webhook.user, webhook.by));
     (
         format!(

@@ -183,6 +183,10 @@ impl Cluster for Manager {
         self.list(usize::MAX, |all| Action::ListInvitations { skip: all.len() as u64 })
     }
 
+    fn rename(&mut self, user: u64, username: &str, name: &str) -> Result<(), CommandError> {
+        self.ask(Action::Rename { user, username: username.to_owned(), name: name.to_owned() })
+    }
+
     fn invite(&mut self, uses: u64, valid: Duration, rooms: Vec<u64>, label: &str) -> Result<Link, CommandError> {
         self.ask(Action::Invite { uses, valid_s: valid.as_secs(), rooms, label: label.to_owned() })
     }

@@ -146,6 +146,9 @@ impl Operator<'_> {
             Action::ShowAccount { account } => json(self.account(&account).await?),
             Action::AddAccount(new) => json(self.add_account(new).await?),
             Action::Administer(request) => json(self.request(request).await?),
+            Action::Rename { user, ref username, ref name } => {
+                json(self.request(request::Rename { user, username, name, seq: 0 }).await?)
+            }
             Action::Reset { account, valid_s } => json(self.reset(&account, valid_s).await?),
             Action::TemporaryPassword { account } => json(self.temporary_password(&account).await?),
             Action::Invite { uses, valid_s, rooms, label } => json(self.invite(uses, valid_s, rooms, &label).await?),

@@ -94,6 +94,17 @@ CREATE INDEX users_admins ON users (id) WHERE admin;
 CREATE INDEX users_erasing ON users (id) WHERE erasing;
 CREATE INDEX users_by_creator ON users (creator) WHERE creator > 0;
 
+-- User names that accounts had before they were renamed.
+CREATE TABLE former_names (
+    user      INTEGER NOT NULL REFERENCES users (id),
+    name      TEXT    NOT NULL,
+    fold      TEXT    NOT NULL,
+    skeleton  TEXT    NOT NULL,
+    until_ms  INTEGER NOT NULL,
+    PRIMARY KEY (fold, user)
+) WITHOUT ROWID;
+CREATE INDEX former_names_by_skeleton ON former_names (skeleton);
+
 -- Client installations. A logged-out device keeps its row as a tombstone, until it is among a user's oldest.
 CREATE TABLE devices (
     id          INTEGER PRIMARY KEY,

@@ -1230,6 +1230,20 @@ pub struct AcceptInvitationRequest {
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct RenameRequest {
+    #[prost(uint64, tag = "1")]
+    pub user: u64,
+    #[prost(string, tag = "2")]
+    pub username: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "4")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct GetHealthRequest {}
@@ -1491,7 +1505,7 @@ pub struct Lost {
 pub struct WriteRequest {
     #[prost(
         oneof = "write_request::Write",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21"
     )]
     pub write: ::core::option::Option<write_request::Write>,
 }
@@ -1541,6 +1555,8 @@ pub mod write_request {
         AddWebhook(super::AddWebhookRequest),
         #[prost(message, tag = "20")]
         AcceptInvitation(super::AcceptInvitationRequest),
+        #[prost(message, tag = "21")]
+        Rename(super::RenameRequest),
     }
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -1819,6 +1835,7 @@ pub enum AdminAct {
     AddWebhook = 24,
     RevokeAll = 25,
     RemoveWebhook = 26,
+    Rename = 27,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1854,6 +1871,7 @@ impl AdminAct {
             Self::AddWebhook => "ADMIN_ACT_ADD_WEBHOOK",
             Self::RevokeAll => "ADMIN_ACT_REVOKE_ALL",
             Self::RemoveWebhook => "ADMIN_ACT_REMOVE_WEBHOOK",
+            Self::Rename => "ADMIN_ACT_RENAME",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1886,6 +1904,7 @@ impl AdminAct {
             "ADMIN_ACT_ADD_WEBHOOK" => Some(Self::AddWebhook),
             "ADMIN_ACT_REVOKE_ALL" => Some(Self::RevokeAll),
             "ADMIN_ACT_REMOVE_WEBHOOK" => Some(Self::RemoveWebhook),
+            "ADMIN_ACT_RENAME" => Some(Self::Rename),
             _ => None,
         }
     }
@@ -2967,6 +2986,24 @@ pub mod chat_client {
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetHealth"));
             self.inner.unary(req, path, codec).await
         }
+        pub async fn rename(
+            &mut self,
+            request: impl tonic::IntoRequest<super::RenameRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/Rename");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "Rename"));
+            self.inner.unary(req, path, codec).await
+        }
         pub async fn accept_invitation(
             &mut self,
             request: impl tonic::IntoRequest<super::AcceptInvitationRequest>,
@@ -3268,6 +3305,10 @@ pub mod chat_server {
             &self,
             request: tonic::Request<super::GetHealthRequest>,
         ) -> std::result::Result<tonic::Response<super::Health>, tonic::Status>;
+        async fn rename(
+            &self,
+            request: tonic::Request<super::RenameRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
         async fn accept_invitation(
             &self,
             request: tonic::Request<super::AcceptInvitationRequest>,
@@ -5573,6 +5614,49 @@ pub mod chat_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetHealthSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/Rename" => {
+                    #[allow(non_camel_case_types)]
+                    struct RenameSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::RenameRequest>
+                    for RenameSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::RenameRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::rename(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = RenameSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -90,6 +90,7 @@ fn grpc_messages_have_the_v2_keys() {
         webhook AddWebhookRequest,
         reauthenticate ReauthenticateRequest,
         accept AcceptInvitationRequest,
+        rename RenameRequest,
         accounts ListAccountsRequest,
         reports ListReportsRequest,
         audit GetAuditLogRequest,

@@ -112,6 +112,8 @@ fn ops_match_the_goldens() {
             password: SetPassword { password_hash },
         reauthenticate: Reauthenticate { device: 11 },
         accept: AcceptInvitation { digest: HASH },
+        rename_organisation: Rename::Organisation("Fjord School"),
+        rename_account: Rename::Account { user: 300, username: signup.username, keys: signup.keys, nickname: SetNickname { nickname: "Al", search: "al" } },
             delete_account: DeleteAccount,
             bind_address: BindAddress { address: ADDRESS, for_ms: 86_400_000 },
             open: OpenConversation { other: "bob" },

@@ -274,6 +274,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::Reauthenticate(request::Reauthenticate { password: PASSWORD }),
         Request::About(request::Nothing {}),
         Request::Accept(request::Accept { invitation: CODE, seq: 90 }),
+        Request::Rename(request::Rename { user: 2, username: "bob", name: "Bob", seq: 91 }),
     ]
 }
 

@@ -247,6 +247,7 @@ pub const KEYS: &[&str] = &[
     "label",
     "room_names",
     "accept",
+    "rename",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -100,7 +100,7 @@ messages! {
         person: Option<Person<'a>>,
         /// Id of the room that was affected; 0 for none.
         conversation: u64,
-        /// Name of that room at the time.
+        /// Name of what was affected, at the time: that room, or what was renamed.
         name: &'a str,
         /// For [`AdminAct::SetPolicy`], the number of the [`Setting`].
         key: u64,
@@ -180,6 +180,8 @@ numbered! {
         RevokeAll = 25,
         /// A webhook was removed with the account that added it.
         RemoveWebhook = 26,
+        /// An account was renamed, or else the organisation. `name` is the former user name, or the new name.
+        Rename = 27,
     }
 }
 
@@ -418,6 +420,9 @@ impl fmt::Display for AuditEntry<'_> {
                 let name = self.person.map_or("", |person| person.nickname);
                 write!(f, "{by} removed the webhook {name} from {room} by deleting the account that added it")
             }
+            AdminAct::Rename if user.is_empty() => write!(f, "{by} named the organisation {room}"),
+            AdminAct::Rename if user == room => write!(f, "{by} renamed {user}"),
+            AdminAct::Rename => write!(f, "{by} renamed {room}, who is now {user}"),
             AdminAct::Import => write!(f, "{by} began an import"),
         }
     }

@@ -239,6 +239,8 @@ requests! {
     about: About(Nothing) => about, Greeted open None;
     /// Joins the rooms of an invitation with an existing account, which takes one of its uses.
     accept: Accept(Accept<'a>) => done, LoggedIn secret IdempotentWrite, AcceptInvitation, log 32;
+    /// For administrators: renames an account or the organisation.
+    rename: Rename(Rename<'a>) => done, LoggedIn open IdempotentWrite, Rename, log 33;
 }
 
 /// One row of the table of requests.

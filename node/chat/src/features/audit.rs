@@ -25,12 +25,22 @@ pub(crate) fn require_admin<S: State>(state: &S, at: Context) -> Result<(), Reje
 
 /// Adds a row to the audit log.
 pub(crate) fn record<S: State>(state: &mut S, at: Context, act: AdminAct, subject: Subject) -> Result<(), S::Error> {
+    let room = state.room(subject.room)?;
+    record_named(state, at, act, subject, room.as_ref().map_or("", |room| &room.name))
+}
+
+/// Adds a row with the `name` that its subject has at this time.
+pub(crate) fn record_named<S: State>(
+    state: &mut S,
+    at: Context,
+    act: AdminAct,
+    subject: Subject,
+    name: &str,
+) -> Result<(), S::Error> {
     let class = match (act == AdminAct::UseResetLink, is_admin(state, at.user)?) {
         (true, _) => AuditClass::Reset,
         (false, true) => AuditClass::Admin,
         (false, false) => AuditClass::Moderation,
     };
-    let room = state.room(subject.room)?;
-    let room_name = room.as_ref().map_or("", |room| &room.name);
-    state.write(&Change::Audited(AuditRow { class, time_ms: at.time_ms, by: at.user, act, subject, room_name }))
+    state.write(&Change::Audited(AuditRow { class, time_ms: at.time_ms, by: at.user, act, subject, name }))
 }

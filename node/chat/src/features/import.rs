@@ -36,6 +36,7 @@ use crate::message::{Details, Message, References};
 use crate::op::{Cost, Op};
 use crate::resolve::free_id;
 use crate::room::{Membership, Notice, Retention, Room, RoomState, Webhook, WebhookFilter};
+use crate::rule::name_is_bounded;
 use crate::rule::{Context, Rejection, RuleResult, change_number, require};
 use crate::state::{Change, Lookup, Rows, State};
 
@@ -180,6 +181,8 @@ pub enum Item<'a> {
         /// See [`Flags::promoted_ms`](crate::admin::Flags::promoted_ms).
         promoted_ms: u64,
     },
+    /// Names the organisation, unless the cluster had accounts before the import.
+    Organisation(&'a str),
 }
 
 /// Content of [`Item::Member`].
@@ -286,6 +289,7 @@ impl Item<'_> {
             Item::Member(_) => true,
             Item::Block { person, blocked } => person != blocked,
             Item::Publish { settings, days, .. } => settings.validate() && Setting::MessageDays.accepts(days),
+            Item::Organisation(name) => name_is_bounded(name),
             Item::Policy { setting, value } => setting.accepts(value),
             Item::Activate { password_hash, reset_ms, promoted_ms, .. } => {
                 password_hash.len() <= PASSWORD_HASH_BYTES_MAX && reset_ms.max(promoted_ms) <= TIME_MS_MAX
@@ -379,6 +383,8 @@ impl<S: State> Importer<'_, S> {
                 let room = &Room { retention, changed, ..settings.replace(&was, history_from.min(last)) };
                 self.write(&Change::RoomSet { id, room, touched: Some(changed) })
             }
+            Item::Organisation(_) if self.progress.had_accounts => Ok(()),
+            Item::Organisation(name) => self.write(&Change::OrganisationNamed(name)),
             Item::Policy { setting, value } => self.set_policy(setting, value),
             Item::Activate { person, password_hash, admin, suspended, reset_ms, promoted_ms } => {
                 let id = self.user(person)?;

@@ -196,9 +196,9 @@ impl Recipient<'_> {
             Recipient::Account(other) => vec![other],
             // The name of a deleted account has no owner, and may later have a different one.
             Recipient::Name { .. } if has_deleted_member(rows, conversation)? => return Ok(true),
-            // A better match may have signed up since the first attempt, so every candidate counts.
+            // A better match may have signed up since, or the account was renamed, so every candidate counts.
             Recipient::Name { name, fold, skeleton } => {
-                let colliding = rows.users_colliding(name, (fold, skeleton), u64::MAX)?;
+                let colliding = rows.users_colliding(name, (fold, skeleton), 0)?;
                 colliding.into_iter().chain(rows.user_named(name)?).collect()
             }
         };

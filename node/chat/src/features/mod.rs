@@ -73,4 +73,5 @@ crate::op::ops! {
     webhook: webhooks::AddWebhook<'a>,
     post_webhook: webhooks::PostWebhook<'a>,
     accept: admin::AcceptInvitation,
+    rename: admin::Rename<'a>,
 }

@@ -529,4 +529,17 @@ pub enum Change<'a> {
         /// Id of the user.
         user: u64,
     },
+    /// The organisation has another name.
+    OrganisationNamed(&'a str),
+    /// An account has another user name. The former one stays reserved for a while.
+    UserRenamed {
+        /// Id of the account.
+        id: u64,
+        /// The new name.
+        name: &'a str,
+        /// Keys of the name.
+        keys: NameKeys<'a>,
+        /// Time in milliseconds since 1970.
+        time_ms: u64,
+    },
 }

@@ -343,6 +343,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("accept", request, |reply| reply.done).await
     }
 
+    async fn rename(&self, request: Request<pb::RenameRequest>) -> Answer<pb::Done> {
+        self.ask("rename", request, |reply| reply.done).await
+    }
+
     async fn get_health(&self, request: Request<pb::GetHealthRequest>) -> Answer<pb::Health> {
         self.ask("health", request, |reply| reply.health).await
     }

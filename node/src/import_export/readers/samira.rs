@@ -144,6 +144,10 @@ impl Reader {
                 )
             }
             Line::Member(member) => self.add_member(member),
+            Line::Organisation { name } => {
+                require(wire::names::check_nickname(&name).is_ok(), "invalid name")?;
+                require(self.data.organisation.replace(name).is_none(), "the name is given twice")
+            }
             Line::Policy { setting, value } => {
                 let setting =
                     Setting::ALL.into_iter().find(|known| known.name() == setting).ok_or("unknown setting")?;

@@ -60,6 +60,9 @@ pub enum Action {
         /// Seconds for which the link is valid.
         valid_s: u64,
     },
+    /// Renames an account or the organisation; see [`request::Rename`].
+    #[expect(missing_docs)]
+    Rename { user: u64, username: String, name: String },
     /// Sets a random password.
     TemporaryPassword {
         /// The account.

@@ -564,6 +564,10 @@ impl Rows for Tx<'_> {
                 self.deleted = true;
             }
             Change::InvitationUsed { digest, user } => admin::use_invitation(db, digest, user)?,
+            Change::OrganisationNamed(name) => {
+                db.write("INSERT OR REPLACE INTO organisation VALUES (0, ?1)", [name])?
+            }
+            Change::UserRenamed { id, name, keys, time_ms } => self.rename_user(id, name, keys, time_ms)?,
             Change::Audited(row) => admin::add_audit_row(db, row)?,
             Change::ImportAdvanced { digest, progress } => self.advance_import(digest, progress)?,
             Change::MessageDeleted { conversation, number, changed } => {

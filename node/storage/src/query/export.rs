@@ -43,19 +43,58 @@ pub const ROLES: [(&str, Role); 5] = [
 #[serde(tag = "type", rename_all = "kebab-case", deny_unknown_fields)]
 #[expect(missing_docs, reason = "the fields are specified with the format")]
 pub enum Line {
-    Samira { version: u32 },
+    Samira {
+        version: u32,
+    },
     Person(PersonLine),
-    Block { person: u64, blocked: u64 },
+    Block {
+        person: u64,
+        blocked: u64,
+    },
     Room(RoomLine),
-    Direct { id: u64, people: [u64; 2], created_ms: u64 },
-    Webhook { person: u64, conversation: u64, by: u64, sha256: String },
+    Direct {
+        id: u64,
+        people: [u64; 2],
+        created_ms: u64,
+    },
+    Webhook {
+        person: u64,
+        conversation: u64,
+        by: u64,
+        sha256: String,
+    },
     Message(MessageLine),
-    Deleted { conversation: u64, time_ms: u64 },
-    Reaction { conversation: u64, message: u64, emoji: String, people: Vec<u64> },
-    Notice { conversation: u64, time_ms: u64, act: u64, by: u64, person: u64, count: u64, text: String },
+    Deleted {
+        conversation: u64,
+        time_ms: u64,
+    },
+    Reaction {
+        conversation: u64,
+        message: u64,
+        emoji: String,
+        people: Vec<u64>,
+    },
+    Notice {
+        conversation: u64,
+        time_ms: u64,
+        act: u64,
+        by: u64,
+        person: u64,
+        count: u64,
+        text: String,
+    },
     Member(MemberLine),
-    Policy { setting: String, value: u64 },
-    End { lines: u64 },
+    Policy {
+        setting: String,
+        value: u64,
+    },
+    /// The name of the organisation.
+    Organisation {
+        name: String,
+    },
+    End {
+        lines: u64,
+    },
 }
 
 /// A message that somebody has written.
@@ -458,6 +497,10 @@ impl<'c> Export<'c> {
     }
 
     fn policy(&self, emit: Emit<'_>) -> Result<(), ExportError> {
+        let name = admin::organisation(self.connection)?;
+        if !name.is_empty() {
+            emit(Line::Organisation { name })?;
+        }
         for setting in Setting::ALL {
             let value = match admin::policy(self.connection, setting)? {
                 Some(_) if setting == Setting::DefaultRoom && self.unused_room.is_some() => continue,

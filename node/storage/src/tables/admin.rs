@@ -155,7 +155,7 @@ pub(crate) fn add_report(connection: &Connection, report: &Report) -> rusqlite::
 }
 
 pub(crate) fn add_audit_row(connection: &Connection, row: AuditRow<'_>) -> rusqlite::Result<()> {
-    let AuditRow { class, time_ms, by, act, subject: Subject { user, room, setting, value }, room_name } = row;
+    let AuditRow { class, time_ms, by, act, subject: Subject { user, room, setting, value }, name } = row;
     let (class, setting) = (class as u8, setting.map_or(0, Setting::number));
     let position = sql(connection.count("SELECT ifnull(max(position), 0) + 1 FROM audit WHERE class = ?1", [class])?);
     let [time_ms, by, act, user, room, setting, value] =
@@ -163,7 +163,7 @@ pub(crate) fn add_audit_row(connection: &Connection, row: AuditRow<'_>) -> rusql
     connection.write(
         "INSERT INTO audit (time_ms, by, act, user, room, setting, value, room_name, class, position)
          VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-        params![time_ms, by, act, user, room, setting, value, room_name, class, position],
+        params![time_ms, by, act, user, room, setting, value, name, class, position],
     )?;
     connection
         .write("DELETE FROM audit WHERE class = ?1 AND position <= ?2", params![class, position - sql(AUDIT_ROWS_MAX)])

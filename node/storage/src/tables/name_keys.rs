@@ -17,7 +17,10 @@ pub(crate) fn colliding(
     since_ms: u64,
 ) -> rusqlite::Result<Vec<u64>> {
     let holders = |column: &str, key: &str| {
-        let query = format!("SELECT id, name, deleted_ms FROM users WHERE {column} = ?1");
+        let query = format!(
+            "SELECT id, name, deleted_ms FROM users WHERE {column} = ?1
+             UNION ALL SELECT user, name, until_ms FROM former_names WHERE {column} = ?1"
+        );
         let mut found = connection.find_all(&query, [key], |row| {
             Ok((rows::u64_at(row, 0)?, row.get::<_, String>(1)?, row.get::<_, Option<i64>>(2)?))
         })?;

@@ -193,7 +193,12 @@ impl Administration {
                 self.reports[id as usize - 1] = None;
                 group.require_audit(&[AdminAct::DismissReport, AdminAct::DeleteReported], 0, &self.admins())?;
             }
-            Row::Audit(audit) => self.audit.push(audit),
+            Row::Audit(audit) => {
+                if audit.act == AdminAct::Rename {
+                    group.require_audit(&[audit.act], 0, &self.admins())?;
+                }
+                self.audit.push(audit);
+            }
             Row::ImportBatch { digest } if self.imports.insert(digest) => {
                 group.require_audit(&[AdminAct::Import], 0, &[])?
             }

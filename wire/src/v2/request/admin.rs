@@ -130,6 +130,18 @@ messages! {
         /// Sequence number of the write.
         seq: u64,
     }
+
+    /// Content of [`Request::Rename`].
+    Rename<'a> {
+        /// Id of the account; 0 for the organisation.
+        user: u64,
+        /// User name of the account afterwards.
+        username: &'a str,
+        /// Nickname of the account, or name of the organisation, afterwards.
+        name: &'a str,
+        /// Sequence number of the write.
+        seq: u64,
+    }
 }
 
 impl Block {

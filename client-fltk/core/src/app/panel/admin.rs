@@ -22,6 +22,8 @@ pub enum AdminScreen {
     People,
     /// One account, with its actions.
     Account(Box<AccountInfo>),
+    /// Form for the names of an account, or else for that of the organisation.
+    Rename(Option<Person>),
     /// Form for a new bot.
     NewBot,
     /// Form for a new webhook in the open room.
@@ -82,6 +84,7 @@ impl AdminScreen {
             Self::Home | Self::Invitations | Self::NewInvitation | Self::Period(_) | Self::NewReport(_) => true,
             Self::People
             | Self::Account(_)
+            | Self::Rename(_)
             | Self::NewBot
             | Self::NewWebhook
             | Self::Invitation(_)
@@ -126,6 +129,8 @@ pub enum Period {
 pub enum Action {
     /// Changes an account.
     Account(AccountAction, Person),
+    /// Gives the organisation the name in the form.
+    NameOrganisation,
     /// Creates a bot from the form.
     AddBot,
     /// Creates a webhook from the form.
@@ -165,6 +170,8 @@ pub enum AccountAction {
     Demote,
     /// Logs the user out everywhere, and refuses logins.
     Suspend,
+    /// Gives the account the names that the action's person has.
+    Rename,
     /// Ends a suspension.
     Unsuspend,
     /// Creates a password reset link.

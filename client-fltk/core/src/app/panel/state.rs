@@ -115,6 +115,8 @@ pub enum Change {
 pub enum Field {
     /// Name of the room or bot.
     Name,
+    /// User name of an account.
+    Username,
     /// Topic of the room.
     Topic,
     /// Search text for the list.
@@ -205,6 +207,7 @@ impl Status {
 #[derive(Debug, Default)]
 pub(super) struct Edits {
     pub(super) name: Option<String>,
+    pub(super) username: Option<String>,
     pub(super) topic: Option<String>,
     pub(super) public: Option<bool>,
     pub(super) history: Option<bool>,

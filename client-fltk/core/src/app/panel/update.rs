@@ -57,6 +57,7 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
             page.is_submitted = false;
             match field {
                 Field::Name => page.edits.name = Some(text),
+                Field::Username => page.edits.username = Some(text),
                 Field::Topic => page.edits.topic = Some(text),
                 Field::Uses => page.edits.uses = Some(text),
                 Field::Days => page.edits.days = Some(text),

@@ -119,6 +119,12 @@ pub const LABEL: &str = "Label";
 pub const LABEL_HINT: &str = "Optional, such as Class 7b";
 pub const INVITATION_ENDED: &str = "ended";
 pub const UNUSED: &str = "Nobody has used it yet.";
+pub const RENAME: &str = "Rename";
+pub const RENAME_ITEM: &str = "Rename…";
+pub const DONE_RENAMED: &str = "was renamed";
+pub const DISPLAY_NAME: &str = "Display name";
+pub const ORGANISATION: &str = "Organisation";
+pub const ORGANISATION_ABOUT: &str = "The name on the first page";
 
 pub fn revoke_webhook_question(name: &dyn Display) -> String {
     format!("The URL of {name} will stop working for good. Its messages stay.")
@@ -493,4 +499,10 @@ pub fn uses_left(uses: &dyn Display) -> String {
 
 pub fn and_more(count: &dyn Display) -> String {
     format!("and {count} more")
+}
+
+pub fn rename_question(name: &dyn Display, user: &dyn Display) -> String {
+    format!(
+        "Everybody will see this account as {name}. Its owner stays logged in, and logs in as {user} from now on, so tell them."
+    )
 }

@@ -123,7 +123,7 @@ pub(super) fn target<S: State>(state: &S, at: Context, user: u64) -> Result<Arc<
 
 /// Whether the administrator `by`, or 0 for an operator, may demote or suspend an account with these flags. The order of
 /// promotion decides, so somebody who has promoted themselves at an open session cannot lock the others out.
-fn outranks<S: State>(state: &S, by: u64, other: Flags) -> Result<bool, S::Error> {
+pub(super) fn outranks<S: State>(state: &S, by: u64, other: Flags) -> Result<bool, S::Error> {
     Ok(by == 0 || !other.admin || state.user(by)?.is_some_and(|own| own.flags.promoted_ms < other.promoted_ms))
 }
 

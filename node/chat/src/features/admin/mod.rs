@@ -12,11 +12,13 @@
 pub mod accounts;
 pub mod bots;
 pub mod invitations;
+pub mod names;
 pub mod policy;
 pub mod reports;
 
 pub use accounts::Administer;
 pub use bots::SetBot;
 pub use invitations::{AcceptInvitation, Invite, ResetPassword, SetUp};
+pub use names::Rename;
 pub use policy::SetPolicy;
 pub use reports::SubmitReport;

@@ -38,6 +38,23 @@ impl Tx<'_> {
         Ok(())
     }
 
+    pub(super) fn rename_user(
+        &mut self,
+        id: u64,
+        name: &str,
+        keys: NameKeys<'_>,
+        time_ms: u64,
+    ) -> rusqlite::Result<()> {
+        let reserve =
+            "INSERT OR REPLACE INTO former_names SELECT id, name, fold, skeleton, ?2 FROM users WHERE id = ?1";
+        self.connection.write(reserve, [id, time_ms].map(sql))?;
+        self.cache.users.get_mut().remove(&id);
+        self.connection.write(
+            "UPDATE users SET name = ?2, fold = ?3, skeleton = ?4, search = ?5 WHERE id = ?1",
+            params![sql(id), name, keys.fold, keys.skeleton, keys.search],
+        )
+    }
+
     pub(super) fn set_nickname(&mut self, id: u64, nickname: &str, search: &str, changed: u64) -> rusqlite::Result<()> {
         self.connection.write(
             "UPDATE users SET nickname = ?2, nickname_search = ?4, changed = ?3, shown = ?3 WHERE id = ?1",

@@ -18,7 +18,7 @@ use crate::watch::{self, messages};
 
 /// Chooses a write that only an administrator may make; `None` if the chosen one is impossible.
 pub(super) fn administer(rng: &mut Rng) -> Option<Command> {
-    Some(match rng.u8(..20) {
+    Some(match rng.u8(..21) {
         0..6 => {
             let (act, user) = on_account(rng)?;
             Command::administer(act, user)
@@ -38,6 +38,11 @@ pub(super) fn administer(rng: &mut Rng) -> Option<Command> {
         13 | 14 => match rng.choice(accounts::ids(|it| it.flags.bot)) {
             Some(bot) => Command::set_bot_token(bot, rng.bool().then(accounts::token).as_ref()),
             None => Command::add_bot(&accounts::new_name(), "", &accounts::token()),
+        },
+        // The passwords of the simulation follow from user names, so these stay.
+        18 => match prefer(rng, |_| true).filter(|_| rng.bool()) {
+            Some(user) => Command::rename(user, &accounts::credentials(user).0, "renamed"),
+            None => Command::rename(0, "", "School"),
         },
         15..18 => {
             let (setting, value) = policy(rng);

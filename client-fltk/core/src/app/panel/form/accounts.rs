@@ -43,6 +43,7 @@ pub(super) fn one(app: &App, account: &AccountInfo) -> Vec<Row> {
     let facts = strings::account_facts(&strings::calendar_day(account.created_ms), &devices);
     let mut rows = vec![entry(app, account), Row::text(facts)];
     let link = |label, action| Row::confirm_link(&app.model, label, Action::Account(action, person.clone()));
+    rows.push(Row::link(strings::RENAME_ITEM, Input::Push(AdminScreen::Rename(Some(person.clone())).into())));
     if person.user == app.model.me() {
         rows.push(link(strings::STEP_DOWN_AS_ADMINISTRATOR_ITEM, AccountAction::StepDown));
         return rows;
@@ -71,6 +72,23 @@ pub(super) fn one(app: &App, account: &AccountInfo) -> Vec<Row> {
     rows
 }
 
+pub(super) fn rename(app: &App, page: &Page, person: Option<&Person>) -> (Vec<FormField>, Vec<Row>) {
+    let field = |field, label, typed: &Option<String>, old: &str| FormField {
+        field,
+        label,
+        hint: "",
+        value: typed.as_deref().unwrap_or(old).to_owned(),
+    };
+    let fields = match person {
+        Some(old) => vec![
+            field(Field::Name, strings::DISPLAY_NAME, &page.edits.name, &old.nickname),
+            field(Field::Username, strings::USERNAME, &page.edits.username, &old.username),
+        ],
+        None => vec![field(Field::Name, strings::NAME, &page.edits.name, app.organisation())],
+    };
+    (fields, vec![Row::button(strings::SAVE, Input::Submit)])
+}
+
 pub(super) fn new_bot(page: &Page) -> (Vec<FormField>, Vec<Row>) {
     let value = page.edits.name.clone().unwrap_or_default();
     let about = strings::BOT_ABOUT;
@@ -90,6 +108,9 @@ pub(super) fn question(action: AccountAction, person: &Person) -> Question {
     let (title, button, is_danger, text) = match action {
         AccountAction::Promote => {
             (strings::promote_title(&name), strings::MAKE_ADMINISTRATOR, false, strings::promote_question(&user))
+        }
+        AccountAction::Rename => {
+            (format!("{}?", strings::RENAME), strings::RENAME, false, strings::rename_question(&name, &user))
         }
         AccountAction::Demote => {
             (format!("{}?", strings::DEMOTE), strings::DEMOTE, true, strings::demote_question(&user))

@@ -42,6 +42,8 @@ pub(super) fn title(app: &App, screen: &AdminScreen) -> String {
         AdminScreen::Home => strings::ADMINISTRATION,
         AdminScreen::People => strings::PEOPLE,
         AdminScreen::Account(account) => &account.person.nickname,
+        AdminScreen::Rename(Some(_)) => strings::RENAME,
+        AdminScreen::Rename(None) => strings::ORGANISATION,
         AdminScreen::NewBot => strings::NEW_BOT,
         AdminScreen::NewWebhook => strings::NEW_WEBHOOK,
         AdminScreen::Invitations => strings::INVITATIONS,
@@ -80,6 +82,7 @@ pub(super) fn submits(screen: &AdminScreen) -> bool {
     matches!(
         screen,
         AdminScreen::NewBot
+            | AdminScreen::Rename(_)
             | AdminScreen::NewWebhook
             | AdminScreen::NewInvitation
             | AdminScreen::Period(_)
@@ -94,6 +97,7 @@ pub(super) fn describe(app: &App, page: &Page, screen: &AdminScreen) -> (Vec<For
         AdminScreen::People => return (search(strings::SEARCH_ACCOUNTS), accounts::list(app, page)),
         AdminScreen::Rooms => return (search(strings::SEARCH_ALL_ROOMS), all_rooms(page)),
         AdminScreen::DefaultRoom => return (search(strings::SEARCH_PUBLIC_ROOMS), policy::default_room(app, page)),
+        AdminScreen::Rename(person) => return accounts::rename(app, page, person.as_ref()),
         AdminScreen::NewBot => return accounts::new_bot(page),
         AdminScreen::NewWebhook => return accounts::new_webhook(page),
         AdminScreen::NewInvitation => return invitations::new(app, page),
@@ -146,6 +150,8 @@ fn home(app: &App, listing: &Listing) -> Vec<Row> {
         Row::item(strings::REPORTS, strings::REPORTS_ABOUT, AdminScreen::Reports).tagged(open, true),
         Row::item(strings::AUDIT_LOG, strings::AUDIT_ABOUT, AdminScreen::Audit),
         Row::item(strings::CLUSTER_HEALTH, strings::HEALTH_ABOUT, AdminScreen::Health),
+        Row::item(strings::ORGANISATION, strings::ORGANISATION_ABOUT, AdminScreen::Rename(None))
+            .tagged(app.organisation(), false),
     ]);
     rows
 }
@@ -269,7 +275,12 @@ fn question(model: &Model, action: &Action) -> Option<Question> {
             let text = strings::unblock_question(&model.name(user));
             (strings::UNBLOCK_TITLE, strings::UNBLOCK, false, text)
         }
-        Action::AddBot | Action::AddWebhook | Action::Invite | Action::Set(..) | Action::Report(_) => return None,
+        Action::NameOrganisation
+        | Action::AddBot
+        | Action::AddWebhook
+        | Action::Invite
+        | Action::Set(..)
+        | Action::Report(_) => return None,
     };
     Some(Question { title: title.to_owned(), text, button, is_danger })
 }

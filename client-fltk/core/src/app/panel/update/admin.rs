@@ -17,7 +17,7 @@ use crate::app::panel::state::{Edits, Field, Listing, Screen, Status};
 use crate::app::{App, Cmd, Purpose, blocks, files, rooms, strings};
 use crate::command::{Answer, Command, Failure, Password};
 use crate::limits::DAY_MS;
-use crate::model::{Model, Role, RoomSettings, Text};
+use crate::model::{Model, Person, Role, RoomSettings, Text};
 use crate::qr;
 use crate::secret::Secret;
 
@@ -97,6 +97,7 @@ pub(super) fn query(
             Request::Policy(request::Policy { days, conversation: if period == Period::Room { open } else { 0 } })
         }
         AdminScreen::Account(_)
+        | AdminScreen::Rename(_)
         | AdminScreen::NewBot
         | AdminScreen::NewWebhook
         | AdminScreen::NewInvitation
@@ -151,6 +152,20 @@ pub(super) fn store(listing: &mut Listing, answer: Answer, is_next: bool) {
 pub(super) fn submit(app: &mut App) -> Vec<Cmd> {
     let Some(Screen::Admin(screen)) = app.panel.screen() else { return Vec::new() };
     match *screen {
+        AdminScreen::Rename(None) => act(app, Action::NameOrganisation),
+        AdminScreen::Rename(Some(ref old)) => {
+            let Some(edits) = app.panel.pages.last().map(|page| &page.edits) else { return Vec::new() };
+            let [username, nickname] = [(&edits.username, &old.username), (&edits.name, &old.nickname)]
+                .map(|(typed, old)| typed.as_ref().unwrap_or(old).trim().to_owned());
+            push(
+                app,
+                AdminScreen::Confirm(Action::Account(
+                    AccountAction::Rename,
+                    Person { username, nickname, ..old.clone() },
+                ))
+                .into(),
+            )
+        }
         AdminScreen::NewBot => act(app, Action::AddBot),
         AdminScreen::NewWebhook => act(app, Action::AddWebhook),
         AdminScreen::NewInvitation => act(app, Action::Invite),
@@ -290,6 +305,7 @@ fn command(app: &App, action: &Action, edits: &Edits, secret: Option<&Secret>) -
             match action {
                 AccountAction::Promote => administer(AdminAct::Promote),
                 AccountAction::StepDown | AccountAction::Demote => administer(AdminAct::Demote),
+                AccountAction::Rename => Command::rename(person.user, &person.username, &person.nickname),
                 AccountAction::Suspend => administer(AdminAct::Suspend),
                 AccountAction::Unsuspend => administer(AdminAct::Unsuspend),
                 AccountAction::Delete => administer(AdminAct::DeleteAccount),
@@ -299,6 +315,7 @@ fn command(app: &App, action: &Action, edits: &Edits, secret: Option<&Secret>) -
                 AccountAction::RevokeToken => Command::set_bot_token(person.user, None),
             }
         }
+        Action::NameOrganisation => Command::rename(0, "", edits.name.as_deref().unwrap_or(app.organisation()).trim()),
         Action::AddBot => match typed_name(edits) {
             "" => return Err(Status::error(strings::ENTER_A_USERNAME, Some(Field::Name))),
             username => Command::add_bot(username, "", secret()?),
@@ -436,11 +453,13 @@ pub(in crate::app) fn applied(
             | AccountAction::Demote
             | AccountAction::Suspend
             | AccountAction::Unsuspend
+            | AccountAction::Rename
             | AccountAction::RevokeToken
             | AccountAction::Delete
             | AccountAction::Erase,
             _,
         )
+        | Action::NameOrganisation
         | Action::Accept(..)
         | Action::Revoke(_)
         | Action::Room(..)
@@ -468,6 +487,7 @@ pub(in crate::app) fn applied(
     }
     let mut cmds = if app.panel.pages.len() < depth { focus_and_load(app) } else { load(app, false) };
     cmds.extend(matches!(action, Action::Set(..)).then(ask_policy));
+    cmds.extend((*action == Action::NameOrganisation).then_some(Cmd::Ask(Command::About, Purpose::About)));
     cmds
 }
 
@@ -480,6 +500,7 @@ fn is_finished(screen: &Screen, action: &Action) -> bool {
         // Sign-up can be switched to invitations from the form.
         AdminScreen::NewInvitation => *action == Action::Invite,
         AdminScreen::Account(_)
+        | AdminScreen::Rename(_)
         | AdminScreen::NewBot
         | AdminScreen::NewWebhook
         | AdminScreen::Invitation(_)
@@ -510,6 +531,7 @@ fn result(model: &Model, action: &Action) -> String {
             let predicate = match action {
                 AccountAction::Promote => strings::DONE_PROMOTED,
                 AccountAction::StepDown | AccountAction::Demote => strings::DONE_STEPPED_DOWN,
+                AccountAction::Rename => strings::DONE_RENAMED,
                 AccountAction::Suspend => strings::DONE_SUSPENDED,
                 AccountAction::Unsuspend => strings::DONE_UNSUSPENDED,
                 AccountAction::ResetLink => strings::DONE_RESET_LINK,
@@ -542,6 +564,7 @@ fn result(model: &Model, action: &Action) -> String {
         | Action::AddBot
         | Action::AddWebhook
         | Action::Invite
+        | Action::NameOrganisation
         | Action::Accept(..)
         | Action::Report(_) => strings::SAVED.to_owned(),
     }
