@@ -138,6 +138,9 @@ pub(crate) fn run(
         ChatCommand::Read { who } => {
             let mut client = connected()?;
             let (conversation, upto) = client.conversation(&who).map(|found| (found.id, found.last_number))?;
+            if client.model.is_marked_unread(conversation) {
+                client.write(Command::mark_unread(conversation, false, client.model.me()))?;
+            }
             client.ask(Command::MarkRead { conversation, upto })?;
             let acknowledged =
                 client.wait(|client| Ok(client.model.receipts_due().all(|(due, _)| due != conversation)))?;
@@ -523,8 +526,10 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
         };
         let day = found.newest().filter(|_| is_orphaned(id)).and_then(|newest| local(newest.time_ms));
         let until = day.map_or_else(String::new, |day| format!(" until {}", day.format("%Y-%m-%d %H:%M")));
+        let added =
+            model.added_by(id).map_or_else(String::new, |user| format!(" ({} added you)", for_line(&model.name(user))));
         let pinned = if is_pinned(model, id) { " (pinned)" } else { "" };
-        out.line(&format!("#{id:<4} {}{state}{pinned}{until}{unread}{newest}{more}", show::title(model, id)));
+        out.line(&format!("#{id:<4} {}{state}{pinned}{added}{until}{unread}{newest}{more}", show::title(model, id)));
     }
     Ok(())
 }

@@ -204,6 +204,7 @@ pub(crate) fn conversation(model: &Model, conversation: &Conversation) -> Value 
         "title": model.title(conversation.id),
         "members": members.collect::<Vec<_>>(),
         "pinned": is_pinned(model, conversation.id),
+        "added_by": model.added_by(conversation.id),
         "unread": model.unread(conversation.id),
         "mentions": model.mention_count(conversation.id),
         "last_number": conversation.last_number,

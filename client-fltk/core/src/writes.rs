@@ -191,6 +191,14 @@ impl Command {
     pub fn rename(user: u64, username: &str, name: &str) -> Self {
         Self::write(Request::Rename(request::Rename { user, username, name, seq: 0 }), None)
     }
+
+    /// Marks a conversation as unread for the user `me`, or removes the mark.
+    #[must_use]
+    pub fn mark_unread(conversation: u64, on: bool, me: u64) -> Self {
+        let record =
+            Record { table: request::MarkUnread::TABLE.to_owned(), key: conversation, value: if on { me } else { 0 } };
+        Self::write(Request::MarkUnread(request::MarkUnread { conversation, on, seq: 0 }), Some(record))
+    }
 }
 
 /// Digest of what a bot sends as its password. The outbox stores it, and it is not enough to log in.

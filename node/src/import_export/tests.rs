@@ -47,6 +47,7 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
         10 => ops::clear(conversation, number),
         11 => ops::nickname(text),
         12 => ops::view_limit(50 + bits as u32),
+        13 if c => prepare(&wire::v2::request::MarkUnread { conversation, on: a || b, seq }),
         13 => prepare(&Pin { conversation, pinned: a || b, seq }),
         14 => prepare(&Notify { conversation, notify: bits % 3, until_ms: bits, seq }),
         15 => prepare(&Block { user: other, on: a, seq }),

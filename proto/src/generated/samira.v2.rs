@@ -1246,6 +1246,18 @@ pub struct RenameRequest {
 #[serde(default)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
+pub struct MarkUnreadRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(bool, tag = "2")]
+    pub on: bool,
+    #[prost(uint64, tag = "3")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
 pub struct GetHealthRequest {}
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1505,7 +1517,7 @@ pub struct Lost {
 pub struct WriteRequest {
     #[prost(
         oneof = "write_request::Write",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22"
     )]
     pub write: ::core::option::Option<write_request::Write>,
 }
@@ -1557,6 +1569,8 @@ pub mod write_request {
         AcceptInvitation(super::AcceptInvitationRequest),
         #[prost(message, tag = "21")]
         Rename(super::RenameRequest),
+        #[prost(message, tag = "22")]
+        MarkUnread(super::MarkUnreadRequest),
     }
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -2986,6 +3000,26 @@ pub mod chat_client {
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetHealth"));
             self.inner.unary(req, path, codec).await
         }
+        pub async fn mark_unread(
+            &mut self,
+            request: impl tonic::IntoRequest<super::MarkUnreadRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/MarkUnread",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "MarkUnread"));
+            self.inner.unary(req, path, codec).await
+        }
         pub async fn rename(
             &mut self,
             request: impl tonic::IntoRequest<super::RenameRequest>,
@@ -3305,6 +3339,10 @@ pub mod chat_server {
             &self,
             request: tonic::Request<super::GetHealthRequest>,
         ) -> std::result::Result<tonic::Response<super::Health>, tonic::Status>;
+        async fn mark_unread(
+            &self,
+            request: tonic::Request<super::MarkUnreadRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
         async fn rename(
             &self,
             request: tonic::Request<super::RenameRequest>,
@@ -5614,6 +5652,49 @@ pub mod chat_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetHealthSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/MarkUnread" => {
+                    #[allow(non_camel_case_types)]
+                    struct MarkUnreadSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::MarkUnreadRequest>
+                    for MarkUnreadSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::MarkUnreadRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::mark_unread(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = MarkUnreadSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -91,6 +91,7 @@ fn grpc_messages_have_the_v2_keys() {
         reauthenticate ReauthenticateRequest,
         accept AcceptInvitationRequest,
         rename RenameRequest,
+        mark_unread MarkUnreadRequest,
         accounts ListAccountsRequest,
         reports ListReportsRequest,
         audit GetAuditLogRequest,

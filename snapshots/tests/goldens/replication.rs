@@ -112,6 +112,7 @@ fn ops_match_the_goldens() {
             password: SetPassword { password_hash },
         reauthenticate: Reauthenticate { device: 11 },
         accept: AcceptInvitation { digest: HASH },
+        mark_unread: MarkUnread { conversation: 9, on: true },
         rename_organisation: Rename::Organisation("Fjord School"),
         rename_account: Rename::Account { user: 300, username: signup.username, keys: signup.keys, nickname: SetNickname { nickname: "Al", search: "al" } },
             delete_account: DeleteAccount,
@@ -192,6 +193,7 @@ fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) 
         },
         Item::Reaction { conversation, number: 4, person, emoji: "👍" },
         Item::Member(import::Member {
+            marked_by: 2,
             conversation,
             person,
             role: Role::Owner,

@@ -275,6 +275,7 @@ fn requests() -> Vec<Request<'static>> {
         Request::About(request::Nothing {}),
         Request::Accept(request::Accept { invitation: CODE, seq: 90 }),
         Request::Rename(request::Rename { user: 2, username: "bob", name: "Bob", seq: 91 }),
+        Request::MarkUnread(request::MarkUnread { conversation: 8, on: true, seq: 92 }),
     ]
 }
 

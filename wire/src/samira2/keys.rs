@@ -248,6 +248,7 @@ pub const KEYS: &[&str] = &[
     "room_names",
     "accept",
     "rename",
+    "mark_unread",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -241,6 +241,8 @@ requests! {
     accept: Accept(Accept<'a>) => done, LoggedIn secret IdempotentWrite, AcceptInvitation, log 32;
     /// For administrators: renames an account or the organisation.
     rename: Rename(Rename<'a>) => done, LoggedIn open IdempotentWrite, Rename, log 33;
+    /// Marks a conversation as unread, for this user only, or removes the mark (table `unread`).
+    mark_unread: MarkUnread(MarkUnread) => done, LoggedIn open IdempotentWrite, MarkUnread, log 34;
 }
 
 /// One row of the table of requests.
@@ -593,6 +595,22 @@ messages! {
         /// For administrators: whether private and archived rooms are listed too.
         all: bool,
     }
+
+    /// Content of [`Request::MarkUnread`].
+    MarkUnread {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Whether it has the mark afterwards.
+        on: bool,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+}
+
+impl MarkUnread {
+    /// Table of the records with the marks. The key is a conversation. The value is the id of the user, or of whoever has
+    /// added them to that room.
+    pub const TABLE: &str = "unread";
 }
 
 impl Pin {

@@ -37,7 +37,12 @@ pub fn in_order(model: &Model) -> Vec<u64> {
     let mut all: Vec<_> = model.conversations.values().collect();
     all.sort_by_cached_key(|found| {
         let newest = found.newest().or_else(|| found.messages.values().rfind(|message| message.notice.is_some()));
-        Reverse((is_pinned(model, found.id), newest.map_or(0, |message| message.id), found.id))
+        Reverse((
+            is_pinned(model, found.id),
+            model.added_by(found.id).is_some(),
+            newest.map_or(0, |message| message.id),
+            found.id,
+        ))
     });
     all.into_iter().map(|found| found.id).collect()
 }

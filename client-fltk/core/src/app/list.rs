@@ -61,6 +61,9 @@ impl ListEntry {
             (_, Some(typing), _) if room.is_some() => typing,
             (_, Some(_), _) => strings::TYPING_LOWER.to_owned(),
             (_, _, Some(draft)) => strings::draft_preview(&strings::one_line(draft)),
+            _ if let Some(user) = model.added_by(id) => {
+                strings::added_you(&crate::sanitize::isolated(&model.name(user)))
+            }
             (None, ..) if room.is_some() => app.presence(id),
             (None, ..) => String::new(),
             (Some(body), ..) => match last.as_ref().and_then(RowContent::references).and_then(|it| it.files.first()) {
@@ -75,7 +78,9 @@ impl ListEntry {
             is_inactive: is_gone || found.is_left(),
             is_pinned: is_pinned(model, id),
             time: body.filter(|body| body.time_ms > 0).map(|body| strings::short(body.time_ms, app.now_ms)),
-            unread: (model.unread(id) > 0).then(|| model.unread_label(id)),
+            unread: (model.unread(id) > 0)
+                .then(|| model.unread_label(id))
+                .or_else(|| model.is_marked_unread(id).then(|| "1".to_owned())),
             preview,
             mentions: messages::mention_badge(app, id),
             is_muted: notifications::level(app, id) != NotifyLevel::All,
@@ -117,6 +122,7 @@ impl Listed<'_> {
                     model.room(id).map(|_| strings::ROOM_LOWER.to_owned()),
                     is_pinned(model, id).then(|| strings::PINNED_LOWER.to_owned()),
                     (model.unread(id) > 0).then(|| strings::unread_count(&model.unread_label(id))),
+                    model.added_by(id).map(|user| strings::added_you(&model.name(user))),
                     (model.mention_count(id) > 0).then(|| strings::mention_count(&model.mention_count(id))),
                     (notifications::level(app, id) != NotifyLevel::All).then(|| strings::MUTED_LOWER.to_owned()),
                     (!app.drafts.of(id).is_empty()).then(|| strings::DRAFT_LOWER.to_owned()),

@@ -19,6 +19,9 @@ pub(super) fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     app.prompt = None;
     app.notice = None;
     app.panel.close();
+    if app.model.is_marked_unread(id) {
+        cmds.push(Cmd::Ask(Command::mark_unread(id, false, app.model.me()), Purpose::Nothing));
+    }
     if app.chat.as_ref().is_some_and(|chat| chat.id == id) {
         cmds.push(Cmd::FocusFirst);
         return cmds;

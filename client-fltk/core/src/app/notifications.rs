@@ -87,7 +87,7 @@ pub fn level(app: &App, conversation: u64) -> NotifyLevel {
 
 /// Number of unread messages that may notify, for the title of the window and the icon of the app.
 pub fn unread_total(app: &App) -> u64 {
-    let count = |&id: &u64| match (app.model.unread(id), level(app, id)) {
+    let count = |&id: &u64| match (app.model.unread(id).max(app.model.is_marked_unread(id).into()), level(app, id)) {
         (0, _) | (_, NotifyLevel::Nothing) => 0,
         (_, NotifyLevel::Mentions) => app.model.mention_count(id) as u64,
         (unread, NotifyLevel::All) => unread,

@@ -91,6 +91,7 @@ impl Local {
             Delta::Revised { conversation, revision: Revision::Edited(OwnedEdited { sender, mentions, .. }) } => {
                 self.want_names(*conversation, mentions.iter().chain([sender]).copied().filter(|&user| user != 0));
             }
+            Delta::Record(record) => self.want_people(self.model.added_by(record.key)),
             Delta::Typing { conversation, user, .. } => self.want_names(*conversation, [*user]),
             Delta::Conversation(summary) if summary.role.is_some() => self.want_names_in(summary.conversation),
             Delta::Room { conversation, change: RoomChange::Recounted(_) } => self.want_names_in(*conversation),
@@ -128,7 +129,13 @@ impl Local {
 
     fn want_names_in(&mut self, room: u64) {
         let Some(found) = self.model.conversations.get(&room) else { return };
-        let users: BTreeSet<_> = found.messages.values().chain(&found.preview).flat_map(Message::users).collect();
+        let users: BTreeSet<_> = found
+            .messages
+            .values()
+            .chain(&found.preview)
+            .flat_map(Message::users)
+            .chain(self.model.added_by(room))
+            .collect();
         self.want_names(room, users);
     }
 

@@ -12,10 +12,11 @@ impl Model {
     pub fn notice_text(&self, message: &Message) -> Option<String> {
         let Notice { act, by, user, count } = message.notice?;
         let (text, name) = (&*isolated(&message.text), |user| isolated(&self.name(user)));
+        let first = if user == self.me() { "you".to_owned() } else { name(user) };
         let users = match count {
-            0 | 1 => name(user),
-            2 => format!("{} and 1 other", name(user)),
-            _ => format!("{} and {} others", name(user), count - 1),
+            0 | 1 => first,
+            2 => format!("{first} and 1 other"),
+            _ => format!("{first} and {} others", count - 1),
         };
         let made = |one, several| format!("made {users} {}", if count > 1 { several } else { one });
         let predicate = match Act::from_number(act)? {

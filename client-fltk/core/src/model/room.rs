@@ -7,6 +7,7 @@
 
 use serde::{Deserialize, Serialize};
 use wire::limits::ROOM_UNREAD_MAX;
+use wire::v2::request::MarkUnread;
 pub use wire::v2::room::OwnedRoom as RoomSettings;
 use wire::v2::room::Role;
 
@@ -196,6 +197,20 @@ impl Model {
     /// All rooms by id, including orphaned ones and those that the user has left.
     pub fn rooms(&self) -> impl Iterator<Item = (u64, &Room)> {
         self.conversations.values().filter_map(|found| Some((found.id, found.room.as_ref()?)))
+    }
+
+    /// Whether a conversation is marked as unread, by the user or because somebody has added them to it.
+    #[must_use]
+    pub fn is_marked_unread(&self, conversation: u64) -> bool {
+        self.record(MarkUnread::TABLE, conversation) != 0
+            && self.room(conversation).is_none_or(|room| room.role.is_member())
+    }
+
+    /// Who has added the user to a room that they have not opened since.
+    #[must_use]
+    pub fn added_by(&self, conversation: u64) -> Option<u64> {
+        Some(self.record(MarkUnread::TABLE, conversation))
+            .filter(|&user| user != self.me() && self.is_marked_unread(conversation))
     }
 
     /// Unread count for display. It is "99+" where a room has stopped counting.

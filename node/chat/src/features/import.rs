@@ -30,6 +30,7 @@ use super::pins::PINS;
 use super::revisions::{React, are_valid_mentions};
 use super::rooms::settings::Settings;
 use super::signup::Signup;
+use super::unread::UNREAD;
 use crate::admin::{ImportProgress, InvitationFilter, Subject};
 use crate::file::Attachment;
 use crate::message::{Details, Message, References};
@@ -204,12 +205,24 @@ pub struct Member {
     pub pinned: bool,
     /// When it notifies the person, as [`Notify::value`](wire::v2::request::Notify::value) encodes that.
     pub notify: u64,
+    /// Number of the person who has marked it as unread, or has added this one to the room; 0 for no mark.
+    pub marked_by: u64,
 }
 
 impl Member {
     /// A member who sees and has read all messages. The op lowers the positions to that of the last one.
     pub fn up_to_date(conversation: u64, person: u64, role: Role) -> Member {
-        Member { conversation, person, role, floor: 0, read: u64::MAX, delivered: u64::MAX, pinned: false, notify: 0 }
+        Member {
+            conversation,
+            person,
+            role,
+            floor: 0,
+            read: u64::MAX,
+            delivered: u64::MAX,
+            pinned: false,
+            notify: 0,
+            marked_by: 0,
+        }
     }
 }
 
@@ -351,7 +364,7 @@ impl<S: State> Importer<'_, S> {
                 }
                 Ok(())
             }
-            Item::Member(Member { conversation, person, role, floor, read, delivered, pinned, notify }) => {
+            Item::Member(Member { conversation, person, role, floor, read, delivered, pinned, notify, marked_by }) => {
                 let (id, user) = (self.conversation_id(conversation)?, self.user(person)?);
                 let last = self.state.last_number(id)?;
                 let [floor, read, delivered] = [floor, read, delivered].map(|position| position.min(last));
@@ -365,6 +378,7 @@ impl<S: State> Importer<'_, S> {
                 if self.is_live(user)? {
                     PINS.put(self.state, user, id, pinned.into())?;
                     CHOICES.put(self.state, user, id, notify)?;
+                    UNREAD.put(self.state, user, id, self.progress.user(marked_by).unwrap_or(0))?;
                 }
                 Ok(())
             }

@@ -26,6 +26,7 @@ pub mod rooms;
 pub(crate) mod sessions;
 pub mod settings;
 pub mod signup;
+pub mod unread;
 pub(crate) mod void;
 pub mod webhooks;
 
@@ -74,4 +75,5 @@ crate::op::ops! {
     post_webhook: webhooks::PostWebhook<'a>,
     accept: admin::AcceptInvitation,
     rename: admin::Rename<'a>,
+    mark_unread: unread::MarkUnread,
 }

@@ -347,6 +347,10 @@ impl pb::chat_server::Chat for Service {
         self.ask("rename", request, |reply| reply.done).await
     }
 
+    async fn mark_unread(&self, request: Request<pb::MarkUnreadRequest>) -> Answer<pb::Done> {
+        self.ask("mark_unread", request, |reply| reply.done).await
+    }
+
     async fn get_health(&self, request: Request<pb::GetHealthRequest>) -> Answer<pb::Health> {
         self.ask("health", request, |reply| reply.health).await
     }

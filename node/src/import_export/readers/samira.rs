@@ -219,8 +219,18 @@ impl Reader {
     }
 
     fn add_member(&mut self, member: MemberLine) -> Result<(), String> {
-        let MemberLine { conversation, person, role, floor, read, delivered, pinned, notify, muted_until_ms: until_ms } =
-            member;
+        let MemberLine {
+            conversation,
+            person,
+            role,
+            floor,
+            read,
+            delivered,
+            pinned,
+            notify,
+            muted_until_ms: until_ms,
+            marked_by,
+        } = member;
         require(
             NotifyLevel::from_number(notify).is_some() && until_ms <= Notify::UNTIL_MS_MAX,
             "notify or muted_until_ms is out of range",
@@ -232,7 +242,7 @@ impl Reader {
             Some(role) => ROLES.iter().find(|named| named.0 == role).ok_or("unknown role")?.1,
             None => Role::Member,
         };
-        let member = Member { conversation, person, role, floor, read, delivered, pinned, notify };
+        let member = Member { conversation, person, role, floor, read, delivered, pinned, notify, marked_by };
         self.data.add_member(member, format_args!("line {}", self.number));
         Ok(())
     }

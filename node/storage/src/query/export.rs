@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use wire::limits::VIEW_LIMIT_DEFAULT;
 use wire::v2::admin::Setting;
 use wire::v2::item::MENTION_ALL;
-use wire::v2::request::{Block, Notify, Pin};
+use wire::v2::request::{Block, MarkUnread, Notify, Pin};
 use wire::v2::room::Role;
 
 use super::timeline::COLUMNS;
@@ -211,6 +211,8 @@ pub struct MemberLine {
     pub notify: u64,
     #[serde(skip_serializing_if = "is_default")]
     pub muted_until_ms: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub marked_by: u64,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -481,8 +483,18 @@ impl<'c> Export<'c> {
             let record = |table| records::value(self.connection, user, table, id);
             let (pinned, Notify { notify, until_ms: muted_until_ms, .. }) =
                 (record(Pin::TABLE)? != 0, Notify::from_record(id, record(Notify::TABLE)?));
-            let line =
-                MemberLine { conversation, person, role, floor, read, delivered, pinned, notify, muted_until_ms };
+            let line = MemberLine {
+                conversation,
+                person,
+                role,
+                floor,
+                read,
+                delivered,
+                pinned,
+                notify,
+                muted_until_ms,
+                marked_by: number_in(&self.users, record(MarkUnread::TABLE)?),
+            };
             Ok((conversation != 0).then_some(Line::Member(line)))
         };
         let query = "SELECT conversation, user, cleared, read_mark, delivered_mark FROM members ORDER BY 1, 2";

@@ -223,6 +223,7 @@ impl Device {
                 messages().set_deletion((talk.id, own.number), WriteStatus::Unknown);
                 Command::delete(talk.id, vec![own.number])
             }
+            (8, Some(talk)) if talk.last_number % 2 == 1 => Command::mark_unread(talk.id, rng.bool(), shown.me()),
             (8, Some(talk)) => pin(talk.id, rng.bool()),
             _ => send(rng),
         };

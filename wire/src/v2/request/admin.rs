@@ -1,9 +1,9 @@
 //! Contents of the requests of administration (docs/wire.md, section 24).
 
+#[cfg(doc)]
 use super::Request;
 use crate::v2::List;
 use crate::v2::content::messages;
-#[cfg(doc)]
 use crate::v2::file::Attachment;
 
 messages! {

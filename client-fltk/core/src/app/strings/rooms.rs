@@ -143,3 +143,7 @@ pub fn member_is_moderator(name: &dyn Display) -> String {
 pub fn member_is_owner(name: &dyn Display) -> String {
     format!("{name} is an owner now.")
 }
+
+pub fn added_you(name: &dyn Display) -> String {
+    format!("{name} added you")
+}

@@ -14,6 +14,7 @@ use crate::admin::Subject;
 use crate::features::accounts;
 use crate::features::audit::{self, is_admin};
 use crate::features::blocks::refuse_if_blocked;
+use crate::features::unread::UNREAD;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, require};
@@ -104,6 +105,9 @@ impl Op for SetRole {
             let joins = self.role.is_member() && !was.role.is_member();
             let membership = if joins { new_member(state, id, &room, was)? } else { was };
             set_membership(state, id, user, Membership { role: self.role, ..membership })?;
+            if joins {
+                UNREAD.put(state, user, id, if user == at.user { 0 } else { at.user })?;
+            }
         }
         resize(state, id, &room, size)?;
         for &user in &overruled {

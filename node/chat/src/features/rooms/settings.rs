@@ -20,6 +20,7 @@ use crate::features::accounts;
 use crate::features::audit::{self, is_admin};
 use crate::features::blocks::refuse_if_blocked;
 use crate::features::reauthentication::require_recent_password;
+use crate::features::unread::UNREAD;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::room::{Membership, Retention, Room, RoomState};
 use crate::rule::{Context, Rejection, RuleResult, change_number, key_is_bounded, name_is_bounded, require};
@@ -136,6 +137,7 @@ impl Op for CreateRoom<'_> {
             let membership = new_member(state, id, &room, Membership::NONE)?;
             set_membership(state, id, user, Membership { role, ..membership })?;
         }
+        others.iter().try_for_each(|&user| UNREAD.put(state, user, id, at.user))?;
         let notice = add_notice(state, at, id, (Act::Created, &others, &room.name))?;
         Ok(Outcome::Posted { conversation: id, number: 1, id: notice, reach: Reach { notified: room.size, added } })
     }

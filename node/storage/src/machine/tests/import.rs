@@ -38,7 +38,17 @@ fn message(conversation: u64, person: u64, time_ms: u64, text: &str) -> Item<'_>
 }
 
 fn member(conversation: u64, person: u64, role: Role, floor: u64) -> Item<'static> {
-    Item::Member(Member { conversation, person, role, floor, read: u64::MAX, delivered: 0, pinned: false, notify: 0 })
+    Item::Member(Member {
+        marked_by: 0,
+        conversation,
+        person,
+        role,
+        floor,
+        read: u64::MAX,
+        delivered: 0,
+        pinned: false,
+        notify: 0,
+    })
 }
 
 /// An import of two people, a room and a direct conversation.
@@ -226,6 +236,7 @@ fn account_is_erased_only_after_the_import_of_its_messages() {
 fn blocks_and_pins_are_imported_and_exported() {
     let (_directory, mut m, reader) = Machine::on_disk();
     let pin = Item::Member(Member {
+        marked_by: 0,
         conversation: 2,
         person: 2,
         role: Role::Member,

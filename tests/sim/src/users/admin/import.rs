@@ -136,6 +136,7 @@ impl Source {
                 delivered: 1,
                 pinned: false,
                 notify: 0,
+                marked_by: 0,
             }));
         }
         items.push(Item::Block { person: people, blocked: people - 1 });
