@@ -1,7 +1,10 @@
 //! `chat block`, `chat unblock`, `chat blocked` and `chat report`.
 
+use std::io::{self, IsTerminal as _};
+
 use admin_cli::Cluster as _;
 use client_core::admin::SOLE_ADMIN_WARNING;
+use client_core::app::strings;
 use client_core::command::Command;
 use client_core::model::{Attachment, Person};
 use client_core::sanitize::for_line;
@@ -13,12 +16,16 @@ use crate::output::{Output, warn};
 use crate::remote::Remote;
 use crate::show::listed;
 use crate::who::Who;
-use crate::{CliError, json, room};
+use crate::{CliError, confirm, json, room};
 
 pub(crate) fn block(mut client: Client, name: &str, out: &mut Output) -> Result<(), CliError> {
     let person = room::person(&mut client, name.strip_prefix('@').unwrap_or(name))?;
     if person.user == client.model.me() {
         return Err(CliError::Refused("you cannot block yourself".to_owned()));
+    }
+    // A block destroys nothing, so scripts need no `--yes`.
+    if io::stdin().is_terminal() && !out.json {
+        confirm::by_yes(&strings::block_question(&for_line(&person.username)), "block them")?;
     }
     client.write(Command::block(person.user, true))?;
     out.done(&format!("blocked {}", for_line(&person.username)));

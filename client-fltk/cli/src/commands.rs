@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
 use client_core::app::conversations::{in_order, is_begun, is_pinned, pin};
-use client_core::command::{Answer, Command, ListedDevice};
+use client_core::command::{Answer, Command, ListedDevice, Lost};
 use client_core::format::mention_starts;
 use client_core::link::Link;
 use client_core::model::{
@@ -555,10 +555,14 @@ fn delete_account(mut client: Client, secrets: &Source, yes: bool, out: &mut Out
     let password = secrets.known("Password: ", "SAMIRA_PASSWORD")?;
     let name = client.model.account.clone().unwrap_or_default().username;
     if !yes {
-        let Answer::Count(lost) = client.ask(Command::DeleteAccount { password: password.clone(), confirm: false })?
+        let Answer::Lost(Lost { count: lost, webhooks, .. }) =
+            client.ask(Command::DeleteAccount { password: password.clone(), confirm: false })?
         else {
             return Ok(());
         };
+        if !webhooks.is_empty() {
+            warn(format_args!("these webhooks stop working: {}", for_line(&webhooks.join(", "))));
+        }
         if !io::stdin().is_terminal() {
             return Err(CliError::Usage(
                 "cannot prompt without a terminal: pass --yes to delete the account".to_owned(),
@@ -579,7 +583,7 @@ fn delete_account(mut client: Client, secrets: &Source, yes: bool, out: &mut Out
         }
     }
     match client.ask(Command::DeleteAccount { password, confirm: true })? {
-        Answer::Count(lost) if out.json => out.object(&json::count("account_deleted", lost)),
+        Answer::Lost(lost) if out.json => out.object(&json::count("account_deleted", lost.count)),
         _ => out.line(&format!("the account {} is deleted", for_line(&name))),
     }
     Ok(())

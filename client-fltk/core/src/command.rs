@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use wire::v2::Request;
 pub use wire::v2::item::OwnedDevice as ListedDevice;
+pub use wire::v2::reply::OwnedLost as Lost;
 pub use wire::v2::request::OwnedSearch as MessageSearch;
 use zeroize::Zeroizing;
 
@@ -200,7 +201,7 @@ pub enum Command {
     /// Proves the password again, after a write was refused for lack of a recent one. It holds [`Password::wire`], because
     /// programs that are attached to a profile need it too.
     Reauthenticate(Text),
-    /// Deletes the account, or only counts the unread messages that this would lose. Answered with [`Answer::Count`].
+    /// Deletes the account, or only asks what that would lose. Answered with [`Answer::Lost`].
     #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
     DeleteAccount {
         /// Password of the account.
@@ -285,8 +286,10 @@ pub enum Answer {
         /// Number of the message in the conversation; 0 if the cluster no longer remembers it.
         number: u64,
     },
-    /// Number of messages that were deleted, or that are lost with the account.
+    /// Number of messages that were deleted.
     Count(u64),
+    /// What is lost with the account.
+    Lost(Lost),
     /// Id of the conversation that was found or created.
     Opened(u64),
     /// Messages that were fetched, in the order that the command names. The model holds them too.

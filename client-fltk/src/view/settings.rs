@@ -92,7 +92,8 @@ impl Tops {
         top.log_out = top.theme + 32 + FIELD + SPACE + 8;
         top.log_out_button = top.log_out + SECTION_HEAD - sizes::LINE + lines(&leaving(app));
         top.account = top.log_out_button + FIELD + SPACE;
-        top.delete_password = top.account + SECTION_HEAD + lines(&strings::account_loss(&app.model, app.settings.loss));
+        top.delete_password =
+            top.account + SECTION_HEAD + lines(&strings::account_loss(&app.model, app.settings.loss.as_ref()));
         top.delete = top.delete_password + FIELD + under(Setting::Account);
         top.end = top.delete + FIELD + 46;
         top
@@ -324,7 +325,7 @@ fn draw(page: &Widget, ui: &Ui) {
     section(tops.account, "Delete account", "Enter your password to confirm.");
     let rgb = if app.settings.loss.is_some() { palette.danger_text } else { palette.text_dim };
     paint::lines(
-        &strings::account_loss(&app.model, app.settings.loss),
+        &strings::account_loss(&app.model, app.settings.loss.as_ref()),
         (left, rect.y + tops.account + 44),
         width,
         SMALL,

@@ -198,7 +198,7 @@ fn delete_account(ui: Ui) -> AnyView {
     });
     let content = vec![
         LAST_PASSWORD.view(feedback(ui, Setting::Account)),
-        about(ui, |app| strings::account_loss(&app.model, app.settings.loss)),
+        about(ui, |app| strings::account_loss(&app.model, app.settings.loss.as_ref())),
         field::submit(Style::Danger, state),
     ];
     field::form("row stack", move || ui.post(Msg::DeleteAccount { password: LAST_PASSWORD.value() }), content)

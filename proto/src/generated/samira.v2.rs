@@ -1502,13 +1502,15 @@ pub struct Count {
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
-#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct Lost {
     #[prost(uint64, tag = "1")]
     pub count: u64,
     #[prost(bool, tag = "2")]
     pub stale: bool,
+    #[prost(string, repeated, tag = "3")]
+    pub webhooks: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]

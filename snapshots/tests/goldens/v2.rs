@@ -354,7 +354,7 @@ fn replies() -> Vec<Reply<'static>> {
             more: false,
             stale: false,
         }),
-        Reply::Lost(reply::Lost { count: 300, stale: true }),
+        Reply::Lost(reply::Lost { webhooks: list(["Freezer"]), count: 300, stale: true }),
         Reply::Unread(reply::Unread { count: 12, stale: false }),
         Reply::Members(reply::Members {
             members: list([

@@ -39,7 +39,7 @@ super::frame::bodies! {
         /// Answers `devices` with the devices that are logged in.
         devices: Devices(Devices<'a>),
         /// Answers `delete_account` with the number of unread messages that are lost.
-        lost: Lost(Lost),
+        lost: Lost(Lost<'a>),
         /// Answers `unread` with the number of the user's unread messages.
         unread: Unread(Unread),
         /// Answers `members` with a part of a room's members.
@@ -265,11 +265,13 @@ messages! {
     }
 
     /// Content of [`Reply::Lost`].
-    Lost {
+    Lost<'a> as OwnedLost {
         /// Number of messages that the user has not read and loses with the account.
         count: u64,
         /// Whether no majority confirmed this reply.
         stale: bool,
+        /// Names of the webhooks that end with the account.
+        webhooks: List<'a, &'a str>,
     }
 
     /// Content of [`Reply::Unread`].

@@ -10,7 +10,8 @@ use crate::model::{Message, Model, is_orphaned};
 /// Label and message of the action that blocks or unblocks a user; `None` if that is not possible.
 pub fn toggle(model: &Model, user: u64) -> Option<(&'static str, Msg)> {
     let is_live = model.people.get(&user).is_some_and(|person| !person.gone);
-    let user = model.responsible_for(user);
+    let user =
+        if model.record(wire::v2::request::Block::TABLE, user) == 0 { model.responsible_for(user) } else { user };
     let (is_blocked, is_other) = (model.is_blocked(user), is_live && user != model.me());
     let is_offered = (is_other || is_blocked) && !is_orphaned(user);
     is_offered.then(|| match is_blocked {

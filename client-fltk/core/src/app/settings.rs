@@ -4,7 +4,7 @@ use wire::limits::VIEW_LIMIT_MAX;
 
 use super::{App, Cmd, Purpose, Setting, strings};
 use crate::admin::password_too_short;
-use crate::command::{Command, ListedDevice, Password};
+use crate::command::{Command, ListedDevice, Lost, Password};
 
 /// Colour theme.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -44,9 +44,8 @@ pub struct Settings {
     pub waiting: Option<Setting>,
     /// Devices that are logged in to this account.
     pub devices: Vec<ListedDevice>,
-    /// Number of unread messages that are lost with the account, once it was counted. Only then can the account be
-    /// deleted.
-    pub loss: Option<u64>,
+    /// What is lost with the account, once that is known. Only then can the account be deleted.
+    pub loss: Option<Lost>,
     /// Selected theme.
     pub theme: Theme,
     /// How this device notifies.

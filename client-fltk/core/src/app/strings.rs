@@ -199,8 +199,10 @@ pub fn known_as(model: &Model) -> String {
 }
 
 /// Explanation of what is lost with the account. `unread` is `None` until the servers have counted those messages.
-pub fn account_loss(model: &Model, unread: Option<u64>) -> String {
-    match (unread, model.orphaned().count() as u64) {
+pub fn account_loss(model: &Model, lost: Option<&crate::command::Lost>) -> String {
+    let webhooks =
+        lost.filter(|lost| !lost.webhooks.is_empty()).map(|lost| webhooks_stop(&lost.webhooks.join(", ")) + " ");
+    let messages = match (lost.map(|lost| lost.count), model.orphaned().count() as u64) {
         (None, _) => "Recipients keep the messages that you sent.".to_owned(),
         (Some(0), 0) => "No unread messages would be lost. This cannot be undone.".to_owned(),
         (Some(unread), 0) => {
@@ -211,7 +213,8 @@ pub fn account_loss(model: &Model, unread: Option<u64>) -> String {
             count(unread, "unread message"),
             count(kept, "conversation")
         ),
-    }
+    };
+    webhooks.unwrap_or_default() + &messages
 }
 
 /// Name of a device in the settings, and the line below it.

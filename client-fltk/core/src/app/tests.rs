@@ -491,8 +491,12 @@ fn account_deletion_shows_the_loss_before_confirming() {
     let delete = || Msg::DeleteAccount { password: "secret".into() };
     let cmds = update(&mut app, delete(), NOW);
     assert!(matches!(commands(&cmds)[..], [Command::DeleteAccount { confirm: false, .. }]));
-    update(&mut app, Msg::Answered(Purpose::CountUnread, Ok(Answer::Count(4))), NOW);
-    assert_eq!(app.settings.loss, Some(4));
+    update(
+        &mut app,
+        Msg::Answered(Purpose::CountUnread, Ok(Answer::Lost(crate::command::Lost { count: 4, ..Default::default() }))),
+        NOW,
+    );
+    assert_eq!(app.settings.loss.as_ref().map(|lost| lost.count), Some(4));
     assert!(update(&mut app, delete(), NOW + CONFIRM_DELAY_MS - 1).is_empty(), "nobody can have read it");
     let cmds = update(&mut app, delete(), NOW + CONFIRM_DELAY_MS);
     assert!(matches!(commands(&cmds)[..], [Command::DeleteAccount { confirm: true, .. }]));

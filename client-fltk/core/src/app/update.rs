@@ -690,7 +690,7 @@ fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, Failure>) -
         (Purpose::Devices, Ok(_)) => return vec![Cmd::Ask(Command::devices(), Purpose::Devices)],
         // An empty list shows that the devices are not known.
         (Purpose::Devices, Err(_)) => {}
-        (Purpose::CountUnread, Ok(Answer::Count(loss))) => {
+        (Purpose::CountUnread, Ok(Answer::Lost(loss))) => {
             app.settings.waiting = None;
             app.settings.result = None;
             app.settings.loss = Some(loss);

@@ -219,7 +219,9 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
     Ok(match reply.ok_or_else(unexpected)? {
         Reply::Error(error) => return Err(Failure::Refused(error.into())),
         Reply::Done(_) => Answer::Done,
-        &Reply::Lost(reply::Lost { count, .. }) | &Reply::Unread(reply::Unread { count, .. }) => Answer::Count(count),
+        Reply::About(about) => Answer::About(about.into()),
+        Reply::Lost(lost) => Answer::Lost(lost.into()),
+        &Reply::Unread(reply::Unread { count, .. }) => Answer::Count(count),
         Reply::Messages(messages) => match *command {
             Command::History { conversation, before, .. } => {
                 local.add_page(conversation, before, messages);

@@ -2,7 +2,7 @@
 
 use wire::v2::room::Act;
 
-use super::{Message, Model, Notice};
+use super::{BLOCKED_MESSAGE, Message, Model, Notice};
 use crate::sanitize::isolated;
 
 impl Model {
@@ -12,6 +12,11 @@ impl Model {
     pub fn notice_text(&self, message: &Message) -> Option<String> {
         let Notice { act, by, user, count } = message.notice?;
         let (text, name) = (&*isolated(&message.text), |user| isolated(&self.name(user)));
+        // A name or topic would be a way around the block.
+        let is_free_text = matches!(Act::from_number(act)?, Act::Renamed | Act::SetTopic);
+        if is_free_text && self.is_blocked(by) {
+            return Some(BLOCKED_MESSAGE.to_owned());
+        }
         let first = if user == self.me() { "you".to_owned() } else { name(user) };
         let users = match count {
             0 | 1 => first,

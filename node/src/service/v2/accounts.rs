@@ -350,12 +350,15 @@ pub(super) async fn run<C: Cluster>(
         }
         AccountJob::Delete { password, confirm } => {
             let auth = prove(backend, who, password, confirm).await?;
-            let Read { value: count, stale } = backend.read(who, move |reader, _| reader.unread_total(user)).await?;
+            let read =
+                backend.read(who, move |reader, _| Ok((reader.unread_total(user)?, reader.listed_account(user)?)));
+            let Read { value: (count, account), stale } = read.await?;
             if confirm {
                 written_with(&backend.write(auth, &EncodedOp::new(&DeleteAccount)).await?)?;
             }
             let update = if confirm { Update::AccountDeleted } else { Update::Nothing };
-            Ok(Done { update, ..requester.reply(Reply::Lost(Lost { count, stale })) })
+            let webhooks = account.iter().flat_map(|own| &own.webhooks).map(String::as_str).collect();
+            Ok(Done { update, ..requester.reply(Reply::Lost(Lost { count, stale, webhooks })) })
         }
     }
 }

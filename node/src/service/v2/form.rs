@@ -142,6 +142,7 @@ fn halve_list(message: &mut FromNode<'_>) -> bool {
             found.before = found.messages.last().filter(|_| is_halved).map_or(found.before, |last| last.id);
             is_halved
         }
+        reply!(Reply::Lost(lost)) => halve(&mut lost.webhooks, 0, &mut false),
         reply!(Reply::Health(health)) => halve(&mut health.problems, 1, &mut false),
         reply!(Reply::Users(page)) => halve(&mut page.people, 1, &mut false),
         reply!(Reply::Welcome(Welcome { nodes, url, .. })) => {
