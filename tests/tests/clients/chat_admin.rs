@@ -41,7 +41,7 @@ fn administrator_invites_resets_suspends_and_deletes() {
     run(&eve, &format!("--connect {invitation} signup eve")).failed(REFUSED, "chat login");
     let id = column(&ann, "admin invite create", "link", "id").remove(0);
     run(&ann, &format!("admin invite revoke {}", id.as_str().unwrap())).done();
-    assert!(column(&ann, "admin invite list", "invitation", "id").is_empty());
+    assert_eq!(column(&ann, "admin invite list", "invitation", "used_by"), [serde_json::json!(["bob"])]);
 
     let reset = line(&ann, "admin account reset bob");
     bob.with_profile("laptop").chat_with_password("a new password", &["--connect", &reset, "reset"]).done();
@@ -137,4 +137,46 @@ fn node_and_chat_print_the_same_and_leave_names_alone() {
     assert!(node("invite create --admin").starts_with("samira-node: "));
     assert!(node("account logout-all --yes").contains("`samira-node account revoke-all`"));
     cluster.finish();
+}
+
+#[test]
+fn class_joins_reports_and_is_renamed() {
+    let (cluster, [ann, bob, eve]) = signed_up(1, ["ann", "bob", "eve"]);
+    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
+    run(&ann, "admin policy set password-length 10").done();
+    let new = Terminal::new(&cluster, "new", 0);
+    new.chat_with_password("nine nine", &["signup", "new"]).failed(USAGE, "at least 10");
+    new.chat_with_password("qwertyuiop", &["signup", "new"]).failed(REFUSED, "too easy to guess");
+
+    run(&ann, "room create 7b").done();
+    let join = &format!("room join {}", line(&ann, "admin invite create --room 7b --uses 5 --label class"));
+    for _ in 0..2 {
+        run(&bob, join).done();
+    }
+    assert_eq!(column(&ann, "admin invite list", "invitation", "uses"), [4]);
+    run(&ann, "room remove 7b bob").done();
+    run(&bob, join).failed(REFUSED, "");
+    run(&ann, "room add 7b eve").done();
+    assert!(line(&eve, "conversations").contains("(ann added you)"));
+    run(&ann, "room remove 7b eve --ban").done();
+    run(&eve, join).failed(REFUSED, "banned");
+
+    let directory = tempfile::tempdir().unwrap();
+    let (path, saved) = (directory.path().join("proof.txt"), directory.path().join("proof (2).txt"));
+    std::fs::write(&path, "proof").unwrap();
+    run(&eve, &format!("report bob rude --file {}", path.display())).done();
+    run(&ann, &format!("admin reports get 1 -o {}", directory.path().display())).done();
+    assert_eq!(std::fs::read(saved).unwrap(), b"proof");
+
+    run(&eve, "admin policy name Mine").failed(REFUSED, "administrator");
+    run(&ann, "admin account rename bob EVE").failed(REFUSED, "");
+    run(&ann, "admin account rename bob robert").done();
+    assert_eq!(column(&bob, "status", "status", "username"), ["robert"]);
+    run(&new, "signup bob").failed(REFUSED, "");
+    run(&ann, "admin account rename robert bob").done();
+
+    run(&bob, "room create abandoned").done();
+    run(&bob, "room leave abandoned --yes").done();
+    run(&ann, "room unarchive abandoned").done();
+    run(&ann, "admin owner abandoned eve").done();
 }
