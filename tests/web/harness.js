@@ -37,7 +37,7 @@ async function enter(page, action, name) {
   await page.getByLabel("Username", { exact: true }).fill(name);
   await page.getByLabel("Password", { exact: true }).fill(PASSWORD);
   await button.click();
-  await conversations(page).waitFor();
+  await conversations(page).or(composer(page)).first().waitFor();
 }
 
 /** Locator of the list of conversations. */

@@ -71,7 +71,7 @@ test("a teacher sees the picture that a pupil has reported, after its sender has
   const attach = async (page, opener, name) => {
     const [chooser, buffer] = await Promise.all([page.waitForEvent("filechooser"), page.screenshot(), opener.click()]);
     await chooser.setFiles({ name, mimeType: "image/png", buffer });
-    await page.getByText(/\d kB/).last().waitFor();
+    await page.locator(".staged-file, .row").filter({ hasText: name, visible: true }).getByText(/\d kB/).waitFor();
   };
 
   const [his, hers] = [await open("bully"), await open("victim")];

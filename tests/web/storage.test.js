@@ -84,7 +84,7 @@ test("storage", async (t) => {
     await waitFor("the logout", async () => (await countDevices()) === 1);
     assert.ok(await page.getByLabel("This is a shared computer").isChecked());
     await logIn(page, "dan");
-    assert.deepEqual(await withRows(page, (rows) => rows.getAllKeys()), ["epoch", "format"]);
+    assert.deepEqual(await withRows(page, (rows) => rows.getAll()), before);
   });
 
   await t.test("a revoked browser erases its history, and sends only what its owner confirms", async (t) => {

@@ -185,7 +185,7 @@ proptest! {
 
 #[test]
 fn every_op_is_drawn_or_known_not_to_be_exported() {
-    let drawn = (0..40).flat_map(|kind| [0, 40, 41].map(|bits| draw([kind, 1, 1, 1, bits], 0).raw().tag));
+    let drawn = (0..40).flat_map(|kind| [0, 6, 40, 41].map(|bits| draw([kind, 1, 1, 1, bits], 0).raw().tag));
     let known = BTreeSet::from_iter(drawn.chain(NOT_DRAWN.split_whitespace().map(tag_of)));
     for name in OPS.iter().flatten() {
         assert!(known.contains(&tag_of(name)), "add `{name}` to `draw`, and export what it stores");

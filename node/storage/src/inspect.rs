@@ -87,7 +87,7 @@ impl Inspector {
 
     /// All stored or sent files, by ascending id.
     pub fn files(&self) -> Result<Vec<File>, OpenError> {
-        self.result(files::select(&self.connection, "stored ORDER BY id", []))
+        self.result(files::stored(&self.connection))
     }
 
     /// The CAs recorded in the log, oldest first. Empty before the first CA rotation.

@@ -411,7 +411,7 @@ fn grpc_account_works_in_every_dialect() {
     let address = node.address();
     run(async {
         let mut original = grpc::legacy(address).await;
-        for (name, password) in [("alice", password("alice")), ("bob", typed("bob"))] {
+        for (name, password) in [("alice", password("alice")), ("bob", typed("the password of bob"))] {
             grpc::sign_up(&mut original, name, password).await;
         }
     });
@@ -423,7 +423,7 @@ fn grpc_account_works_in_every_dialect() {
     let conversation = alice.open("bob").unwrap();
     alice.send_text(conversation, "over samira").unwrap();
     run(async {
-        let mut bob = Caller::log_in_with(address, "bob", typed("bob")).await;
+        let mut bob = Caller::log_in_with(address, "bob", typed("the password of bob")).await;
         let unread = pb::NextUnreadRequest { conversation, after: 0 };
         let unread = bob.calls.next_unread(bob.with(unread)).await.unwrap().into_inner();
         assert_eq!(unread.messages[0].text, "over samira");

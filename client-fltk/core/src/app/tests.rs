@@ -202,17 +202,17 @@ fn login_errors_appear_at_their_field() {
     assert_eq!(field(&app), Some(LoginField::Password));
     assert!(enter(&mut app, &"x".repeat(65), "x").is_empty());
     assert_eq!(field(&app), Some(LoginField::Username));
-    let cmds = enter(&mut app, " me ", "secret");
+    let cmds = enter(&mut app, " me ", "long enough");
     assert!(matches!(commands(&cmds)[..], [Command::SignUp { username, .. }] if username == "me"));
-    assert!(enter(&mut app, "me", "secret").is_empty(), "one at a time");
+    assert!(enter(&mut app, "me", "long enough").is_empty(), "one at a time");
     update(&mut app, Msg::Answered(Purpose::Login, refused(Code::NameTaken, "taken")), NOW);
     assert_eq!(field(&app), Some(LoginField::Username));
     update(&mut app, Msg::SwitchLoginForm, NOW);
     assert_eq!((field(&app), app.login.is_signup), (None, false));
-    enter(&mut app, "me", "secret");
+    enter(&mut app, "me", "long enough");
     update(&mut app, Msg::Answered(Purpose::Login, refused(Code::BadCredentials, "no")), NOW);
     assert_eq!(field(&app), Some(LoginField::Password));
-    enter(&mut app, "me", "secret");
+    enter(&mut app, "me", "long enough");
     update(&mut app, Msg::Answered(Purpose::Login, Err(Failure::Offline("nobody answers".into()))), NOW);
     assert_eq!(app.login.error, Some((LoginField::Form, "Nobody answers.".into())));
 }

@@ -246,6 +246,7 @@ impl Model {
     pub fn is_settled(&self, conversation: u64) -> bool {
         let is_outdated = self.room(conversation).is_some_and(|room| room.role.is_member() && room.outdated);
         !is_outdated
+            && self.added_by(conversation).is_none_or(|user| self.people.contains_key(&user))
             && !self
                 .conversations
                 .get(&conversation)

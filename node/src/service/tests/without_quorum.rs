@@ -124,7 +124,7 @@ async fn messages_are_returned_even_if_the_receipt_cannot_be_stored() {
 }
 
 /// Digest of another password.
-const OTHER_PASSWORD: &str = "5994471abb01112afcc18159f6cc74b4f511b99806da59b3caf5a9c173cacfc5";
+const OTHER_PASSWORD: &str = "84b36ffae70a4eb6c6d93ab64aca18ee49af9146dedab2c3a478e111fc1b2fb0";
 
 #[tokio::test]
 async fn not_found_without_a_quorum_is_retryable() {

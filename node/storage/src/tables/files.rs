@@ -12,6 +12,11 @@ pub(crate) fn select(connection: &Connection, condition: &str, params: impl Para
     connection.find_all(&query, params, file_at)
 }
 
+/// The files that a majority has had, all as [`Stage::Stored`]. It reads only columns that pre-release backups have too.
+pub(crate) fn stored(connection: &Connection) -> rusqlite::Result<Vec<File>> {
+    connection.find_all("SELECT id, owner, size, sha256, 1, 0 FROM files WHERE stored ORDER BY id", [], file_at)
+}
+
 fn file_at(row: &Row<'_>) -> rusqlite::Result<File> {
     let stage = match (row.get(4)?, row.get(5)?) {
         (false, _) => Stage::Open,

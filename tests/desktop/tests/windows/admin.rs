@@ -33,7 +33,7 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
     let first = json_answer(&cluster.nodes[0].cli(&["invite", "create", "--admin", "--json"])).unwrap();
     let ann = open("ann", &[first["link"].as_str().unwrap()], 0);
     hear("Samira. Create the administrator account");
-    say(&ann, "ann\tchalk");
+    say(&ann, "ann\t\tchalk and talk");
     ann.wait_title("Administration – Samira");
     press("Invite people");
     press("Require an invitation");
@@ -46,7 +46,7 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
     hear("Paste your invitation");
     say(&bob, &invitation);
     hear("Samira. You are invited by ann");
-    say(&bob, "bob\tforgotten");
+    say(&bob, "bob\t\tsoon forgotten");
     wait_until("Bob to be in the default room", || held(bob.profile()).rooms().count() == 1);
     bob.quit();
 
@@ -59,7 +59,7 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
     let reset = hear("Link: ");
     let bob = open("bob-at-home", &[&reset], 1120);
     hear("Samira. Choose a new password for bob");
-    say(&bob, "remembered");
+    say(&bob, "well remembered");
     hear("bob, connected");
 
     press("Done");
@@ -69,7 +69,7 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
     hear("Samira. This account is suspended: ");
     assert!(held(bob.profile()).is_empty() && !reader.press("Read offline"));
     bob.focus();
-    say(&bob, "remembered");
+    say(&bob, "well remembered");
     hear("This account is suspended. Contact an administrator.");
 
     ann.focus();
@@ -98,7 +98,7 @@ fn administrator_sees_a_dead_server_without_opening_a_conversation() {
     ann.focus();
     let hear = |start: &str| wait_until(start, || reader.elements().iter().any(|one| one.name.starts_with(start)));
     hear("Samira. Create the administrator account");
-    say(&ann, "ann\tchalk");
+    say(&ann, "ann\t\tchalk and talk");
     hear("Server n3 is down.");
     wait_until("the details", || reader.press("Details"));
     ann.wait_title("Cluster health – Samira");

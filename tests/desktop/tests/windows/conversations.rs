@@ -34,14 +34,14 @@ pub(crate) fn open_login_page<'s>(screen: &'s Screen, profile: &Path, cluster: &
     window
 }
 
-/// Fills in the form of the login page. The password is the name, as on the devices of other tests.
+/// Fills in the form of the login page. The password is that of the devices of other tests.
 pub(crate) fn sign_up(window: &Window<'_>, name: &str, nickname: &str) {
     let before = window.picture().at(SIDEBAR.0, SIDEBAR.1);
     window.write(name);
     window.press("Tab");
     window.write(nickname);
     window.press("Tab");
-    window.write(name);
+    window.write(&format!("the password of {name}"));
     window.press("Return");
     wait_until("the main page", || window.picture().at(SIDEBAR.0, SIDEBAR.1) != before);
 }
@@ -56,7 +56,7 @@ fn log_in(window: &Window<'_>, name: &str) {
     let before = window.picture().at(SIDEBAR.0, SIDEBAR.1);
     window.write(name);
     window.press("Tab");
-    window.write(name);
+    window.write(&format!("the password of {name}"));
     window.press("Return");
     wait_until("the main page", || window.picture().at(SIDEBAR.0, SIDEBAR.1) != before);
 }

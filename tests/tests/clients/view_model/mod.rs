@@ -76,7 +76,11 @@ impl Run {
         let (cluster, mut rng) = (Cluster::start(1), Rng::with_seed(seed));
         let node = &cluster.nodes[0];
         let mut window = Window::open(&cluster.profile("zoe"), Some(link(node)));
-        window.post(Msg::Enter { username: "zoe".into(), nickname: String::new(), password: "zoe".into() });
+        window.post(Msg::Enter {
+            username: "zoe".into(),
+            nickname: String::new(),
+            password: "the password of zoe".into(),
+        });
         window.wait("the sign-up", |window| window.app.model.synced);
         window.post(Msg::ViewLimit(rng.u8(1..7).to_string()));
         let mut peers = PEERS.map(|name| Device::new_user(node, name));

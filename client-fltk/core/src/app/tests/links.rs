@@ -21,7 +21,7 @@ fn open_link(mut app: App, outcome: Result<Answer, Failure>) -> App {
 }
 
 fn submit(app: &mut App) -> Vec<Cmd> {
-    update(app, Msg::Enter { username: "cy".into(), nickname: String::new(), password: "pw".into() }, NOW)
+    update(app, Msg::Enter { username: "cy".into(), nickname: String::new(), password: "long enough".into() }, NOW)
 }
 
 fn log_in(app: &mut App, admin: bool) {
@@ -35,8 +35,8 @@ fn invitation_asks_for_a_name_and_a_password_and_survives_a_taken_name() {
     let mut app =
         open_link(started(Model::default()), found(Invitation { by: Some(person(BO)), ..Default::default() }));
     let view = app.login_view();
-    assert_eq!((view.head.as_str(), view.has_username, view.has_nickname), ("You are invited by u2", true, false));
-    let (password, invitation) = (Password::of("pw"), Some(code()));
+    assert_eq!((view.head.as_str(), view.has_username, view.has_nickname), ("You are invited by U2", true, true));
+    let (password, invitation) = (Password::of("long enough"), Some(code()));
     let expected = Command::SignUp { username: "cy".into(), nickname: String::new(), password, invitation };
     assert_eq!(commands(&submit(&mut app)), [&expected]);
     update(&mut app, Msg::Answered(Purpose::Login, refused(Code::NameTaken, "")), NOW);
@@ -59,7 +59,7 @@ fn reset_link_works_while_its_owner_is_logged_in_but_not_for_another_account() {
     assert!(other.page() == Page::Main && other.notice.unwrap().contains("another account"));
     let mut app = open_link(app(), reset(ME));
     assert_eq!((app.page(), app.login_view().head.as_str()), (Page::Login, "Choose a new password for u1"));
-    let expected = Command::Reset { code: code(), username: "u1".into(), password: Password::of("pw") };
+    let expected = Command::Reset { code: code(), username: "u1".into(), password: Password::of("long enough") };
     assert_eq!(commands(&submit(&mut app)), [&expected]);
     log_in(&mut app, false);
     assert_eq!(app.page(), Page::Main);

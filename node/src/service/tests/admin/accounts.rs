@@ -23,15 +23,15 @@ async fn only_the_newest_reset_link_works_and_only_once() {
     }
     let found = node.anonymously("invitation", json!({"invitation": "newer"})).await;
     assert_eq!(found["invitations"]["invitations"][0]["person"]["username"], "ann");
-    assert_eq!(code(&node.anonymously("reset", reset("older", "new")).await), 225);
-    let session = node.anonymously("reset", reset("newer", "new")).await["session"].take();
+    assert_eq!(code(&node.anonymously("reset", reset("older", "a new password")).await), 225);
+    let session = node.anonymously("reset", reset("newer", "a new password")).await["session"].take();
     assert!(session["user"] == ann.id && int(&session["reset_ms"]) > 0, "{session}");
     assert_eq!(code(&node.anonymously("reset", reset("newer", "other")).await), 225);
 
     node.settle().await;
     assert!(node.farewell(ann).contains("reset with a link"));
     assert!(node.try_login("ann", PASSWORD).await["session"].is_null());
-    assert_eq!(node.try_login("ann", &sha256("new")).await["session"]["reset_ms"], session["reset_ms"]);
+    assert_eq!(node.try_login("ann", &sha256("a new password")).await["session"]["reset_ms"], session["reset_ms"]);
 }
 
 #[tokio::test]
@@ -39,9 +39,9 @@ async fn own_password_change_voids_the_reset_link_and_ends_the_warning() {
     let (mut node, [admin, ann]) = Node::with_admin(Rates::OFF, ["admin", "ann"]).await;
     node.invite(admin, "used", json!({"user": ann.id})).await;
     let client = node.server.greet(Codec::Json2).await;
-    node.server.request(client, "reset", reset("used", "new")).await;
+    node.server.request(client, "reset", reset("used", "a new password")).await;
     node.invite(admin, "void", json!({"user": ann.id})).await;
-    let change = json!({"password": sha256("new"), "new_password": PASSWORD});
+    let change = json!({"password": sha256("a new password"), "new_password": PASSWORD});
     assert_eq!(code(&node.server.request(client, "password", change).await), 0);
     assert_eq!(code(&node.anonymously("reset", reset("void", "stolen")).await), 225);
     let session = node.try_login("ann", PASSWORD).await["session"].take();
@@ -64,8 +64,8 @@ async fn reset_lifts_the_lockout_on_another_node_once() {
     };
     lock_out().await;
     node.invite(admin, "link", json!({"user": ann.id})).await;
-    assert_eq!(code(&node.anonymously("reset", reset("link", "new")).await), 0);
-    assert!(is_right("new").await);
+    assert_eq!(code(&node.anonymously("reset", reset("link", "a new password")).await), 0);
+    assert!(is_right("a new password").await);
     lock_out().await;
 }
 

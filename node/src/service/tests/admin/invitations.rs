@@ -31,7 +31,7 @@ async fn one_use_survives_a_lookup_and_a_taken_name_and_admits_one_of_two_racers
     let found = node.anonymously("invitation", json!({"invitation": "code"})).await;
     let found = &found["invitations"]["invitations"][0];
     assert_eq!(found["by"]["username"], "ann");
-    assert!(["uses", "conversations", "person", "admin"].iter().all(|key| found[key].is_null()), "{found}");
+    assert!(["uses", "label", "usernames", "person", "admin"].iter().all(|key| found[key].is_null()), "{found}");
     assert_eq!(code(&node.anonymously("signup", invited("ann", "code")).await), 204);
 
     let racers = [node.server.greet(Codec::Json2).await, node.server.greet(Codec::Samira2).await];

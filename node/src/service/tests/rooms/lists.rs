@@ -105,5 +105,5 @@ async fn conversation_list_pages_through_rooms_and_direct_conversations() {
         assert_eq!(node.summary(bob, expected).await["conversation"], expected);
     }
     node.write(bob, "pin", json!({"conversation": two, "pinned": true})).await;
-    assert_eq!(node.sync(bob, 0, 0).await[0]["records"], json!([{"table": "pins", "key": two, "value": 1}]));
+    assert_eq!(node.sync(bob, 0, 0).await[0]["records"][3], json!({"table": "pins", "key": two, "value": 1}));
 }

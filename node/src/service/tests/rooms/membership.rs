@@ -293,9 +293,11 @@ async fn clients_without_rooms_see_none() {
     node.mark_read(bob, room, 1).await;
     node.set_role(ann, room, &[bob], Role::Moderator).await;
     for device in old {
-        assert_eq!(node.pushed(device), json!([]));
+        // Records go to all devices of a user, which ignore the tables that they do not know.
+        let records = json!([{"table": "unread", "key": room, "value": ann.id}]);
+        assert_eq!(node.pushed(device), json!([{"update": {"cursor": 5, "records": records}}]));
         let cursor = node.last_change();
-        assert_eq!(node.sync(device, 1, 0).await, json!([{"cursor": cursor}]));
+        assert_eq!(node.sync(device, 1, 0).await, json!([{"cursor": cursor, "records": records}]));
         assert!(summaries(&node.sync(device, 0, 0).await).is_empty());
         assert_eq!(node.get(device, "conversations", json!({})).await, json!({}));
         assert_eq!(node.get(device, "unread", json!({})).await, json!({}));

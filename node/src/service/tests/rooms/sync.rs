@@ -71,7 +71,8 @@ async fn room_that_changes_between_two_chunks_is_not_lost() {
     for _ in 0..3 {
         rooms.push(node.create(ann, json!({"name": "team"}), &[bob]).await);
     }
-    let first = node.get(bob, "sync", json!({"limit": 1})).await;
+    // The first room, and its unread mark.
+    let first = node.get(bob, "sync", json!({"limit": 2})).await;
     assert!(first["more"] == true && summaries(&first)[0]["conversation"] == rooms[0], "{first}");
     node.set_role(ann, rooms[0], &[bob], Role::Out).await;
     node.post(ann, rooms[1], "moved").await;

@@ -43,9 +43,10 @@ pub(super) fn one(app: &App, account: &AccountInfo) -> Vec<Row> {
     let facts = strings::account_facts(&strings::calendar_day(account.created_ms), &devices);
     let mut rows = vec![entry(app, account), Row::text(facts)];
     let link = |label, action| Row::confirm_link(&app.model, label, Action::Account(action, person.clone()));
-    rows.push(Row::link(strings::RENAME_ITEM, Input::Push(AdminScreen::Rename(Some(person.clone())).into())));
+    let rename = Row::link(strings::RENAME_ITEM, Input::Push(AdminScreen::Rename(Some(person.clone())).into()));
     if person.user == app.model.me() {
         rows.push(link(strings::STEP_DOWN_AS_ADMINISTRATOR_ITEM, AccountAction::StepDown));
+        rows.push(rename);
         return rows;
     }
     if account.admin {
@@ -55,6 +56,7 @@ pub(super) fn one(app: &App, account: &AccountInfo) -> Vec<Row> {
             true => link(strings::END_SUSPENSION_ITEM, AccountAction::Unsuspend),
             false => link(strings::SUSPEND_ITEM, AccountAction::Suspend),
         });
+        rows.push(rename);
         return rows;
     }
     if account.suspended {
@@ -66,6 +68,7 @@ pub(super) fn one(app: &App, account: &AccountInfo) -> Vec<Row> {
         rows.push(link(strings::RESET_PASSWORD_ITEM, AccountAction::ResetLink));
         rows.push(link(strings::MAKE_ADMINISTRATOR_ITEM, AccountAction::Promote));
     }
+    rows.push(rename);
     rows.extend((!account.suspended).then(|| link(strings::SUSPEND_ITEM, AccountAction::Suspend)));
     rows.push(link(strings::DELETE_ACCOUNT_ITEM, AccountAction::Delete));
     rows.push(link(strings::DELETE_ACCOUNT_AND_MESSAGES_ITEM, AccountAction::Erase));

@@ -111,15 +111,16 @@ fn invitation_is_validated_sent_once_and_shown_again_from_the_list() {
 
     choose(&mut app, "Done");
     let cmds = choose(&mut app, "Invitations");
-    let invitation = |digest, uses| Invitation { digest, uses, ..Invitation::default() };
+    let invitation =
+        |digest, uses| Invitation { digest, uses, label: format!("Class of {uses}"), ..Invitation::default() };
     let listed = vec![invitation(secret().digest(), 40), invitation("other".into(), 1)];
     answer(&mut app, &cmds, Ok(Answer::Invitations(page(listed, false))));
-    choose(&mut app, "Invitation, 40 uses left");
+    choose(&mut app, "Class of 40");
     choose(&mut app, "Show link and QR code");
     assert_eq!(quote(&app), Some(link));
     input(&mut app, Input::Back);
     input(&mut app, Input::Back);
-    choose(&mut app, "Invitation, 1 use left");
+    choose(&mut app, "Class of 1");
     assert!(!has(&app, "Show link and QR code"));
     choose(&mut app, "Revoke link…");
     assert_eq!(commands(&choose_at(&mut app, "Revoke link", LATER)), [&Command::revoke_invitation("other")]);
@@ -251,10 +252,13 @@ fn account_offers_only_the_actions_that_apply() {
     };
     let bot = crate::model::Person { bot: true, ..person(BO) };
     assert_eq!(actions(bo()), ["Reset password…", "Make administrator…"]);
-    assert_eq!(actions(AccountInfo { suspended: true, ..bo() }), ["End suspension…", "Delete account…"]);
+    assert_eq!(actions(AccountInfo { suspended: true, ..bo() }), ["End suspension…", "Rename…"]);
     assert_eq!(actions(AccountInfo { person: bot, ..bo() }), ["Replace token…", "Revoke token…"]);
     assert_eq!(actions(AccountInfo { admin: true, ..bo() }), ["Remove as administrator…", "Suspend…"]);
-    assert_eq!(actions(AccountInfo { admin: true, person: person(ME), ..bo() }), ["Step down as administrator…"]);
+    assert_eq!(
+        actions(AccountInfo { admin: true, person: person(ME), ..bo() }),
+        ["Step down as administrator…", "Rename…"]
+    );
 }
 
 #[test]
@@ -374,7 +378,7 @@ fn direct_conversation_is_reported_blocked_and_unblocked() {
 
     update(&mut app, Msg::Tab(Tab::Settings), NOW);
     input(&mut app, Input::Show(AdminScreen::Blocked.into()));
-    choose(&mut app, "U2");
+    choose(&mut app, "u2");
     let cmds = choose_at(&mut app, "Unblock", LATER);
     assert_eq!(commands(&cmds), [&Command::block(BO, false)]);
     answer(&mut app, &cmds, Ok(Answer::Done));
