@@ -34,7 +34,6 @@ test("an invited user writes in a room on a phone, and goes on after the page's 
   await page.getByText("You are invited").waitFor();
   await signUp(page, "pupil");
   assert.equal(page.url(), `${first.url}/`, "the code stays in the address bar");
-  await openConversation(page, "Class 7b");
   await send(page, "Good morning");
   await teacher.waitForText(room, "Good morning");
 
@@ -95,8 +94,9 @@ test("a user's session", async (t) => {
     const [topic, text] = ['"><svg onload=alert(2)>', "<script>alert(3)</script> &amp; <i>x</i>"];
     const eve = await cluster.user("eve", undefined, { nickname });
     await eve.send(await eve.createRoom(name, [ann], { topic }), text);
-    await conversations(page).getByText(`${nickname}: ${text}`, { exact: true }).waitFor();
+    await conversations(page).getByText(`${nickname} added you`, { exact: true }).waitFor();
     await openConversation(page, name);
+    await conversations(page).getByText(`${nickname}: ${text}`, { exact: true }).waitFor();
     await message(page, text).getByText(`${nickname} (@eve)`, { exact: true }).waitFor();
     await button(page, "Members").click();
     const members = await panel(page, "Members");

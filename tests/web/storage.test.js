@@ -69,6 +69,8 @@ test("storage", async (t) => {
   await t.test("a login on a shared computer stores nothing, and ends with its tab", async (t) => {
     const page = await (await startBrowser(t)).open(cluster.url);
     await page.getByLabel("This is a shared computer").check();
+    // The first page has stored which cluster this is.
+    const before = await withRows(page, (rows) => rows.getAll());
     await signUp(page, "dan");
     await bob.send("dan", "private");
     await openConversation(page, "bob");
@@ -77,7 +79,7 @@ test("storage", async (t) => {
     const other = await cluster.device("dan");
     const countDevices = async () => (await other.ask("devices")).devices.length;
     assert.equal(await countDevices(), 2);
-    assert.deepEqual(await withRows(page, (rows) => rows.getAllKeys()), ["epoch", "format"]);
+    assert.deepEqual(await withRows(page, (rows) => rows.getAll()), before);
 
     await page.reload();
     await page.getByLabel("Username", { exact: true }).waitFor();

@@ -76,7 +76,7 @@ pub struct Report {
     pub conversation: u64,
     /// Number of the message in it; 0 for a room or a person.
     pub number: u64,
-    /// Id of the user who is responsible: the sender, the creator of a webhook, the owner of the room, or the person.
+    /// Id of the user who is responsible: the sender, the creator of a webhook, whoever named the room, or the person.
     pub sender: u64,
     /// Text of the message, which is empty if it was deleted; the name and topic of the room; or the display name.
     pub text: String,
@@ -90,8 +90,6 @@ pub struct Report {
     pub files: Vec<Attachment>,
     /// Files that the reporter has added.
     pub screenshots: Vec<Attachment>,
-    /// Ids of the administrators who owned a reported room.
-    pub involved: Vec<u64>,
 }
 
 impl Report {
@@ -102,7 +100,7 @@ impl Report {
 
     /// Whether an administrator may see and resolve the report, which is unless it is about them.
     pub fn is_open_to(&self, admin: u64) -> bool {
-        admin != self.sender && !self.involved.contains(&admin)
+        admin != self.sender
     }
 }
 

@@ -193,6 +193,9 @@ pub trait Rows: Lookup + Sized {
     /// Whether `user` has used the invitation with this digest.
     fn has_used(&self, digest: &[u8; 32], user: u64) -> Result<bool, Self::Error>;
 
+    /// Id of the user who has last set the name or the topic of a room; 0 if that is not known.
+    fn named_by(&self, room: u64) -> Result<u64, Self::Error>;
+
     /// The open report with this id.
     fn report(&self, id: u64) -> Result<Option<Report>, Self::Error>;
 

@@ -286,7 +286,9 @@ fn write_config(args: &SetupArgs, config: &Config, identity: &Identity, passphra
     };
     let backup_dir = config.backups.is_none().then_some(BACKUP_DIR);
     // It only seeds the policy of a new cluster.
-    let signup = (args.join.is_none() && config.policy.contains(&(Setting::Signup, None))).then_some("invitation");
+    let signup =
+        (args.join.is_none() && config.expect_cluster.is_none() && config.policy.contains(&(Setting::Signup, None)))
+            .then_some("invitation");
     let settings = [
         ("expect_cluster", Some(&*identity.cluster_id)),
         ("backup_dir", backup_dir),

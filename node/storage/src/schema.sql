@@ -281,7 +281,9 @@ CREATE TABLE rooms (
     topic         TEXT    NOT NULL,
     -- A `chat_state::room::Retention`.
     days          INTEGER NOT NULL DEFAULT 0,
-    expired       INTEGER NOT NULL DEFAULT 0
+    expired       INTEGER NOT NULL DEFAULT 0,
+    -- Who has last set the name or the topic, as the notices say; 0 if none has.
+    named_by      INTEGER NOT NULL DEFAULT 0
 );
 CREATE INDEX rooms_listed ON rooms (search) WHERE public AND state = 0;
 -- It does not depend on `last_number`, so that a message updates no index of this table.
@@ -418,8 +420,6 @@ CREATE TABLE reports (
     -- Attachments of the message and of the reporter, postcard; NULL for none.
     files         BLOB,
     screenshots   BLOB,
-    -- Ids of the administrators who owned a reported room, postcard; NULL for none.
-    involved      BLOB,
     reason        TEXT    NOT NULL,
     text          TEXT    NOT NULL
 );

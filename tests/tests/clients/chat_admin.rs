@@ -175,6 +175,18 @@ fn class_joins_reports_and_is_renamed() {
     run(&new, "signup bob").failed(REFUSED, "");
     run(&ann, "admin account rename robert bob").done();
 
+    // Making the administrator an owner does not turn a report against her, and a block stops reactions.
+    for command in ["room create insult", "room add insult ann eve", "room role insult ann owner"] {
+        run(&bob, command).done();
+    }
+    for command in ["send room:insult hello", "block bob"] {
+        run(&eve, command).done();
+    }
+    run(&bob, "react room:insult 4 💩").failed(REFUSED, "eve");
+    run(&bob, "room leave insult --yes").done();
+    run(&eve, "report room:insult").done();
+    assert_eq!(column(&ann, "admin reports", "report", "sender"), ["bob", "bob"]);
+
     run(&bob, "room create abandoned").done();
     run(&bob, "room leave abandoned --yes").done();
     run(&ann, "room unarchive abandoned").done();

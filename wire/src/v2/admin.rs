@@ -61,7 +61,7 @@ messages! {
         time_ms: u64,
         /// The user who reported the message.
         by: Person<'a>,
-        /// The sender of the message, the room's owner (user 0 if it has none), or the reported person.
+        /// The sender of the message, whoever last set the room's name or topic (user 0 if unknown), or the reported person.
         person: Person<'a>,
         /// Id of the conversation; 0 if a person is reported.
         conversation: u64,

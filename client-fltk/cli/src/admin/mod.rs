@@ -120,7 +120,7 @@ fn quote(report @ Report { person: sender, name: room, text, .. }: &Report) -> S
     let subject = match (report.conversation, report.number) {
         (0, _) => format!("the person {name}"),
         (id, 0) if sender.user == 0 => format!("the room {id}"),
-        (id, 0) => format!("the room {id} of {name}"),
+        (id, 0) => format!("the room {id}, whose name or topic {name} set last"),
         _ => format!("a message of {name}{place}"),
     };
     format!("{subject}:\n{}", lines.join("\n"))

@@ -35,8 +35,6 @@ pub struct LoginForm {
     pub shows_password: bool,
     /// True until the server has said whether sign-up is open, which decides the form.
     pub is_loading: bool,
-    /// True once the user has chosen "Forgot password?".
-    pub(super) shows_help: bool,
     link: Lookup,
 }
 
@@ -99,7 +97,7 @@ impl LoginForm {
         if !matches!(self.link, Lookup::Valid(..)) {
             self.link = Lookup::None;
         }
-        (self.is_signup, self.error, self.shows_help) = (!self.is_signup, None, false);
+        (self.is_signup, self.error) = (!self.is_signup, None);
     }
 
     /// Asks what the code of a link is for.
@@ -269,6 +267,7 @@ fn purpose(invitation: &Invitation) -> String {
     match (&invitation.person, &invitation.by) {
         (Some(person), _) => strings::choose_password_for(&person.username),
         _ if invitation.admin => strings::CREATE_THE_ADMINISTRATOR_ACCOUNT.to_owned(),
+        (None, _) if has_rooms(invitation) => strings::invited_to(&invitation.room_names.join(", ")),
         (None, Some(by)) => strings::invited_by(&by.nickname),
         (None, None) => strings::YOU_ARE_INVITED.to_owned(),
     }
@@ -313,11 +312,12 @@ impl App {
         };
         let (head, is_error) = match (&self.prompt, &form.link, unavailable) {
             (Some(prompt), ..) => (prompt.texts().0, true),
-            _ if form.shows_help => (strings::FORGOT_PASSWORD_HELP.to_owned(), false),
             (_, Lookup::Failed(_, why), _) => (why.clone(), true),
             (_, _, Some(why)) => (why, true),
             (_, Lookup::Invalid(why), _) => (why.clone(), true),
-            (_, Lookup::Valid(_, found), _) if is_reset || form.is_signup => (purpose(found), false),
+            (_, Lookup::Valid(_, found), _) if is_reset || form.is_signup || has_rooms(found) => {
+                (purpose(found), false)
+            }
             _ if form.is_signup => (strings::CREATE_ACCOUNT.to_owned(), false),
             _ => (self.why_login().unwrap_or_else(|| strings::LOG_IN.to_owned()), false),
         };

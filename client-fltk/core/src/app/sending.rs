@@ -52,8 +52,8 @@ pub(super) fn send(app: &mut App, conversation: u64, text: &str) -> Vec<Cmd> {
     if wanted.is_empty() && !may_be_empty(app) {
         return Vec::new();
     }
-    let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation) else {
-        // The user has just chosen another conversation. The text stays a draft in the one where it was typed.
+    let Some(chat) = app.chat.as_mut().filter(|chat| chat.id == conversation && !app.panel.is_report_form()) else {
+        // The user has just left the conversation. The text stays a draft in the one where it was typed.
         app.drafts.write(conversation, text, app.now_ms);
         return Vec::new();
     };

@@ -99,7 +99,9 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
         Msg::Wide(is_wide) => app.is_wide = is_wide,
         Msg::Connect(link) => connect(app, link, cmds),
         Msg::Code(code) => cmds.push(app.login.look_up(code)),
-        Msg::ForgotPassword => app.login.shows_help = true,
+        Msg::ForgotPassword => {
+            app.login.error = Some((login::LoginField::Form, strings::FORGOT_PASSWORD_HELP.to_owned()))
+        }
         Msg::LinkRefused(why) => {
             app.wanted.clear();
             login::refuse_link(app, strings::sentence(&why));

@@ -511,7 +511,8 @@ impl Engine {
         let refusal = if self.wire.is_ready() && !(is_own && matches!(kind, LoginKind::Reset(_))) {
             let who = own.map_or("somebody", |account| &account.username);
             Some(format!("{who} is logged in: log out first"))
-        } else if is_own {
+        } else if is_own || kind == LoginKind::Plain {
+            // The account may have been renamed. `logged_in` compares the ids.
             None
         } else {
             login::profile_in_use_error(&self.local.model)

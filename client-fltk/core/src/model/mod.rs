@@ -233,6 +233,8 @@ impl Model {
             (Some(account), _) if account.user == user => (&account.username, &account.nickname),
             // An orphaned person usually also exists under the normal id, and would count as a name collision.
             (_, Some(person)) if is_orphaned(user) => return person.shown(),
+            // A nickname would be a way around the block.
+            (_, Some(person)) if self.is_blocked(user) => (&person.username, &person.username),
             (_, Some(person)) => (&person.username, &person.nickname),
             (_, None) => return format!("user {user}"),
         };
@@ -272,6 +274,7 @@ impl Model {
             .range((conversation, 0)..=(conversation, u64::MAX))
             .filter(move |&(_, &until_ms)| now_ms < until_ms)
             .map(|(&(_, user), _)| user)
+            .filter(|&user| !self.is_blocked(user))
     }
 
     /// Receipts that the node does not know yet, by conversation.

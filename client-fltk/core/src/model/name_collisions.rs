@@ -36,6 +36,8 @@ impl NameCollisions {
     /// Sets the names of a user.
     pub(super) fn set_names(&mut self, user: u64, username: &str, nickname: &str) {
         self.release_names(user);
+        // "Ms Berg." passes for "Ms Berg".
+        let nickname = nickname.trim_matches(|c: char| c.is_ascii_punctuation() || c == ' ');
         let keys = [found_by(username), looks_like(username), found_by(nickname), looks_like(nickname)];
         for key in &keys {
             self.users.entry(key.clone()).or_default().insert(user);

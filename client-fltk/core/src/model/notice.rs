@@ -65,6 +65,28 @@ mod tests {
     use crate::model::tests::{BO, ME, model, person};
 
     #[test]
+    fn blocked_person_cannot_write_through_names_topics_or_a_webhook() {
+        let mut model = model();
+        model.apply(&Delta::Person(person(BO)));
+        model.apply(&Delta::Person(crate::model::Person { nickname: "insult".into(), creator: BO, ..person(9) }));
+        model.apply(&Delta::Record(crate::model::Record {
+            table: wire::v2::request::Block::TABLE.into(),
+            key: BO,
+            value: 1,
+        }));
+        let worded = |act: Act| {
+            model
+                .notice_text(&Message {
+                    notice: Some(Notice { act: act.number(), by: BO, user: 9, count: 1 }),
+                    text: "insult".into(),
+                    ..Message::default()
+                })
+                .unwrap()
+        };
+        assert_eq!([Act::Added, Act::SetTopic].map(worded), ["u2 added u9", BLOCKED_MESSAGE]);
+    }
+
+    #[test]
     fn words_notices_and_hides_unknown_acts() {
         let mut model = model();
         model.apply(&Delta::Person(person(BO)));

@@ -13,9 +13,16 @@ const SUFFIXES: [&str; 7] = ["", "!", "1", "12", "123", "1234", "12345"];
 /// Whether the password with this hexadecimal `digest` is a common one, or is made of one of the `names`.
 pub(crate) fn contains(digest: &str, names: &[&str]) -> bool {
     let Ok(digest) = HEXLOWER.decode(digest.as_bytes()) else { return false };
-    let mut stems = names.iter().chain(&["Samira"]).flat_map(|name| {
+    let mut stems = names.iter().chain(&["Samira"]).flat_map(|name| name.split(' ').chain([*name])).flat_map(|name| {
         let (first, rest) = name.split_at(name.ceil_char_boundary(1));
-        [name.to_string(), name.to_lowercase(), name.to_uppercase(), first.to_uppercase() + rest, name.repeat(2)]
+        [
+            name.to_owned(),
+            name.to_lowercase(),
+            name.to_uppercase(),
+            first.to_uppercase() + rest,
+            name.repeat(2),
+            format!("{name} {name}"),
+        ]
     });
     digest.first_chunk().is_some_and(|prefix| COMMON.binary_search(prefix).is_ok())
         || stems.any(|stem| SUFFIXES.iter().any(|suffix| Sha256::digest([&stem, *suffix].concat())[..] == digest))

@@ -22,6 +22,7 @@ use super::{checks, render};
 use crate::env::Entropy;
 use crate::raft::io::read::Freshness;
 use crate::service::auth::bearer::{FAMILY_BYTES, TokenStatus, new_device_id, resume_op, token_hash};
+use crate::service::auth::blocklist;
 use crate::service::auth::login_throttle::AccountHash;
 use crate::service::backend::{Backend, Cluster, Read};
 
@@ -162,7 +163,7 @@ async fn sign_up<C: Cluster>(
     let nickname = if nickname.is_empty() { username } else { nickname };
     checks::username(username)?;
     check_nickname(nickname)?;
-    checks::new_password(&password, &[username, nickname])?;
+    check_new_password(backend, &password, [username, nickname]).await?;
     backend.may_sign_up(invitation.is_some())?;
     let hash = backend.passwords.hash(password).await?;
     match backend.register(username, nickname, &hash, invitation.map(|code| code.0)).await? {
@@ -175,7 +176,7 @@ async fn sign_up<C: Cluster>(
 /// Sets a password with a reset link. Returns the id of the account, and the credential for adding a device.
 async fn reset<C: Cluster>(backend: &Backend<C>, code: CodeDigest, password: String) -> Result<(u64, Auth), Rejection> {
     let owner = find_code(backend, code, |found| found.person.is_some()).await?.value.person;
-    checks::new_password(&password, &names(owner.as_ref()))?;
+    check_new_password(backend, &password, names(owner.as_ref())).await?;
     let hash = backend.passwords.hash(password).await?;
     let op = EncodedOp::new(&ResetPassword { digest: code.0, password_hash: &hash });
     match backend.write(Auth::Anonymous, &op).await? {
@@ -334,7 +335,7 @@ pub(super) async fn run<C: Cluster>(
         }
         AccountJob::Password { old, new } => {
             let owner = backend.queries.run(move |reader| reader.person(user)).await?;
-            checks::new_password(&new, &names(owner.as_ref()))?;
+            check_new_password(backend, &new, names(owner.as_ref())).await?;
             let auth = prove(backend, who, old, true).await?;
             let hash = backend.passwords.hash(new).await?;
             // This device is logged out too. Whoever has copied its token is the same device to the cluster, and only
@@ -390,6 +391,21 @@ async fn prove<C: Cluster>(
         true => Ok(Auth::Password { user: who.user, digest }),
         false if stale => unconfirmed(),
         false => Err(wrong_password()),
+    }
+}
+
+async fn check_new_password<C: Cluster>(
+    backend: &Backend<C>,
+    digest: &str,
+    [username, nickname]: [&str; 2],
+) -> Result<(), Rejection> {
+    checks::password(digest)?;
+    let organisation = backend.queries.run(|reader| reader.organisation()).await?;
+    let text = "this password is too easy to guess. Choose another, such as three or four unrelated words";
+    if blocklist::contains(digest, &[username, nickname, &organisation]) {
+        Err(Rejection::new(Code::WeakPassword, text))
+    } else {
+        Ok(())
     }
 }
 

@@ -6,7 +6,7 @@ use wire::v2::Code;
 use wire::{names, text};
 
 use super::rejection::Rejection;
-use crate::service::auth::{blocklist, passwords};
+use crate::service::auth::passwords;
 
 /// Checks a new user name.
 pub(super) fn username(name: &str) -> Result<(), Rejection> {
@@ -17,13 +17,6 @@ pub(super) fn username(name: &str) -> Result<(), Rejection> {
 /// send.
 pub(super) fn password(password: &str) -> Result<(), Rejection> {
     if passwords::is_digest(password) { Ok(()) } else { Err(Rejection::new(Code::Malformed, passwords::NO_DIGEST)) }
-}
-
-/// Checks a new password of the account with these names.
-pub(super) fn new_password(digest: &str, names: &[&str]) -> Result<(), Rejection> {
-    password(digest)?;
-    let text = "this password is too easy to guess. Choose another, such as three or four unrelated words";
-    if blocklist::contains(digest, names) { Err(Rejection::new(Code::WeakPassword, text)) } else { Ok(()) }
 }
 
 pub(super) fn device_name(name: &str) -> Result<&str, Rejection> {

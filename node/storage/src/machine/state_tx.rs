@@ -469,6 +469,10 @@ impl Rows for Tx<'_> {
         webhooks::users(self.connection, which)
     }
 
+    fn named_by(&self, room: u64) -> rusqlite::Result<u64> {
+        self.connection.count("SELECT ifnull(max(named_by), 0) FROM rooms WHERE id = ?1", [sql(room)])
+    }
+
     fn has_used(&self, digest: &[u8; 32], user: u64) -> rusqlite::Result<bool> {
         self.connection
             .prepare_cached("SELECT 1 FROM invitation_uses WHERE (digest, user) = (?1, ?2)")?

@@ -17,7 +17,7 @@ pub(crate) const WAS_USED: &str = "EXISTS (SELECT 1 FROM invitation_uses WHERE d
 
 /// Columns that [`report_at`] reads.
 pub(crate) const REPORT: &str =
-    "time_ms, by, conversation, number, sender, text, reason, edited, webhook, files, screenshots, involved";
+    "time_ms, by, conversation, number, sender, text, reason, edited, webhook, files, screenshots";
 
 /// Reads the columns [`INVITATION`], from column `at` on.
 pub(crate) fn invitation_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Invitation> {
@@ -47,7 +47,6 @@ pub(crate) fn report_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Report> {
         webhook: row.get(at + 8)?,
         files: list_at(row, at + 9)?,
         screenshots: list_at(row, at + 10)?,
-        involved: list_at(row, at + 11)?,
     })
 }
 
@@ -135,7 +134,7 @@ pub(crate) fn add_report(connection: &Connection, report: &Report) -> rusqlite::
     let &Report { time_ms, by, conversation, number, sender, ref text, ref reason, edited, ref webhook, .. } = report;
     let [files, screenshots] = [&report.files, &report.screenshots].map(|list| encode(list));
     connection.write(
-        &format!("INSERT INTO reports ({REPORT}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
+        &format!("INSERT INTO reports ({REPORT}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
         params![
             sql(time_ms),
             sql(by),
@@ -148,7 +147,6 @@ pub(crate) fn add_report(connection: &Connection, report: &Report) -> rusqlite::
             webhook,
             files,
             screenshots,
-            encode(&report.involved)
         ],
     )?;
     super::files::attach(connection, [0, 0, connection.last_insert_rowid().cast_unsigned()], report.attachments())

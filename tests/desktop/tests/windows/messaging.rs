@@ -37,7 +37,7 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
     let hear = |name: &str| wait_until(name, || reader.elements().iter().any(|element| element.name.contains(name)));
     let [mut bob, mut anns_phone] = [(); 2].map(|()| Client::connect(node.address(), Codec::Samira2).unwrap());
     bob.sign_up("bob").unwrap();
-    anns_phone.authenticate(login("ann", &HEXLOWER.encode(&Sha256::digest("ann")))).unwrap().unwrap();
+    anns_phone.authenticate(login("ann", &HEXLOWER.encode(&Sha256::digest("the password of ann")))).unwrap().unwrap();
     let conversation = bob.open("ann").unwrap();
     let message =
         |number| held(&profile).conversations[&conversation].messages.get(&number).cloned().unwrap_or_default();

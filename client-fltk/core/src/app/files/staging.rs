@@ -177,7 +177,7 @@ pub(super) fn add(app: &mut App, source: u64, name: &str, size: u64) -> Vec<Cmd>
 
 /// The files in the form for a report; `None` until all are read.
 pub(in crate::app) fn screenshots(app: &App) -> Option<Vec<&Attachment>> {
-    shown(app).map(|staged| Some(staged.prepared.as_ref()?.choose(false).0)).collect()
+    shown(app).map(|staged| Some(staged.prepared.as_ref()?.choose(staged.as_file).0)).collect()
 }
 
 /// Takes the files of a message, and adds the commands that release their other forms.

@@ -125,6 +125,11 @@ pub const DONE_RENAMED: &str = "was renamed";
 pub const DISPLAY_NAME: &str = "Display name";
 pub const ORGANISATION: &str = "Organisation";
 pub const ORGANISATION_ABOUT: &str = "The name on the first page";
+pub const NAMED_IT: &str = "Last set the name or topic";
+pub const ACTIONS: &str = "Actions";
+pub const SAVE_FILES_FIRST: &str =
+    "The files in the report are deleted too. To keep one, go back, open it and press Save.";
+pub const ADD_SCREENSHOTS_AGAIN: &str = "If you added screenshots, add them again.";
 
 pub fn revoke_webhook_question(name: &dyn Display) -> String {
     format!("The URL of {name} will stop working for good. Its messages stay.")

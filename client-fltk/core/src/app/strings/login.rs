@@ -60,3 +60,7 @@ pub fn invited_by(username: &dyn Display) -> String {
 pub fn retrying(why: &dyn Display) -> String {
     format!("{why} Retrying…")
 }
+
+pub fn invited_to(rooms: &dyn Display) -> String {
+    format!("You are invited to {rooms}")
+}

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wire::limits::{
     INVITATION_ROOMS_MAX, INVITATION_USES_MAX, INVITATION_VALID_MS_MAX, INVITATIONS_MAX, RESET_VALID_MS_MAX,
+    ROOMS_PER_USER_MAX,
 };
 use wire::replication::command::{AdminRefusal, Outcome, Refusal, RoomRefusal};
 use wire::replication::op::Auth;
@@ -25,7 +26,7 @@ use crate::features::rooms::settings::Settings;
 use crate::features::signup::may_invite;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::{Room, RoomState};
-use crate::rule::{Context, Rejection, RuleResult, change_number, name_is_bounded, refuse, require};
+use crate::rule::{Context, Rejection, RuleResult, change_number, live, name_is_bounded, refuse, require};
 use crate::state::{Change, Lookup, Revocation, Rows, State};
 
 /// Digest under which the invitation or reset link with this code is stored.
@@ -198,6 +199,8 @@ impl Op for AcceptInvitation {
         if rooms.is_empty() {
             return obstacle.map_or(Ok(Outcome::Done), refuse);
         }
+        let fits = (state.rooms_of(user)?.len() + rooms.len()) as u64 <= ROOMS_PER_USER_MAX;
+        require(fits, RoomRefusal::TooManyRooms(live(state, user)?.name.clone()))?;
         // Otherwise somebody who was removed from a room could return again and again.
         require(!state.has_used(digest, user)?, AdminRefusal::BadInvitation)?;
         state.write(&Change::InvitationUsed { digest, user })?;

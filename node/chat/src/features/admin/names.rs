@@ -54,7 +54,7 @@ impl Prepare for request::Rename<'_> {
 
 impl Op for Rename<'_> {
     fn cost(&self) -> Cost {
-        Cost::SMALL
+        Cost { notifies_everybody: matches!(self, Rename::Account { .. }), ..Cost::SMALL }
     }
 
     fn authorize(&self, auth: Auth) -> bool {

@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 use wire::limits::{REPORT_REASON_BYTES_MAX, REPORTS_MAX, REPORTS_PER_USER_MAX};
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
-use wire::v2::room::Role;
 use wire::v2::{Code, request};
 
 use crate::admin::Report;
@@ -14,7 +13,7 @@ use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::resolve::is_member;
 use crate::room::RoomState;
 use crate::rule::{Context, Rejection, RuleResult, refuse, require};
-use crate::state::{Change, Lookup, Rows, State};
+use crate::state::{Change, Rows, State};
 
 /// Reports a message that the user was sent, a room or a person. Reporting a message again changes nothing, unless
 /// it adds screenshots.
@@ -100,17 +99,10 @@ fn copy_room<S: State>(state: &S, by: u64, conversation: u64) -> Result<Report, 
     let was_member = state.membership(conversation, by)?.is_some();
     let room = state.room(conversation)?.filter(|room| room.state != RoomState::Gone && (room.public || was_member));
     let Some(room) = room else { return refuse(Refusal::NoSuchConversation) };
-    let sender = state.successor(conversation, 0)?.map_or(0, |(owner, _)| owner);
+    // Not its owner, because anybody can be made that.
+    let sender = state.named_by(conversation)?;
     let text = format!("{}\n{}", room.name, room.topic).trim_end().to_owned();
-    let (admins, mut involved) = (state.admins()?, Vec::new());
-    for &admin in &admins {
-        involved.extend(state.membership(conversation, admin)?.filter(|own| own.role == Role::Owner).map(|_| admin));
-    }
-    // Otherwise an owner could hide the report by making every administrator an owner too.
-    if involved == admins {
-        involved.clear();
-    }
-    Ok(Report { conversation, sender, text, involved, ..Report::default() })
+    Ok(Report { conversation, sender, text, ..Report::default() })
 }
 
 fn copy_message<S: State>(state: &S, by: u64, conversation: u64, number: u64) -> Result<Report, Rejection<S::Error>> {

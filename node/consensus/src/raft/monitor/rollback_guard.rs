@@ -364,7 +364,7 @@ impl RollbackGuard {
             });
         }
         Some(format!(
-            "this data directory was moved here, or is a copy. This server does not vote until these servers confirm \
+            "this data directory was moved here, or is a copy. This server does not vote or replicate until these servers confirm \
              that it is current: {}. Start them. If one is permanently lost and this is the newest copy, start once \
              with --trust-data",
             away.join(" and ")

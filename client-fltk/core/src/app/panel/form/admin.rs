@@ -288,7 +288,7 @@ fn question(model: &Model, action: &Action) -> Option<Question> {
 fn confirm(app: &App, listing: &Listing, action: &Action) -> Vec<Row> {
     let Some(Question { text, button, is_danger, .. }) = question(&app.model, action) else { return Vec::new() };
     let mut rows = vec![Row::new(RowKind::Text { is_dim: false }, text)];
-    rows.extend(accounts::lost_webhooks(app, action));
+    rows.extend(accounts::lost_webhooks(app, action).or_else(|| reports::lost_files(app, action)));
     let (mut is_ready, mut button) = (true, Row::new(RowKind::Button { is_danger }, button));
     if let &Action::SetPeriod(_, days) = action {
         // Nobody may confirm without having seen a count that a majority has confirmed.

@@ -4,9 +4,9 @@ use super::{FormField, Row, RowKind, with_state};
 use crate::admin::{Report, SOLE_ADMIN_WARNING, report_notes};
 use crate::app::chat::RowId;
 use crate::app::panel::admin::{AccountAction, Action, AdminScreen, Reportable};
-use crate::app::panel::state::{Field, Input, Listing, Page};
-use crate::app::{App, Avatar, Msg, blocks, files, rooms, strings};
-use crate::model::{Model, Role};
+use crate::app::panel::state::{Field, Input, Listing, Page, Screen};
+use crate::app::{App, Avatar, Msg, blocks, files, strings};
+use crate::model::Model;
 
 /// Characters of a reported message in the list.
 const EXCERPT_CHARS: usize = 80;
@@ -43,7 +43,7 @@ pub(super) fn one(app: &App, report: &Report) -> Vec<Row> {
     let reported = strings::reported_by(&report.by.username, &strings::exact(report.time_ms));
     let (tag, label, facts) = match (report.conversation, report.number) {
         (0, _) => ("", strings::NAME, strings::about_a_person(&reported)),
-        (_, 0) => (rooms::role_name(Role::Owner), strings::REPORTED_ROOM, strings::about_a_room(&reported)),
+        (_, 0) => (strings::NAMED_IT, strings::REPORTED_ROOM, strings::about_a_room(&reported)),
         _ => (strings::SENDER, strings::REPORTED_MESSAGE, strings::sent_in(&place, &reported)),
     };
     let notes = report_notes(report);
@@ -60,10 +60,11 @@ pub(super) fn one(app: &App, report: &Report) -> Vec<Row> {
     rows.extend(report.files.iter().map(|one| Row::file(app, one)));
     rows.extend((!caption.is_empty()).then(|| Row::new(RowKind::Quote(caption.into()), label)));
     rows.extend(notes.into_iter().map(|note| Row::new(RowKind::Warning, note)));
+    rows.extend(reason.map(|reason| Row::new(RowKind::Text { is_dim: false }, reason)));
     rows.push(Row::text(facts));
-    rows.extend(reason.map(Row::text));
     rows.extend((!report.screenshots.is_empty()).then(|| Row::new(RowKind::Heading, strings::ADDED_BY_REPORTER)));
     rows.extend(report.screenshots.iter().map(|one| Row::file(app, one)));
+    rows.push(Row::new(RowKind::Heading, strings::ACTIONS));
     rows.push(Row::msg_link(strings::COPY_REPORT, Msg::Copy(record)));
     rows.push(Row::confirm_link(model, strings::DISMISS_REPORT_ITEM, Action::Dismiss(report.id)));
     if report.number != 0 && !report.deleted {
@@ -151,4 +152,11 @@ pub(super) fn blocked(model: &Model) -> Vec<Row> {
 
 fn is_sole_admin(app: &App, user: u64) -> bool {
     user != 0 && app.policy.is_some_and(|policy| policy.sole_admin == user)
+}
+
+/// Warns of the files that go with a report whose resolution is being confirmed.
+pub(super) fn lost_files(app: &App, action: &Action) -> Option<Row> {
+    let (Action::Dismiss(_) | Action::DeleteReported(_)) = action else { return None };
+    let Screen::Admin(AdminScreen::Report(report)) = &app.panel.pages.iter().nth_back(1)?.screen else { return None };
+    report.files.first().or(report.screenshots.first()).map(|_| Row::new(RowKind::Warning, strings::SAVE_FILES_FIRST))
 }

@@ -158,6 +158,7 @@ pub(super) fn submit(app: &mut App) -> Vec<Cmd> {
             let Some(edits) = app.panel.pages.last().map(|page| &page.edits) else { return Vec::new() };
             let [username, nickname] = [(&edits.username, &old.username), (&edits.name, &old.nickname)]
                 .map(|(typed, old)| typed.as_ref().unwrap_or(old).trim().to_owned());
+            let nickname = if nickname == old.username { username.clone() } else { nickname };
             push(
                 app,
                 AdminScreen::Confirm(Action::Account(
@@ -432,7 +433,11 @@ pub(in crate::app) fn applied(
     if let Err(failure) = outcome {
         let is_name =
             matches!(&failure, Failure::Refused(why) if matches!(why.code, Code::NameRefused | Code::NameTaken));
-        page.status = Some(Status::error(strings::failure(&failure), is_name.then_some(Field::Name)));
+        let hint = if matches!(action, Action::Report(_)) { strings::ADD_SCREENSHOTS_AGAIN } else { "" };
+        page.status = Some(Status::error(
+            format!("{} {hint}", strings::failure(&failure)).trim_end(),
+            is_name.then_some(Field::Name),
+        ));
         return Vec::new();
     }
     if let Action::Accept(_, invitation) = action {

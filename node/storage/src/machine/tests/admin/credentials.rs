@@ -28,7 +28,7 @@ const SERVER_KEYS: &str = "node_keys.key authorities.certificate web.value";
 const NO_CREDENTIALS: &str = "audit.room_name conversations.legacy_id details.counts details.files details.mentions
     devices.name files.sha256 imports.digest invitations.rooms kept_runs.outcomes messages.notice messages.text
     former_names.fold former_names.name former_names.skeleton invitation_uses.digest invitations.label organisation.name
-    reports.files reports.involved reports.screenshots
+    reports.files reports.screenshots
     progress.applied progress.membership progress.membership_log_id progress.state_hash reactions.emoji records.name
     removed_nodes.by removed_nodes.name reports.reason reports.text reports.webhook rooms.name rooms.search rooms.topic
     skipped_numbers.life users.fold users.name users.nickname users.nickname_search users.search users.skeleton
