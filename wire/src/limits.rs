@@ -192,6 +192,12 @@ pub const SMALL_ROOM_MEMBERS_MAX: u64 = 50;
 /// Bytes of a room's topic.
 pub const TOPIC_BYTES_MAX: usize = 256;
 
+/// Bytes of a status line.
+pub const STATUS_BYTES_MAX: usize = 128;
+
+/// Bytes of the picture of a person or a room. It is a part of the replicated state.
+pub const AVATAR_BYTES_MAX: usize = 8 << 10;
+
 /// Unread messages of a room at which counting stops. Clients show "99+".
 pub const ROOM_UNREAD_MAX: u64 = 100;
 

@@ -370,7 +370,7 @@ fn send(
     };
     let conversation = client.conversation(who).ok().map(|found| found.id);
     let mentions = conversation.map(|id| messaging::mentioned(&mut client, id, &text)).unwrap_or_default();
-    let references = References { reply_to: reply_to.unwrap_or(0), mentions, files };
+    let references = References { reply_to: reply_to.unwrap_or(0), mentions, files, forwarded: false };
     let ticket = client.send(Command::Write(Write::Send { to: to.clone(), text: text.into(), references }))?;
     if queue {
         let kept = client.wait(|client| Ok(client.has_answer(ticket) || client.key(ticket).is_some()))?;

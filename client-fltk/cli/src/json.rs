@@ -81,6 +81,7 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         Act::SetRetention => "set_retention",
         Act::WebhookEnded => "webhook_ended",
         Act::DeletedMessages => "deleted_messages",
+        Act::SetPicture => "set_picture",
     };
     Some(json!({
         "type": "notice",

@@ -313,6 +313,8 @@ mod tests {
             gone: false,
             bot: false,
             creator: 0,
+            picture: 0,
+            status: Default::default(),
         };
         let mut model = Model::default();
         let account =
@@ -372,6 +374,8 @@ mod tests {
                 gone: false,
                 bot: false,
                 creator: 0,
+                picture: 0,
+                status: Default::default(),
             })
         };
         assert_eq!(person("ann", "ann"), "ann");
@@ -389,6 +393,8 @@ mod tests {
             gone: false,
             bot: false,
             creator: 0,
+            picture: 0,
+            status: Default::default(),
         };
         let members = vec![(person, Receipts::default())];
         model.apply(&Delta::Conversation(Summary { conversation: 7, members, ..Summary::default() }));

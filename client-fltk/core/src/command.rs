@@ -338,6 +338,8 @@ pub enum Answer {
     Invitation(Box<Invitation>),
     /// Name of the organisation, and its rules for new accounts.
     About(About),
+    /// Bytes of the picture of a person or a room; empty if it was replaced.
+    Image(Vec<u8>),
     /// Settings of the cluster.
     Policy(Policy),
     /// Accounts that a search found.

@@ -199,6 +199,44 @@ impl Command {
             Record { table: request::MarkUnread::TABLE.to_owned(), key: conversation, value: if on { me } else { 0 } };
         Self::write(Request::MarkUnread(request::MarkUnread { conversation, on, seq: 0 }), Some(record))
     }
+
+    /// Pins a message for all members, or unpins it.
+    #[must_use]
+    pub fn pin_message(conversation: u64, number: u64, pinned: bool) -> Self {
+        Self::write(Request::PinMessage(request::PinMessage { conversation, number, pinned, seq: 0 }), None)
+    }
+
+    /// Sends a copy of the message `number` of `source` to a conversation, or to `user` if that is 0.
+    #[must_use]
+    pub fn forward((source, number): (u64, u64), conversation: u64, user: u64) -> Self {
+        Self::write(Request::Forward(request::Forward { conversation, user, source, number, seq: 0 }), None)
+    }
+
+    /// Hides a conversation from the list, or shows it again.
+    #[must_use]
+    pub fn hide(conversation: u64, on: bool) -> Self {
+        let record = Record { table: request::Hide::TABLE.to_owned(), key: conversation, value: on.into() };
+        Self::write(Request::Hide(request::Hide { conversation, on, seq: 0 }), Some(record))
+    }
+
+    /// Sets the status line, of at most [`wire::limits::STATUS_BYTES_MAX`] bytes.
+    #[must_use]
+    pub fn set_status(status: &str) -> Self {
+        Self::write(Request::SetStatus(request::SetStatus { status, seq: 0 }), None)
+    }
+
+    /// Sets the picture of a room, or else the user's own. An empty one removes it.
+    #[must_use]
+    pub fn set_picture(room: Option<u64>, jpeg: &[u8]) -> Self {
+        let (conversation, jpeg) = (room.unwrap_or(0), &data_encoding::BASE64.encode(jpeg));
+        Self::write(Request::SetPicture(request::SetPicture { conversation, user: 0, jpeg, seq: 0 }), None)
+    }
+
+    /// Removes the picture and the status of another account, as an administrator.
+    #[must_use]
+    pub fn remove_picture(user: u64) -> Self {
+        Self::write(Request::SetPicture(request::SetPicture { user, ..Default::default() }), None)
+    }
 }
 
 /// Digest of what a bot sends as its password. The outbox stores it, and it is not enough to log in.

@@ -49,7 +49,7 @@ pub enum Scope {
 pub enum EffectKind {
     /// A new message.
     Message(Arc<Message>),
-    /// A message was edited or reacted to. Members of a direct conversation who have cleared it are not in the audience.
+    /// A message was revised. Members of a direct conversation who have cleared it are not in the audience.
     Revised {
         /// Id of the conversation.
         conversation: u64,
@@ -90,7 +90,7 @@ pub enum EffectKind {
         /// Id of the conversation.
         conversation: u64,
     },
-    /// A user has changed their nickname or deleted their account. The audience is that user, and everybody who
+    /// A user has changed their profile or deleted their account. The audience is that user, and everybody who
     /// shares a direct conversation with them.
     Person(Arc<Person>),
     /// The settings or the size of a room have changed.
@@ -153,12 +153,13 @@ pub enum EffectKind {
     MembersChanged,
 }
 
-/// Content of [`EffectKind::Revised`]. The fields are those of [`Change::MessageEdited`] and [`Change::ReactionSet`].
+/// Content of [`EffectKind::Revised`]. The fields are those of its [`Change`].
 #[derive(Clone, PartialEq, Eq)]
 #[expect(missing_docs)]
 pub enum Revision {
     Edit { sender: u64, text: String, mentions: Vec<u64>, added: Vec<u64>, time_ms: u64 },
     Reaction { user: u64, emoji: String, on: bool, count: u64 },
+    Annotation { pinned: bool, replies: u64 },
 }
 
 /// Leaves out the text, which must not be logged.
@@ -296,6 +297,9 @@ impl Effects {
             Change::ReactionSet { conversation, number, user, emoji, on, count, .. } => {
                 self.revised(state, conversation, number, Revision::Reaction { user, emoji: emoji.into(), on, count })?
             }
+            Change::MessageAnnotated { conversation, number, pinned, replies, .. } => {
+                self.revised(state, conversation, number, Revision::Annotation { pinned, replies })?
+            }
             Change::NoticeAdded { room: conversation, number, time_ms, notice, text, .. } => {
                 let (text, notice) = (text.into(), Some(notice));
                 let message = Message { id, conversation, number, time_ms, text, notice, ..Message::default() };
@@ -326,7 +330,9 @@ impl Effects {
             Change::ConversationAdded { id: conversation, members, .. } => {
                 (self.filter_present(members), EffectKind::Conversation { conversation })
             }
-            Change::NicknameSet { id: user, .. } | Change::UserDeleted { id: user, .. } => {
+            Change::NicknameSet { id: user, .. }
+            | Change::ProfileSet { id: user, .. }
+            | Change::UserDeleted { id: user, .. } => {
                 let Some(person) = state.person(user)? else { return Ok(()) };
                 let (contacts, _) = self.filter_present(&state.contacts(user)?);
                 ((contacts, Scope::Everybody), EffectKind::Person(Arc::new(person)))
@@ -351,6 +357,7 @@ impl Effects {
             | Change::ReportAdded(_)
             | Change::ReportDropped(_)
             | Change::Audited(_)
+            | Change::PictureSet { .. }
             | Change::UserRenamed { .. }
             | Change::OrganisationNamed(_)
             | Change::InvitationUsed { .. }

@@ -69,12 +69,14 @@ pub struct References {
     pub mentions: Vec<u64>,
     /// Attachments.
     pub files: Vec<Attachment>,
+    /// Whether it is a copy of another message.
+    pub forwarded: bool,
 }
 
 impl References {
-    /// Whether the message is no reply, and has neither mentions nor attachments.
+    /// Whether the message has none of these.
     pub fn is_empty(&self) -> bool {
-        self.reply_to == 0 && self.mentions.is_empty() && self.files.is_empty()
+        *self == References::default()
     }
 }
 
@@ -83,12 +85,16 @@ impl References {
 pub struct Details {
     /// Reply, mentions and attachments.
     pub references: References,
-    /// Change number of the latest edit or reaction; 0 if there was none.
+    /// Change number of the latest revision; 0 if there was none.
     pub changed: u64,
     /// Time of the latest edit in milliseconds since 1970; 0 if there was none.
     pub edited_ms: u64,
     /// Reactions, in the order in which each emoji was first used.
     pub reactions: Vec<Reaction>,
+    /// Whether it is pinned in its conversation.
+    pub pinned: bool,
+    /// Number of replies to it that are not deleted.
+    pub replies: u64,
 }
 
 /// The reactions to a message that have the same emoji.

@@ -26,6 +26,8 @@ pub struct Room {
     pub changed: u64,
     /// Retention of the room's messages.
     pub retention: Retention,
+    /// Id of the picture; 0 for none.
+    pub picture: u64,
 }
 
 /// Retention period of a room, and how far its messages have expired.

@@ -27,18 +27,20 @@ use crate::web_identity::Site;
 /// Builds the Content Security Policy, which protects the device token from injected scripts. `connect-src` names
 /// schemes and not hosts, because a cached page must reach nodes that joined later.
 macro_rules! policy {
-    ($schemes:literal) => {
+    ($schemes:literal, $media:literal) => {
         concat!(
             "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'; style-src 'self'; ",
             "img-src 'self' blob:; manifest-src 'self'; connect-src 'self' ",
             $schemes,
+            "; media-src ",
+            $media,
             "; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
         )
     };
 }
 
-const POLICY_TLS: &str = policy!("wss: https:");
-const POLICY_PLAINTEXT: &str = policy!("wss: https: ws: http:");
+const POLICY_TLS: &str = policy!("wss: https:", "https:");
+const POLICY_PLAINTEXT: &str = policy!("wss: https: ws: http:", "https: http:");
 
 #[derive(Debug)]
 pub(super) struct Guard {

@@ -14,7 +14,9 @@ use wire::replication::entry::{Member, Membership, Payload};
 use wire::replication::op::{OPS, tag_of};
 use wire::v2::admin::Setting;
 use wire::v2::file::{Attachment, Blob};
-use wire::v2::request::{Block, Bot, Notify, Pin, Send, SetPolicy, Webhook};
+use wire::v2::request::{
+    Block, Bot, Forward, Hide, Notify, Pin, PinMessage, Send, SetPicture, SetPolicy, SetStatus, Webhook,
+};
 use wire::v2::room::{Role, Room};
 
 use super::plan::{DatasetKeys, Plan};
@@ -45,6 +47,8 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
         7 | 8 => ops::delete(Chat::Id(conversation), vec![number]),
         9 => ops::mark(conversation, number + bits % 2, number),
         10 => ops::clear(conversation, number),
+        11 if c => prepare(&SetStatus { status: text, seq }),
+        12 if c => prepare(&Hide { conversation, on: a || b, seq }),
         11 => ops::nickname(text),
         12 => ops::view_limit(50 + bits as u32),
         13 if c => prepare(&wire::v2::request::MarkUnread { conversation, on: a || b, seq }),
@@ -73,7 +77,13 @@ fn draw([kind, conversation, number, other, bits]: [u64; 5], changed: u64) -> En
             }];
             prepare(&Send { conversation, text, files, ..Send::default() })
         }
-        22..30 => ops::react(conversation, number, if a { "👍" } else { "🎉" }, b || c),
+        22 => prepare(&PinMessage { conversation, number, pinned: a || b, seq }),
+        23 => prepare(&Forward { conversation: other - 1, user: other, source: conversation, number, seq }),
+        24 => {
+            let jpeg = &data_encoding::BASE64.encode(text.as_bytes());
+            prepare(&SetPicture { conversation: if a { conversation } else { 0 }, user: 0, jpeg, seq })
+        }
+        25..30 => ops::react(conversation, number, if a { "👍" } else { "🎉" }, b || c),
         _ => ops::post(conversation, text, if a { number } else { 0 }, &[bits % 5][..b.into()]),
     }
 }
@@ -137,6 +147,10 @@ fn view(reader: &StateReader, user: u64) -> impl PartialEq + std::fmt::Debug + u
             }
         }
         [summary.conversation, summary.last_number, summary.cleared, summary.revised] = [0; 4];
+        let people = summary.members.iter_mut().map(|member| &mut member.person.picture);
+        for id in people.chain(summary.room.iter_mut().map(|room| &mut room.picture)) {
+            *id = reader.picture(user, *id).unwrap().into_iter().flatten().map(u64::from).sum();
+        }
         let receipts = summary.members.iter_mut().flat_map(|member| [&mut member.read, &mut member.delivered]);
         receipts.chain(&mut summary.mentions).for_each(position);
         if let Some(room) = &mut summary.room {

@@ -20,6 +20,10 @@ const UPDATES: &str = "
 UPDATE users SET creator = by FROM webhooks WHERE webhooks.user = users.id;
     INSERT INTO attachments (file, conversation, number) SELECT id, conversation, number FROM old.files WHERE conversation;
     UPDATE main.files SET sent = id IN (SELECT file FROM attachments);
+    INSERT INTO details (conversation, number, replies)
+        SELECT conversation, reply_to, count(*) FROM old.details JOIN messages USING (conversation)
+        WHERE messages.number = reply_to AND deleted = 0 AND sender <> 0 GROUP BY 1, 2
+        ON CONFLICT DO UPDATE SET replies = excluded.replies;
     -- The text of a webhook counts towards the quota of its creator.
     INSERT INTO stored_text (user, bytes) SELECT by, sum(bytes) FROM webhooks JOIN stored_text USING (user) GROUP BY by
         ON CONFLICT (user) DO UPDATE SET bytes = bytes + excluded.bytes;

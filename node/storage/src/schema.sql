@@ -79,7 +79,9 @@ CREATE TABLE users (
     reset_ms         INTEGER NOT NULL DEFAULT 0,
     promoted_ms     INTEGER NOT NULL DEFAULT 0,
     -- The user who has added this webhook; 0 for other accounts. It stays when the webhook is revoked.
-    creator         INTEGER NOT NULL DEFAULT 0
+    creator          INTEGER NOT NULL DEFAULT 0,
+    picture          INTEGER NOT NULL DEFAULT 0,
+    status           TEXT    NOT NULL DEFAULT ''
 );
 CREATE UNIQUE INDEX users_by_name ON users (name) WHERE deleted_ms IS NULL;
 -- These two include deleted accounts, whose names stay reserved for a while.
@@ -93,6 +95,15 @@ CREATE INDEX users_by_shown ON users (shown) WHERE shown > 0;
 CREATE INDEX users_admins ON users (id) WHERE admin;
 CREATE INDEX users_erasing ON users (id) WHERE erasing;
 CREATE INDEX users_by_creator ON users (creator) WHERE creator > 0;
+
+-- The pictures of users and rooms. One of `user` and `room` is 0.
+CREATE TABLE pictures (
+    id    INTEGER PRIMARY KEY,
+    user  INTEGER NOT NULL,
+    room  INTEGER NOT NULL,
+    jpeg  BLOB    NOT NULL
+);
+CREATE UNIQUE INDEX pictures_by_owner ON pictures (user, room);
 
 -- User names that accounts had before they were renamed.
 CREATE TABLE former_names (
@@ -236,7 +247,7 @@ CREATE TABLE details (
     reply_to      INTEGER NOT NULL DEFAULT 0,
     -- User ids, postcard; NULL for none.
     mentions      BLOB,
-    -- Numbers of the last edit or reaction, and of the last edit.
+    -- Numbers of the last revision, and of the last edit.
     changed       INTEGER NOT NULL DEFAULT 0,
     edited        INTEGER NOT NULL DEFAULT 0,
     edited_ms     INTEGER NOT NULL DEFAULT 0,
@@ -244,11 +255,20 @@ CREATE TABLE details (
     counts        BLOB,
     -- Attachments, postcard; NULL for none.
     files         BLOB,
+    forwarded     INTEGER NOT NULL DEFAULT 0,
+    pinned        INTEGER NOT NULL DEFAULT 0,
+    -- Number of rows whose `reply_to` is this one.
+    replies       INTEGER NOT NULL DEFAULT 0,
     PRIMARY KEY (conversation, number)
 ) WITHOUT ROWID;
 CREATE INDEX details_by_change ON details (conversation, changed) WHERE changed > 0;
 -- The search index follows edits.
 CREATE INDEX details_by_edit ON details (edited) WHERE edited > 0;
+-- For the filters of a search.
+CREATE INDEX details_pinned ON details (conversation, number) WHERE pinned;
+CREATE INDEX details_with_files ON details (conversation, number) WHERE files IS NOT NULL;
+CREATE INDEX details_with_mentions ON details (conversation, number) WHERE mentions IS NOT NULL;
+CREATE INDEX details_by_reply ON details (conversation, reply_to, number) WHERE reply_to > 0;
 
 CREATE TABLE reactions (
     conversation  INTEGER NOT NULL,
@@ -283,7 +303,8 @@ CREATE TABLE rooms (
     days          INTEGER NOT NULL DEFAULT 0,
     expired       INTEGER NOT NULL DEFAULT 0,
     -- Who has last set the name or the topic, as the notices say; 0 if none has.
-    named_by      INTEGER NOT NULL DEFAULT 0
+    named_by      INTEGER NOT NULL DEFAULT 0,
+    picture       INTEGER NOT NULL DEFAULT 0
 );
 CREATE INDEX rooms_listed ON rooms (search) WHERE public AND state = 0;
 -- It does not depend on `last_number`, so that a message updates no index of this table.

@@ -221,6 +221,10 @@ pub struct Person {
     pub bot: bool,
     #[prost(uint64, tag = "6")]
     pub creator: u64,
+    #[prost(uint64, tag = "7")]
+    pub picture: u64,
+    #[prost(string, tag = "8")]
+    pub status: ::prost::alloc::string::String,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -377,6 +381,12 @@ pub struct Message {
     pub reactions: ::prost::alloc::vec::Vec<Reaction>,
     #[prost(message, repeated, tag = "15")]
     pub files: ::prost::alloc::vec::Vec<Attachment>,
+    #[prost(bool, tag = "16")]
+    pub forwarded: bool,
+    #[prost(bool, tag = "17")]
+    pub pinned: bool,
+    #[prost(uint64, tag = "18")]
+    pub replies: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -533,6 +543,16 @@ pub struct SearchMessagesRequest {
     pub before: u64,
     #[prost(uint64, tag = "7")]
     pub limit: u64,
+    #[prost(bool, tag = "8")]
+    pub pinned: bool,
+    #[prost(bool, tag = "9")]
+    pub has_file: bool,
+    #[prost(bool, tag = "10")]
+    pub mentioned: bool,
+    #[prost(uint64, tag = "11")]
+    pub reply_to: u64,
+    #[prost(bool, tag = "12")]
+    pub unjoined: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -719,6 +739,8 @@ pub struct Room {
     pub changed: u64,
     #[prost(uint64, tag = "10")]
     pub days: u64,
+    #[prost(uint64, tag = "11")]
+    pub picture: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1258,6 +1280,104 @@ pub struct MarkUnreadRequest {
 #[serde(default)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
+pub struct PinMessageRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(uint64, tag = "2")]
+    pub number: u64,
+    #[prost(bool, tag = "3")]
+    pub pinned: bool,
+    #[prost(uint64, tag = "4")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct ForwardMessageRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(uint64, tag = "2")]
+    pub user: u64,
+    #[prost(uint64, tag = "3")]
+    pub source: u64,
+    #[prost(uint64, tag = "4")]
+    pub number: u64,
+    #[prost(uint64, tag = "5")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Annotated {
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+    #[prost(uint64, tag = "2")]
+    pub conversation: u64,
+    #[prost(uint64, tag = "3")]
+    pub number: u64,
+    #[prost(bool, tag = "4")]
+    pub pinned: bool,
+    #[prost(uint64, tag = "5")]
+    pub replies: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct HideConversationRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(bool, tag = "2")]
+    pub on: bool,
+    #[prost(uint64, tag = "3")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetStatusRequest {
+    #[prost(string, tag = "1")]
+    pub status: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "2")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetPictureRequest {
+    #[prost(uint64, tag = "1")]
+    pub conversation: u64,
+    #[prost(uint64, tag = "2")]
+    pub user: u64,
+    #[prost(string, tag = "3")]
+    pub jpeg: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "4")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct GetPictureRequest {
+    #[prost(uint64, tag = "1")]
+    pub picture: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Image {
+    #[prost(string, tag = "1")]
+    pub jpeg: ::prost::alloc::string::String,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
 pub struct GetHealthRequest {}
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1392,7 +1512,7 @@ pub struct EventsRequest {
 #[derive(Clone, PartialEq, ::prost::Message)]
 #[prost(skip_debug)]
 pub struct Event {
-    #[prost(oneof = "event::Event", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10")]
+    #[prost(oneof = "event::Event", tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11")]
     pub event: ::core::option::Option<event::Event>,
 }
 /// Nested message and enum types in `Event`.
@@ -1421,6 +1541,8 @@ pub mod event {
         Edited(super::Edited),
         #[prost(message, tag = "10")]
         Reacted(super::Reacted),
+        #[prost(message, tag = "11")]
+        Annotated(super::Annotated),
     }
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -1519,7 +1641,7 @@ pub struct Lost {
 pub struct WriteRequest {
     #[prost(
         oneof = "write_request::Write",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27"
     )]
     pub write: ::core::option::Option<write_request::Write>,
 }
@@ -1573,6 +1695,16 @@ pub mod write_request {
         Rename(super::RenameRequest),
         #[prost(message, tag = "22")]
         MarkUnread(super::MarkUnreadRequest),
+        #[prost(message, tag = "23")]
+        PinMessage(super::PinMessageRequest),
+        #[prost(message, tag = "24")]
+        ForwardMessage(super::ForwardMessageRequest),
+        #[prost(message, tag = "25")]
+        HideConversation(super::HideConversationRequest),
+        #[prost(message, tag = "26")]
+        SetStatus(super::SetStatusRequest),
+        #[prost(message, tag = "27")]
+        SetPicture(super::SetPictureRequest),
     }
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -1676,6 +1808,7 @@ pub enum Act {
     SetRetention = 17,
     WebhookEnded = 18,
     DeletedMessages = 19,
+    SetPicture = 20,
 }
 impl Act {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1704,6 +1837,7 @@ impl Act {
             Self::SetRetention => "ACT_SET_RETENTION",
             Self::WebhookEnded => "ACT_WEBHOOK_ENDED",
             Self::DeletedMessages => "ACT_DELETED_MESSAGES",
+            Self::SetPicture => "ACT_SET_PICTURE",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1729,6 +1863,7 @@ impl Act {
             "ACT_SET_RETENTION" => Some(Self::SetRetention),
             "ACT_WEBHOOK_ENDED" => Some(Self::WebhookEnded),
             "ACT_DELETED_MESSAGES" => Some(Self::DeletedMessages),
+            "ACT_SET_PICTURE" => Some(Self::SetPicture),
             _ => None,
         }
     }
@@ -1852,6 +1987,7 @@ pub enum AdminAct {
     RevokeAll = 25,
     RemoveWebhook = 26,
     Rename = 27,
+    RemovePicture = 28,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1888,6 +2024,7 @@ impl AdminAct {
             Self::RevokeAll => "ADMIN_ACT_REVOKE_ALL",
             Self::RemoveWebhook => "ADMIN_ACT_REMOVE_WEBHOOK",
             Self::Rename => "ADMIN_ACT_RENAME",
+            Self::RemovePicture => "ADMIN_ACT_REMOVE_PICTURE",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1921,6 +2058,7 @@ impl AdminAct {
             "ADMIN_ACT_REVOKE_ALL" => Some(Self::RevokeAll),
             "ADMIN_ACT_REMOVE_WEBHOOK" => Some(Self::RemoveWebhook),
             "ADMIN_ACT_RENAME" => Some(Self::Rename),
+            "ADMIN_ACT_REMOVE_PICTURE" => Some(Self::RemovePicture),
             _ => None,
         }
     }
@@ -3002,6 +3140,126 @@ pub mod chat_client {
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetHealth"));
             self.inner.unary(req, path, codec).await
         }
+        pub async fn get_picture(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetPictureRequest>,
+        ) -> std::result::Result<tonic::Response<super::Image>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/GetPicture",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetPicture"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn set_picture(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetPictureRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/SetPicture",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetPicture"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn set_status(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetStatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetStatus");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetStatus"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn hide_conversation(
+            &mut self,
+            request: impl tonic::IntoRequest<super::HideConversationRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/HideConversation",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "HideConversation"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn forward_message(
+            &mut self,
+            request: impl tonic::IntoRequest<super::ForwardMessageRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/ForwardMessage",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "ForwardMessage"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn pin_message(
+            &mut self,
+            request: impl tonic::IntoRequest<super::PinMessageRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/PinMessage",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "PinMessage"));
+            self.inner.unary(req, path, codec).await
+        }
         pub async fn mark_unread(
             &mut self,
             request: impl tonic::IntoRequest<super::MarkUnreadRequest>,
@@ -3341,6 +3599,30 @@ pub mod chat_server {
             &self,
             request: tonic::Request<super::GetHealthRequest>,
         ) -> std::result::Result<tonic::Response<super::Health>, tonic::Status>;
+        async fn get_picture(
+            &self,
+            request: tonic::Request<super::GetPictureRequest>,
+        ) -> std::result::Result<tonic::Response<super::Image>, tonic::Status>;
+        async fn set_picture(
+            &self,
+            request: tonic::Request<super::SetPictureRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn set_status(
+            &self,
+            request: tonic::Request<super::SetStatusRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn hide_conversation(
+            &self,
+            request: tonic::Request<super::HideConversationRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn forward_message(
+            &self,
+            request: tonic::Request<super::ForwardMessageRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
+        async fn pin_message(
+            &self,
+            request: tonic::Request<super::PinMessageRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
         async fn mark_unread(
             &self,
             request: tonic::Request<super::MarkUnreadRequest>,
@@ -5654,6 +5936,268 @@ pub mod chat_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetHealthSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/GetPicture" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetPictureSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPictureRequest>
+                    for GetPictureSvc<T> {
+                        type Response = super::Image;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPictureRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::get_picture(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetPictureSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/SetPicture" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetPictureSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPictureRequest>
+                    for SetPictureSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetPictureRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::set_picture(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetPictureSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/SetStatus" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetStatusSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::SetStatusRequest>
+                    for SetStatusSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetStatusRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::set_status(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetStatusSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/HideConversation" => {
+                    #[allow(non_camel_case_types)]
+                    struct HideConversationSvc<T: Chat>(pub Arc<T>);
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::HideConversationRequest>
+                    for HideConversationSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::HideConversationRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::hide_conversation(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = HideConversationSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/ForwardMessage" => {
+                    #[allow(non_camel_case_types)]
+                    struct ForwardMessageSvc<T: Chat>(pub Arc<T>);
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::ForwardMessageRequest>
+                    for ForwardMessageSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::ForwardMessageRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::forward_message(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = ForwardMessageSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/PinMessage" => {
+                    #[allow(non_camel_case_types)]
+                    struct PinMessageSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::PinMessageRequest>
+                    for PinMessageSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::PinMessageRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::pin_message(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = PinMessageSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -92,6 +92,12 @@ fn grpc_messages_have_the_v2_keys() {
         accept AcceptInvitationRequest,
         rename RenameRequest,
         mark_unread MarkUnreadRequest,
+        pin_message PinMessageRequest,
+        forward ForwardMessageRequest,
+        hide HideConversationRequest,
+        set_status SetStatusRequest,
+        set_picture SetPictureRequest,
+        picture GetPictureRequest,
         accounts ListAccountsRequest,
         reports ListReportsRequest,
         audit GetAuditLogRequest,
@@ -134,6 +140,8 @@ fn grpc_messages_have_the_v2_keys() {
         room RoomChanged,
         edited Edited,
         reacted Reacted,
+        annotated Annotated,
+        image Image,
     }
 }
 

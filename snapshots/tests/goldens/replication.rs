@@ -103,7 +103,7 @@ fn ops_match_the_goldens() {
         width: 4000,
         height: 3000,
     };
-    let references = References { reply_to: 300, mentions: vec![0, 2], files: vec![picture] };
+    let references = References { reply_to: 300, mentions: vec![0, 2], files: vec![picture], forwarded: false };
     let details = Details { references: references.clone(), edited_ms: 301, ..Details::default() };
     let with_files =
         Item::Message { message: Message { details, ..Message::new(9, 2, 300, "hello") }, hashes: vec![HASH; 2] };
@@ -113,6 +113,11 @@ fn ops_match_the_goldens() {
         reauthenticate: Reauthenticate { device: 11 },
         accept: AcceptInvitation { digest: HASH },
         mark_unread: MarkUnread { conversation: 9, on: true },
+        pin_message: PinMessage { conversation: 9, number: 12, pinned: true },
+        forward: Forward { to: Recipient::Account(5), source: 9, number: 12 },
+        hide: Hide { conversation: 9, on: true },
+        set_status: SetStatus { status: "At sea" },
+        set_picture: SetPicture::Room(9, vec![0xff, 0xd8]),
         rename_organisation: Rename::Organisation("Fjord School"),
         rename_account: Rename::Account { user: 300, username: signup.username, keys: signup.keys, nickname: SetNickname { nickname: "Al", search: "al" } },
             delete_account: DeleteAccount,
@@ -202,6 +207,7 @@ fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) 
             delivered: 5,
             pinned: true,
             notify: 0,
+            hidden: false,
         }),
         Item::Block { person, blocked: 3 },
         Item::Publish { conversation, settings, history_from: 1, days: 365 },

@@ -34,11 +34,30 @@ const TOKEN: Token = Token([
     0x0e, 0xaa, 0x91, 0x28, 0xfe,
 ]);
 
-const ALICE: Person<'_> =
-    Person { user: 1, username: "alice", nickname: "Älice", gone: false, bot: false, creator: 0 };
-const BOB: Person<'_> = Person { user: 2, username: "bob", nickname: "", gone: false, bot: false, creator: 0 };
-const GONE: Person<'_> = Person { user: 77, username: "mallory", nickname: "", gone: true, bot: false, creator: 0 };
-const BOT: Person<'_> = Person { user: 300, username: "freezer", nickname: "", gone: false, bot: true, creator: 1 };
+const ALICE: Person<'_> = Person {
+    user: 1,
+    username: "alice",
+    nickname: "Älice",
+    gone: false,
+    bot: false,
+    creator: 0,
+    picture: 0,
+    status: "",
+};
+const BOB: Person<'_> =
+    Person { user: 2, username: "bob", nickname: "", gone: false, bot: false, creator: 0, picture: 0, status: "" };
+const GONE: Person<'_> =
+    Person { user: 77, username: "mallory", nickname: "", gone: true, bot: false, creator: 0, picture: 0, status: "" };
+const BOT: Person<'_> = Person {
+    user: 300,
+    username: "freezer",
+    nickname: "",
+    gone: false,
+    bot: true,
+    creator: 1,
+    picture: 4712,
+    status: "-80 °C",
+};
 
 const HELLO: Message<'_> = Message {
     id: 4711,
@@ -56,6 +75,9 @@ const HELLO: Message<'_> = Message {
     edited_ms: 0,
     reactions: Vec::new(),
     files: Vec::new(),
+    forwarded: false,
+    pinned: false,
+    replies: 0,
 };
 
 const MARK: Mark = Mark { conversation: 3, user: 2, delivered: 9, read: 8 };
@@ -80,6 +102,7 @@ const LAB: Room<'_> = Room {
     size: 3,
     changed: 4700,
     days: 0,
+    picture: 0,
 };
 
 fn in_lab() -> Message<'static> {
@@ -89,7 +112,17 @@ fn in_lab() -> Message<'static> {
 fn revised() -> Message<'static> {
     let reactions =
         list([Reaction { emoji: "👍", count: 2, own: true }, Reaction { emoji: "❤️", count: 1, own: false }]);
-    Message { reply_to: 7, mentions: list([0, 1]), changed: 4720, edited_ms: NOON_MS + 60_000, reactions, ..HELLO }
+    Message {
+        reply_to: 7,
+        mentions: list([0, 1]),
+        changed: 4720,
+        edited_ms: NOON_MS + 60_000,
+        reactions,
+        forwarded: true,
+        pinned: true,
+        replies: 2,
+        ..HELLO
+    }
 }
 
 fn list<T>(items: impl IntoIterator<Item = T>) -> List<'static, T> {
@@ -266,6 +299,11 @@ fn requests() -> Vec<Request<'static>> {
             until_ms: NOON_MS,
             before: 4711,
             limit: 20,
+            has_file: true,
+            mentioned: true,
+            pinned: true,
+            reply_to: 12,
+            unjoined: true,
         }),
         Request::Upload(Blob { file: 0, key: 77, size: 2_100_000, digest: DIGEST }),
         Request::Discard(request::Discard { key: 77 }),
@@ -276,6 +314,12 @@ fn requests() -> Vec<Request<'static>> {
         Request::Accept(request::Accept { invitation: CODE, seq: 90 }),
         Request::Rename(request::Rename { user: 2, username: "bob", name: "Bob", seq: 91 }),
         Request::MarkUnread(request::MarkUnread { conversation: 8, on: true, seq: 92 }),
+        Request::PinMessage(request::PinMessage { conversation: 8, number: 12, pinned: true, seq: 93 }),
+        Request::Forward(request::Forward { conversation: 8, user: 5, source: 3, number: 12, seq: 94 }),
+        Request::Hide(request::Hide { conversation: 8, on: true, seq: 95 }),
+        Request::SetStatus(request::SetStatus { status: "At sea", seq: 96 }),
+        Request::SetPicture(request::SetPicture { conversation: 8, user: 5, jpeg: "/9j/", seq: 97 }),
+        Request::Picture(request::Picture { picture: 4712 }),
     ]
 }
 
@@ -502,6 +546,7 @@ fn events() -> Vec<Event<'static>> {
             on: true,
             count: 2,
         }),
+        Event::Annotated(event::Annotated { id: 4713, conversation: 3, number: 12, pinned: true, replies: 2 }),
     ]
 }
 
@@ -536,6 +581,7 @@ fn replies_match_the_goldens() {
             Reply::Found(found),
             Reply::Transfer(transfer),
             Reply::About(reply::About { name: "Fjord School", signup: 2, password_length: 8 }),
+            Reply::Image(reply::Image { jpeg: "/9j/" }),
         ],
     ]
     .concat();
@@ -666,7 +712,10 @@ fn admin_keys_match_the_goldens() {
     reply("session_admin", Reply::Session(session));
     reply("profile_admin", Reply::Profile(reply::Account { admin: true, ..ACCOUNT }));
     request("rooms_all", 7, Request::Rooms(request::Rooms { all: true, ..Default::default() }));
-    event("room_days", Event::Room(event::RoomChanged { id: 4700, conversation: 8, room: Room { days: 365, ..LAB } }));
+    event(
+        "room_days",
+        Event::Room(event::RoomChanged { id: 4700, conversation: 8, room: Room { days: 365, picture: 4711, ..LAB } }),
+    );
     let resolve = request::Administer { act: AdminAct::DeleteReported.number(), user: 0, report: 11, seq: 85 };
     request("administer_report", 7, Request::Administer(resolve));
     let link = request::Invite { digest: DIGEST, uses: 1, valid_ms: 3_600_000, user: 2, seq: 86, ..Default::default() };

@@ -197,7 +197,10 @@ fn check_rows(rows: &[Row], commands: &Commands<'_>) -> Result<()> {
     }
     audits(rows).for_each(|audit| count(&format!("audited {:?}", audit.act), 1));
     count("messages expired, erased or deleted after a report", administration.removed.len());
-    administration.removed.drain(..).for_each(|(position, text)| messages().remove(position, &text));
+    administration
+        .removed
+        .drain(..)
+        .for_each(|(position, it)| messages().remove(position, &it.text, it.references.forwarded));
     Ok(())
 }
 

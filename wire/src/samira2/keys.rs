@@ -249,6 +249,21 @@ pub const KEYS: &[&str] = &[
     "accept",
     "rename",
     "mark_unread",
+    "forwarded",
+    "replies",
+    "pin_message",
+    "forward",
+    "source",
+    "annotated",
+    "has_file",
+    "mentioned",
+    "unjoined",
+    "hide",
+    "set_status",
+    "set_picture",
+    "jpeg",
+    "picture",
+    "image",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -182,6 +182,8 @@ numbered! {
         RemoveWebhook = 26,
         /// An account was renamed, or else the organisation. `name` is the former user name, or the new name.
         Rename = 27,
+        /// The picture and the status line of an account were removed.
+        RemovePicture = 28,
     }
 }
 
@@ -423,6 +425,7 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::Rename if user.is_empty() => write!(f, "{by} named the organisation {room}"),
             AdminAct::Rename if user == room => write!(f, "{by} renamed {user}"),
             AdminAct::Rename => write!(f, "{by} renamed {room}, who is now {user}"),
+            AdminAct::RemovePicture => write!(f, "{by} removed the picture and status of {user}"),
             AdminAct::Import => write!(f, "{by} began an import"),
         }
     }

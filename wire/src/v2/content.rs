@@ -92,7 +92,7 @@ pub(crate) use numbered;
 pub(crate) fn is_private(message: &str, key: &str) -> bool {
     matches!(
         (message, key),
-        (_, "password" | "new_password" | "invitation" | "reason")
+        (_, "password" | "new_password" | "invitation" | "reason" | "jpeg" | "status")
             | ("Send" | "Message" | "Report" | "Edit" | "Edited", "text")
             | ("Search", "pattern")
             | ("Room", "topic")

@@ -37,6 +37,8 @@ super::frame::bodies! {
         edited: Edited(Edited<'a>),
         /// Somebody has added or removed a reaction.
         reacted: Reacted(Reacted<'a>),
+        /// A message was pinned or unpinned, or has another number of replies.
+        annotated: Annotated(Annotated),
     }
 }
 
@@ -132,5 +134,19 @@ messages! {
         code: Code,
         /// Human-readable explanation.
         text: &'a str,
+    }
+
+    /// Content of [`Event::Annotated`].
+    Annotated as OwnedAnnotated {
+        /// Number of the change.
+        id: u64,
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message.
+        number: u64,
+        /// Whether the message is pinned.
+        pinned: bool,
+        /// Number of its replies.
+        replies: u64,
     }
 }

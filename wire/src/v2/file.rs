@@ -83,7 +83,8 @@ pub fn is_valid_media_type(text: &str) -> bool {
     text.len() <= MEDIA_TYPE_BYTES_MAX && text.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
-/// Whether a browser may be told this media type. Any other, such as HTML, SVG or PDF, could run a script.
+/// Whether a browser may be told this media type. Any other, such as HTML or SVG, could run a script. Browsers
+/// show a PDF in a viewer with an origin of its own.
 #[must_use]
 pub fn is_inline(media_type: &str) -> bool {
     matches!(
@@ -96,6 +97,12 @@ pub fn is_inline(media_type: &str) -> bool {
             | "video/webm"
             | "audio/ogg"
             | "audio/mpeg"
+            | "audio/mp4"
+            | "audio/webm"
+            | "audio/wav"
+            | "audio/flac"
+            | "video/quicktime"
+            | "application/pdf"
     )
 }
 

@@ -49,7 +49,7 @@ messages! {
         reply_to: u64,
         /// Ids of the users whom the message mentions, ascending, and [`MENTION_ALL`].
         mentions: List<'a, u64>,
-        /// Change number of the latest edit or reaction; 0 if there was none.
+        /// Change number of the latest revision; 0 if there was none.
         changed: u64,
         /// Time of the latest edit, in milliseconds since 1970, UTC; 0 if there was none.
         edited_ms: u64,
@@ -57,6 +57,12 @@ messages! {
         reactions: List<'a, Reaction<'a>>,
         /// Attachments. `text` begins with a [line](super::file::FallbackLine) for each.
         files: List<'a, Attachment<'a>>,
+        /// Whether the sender has copied it from another message.
+        forwarded: bool,
+        /// Whether it is pinned in its conversation.
+        pinned: bool,
+        /// Number of replies to it that are not deleted.
+        replies: u64,
     }
 
     /// The reactions to a message that have the same emoji.
@@ -119,6 +125,10 @@ messages! {
         bot: bool,
         /// Id of the user who has added this webhook; 0 for other accounts. A block of that user applies to it too.
         creator: u64,
+        /// Id of the picture; 0 for none.
+        picture: u64,
+        /// Status line; empty for none.
+        status: &'a str,
     }
 
     /// Delivery and read receipts of one member in a conversation.

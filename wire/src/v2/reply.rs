@@ -64,6 +64,8 @@ super::frame::bodies! {
         transfer: Transfer(Transfer<'a>),
         /// Answers `about`.
         about: About(About<'a>),
+        /// The picture of a person or a room.
+        image: Image(Image<'a>),
     }
 }
 
@@ -410,6 +412,12 @@ messages! {
         signup: u64,
         /// Fewest characters of a new password.
         password_length: u64,
+    }
+
+    /// Content of [`Reply::Image`].
+    Image<'a> {
+        /// The bytes in base64, which no node has decoded. Empty if the picture was replaced, or the user may not see it.
+        jpeg: &'a str,
     }
 }
 

@@ -2,8 +2,10 @@
 //! `{"id": 7, "send": {"conversation": 3, "text": "hello", "seq": 12}}`.
 
 mod admin;
+mod profiles;
 
 pub use self::admin::*;
+pub use self::profiles::*;
 use super::List;
 use super::content::{listing, messages};
 use super::file::{Attachment, Blob};
@@ -243,6 +245,18 @@ requests! {
     rename: Rename(Rename<'a>) => done, LoggedIn open IdempotentWrite, Rename, log 33;
     /// Marks a conversation as unread, for this user only, or removes the mark (table `unread`).
     mark_unread: MarkUnread(MarkUnread) => done, LoggedIn open IdempotentWrite, MarkUnread, log 34;
+    /// Pins a message for all members, or unpins it.
+    pin_message: PinMessage(PinMessage) => done, LoggedIn open IdempotentWrite, PinMessage, log 35;
+    /// Sends a copy of a message, with its files.
+    forward: Forward(Forward) => done, LoggedIn open IdempotentWrite, ForwardMessage, log 36;
+    /// Hides a conversation from the list of this user, or shows it again (table `hidden`).
+    hide: Hide(Hide) => done, LoggedIn open IdempotentWrite, HideConversation, log 37;
+    /// Sets the user's status line.
+    set_status: SetStatus(SetStatus<'a>) => done, LoggedIn open IdempotentWrite, SetStatus, log 38;
+    /// Sets or removes the picture of the user or of a room.
+    set_picture: SetPicture(SetPicture<'a>) => done, LoggedIn open IdempotentWrite, SetPicture, log 39;
+    /// Returns the picture of a person or a room.
+    picture: Picture(Picture) => image, LoggedIn open None, GetPicture;
 }
 
 /// One row of the table of requests.
@@ -449,6 +463,16 @@ messages! {
         before: u64,
         /// Maximum number of messages in the reply; 0 lets the node choose.
         limit: u64,
+        /// Filter: only pinned messages.
+        pinned: bool,
+        /// Filter: only messages with an attachment.
+        has_file: bool,
+        /// Filter: only messages of others that mention the user.
+        mentioned: bool,
+        /// Filter: only replies to the message with this number; 0 for no filter.
+        reply_to: u64,
+        /// Whether to search what joining `conversation`, a public room, would show.
+        unjoined: bool,
     }
 
     /// Content of [`Request::Clear`].
@@ -605,6 +629,47 @@ messages! {
         /// Sequence number of the write.
         seq: u64,
     }
+
+    /// Content of [`Request::PinMessage`].
+    PinMessage {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message.
+        number: u64,
+        /// Whether it is pinned afterwards.
+        pinned: bool,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Forward`].
+    Forward {
+        /// Id of the conversation that gets the copy; 0 to name a `user`.
+        conversation: u64,
+        /// Id of the account that gets the copy.
+        user: u64,
+        /// Id of the conversation that has the message.
+        source: u64,
+        /// Number of the message.
+        number: u64,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+
+    /// Content of [`Request::Hide`].
+    Hide {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Whether it is hidden afterwards.
+        on: bool,
+        /// Sequence number of the write.
+        seq: u64,
+    }
+}
+
+impl Hide {
+    /// Table of the records with the value 1 for each hidden conversation.
+    pub const TABLE: &str = "hidden";
 }
 
 impl MarkUnread {

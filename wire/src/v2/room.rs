@@ -40,6 +40,8 @@ messages! {
         /// Days after which the room's messages are deleted, unless the cluster's period is shorter; 0 for no period of
         /// its own. Ignored in requests: `set_policy` changes it.
         days: u64,
+        /// Id of the picture; 0 for none. Ignored in requests.
+        picture: u64,
     }
 
     /// An event in a room's timeline, such as "Ann removed Bob". Clients supply the wording.
@@ -122,6 +124,8 @@ numbered! {
         WebhookEnded = 18,
         /// A moderator or an administrator has deleted messages of the users.
         DeletedMessages = 19,
+        /// The room has another picture, or none.
+        SetPicture = 20,
     }
 }
 

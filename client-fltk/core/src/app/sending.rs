@@ -123,7 +123,7 @@ fn queue(app: &mut App, Submitted { conversation, text, mut reply_to, chosen, so
         cmds.push(ask(
             conversation,
             part,
-            References { reply_to: take(&mut reply_to), mentions, files: take(&mut files) },
+            References { reply_to: take(&mut reply_to), mentions, files: take(&mut files), forwarded: false },
         ));
     }
     cmds

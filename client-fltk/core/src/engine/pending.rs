@@ -220,6 +220,7 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         Reply::Error(error) => return Err(Failure::Refused(error.into())),
         Reply::Done(_) => Answer::Done,
         Reply::About(about) => Answer::About(about.into()),
+        Reply::Image(image) => Answer::Image(data_encoding::BASE64.decode(image.jpeg.as_bytes()).unwrap_or_default()),
         Reply::Lost(lost) => Answer::Lost(lost.into()),
         &Reply::Unread(reply::Unread { count, .. }) => Answer::Count(count),
         Reply::Messages(messages) => match *command {

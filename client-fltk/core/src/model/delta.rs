@@ -295,6 +295,10 @@ pub fn of_event(event: &Event<'_>, now_ms: u64) -> Vec<Delta> {
         Event::Edited(it) => {
             vec![Delta::Revised { conversation: it.conversation, revision: Revision::Edited(it.into()) }, cursor(it.id)]
         }
+        Event::Annotated(it) => vec![
+            Delta::Revised { conversation: it.conversation, revision: Revision::Annotated(it.into()) },
+            cursor(it.id),
+        ],
         Event::Reacted(it) => vec![
             Delta::Revised { conversation: it.conversation, revision: Revision::Reacted(it.into()) },
             cursor(it.id),

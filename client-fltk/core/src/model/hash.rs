@@ -37,14 +37,26 @@ impl Model {
             hash.number(conversation.cleared);
             hash.number(conversation.unread(self.me()));
             if let Some(room) = &conversation.room {
-                let RoomSettings { name, topic, public, history, announce, archived, size: _, gone: _, changed, days } =
-                    &room.settings;
+                let RoomSettings {
+                    name,
+                    topic,
+                    public,
+                    history,
+                    announce,
+                    archived,
+                    size: _,
+                    gone: _,
+                    changed,
+                    days,
+                    picture,
+                } = &room.settings;
                 hash.number(room.role.number());
                 hash.text(name);
                 hash.text(topic);
                 [public, history, announce, archived].into_iter().for_each(|&flag| hash.number(u64::from(flag)));
                 hash.number(*changed);
                 hash.number(*days);
+                hash.number(*picture);
             }
             hash.number(conversation.members.len() as u64);
             for (&user, receipts) in &conversation.members {
@@ -57,6 +69,8 @@ impl Model {
                 {
                     hash.text(&person.username);
                     hash.text(&person.nickname);
+                    hash.text(&person.status);
+                    hash.number(person.picture);
                     hash.number(u64::from(person.gone));
                     hash.number(u64::from(person.bot));
                 }
@@ -69,9 +83,10 @@ impl Model {
                 hash.number(message.id);
                 hash.number(message.sender);
                 hash.number(message.time_ms);
-                let Details { references, changed, edited_ms, reactions } = message.details();
+                let Details { references, changed, edited_ms, reactions, pinned, replies } = message.details();
                 let counts = [references.mentions.len(), reactions.len()].map(|count| count as u64);
-                let numbers = [references.reply_to, *changed, *edited_ms].into_iter().chain(counts);
+                let numbers =
+                    [references.reply_to, *changed, *edited_ms, *replies, u64::from(*pinned)].into_iter().chain(counts);
                 numbers.chain(references.mentions.iter().copied()).for_each(|number| hash.number(number));
                 for reaction in reactions {
                     hash.text(&reaction.emoji);

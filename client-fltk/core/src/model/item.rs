@@ -123,6 +123,9 @@ pub struct References {
     pub mentions: Vec<u64>,
     /// Attachments.
     pub files: Vec<Attachment>,
+    /// Whether it is a copy of another message.
+    #[serde(default)]
+    pub forwarded: bool,
 }
 
 /// See [`Message::details`].
@@ -130,12 +133,18 @@ pub struct References {
 pub struct Details {
     /// Reply, mentions and attachments.
     pub references: References,
-    /// Change number of the latest edit or reaction; 0 if there was none.
+    /// Change number of the latest revision; 0 if there was none.
     pub changed: u64,
     /// Time of the latest edit, in Unix milliseconds; 0 if there was none.
     pub edited_ms: u64,
     /// Reactions, in the order in which each emoji was first used.
     pub reactions: Vec<Reaction>,
+    /// Whether it is pinned in its conversation.
+    #[serde(default)]
+    pub pinned: bool,
+    /// Number of replies to it that are not deleted.
+    #[serde(default)]
+    pub replies: u64,
 }
 
 impl Details {
@@ -158,8 +167,16 @@ impl Message {
     /// Reply, mentions, edit and reactions, as the cluster has reported them.
     #[must_use]
     pub fn details(&self) -> &Details {
-        const REFERENCES: References = References { reply_to: 0, mentions: Vec::new(), files: Vec::new() };
-        static NONE: Details = Details { references: REFERENCES, changed: 0, edited_ms: 0, reactions: Vec::new() };
+        const REFERENCES: References =
+            References { reply_to: 0, mentions: Vec::new(), files: Vec::new(), forwarded: false };
+        static NONE: Details = Details {
+            references: REFERENCES,
+            changed: 0,
+            edited_ms: 0,
+            reactions: Vec::new(),
+            pinned: false,
+            replies: 0,
+        };
         self.details.as_deref().unwrap_or(&NONE)
     }
 
@@ -191,7 +208,14 @@ impl From<&item::Message<'_>> for Message {
     fn from(message: &item::Message<'_>) -> Self {
         let files = message.files.iter().take(ATTACHMENTS_MAX).map(Attachment::from).collect();
         let details = Details {
-            references: References { reply_to: message.reply_to, mentions: message.mentions.clone(), files },
+            references: References {
+                reply_to: message.reply_to,
+                mentions: message.mentions.clone(),
+                files,
+                forwarded: message.forwarded,
+            },
+            pinned: message.pinned,
+            replies: message.replies,
             changed: message.changed,
             edited_ms: message.edited_ms,
             reactions: message.reactions.iter().take(REACTIONS_MAX).map(Reaction::from).collect(),

@@ -132,6 +132,7 @@ impl Write {
                 reply_to: send.reply_to,
                 mentions: send.mentions,
                 files: send.files.iter().map(Attachment::from).collect(),
+                forwarded: false,
             },
         }
     }

@@ -9,7 +9,7 @@
 use serde::{Deserialize, Serialize};
 use wire::limits::{REACTIONS_MAX, UNREAD_MENTIONS_MAX};
 use wire::v2::Request;
-use wire::v2::event::{OwnedEdited, OwnedReacted};
+use wire::v2::event::{OwnedAnnotated, OwnedEdited, OwnedReacted};
 use wire::v2::item::is_mentioned;
 
 use super::{Conversation, Message, MessageSource, Model, Reaction, Write, WriteState, is_orphaned};
@@ -71,6 +71,8 @@ pub enum Revision {
     Edited(OwnedEdited),
     /// A reaction was pushed.
     Reacted(OwnedReacted),
+    /// A pin or a number of replies was pushed.
+    Annotated(OwnedAnnotated),
     /// A revised message was pulled. It replaces a cached one, and is not stored otherwise.
     Current(Message),
     /// The messages before this change were read at this change number.
@@ -87,6 +89,7 @@ impl Revision {
         match *self {
             Self::Edited(OwnedEdited { number, .. })
             | Self::Reacted(OwnedReacted { number, .. })
+            | Self::Annotated(OwnedAnnotated { number, .. })
             | Self::Current(Message { number, .. }) => Some(number),
             Self::Missed(_) | Self::Deleted(_) | Self::ReadAt(_) | Self::Pulled { .. } => None,
         }
@@ -162,6 +165,11 @@ impl Model {
             Revision::Reacted(OwnedReacted { id, number, user, ref emoji, on, count, .. }) => {
                 if let Some(details) = found.revise(id, number).and_then(|message| message.details.as_mut()) {
                     set_reaction(&mut details.reactions, emoji, count, (user == me).then_some(on));
+                }
+            }
+            Revision::Annotated(OwnedAnnotated { id, number, pinned, replies, .. }) => {
+                if let Some(details) = found.revise(id, number).and_then(|message| message.details.as_mut()) {
+                    (details.pinned, details.replies) = (pinned, replies);
                 }
             }
             Revision::Edited(OwnedEdited { id, number, sender, ref text, length, ref mentions, edited_ms, .. }) => {

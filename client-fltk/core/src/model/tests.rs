@@ -23,7 +23,16 @@ pub(crate) fn model() -> Model {
 }
 
 pub(crate) fn person(user: u64) -> Person {
-    Person { user, username: format!("u{user}"), nickname: format!("U{user}"), gone: false, bot: false, creator: 0 }
+    Person {
+        user,
+        username: format!("u{user}"),
+        nickname: format!("U{user}"),
+        gone: false,
+        bot: false,
+        creator: 0,
+        picture: 0,
+        status: Default::default(),
+    }
 }
 
 pub(crate) fn summary(users: &[u64], last_number: u64, unread: u64) -> Summary {
@@ -400,6 +409,8 @@ fn name_lookup_folds_case_and_lookalikes() {
             gone: false,
             bot: false,
             creator: 0,
+            picture: 0,
+            status: Default::default(),
         })
     };
     model.apply(&Delta::Conversation(summary(&[ME, BO], 0, 0)));

@@ -26,7 +26,7 @@ use crate::model::orphaned::next_range;
 use crate::model::{Account, Conversation, Message, Model, Outgoing, Person, Record, Text, is_orphaned};
 
 /// Version of the rows. Raise it when a build would misread them or lose a part. Lower ones are of pre-release builds.
-pub const FORMAT: u32 = 8;
+pub const FORMAT: u32 = 9;
 
 /// Messages that are in memory at a time while a history is orphaned.
 const ORPHANED_AT_ONCE: usize = 1024;

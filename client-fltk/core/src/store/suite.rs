@@ -427,6 +427,8 @@ fn random_delta(rng: &mut Rng) -> Delta {
                 gone: flag,
                 bot,
                 creator: 0,
+                picture: 0,
+                status: Default::default(),
             };
             let members = vec![(person(1), Receipts::default()), (person(2), Receipts { delivered: 3, read: 2 })];
             let (last_number, backlog) = (number, flag);

@@ -202,6 +202,16 @@ pub(super) fn stored_upload<S: State>(state: &S, user: u64, blob: Blob) -> Resul
     }
 }
 
+/// Checks that the files of a message would fit the quota of `user`. They count once their uploader has deleted them.
+pub(super) fn check_quota<S: State>(state: &S, user: u64, files: &[Attachment]) -> Result<(), Rejection<S::Error>> {
+    let quota_mb = state.setting(Setting::FileQuotaMb)?;
+    let bytes: u64 = files.iter().flat_map(Attachment::blobs).map(|blob| blob.size).sum();
+    require(
+        bytes == 0 || quota_mb == 0 || state.file_bytes(user)? + bytes <= quota_mb << 20,
+        FileRefusal::OverQuota(quota_mb),
+    )
+}
+
 /// Checks the attachments of a request.
 pub(super) fn accept(files: &[file::Attachment<'_>]) -> Result<Vec<Attachment>, Invalid> {
     let invalid = |text: String| Err(Invalid::new(Code::Malformed, text));

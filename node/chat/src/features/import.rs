@@ -13,8 +13,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{
-    ATTACHMENTS_MAX, BLOCKS_PER_USER_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS, POLICY_MB_MAX, ROOM_MEMBERS_MAX,
-    ROOMS_PER_USER_MAX, TOPIC_BYTES_MAX, VIEW_LIMIT_MAX,
+    ATTACHMENTS_MAX, AVATAR_BYTES_MAX, BLOCKS_PER_USER_MAX, MESSAGE_TEXT_BYTES_MAX, NAME_RESERVATION_MS, POLICY_MB_MAX,
+    ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, TOPIC_BYTES_MAX, VIEW_LIMIT_MAX,
 };
 use wire::replication::command::{Outcome, Refusal, RoomRefusal, Writer};
 use wire::replication::op::Auth;
@@ -23,10 +23,13 @@ use wire::v2::room::Role;
 
 use super::accounts::{PASSWORD_HASH_BYTES_MAX, change_flags};
 use super::admin::bots::TOKEN_PREFIX;
+use super::annotations::annotate;
 use super::audit;
 use super::blocks::BLOCKS;
+use super::hidden::HIDDEN;
 use super::notifications::CHOICES;
 use super::pins::PINS;
+use super::profiles;
 use super::revisions::{React, are_valid_mentions};
 use super::rooms::settings::Settings;
 use super::signup::Signup;
@@ -184,6 +187,22 @@ pub enum Item<'a> {
     },
     /// Names the organisation, unless the cluster had accounts before the import.
     Organisation(&'a str),
+    /// Gives a person a picture and a status line.
+    Profile {
+        /// Number of the person.
+        person: u64,
+        /// The picture; empty for none.
+        jpeg: &'a [u8],
+        /// The status line; empty for none.
+        status: &'a str,
+    },
+    /// Gives a room a picture.
+    RoomPicture {
+        /// Number of the room.
+        conversation: u64,
+        /// The picture.
+        jpeg: &'a [u8],
+    },
 }
 
 /// Content of [`Item::Member`].
@@ -207,6 +226,8 @@ pub struct Member {
     pub notify: u64,
     /// Number of the person who has marked it as unread, or has added this one to the room; 0 for no mark.
     pub marked_by: u64,
+    /// Whether the person has hidden it.
+    pub hidden: bool,
 }
 
 impl Member {
@@ -222,6 +243,7 @@ impl Member {
             pinned: false,
             notify: 0,
             marked_by: 0,
+            hidden: false,
         }
     }
 }
@@ -300,6 +322,8 @@ impl Item<'_> {
             // Deleting an account deletes its webhooks, which must not lead back to it.
             Item::Webhook { webhook, .. } => webhook.by < webhook.user,
             Item::Member(_) => true,
+            Item::Profile { jpeg, status, .. } => jpeg.len() <= AVATAR_BYTES_MAX && profiles::is_valid_status(status),
+            Item::RoomPicture { jpeg, .. } => jpeg.len() <= AVATAR_BYTES_MAX,
             Item::Block { person, blocked } => person != blocked,
             Item::Publish { settings, days, .. } => settings.validate() && Setting::MessageDays.accepts(days),
             Item::Organisation(name) => name_is_bounded(name),
@@ -364,7 +388,18 @@ impl<S: State> Importer<'_, S> {
                 }
                 Ok(())
             }
-            Item::Member(Member { conversation, person, role, floor, read, delivered, pinned, notify, marked_by }) => {
+            Item::Member(Member {
+                conversation,
+                person,
+                role,
+                floor,
+                read,
+                delivered,
+                pinned,
+                notify,
+                marked_by,
+                hidden,
+            }) => {
                 let (id, user) = (self.conversation_id(conversation)?, self.user(person)?);
                 let last = self.state.last_number(id)?;
                 let [floor, read, delivered] = [floor, read, delivered].map(|position| position.min(last));
@@ -377,6 +412,7 @@ impl<S: State> Importer<'_, S> {
                 }
                 if self.is_live(user)? {
                     PINS.put(self.state, user, id, pinned.into())?;
+                    HIDDEN.put(self.state, user, id, hidden.into())?;
                     CHOICES.put(self.state, user, id, notify)?;
                     UNREAD.put(self.state, user, id, self.progress.user(marked_by).unwrap_or(0))?;
                 }
@@ -396,6 +432,13 @@ impl<S: State> Importer<'_, S> {
                 let retention = Retention { days, ..was.retention };
                 let room = &Room { retention, changed, ..settings.replace(&was, history_from.min(last)) };
                 self.write(&Change::RoomSet { id, room, touched: Some(changed) })
+            }
+            Item::Profile { person, jpeg, status } => {
+                Ok(profiles::set_profile(self.state, self.user(person)?, Some(jpeg), Some(status))?)
+            }
+            Item::RoomPicture { conversation, jpeg } => {
+                let id = self.conversation_id(conversation)?;
+                Ok(profiles::set_room_picture(self.state, id, &*self.room(id)?, jpeg)?)
             }
             Item::Organisation(_) if self.progress.had_accounts => Ok(()),
             Item::Organisation(name) => self.write(&Change::OrganisationNamed(name)),
@@ -491,7 +534,7 @@ impl<S: State> Importer<'_, S> {
             device: _,
             seq: _,
         } = *message;
-        let Details { ref references, edited_ms, changed: _, reactions: _ } = *details;
+        let Details { ref references, edited_ms, pinned, changed: _, reactions: _, replies: _ } = *details;
         let user_or_none = |person| if person == 0 { Ok(0) } else { self.user(person) };
         let (conversation, sender) = (self.conversation_id(conversation)?, user_or_none(sender)?);
         match self.state.conversation(conversation)?.filter(|_| notice.is_none()) {
@@ -505,7 +548,7 @@ impl<S: State> Importer<'_, S> {
             return self.write(&Change::NoticeAdded { id, room: conversation, number, time_ms, notice, text });
         }
 
-        let References { reply_to, mentions, mut files } = references.clone();
+        let References { reply_to, mentions, mut files, forwarded } = references.clone();
         require(reply_to < number, Refusal::Malformed)?;
         let mentions = mentions.into_iter().map(user_or_none).collect::<Result<_, _>>()?;
         for (blob, sha256) in files.iter_mut().flat_map(Attachment::blobs_mut).zip(hashes) {
@@ -516,9 +559,13 @@ impl<S: State> Importer<'_, S> {
         }
         // No device has written it, so none may take it for its own write.
         let (id, writer, seq) = (change_number(self.state), Writer { device: 0, epoch: 0 }, 0);
-        let references = &References { reply_to, mentions, files };
+        let references = &References { reply_to, mentions, files, forwarded };
         self.write(&Change::MessageAdded { id, conversation, number, sender, time_ms, text, writer, seq, references })?;
 
+        annotate(self.state, conversation, reply_to, |original| original.replies += 1)?;
+        if pinned {
+            annotate(self.state, conversation, number, |details| details.pinned = true)?;
+        }
         let (changed, mentions, added) = (change_number(self.state), &references.mentions, &[]);
         match (sender, edited_ms) {
             (0, _) => self.write(&Change::MessageDeleted { conversation, number, changed }),

@@ -12,6 +12,7 @@ use wire::v2::file::{FallbackLine, with_fallback};
 use wire::v2::room::Act;
 use wire::v2::{Code, request};
 
+use super::annotations::{annotate, delete_message};
 use super::conversations::{check_peer, check_peer_name, direct_with};
 use super::rooms::timeline;
 use super::{audit, files, revisions};
@@ -20,7 +21,7 @@ use crate::file::Stage;
 use crate::message::References;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare, check_list};
 use crate::resolve::{Chat, Resolved, resolve};
-use crate::rule::{Context, Rejection, RuleResult, bounded, change_number, live};
+use crate::rule::{Context, Rejection, RuleResult, bounded, live};
 use crate::state::{Change, Lookup, Rows, State};
 
 /// Destination of a message. For an account or a name, the direct conversation is created if there is none. The
@@ -78,7 +79,7 @@ impl Prepare for request::Send<'_> {
             (0, account, _) => Recipient::Account(account),
             (conversation, _, _) => Recipient::Chat(Chat::Id(conversation)),
         };
-        let references = References { reply_to: self.reply_to, mentions, files };
+        let references = References { reply_to: self.reply_to, mentions, files, forwarded: false };
         Ok(EncodedOp::new(&SendMessage { to, text, references }))
     }
 }
@@ -100,7 +101,7 @@ impl Op for SendMessage<'_> {
     }
 
     fn validate(&self) -> bool {
-        let References { reply_to, mentions, files } = &self.references;
+        let References { reply_to, mentions, files, forwarded: _ } = &self.references;
         // Other recipients may create the conversation, after which the reply could no longer be refused.
         (*reply_to == 0 || matches!(self.to, Recipient::Chat(Chat::Id(_))))
             && (1..=MESSAGE_TEXT_BYTES_MAX).contains(&self.text.len())
@@ -111,32 +112,7 @@ impl Op for SendMessage<'_> {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let references = &mut self.references.clone();
         files::resolve_uploads(state, at.user, &mut references.files)?;
-        let (conversation, reach) = match self.to {
-            Recipient::Chat(Chat::Id(id)) if state.conversation(id)?.is_none() => {
-                (id, Some(timeline::check_post(state, id, at.user)?))
-            }
-            Recipient::Chat(_) | Recipient::Account(_) | Recipient::Name { .. } => {
-                (self.to.conversation(state, at)?, None)
-            }
-        };
-        revisions::check_references(state, conversation, at.user, references)?;
-        let (id, number) = (state.next_ids().message, state.last_number(conversation)? + 1);
-        let Context { user: sender, time_ms, writer, seq, .. } = at;
-        state.write(&Change::MessageAdded {
-            id,
-            conversation,
-            number,
-            sender,
-            time_ms,
-            text: self.text,
-            writer,
-            seq,
-            references,
-        })?;
-        Ok(match reach {
-            Some(reach) => Outcome::Posted { conversation, number, id, reach },
-            None => Outcome::Sent { conversation, number, id },
-        })
+        self.to.post(state, at, self.text, references)
     }
 
     fn is_retry_of<R: Rows>(&self, rows: &R, user: u64, first: &Outcome) -> Result<bool, R::Error> {
@@ -165,6 +141,44 @@ impl<'a> SendMessage<'a> {
 }
 
 impl Recipient<'_> {
+    /// Stores a message from `at.user`, whose attachments have the ids of their files.
+    pub(super) fn post<S: State>(
+        self,
+        state: &mut S,
+        at: Context,
+        text: &str,
+        references: &mut References,
+    ) -> RuleResult<S> {
+        let (conversation, reach) = match self {
+            Recipient::Chat(Chat::Id(id)) if state.conversation(id)?.is_none() => {
+                (id, Some(timeline::check_post(state, id, at.user)?))
+            }
+            Recipient::Chat(_) | Recipient::Account(_) | Recipient::Name { .. } => {
+                (self.conversation(state, at)?, None)
+            }
+        };
+        revisions::check_references(state, conversation, at.user, references)?;
+        revisions::mention_author(state, (conversation, references.reply_to), at.user, &mut references.mentions)?;
+        let (id, number) = (state.next_ids().message, state.last_number(conversation)? + 1);
+        let Context { user: sender, time_ms, writer, seq, .. } = at;
+        state.write(&Change::MessageAdded {
+            id,
+            conversation,
+            number,
+            sender,
+            time_ms,
+            text,
+            writer,
+            seq,
+            references,
+        })?;
+        annotate(state, conversation, references.reply_to, |original| original.replies += 1)?;
+        Ok(match reach {
+            Some(reach) => Outcome::Posted { conversation, number, id, reach },
+            None => Outcome::Sent { conversation, number, id },
+        })
+    }
+
     /// Id of the direct conversation that receives a message from `at.user`.
     fn conversation<S: State>(self, state: &mut S, at: Context) -> Result<u64, Rejection<S::Error>> {
         let refusal = match self {
@@ -281,8 +295,7 @@ impl Op for DeleteMessages<'_> {
             live_ones.push(number);
         }
         for &number in &live_ones {
-            let changed = change_number(state);
-            state.write(&Change::MessageDeleted { conversation, number, changed })?;
+            delete_message(state, conversation, number)?;
         }
         let authors = Vec::from_iter(moderated.keys().copied().filter(|&sender| sender != 0));
         if !authors.is_empty() {

@@ -5,19 +5,23 @@
 pub mod accounts;
 pub(crate) mod addresses;
 pub mod admin;
+pub mod annotations;
 pub mod audit;
 pub mod blocks;
 pub mod conversations;
 pub(crate) mod credentials;
 pub mod devices;
 pub mod files;
+pub mod forward;
 pub(crate) mod gaps;
+pub mod hidden;
 pub mod import;
 pub(crate) mod join_codes;
 pub mod messages;
 pub(crate) mod nodes;
 pub mod notifications;
 pub mod pins;
+pub mod profiles;
 pub mod reauthentication;
 pub mod receipts;
 pub mod retention;
@@ -76,4 +80,9 @@ crate::op::ops! {
     accept: admin::AcceptInvitation,
     rename: admin::Rename<'a>,
     mark_unread: unread::MarkUnread,
+    pin_message: annotations::PinMessage,
+    forward: forward::Forward<'a>,
+    hide: hidden::Hide,
+    set_status: profiles::SetStatus<'a>,
+    set_picture: profiles::SetPicture,
 }

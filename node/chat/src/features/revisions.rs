@@ -65,7 +65,9 @@ impl Op for EditMessage<'_> {
         if state.conversation(conversation)?.is_none() {
             timeline::check_post(state, conversation, at.user)?;
         }
-        let before = state.details(conversation, number, at.user)?.references.mentions;
+        let References { reply_to, mentions: before, .. } = state.details(conversation, number, at.user)?.references;
+        let mentions = &mut mentions.clone();
+        mention_author(state, (conversation, reply_to), at.user, mentions)?;
         if before == *mentions && state.text(conversation, number)?.as_deref() == Some(text) {
             return Ok(Outcome::Done);
         }
@@ -169,12 +171,12 @@ pub fn qualified_emoji(text: &str) -> Option<&'static str> {
     emojis::get(text).or_else(|| emojis::get(text.trim_end_matches('\u{fe0f}'))).map(|emoji| emoji.as_str())
 }
 
-fn is_outcome_of_revision(outcome: &Outcome) -> bool {
+pub(super) fn is_outcome_of_revision(outcome: &Outcome) -> bool {
     matches!(outcome, Outcome::Done | Outcome::RoomChanged(_))
 }
 
 /// The sender of a message that `user` may see and answer, and the outcome of a revision of it.
-fn find_message<S: State>(
+pub(super) fn find_message<S: State>(
     state: &S,
     conversation: u64,
     number: u64,
@@ -188,8 +190,18 @@ fn find_message<S: State>(
         require(room.state == RoomState::Live, RoomRefusal::Archived)?;
         Outcome::RoomChanged(Reach { notified: room.size, added: 0 })
     };
+    Ok((visible_sender(state, conversation, number, user)?, outcome))
+}
+
+/// The sender of a message that `user`, who is a member, may see.
+pub(super) fn visible_sender<S: State>(
+    state: &S,
+    conversation: u64,
+    number: u64,
+    user: u64,
+) -> Result<u64, Rejection<S::Error>> {
     match state.sender(conversation, number)? {
-        Some(sender) if sender != 0 && number > floor(state, conversation, user)? => Ok((sender, outcome)),
+        Some(sender) if sender != 0 && number > floor(state, conversation, user)? => Ok(sender),
         _ => refuse(MessageRefusal::NoSuchMessage),
     }
 }
@@ -215,6 +227,23 @@ pub(super) fn check_references<S: State>(
         require(visible.contains(reply_to), MessageRefusal::NoSuchMessage)?;
     }
     check_mentions(state, conversation, user, mentions)
+}
+
+/// Adds the author of the message that `user` replies to, so that a reply notifies like a mention.
+pub(super) fn mention_author<S: State>(
+    state: &S,
+    (conversation, reply_to): (u64, u64),
+    user: u64,
+    mentions: &mut Vec<u64>,
+) -> Result<(), S::Error> {
+    if reply_to != 0
+        && mentions.len() < MENTIONS_MAX
+        && let Some(author) = state.sender(conversation, reply_to)?.filter(|author| ![0, user].contains(author))
+        && let Err(at) = mentions.binary_search(&author)
+    {
+        mentions.insert(at, author);
+    }
+    Ok(())
 }
 
 fn check_mentions<S: State>(state: &S, id: u64, user: u64, mentions: &[u64]) -> Result<(), Rejection<S::Error>> {

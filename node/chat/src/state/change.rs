@@ -542,4 +542,39 @@ pub enum Change<'a> {
         /// Time in milliseconds since 1970.
         time_ms: u64,
     },
+    /// A message is pinned or unpinned, or has another number of replies.
+    MessageAnnotated {
+        /// Id of the conversation.
+        conversation: u64,
+        /// Number of the message in its conversation.
+        number: u64,
+        /// Whether it is pinned.
+        pinned: bool,
+        /// Number of its replies.
+        replies: u64,
+        /// Number of this change.
+        changed: u64,
+    },
+    /// The picture of a room, or else of a user, is replaced. A [`Change::ProfileSet`] or [`Change::RoomSet`] follows.
+    PictureSet {
+        /// Id of the user, or 0.
+        user: u64,
+        /// Id of the room, or 0.
+        room: u64,
+        /// Id of the new picture, which is the number of the change that follows.
+        id: u64,
+        /// Its bytes; empty for none.
+        jpeg: &'a [u8],
+    },
+    /// An account has another picture or status line.
+    ProfileSet {
+        /// Id of the account.
+        id: u64,
+        /// Id of its picture; 0 for none.
+        picture: u64,
+        /// Its status line.
+        status: &'a str,
+        /// Number of this change.
+        changed: u64,
+    },
 }

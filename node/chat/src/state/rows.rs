@@ -33,6 +33,10 @@ pub struct Person {
     pub bot: bool,
     /// Id of the user who has added this webhook; 0 for other accounts.
     pub creator: u64,
+    /// Id of the picture; 0 for none.
+    pub picture: u64,
+    /// Status line; empty for none.
+    pub status: String,
 }
 
 /// Keys that the state stores beside a user name. The proposing node computes them, because the Unicode tables differ

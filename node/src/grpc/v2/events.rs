@@ -87,6 +87,7 @@ fn event(frame: FromService<'_>) -> Option<Event> {
         FromService { room: Some(room), .. } => Some(Event::Room(room)),
         FromService { edited: Some(edited), .. } => Some(Event::Edited(edited)),
         FromService { reacted: Some(reacted), .. } => Some(Event::Reacted(reacted)),
+        FromService { annotated: Some(annotated), .. } => Some(Event::Annotated(annotated)),
         _ => None,
     }
 }

@@ -55,6 +55,7 @@ pub(super) struct FromService<'a> {
     pub(super) audit: Option<pb::AuditLog>,
     pub(super) health: Option<pb::Health>,
     pub(super) found: Option<pb::Found>,
+    pub(super) image: Option<pb::Image>,
     pub(super) transfer: Option<pb::Transfer>,
     pub(super) message: Option<pb::Message>,
     pub(super) deleted: Option<pb::Deleted>,
@@ -66,6 +67,7 @@ pub(super) struct FromService<'a> {
     pub(super) room: Option<pb::RoomChanged>,
     pub(super) edited: Option<pb::Edited>,
     pub(super) reacted: Option<pb::Reacted>,
+    pub(super) annotated: Option<pb::Annotated>,
     #[serde(borrow)]
     pub(super) bye: Option<Bye<'a>>,
 }

@@ -351,6 +351,30 @@ impl pb::chat_server::Chat for Service {
         self.ask("mark_unread", request, |reply| reply.done).await
     }
 
+    async fn pin_message(&self, request: Request<pb::PinMessageRequest>) -> Answer<pb::Done> {
+        self.ask("pin_message", request, |reply| reply.done).await
+    }
+
+    async fn forward_message(&self, request: Request<pb::ForwardMessageRequest>) -> Answer<pb::Done> {
+        self.ask("forward", request, |reply| reply.done).await
+    }
+
+    async fn hide_conversation(&self, request: Request<pb::HideConversationRequest>) -> Answer<pb::Done> {
+        self.ask("hide", request, |reply| reply.done).await
+    }
+
+    async fn set_status(&self, request: Request<pb::SetStatusRequest>) -> Answer<pb::Done> {
+        self.ask("set_status", request, |reply| reply.done).await
+    }
+
+    async fn set_picture(&self, request: Request<pb::SetPictureRequest>) -> Answer<pb::Done> {
+        self.ask("set_picture", request, |reply| reply.done).await
+    }
+
+    async fn get_picture(&self, request: Request<pb::GetPictureRequest>) -> Answer<pb::Image> {
+        self.ask("picture", request, |reply| reply.image).await
+    }
+
     async fn get_health(&self, request: Request<pb::GetHealthRequest>) -> Answer<pb::Health> {
         self.ask("health", request, |reply| reply.health).await
     }

@@ -57,6 +57,10 @@ fn digest(hex: &str) -> Result<[u8; 32], &'static str> {
     HEXLOWER.decode(hex.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok()).ok_or("sha256 is malformed")
 }
 
+fn picture(base64: &str) -> Result<Vec<u8>, &'static str> {
+    data_encoding::BASE64.decode(base64.as_bytes()).map_err(|_| "jpeg is not base64")
+}
+
 fn attachment(FileLine { name, media_type, content, preview, width, height }: FileLine) -> Result<Attachment, String> {
     require(is_valid_name(&name) && is_valid_media_type(&media_type), "a file has an invalid name or type")?;
     let blob = |line: BlobLine| Blob { file: 0, size: line.size };
@@ -121,6 +125,14 @@ impl Reader {
                 });
                 Ok(())
             }
+            Line::Profile { person, ref status, jpeg } => {
+                self.require_people([person])?;
+                self.add_valid(&Item::Profile { person, status, jpeg: &picture(&jpeg)? })
+            }
+            Line::RoomPicture { conversation, jpeg } => {
+                require(self.is_room(conversation), "unknown room")?;
+                self.add_valid(&Item::RoomPicture { conversation, jpeg: &picture(&jpeg)? })
+            }
             Line::Message(message) => self.add_message(message),
             Line::Deleted { conversation, time_ms } => {
                 require(self.data.conversation(conversation).is_some(), "unknown conversation")?;
@@ -162,6 +174,11 @@ impl Reader {
         }
     }
 
+    fn add_valid(&mut self, item: &Item<'_>) -> Result<(), String> {
+        require(item.validate(), "the picture is too large, or the status is not one short line")
+            .map(|()| self.data.push(item))
+    }
+
     fn is_room(&self, conversation: u64) -> bool {
         matches!(self.data.conversation(conversation), Some(Conversation::Room(_)))
     }
@@ -191,7 +208,18 @@ impl Reader {
     }
 
     fn add_message(&mut self, line: MessageLine) -> Result<(), String> {
-        let MessageLine { conversation, person: sender, time_ms, text, reply_to, mentions, edited_ms, files } = line;
+        let MessageLine {
+            conversation,
+            person: sender,
+            time_ms,
+            text,
+            reply_to,
+            mentions,
+            edited_ms,
+            files,
+            forwarded,
+            pinned,
+        } = line;
         require(self.data.admits(conversation, sender), "unknown conversation, or a person who is not in it")?;
         require(reply_to == 0 || self.has_message(conversation, reply_to), "unknown message")?;
         require(mentions.len() <= MENTIONS_MAX && edited_ms <= TIME_MS_MAX, "mentions or edited_ms is out of range")?;
@@ -201,8 +229,10 @@ impl Reader {
         let hashes = blobs.map(|blob| digest(&blob.sha256)).collect::<Result<_, _>>()?;
         let files = files.into_iter().map(attachment).collect::<Result<_, _>>()?;
         let details = Details {
-            references: References { reply_to, mentions, files },
+            references: References { reply_to, mentions, files, forwarded },
             edited_ms,
+            pinned,
+            replies: 0,
             changed: 0,
             reactions: Vec::new(),
         };
@@ -230,6 +260,7 @@ impl Reader {
             notify,
             muted_until_ms: until_ms,
             marked_by,
+            hidden,
         } = member;
         require(
             NotifyLevel::from_number(notify).is_some() && until_ms <= Notify::UNTIL_MS_MAX,
@@ -242,7 +273,7 @@ impl Reader {
             Some(role) => ROLES.iter().find(|named| named.0 == role).ok_or("unknown role")?.1,
             None => Role::Member,
         };
-        let member = Member { conversation, person, role, floor, read, delivered, pinned, notify, marked_by };
+        let member = Member { conversation, person, role, floor, read, delivered, pinned, notify, marked_by, hidden };
         self.data.add_member(member, format_args!("line {}", self.number));
         Ok(())
     }

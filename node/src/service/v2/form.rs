@@ -198,7 +198,7 @@ fn leave_out_topics(message: &mut FromNode<'_>) {
 /// Leaves out names and previews. A name is never cut, because its beginning may be the name of somebody else.
 fn leave_out_names(message: &mut FromNode<'_>) {
     fn person(person: &mut Person<'_>) {
-        (person.username, person.nickname) = ("", "");
+        (person.username, person.nickname, person.status) = ("", "", "");
     }
     for summary in summaries(message) {
         summary.members.iter_mut().for_each(|member| person(&mut member.person));
@@ -212,6 +212,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         }
         reply!(Reply::Members(page)) => page.members.iter_mut().for_each(|member| person(&mut member.person)),
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
+        reply!(Reply::Image(image)) => image.jpeg = "",
         reply!(Reply::About(about)) => about.name = "",
         reply!(Reply::Users(page)) => page.people.iter_mut().for_each(person),
         reply!(Reply::Accounts(page)) => page.accounts.iter_mut().for_each(|account| {
@@ -278,7 +279,16 @@ mod tests {
     #[test]
     fn the_largest_single_items_fit_the_smallest_frame() {
         let (name, text, big) = (&*"𠀀".repeat(64), &*"\"".repeat(65_536), 9_999_999_999);
-        let person = Person { user: big, username: name, nickname: name, gone: true, bot: true, creator: 0 };
+        let person = Person {
+            user: big,
+            username: name,
+            nickname: name,
+            gone: true,
+            bot: true,
+            creator: 0,
+            picture: big,
+            status: name,
+        };
         let message = Message {
             id: big,
             conversation: big,
@@ -295,6 +305,9 @@ mod tests {
             edited_ms: 1000 * big,
             reactions: vec![Reaction { emoji: &name[..40], count: 5000, own: true }; wire::limits::REACTIONS_MAX],
             files: vec![Attachment { name, ..Attachment::default() }; wire::limits::ATTACHMENTS_MAX],
+            forwarded: true,
+            pinned: true,
+            replies: big,
         };
         let summary = Conversation {
             conversation: big,
@@ -317,6 +330,7 @@ mod tests {
             size: big,
             changed: big,
             days: 36_500,
+            picture: 0,
         };
         let room = Conversation {
             members: summary.members[..1].to_vec(),

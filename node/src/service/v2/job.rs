@@ -101,6 +101,7 @@ impl V2Job {
             | V2Job::Query(QueryJob::Revisions(_) | QueryJob::Search(_)) => {
                 REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX
             }
+            V2Job::Query(QueryJob::Picture(_)) => 2 * wire::limits::AVATAR_BYTES_MAX,
             V2Job::Conversations(_) | V2Job::Users { .. } | V2Job::Query(_) => {
                 CONVERSATIONS_PER_REPLY_MAX * 2 * PREVIEW_BYTES_MAX
             }

@@ -11,7 +11,7 @@ use wire::limits::ROOM_PUSH_TEXT_BYTES_MAX;
 use wire::replication::rpc::GossipEvent;
 use wire::session::server::Identity;
 use wire::v2::Event;
-use wire::v2::event::{self, Edited, Reacted, RoomChanged};
+use wire::v2::event::{self, Annotated, Edited, Reacted, RoomChanged};
 use wire::v2::item::{Deleted, Mark, Message, Revised};
 use wire::v2::reply::Changes;
 
@@ -239,6 +239,9 @@ fn event(effect: &Effect, who: Identity, is_whole: bool) -> Event<'_> {
                     edited_ms,
                 })
             }
+            Revision::Annotation { pinned, replies } => {
+                Event::Annotated(Annotated { id, conversation, number, pinned, replies })
+            }
             Revision::Reaction { user, ref emoji, on, count } => {
                 Event::Reacted(Reacted { id, conversation, number, user, emoji, on, count })
             }
@@ -281,7 +284,9 @@ fn as_update(event: Event<'_>, cursor: u64) -> Event<'_> {
     Event::Update(match event {
         Event::Message(message) => Changes { messages: vec![message], ..none },
         Event::Deleted(deleted) => Changes { deleted: vec![deleted], ..none },
-        Event::Edited(Edited { id, conversation, .. }) | Event::Reacted(Reacted { id, conversation, .. }) => {
+        Event::Edited(Edited { id, conversation, .. })
+        | Event::Reacted(Reacted { id, conversation, .. })
+        | Event::Annotated(Annotated { id, conversation, .. }) => {
             Changes { revisions: vec![Revised { id, conversation }], ..none }
         }
         Event::Mark(moved) => Changes { marks: vec![moved.mark], ..none },

@@ -17,7 +17,7 @@ use super::requester::{Done, Requester};
 use crate::service::backend::{Backend, Cluster, Read};
 use crate::storage::query::QueryError;
 use crate::storage::query::rooms::{MemberFilter, NotListed};
-use crate::storage::search::MessageSearch;
+use crate::storage::search::{DetailFilter, MessageSearch};
 
 /// A query, with its arguments checked.
 #[derive(Debug)]
@@ -25,6 +25,7 @@ pub(super) enum QueryJob {
     Directory { pattern: Pattern, skip: u64, limit: u64 },
     Members { room: u64, filter: MemberFilter },
     People(Vec<u64>),
+    Picture(u64),
     Revisions(request::Revisions),
     Search(MessageSearch),
 }
@@ -59,6 +60,13 @@ impl QueryJob {
             times_ms: request.since_ms..given(request.until_ms).unwrap_or(u64::MAX),
             before: given(request.before).unwrap_or(u64::MAX),
             count: at_most(request.limit, SEARCH_HITS_MAX),
+            details: DetailFilter {
+                pinned: request.pinned,
+                has_file: request.has_file,
+                mentioned: request.mentioned,
+                reply_to: given(request.reply_to),
+            },
+            unjoined: request.unjoined,
         }))
     }
 
@@ -94,6 +102,10 @@ pub(super) async fn run<C: Cluster>(
             QueryJob::Members { room, filter } => {
                 let page = reader.room_members(user, room, &filter)?;
                 page.map(|page| requester.reply(Reply::Members(render::members(&page, stale))))
+            }
+            QueryJob::Picture(id) => {
+                let jpeg = &data_encoding::BASE64.encode(&reader.picture(user, id)?.unwrap_or_default());
+                Ok(requester.reply(Reply::Image(wire::v2::reply::Image { jpeg })))
             }
             QueryJob::People(users) => {
                 let found = users.into_iter().filter_map(|user| reader.person(user).transpose());

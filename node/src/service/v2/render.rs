@@ -62,6 +62,7 @@ pub(crate) fn room(room: &chat_state::room::Room) -> Room<'_> {
         size: room.size,
         changed: room.changed,
         days: room.retention.days,
+        picture: room.picture,
     }
 }
 
@@ -154,6 +155,8 @@ pub(super) fn person(person: &people::Person) -> Person<'_> {
         gone: !person.live,
         bot: person.bot,
         creator: person.creator,
+        picture: person.picture,
+        status: &person.status,
     }
 }
 
@@ -241,8 +244,14 @@ fn messages(messages: &[Message], device: u64) -> Vec<item::Message<'_>> {
 /// Converts a message, for a reply or a push. It has its sequence number only if `receiver` is the device that wrote it.
 pub(super) fn message(message: &Message, receiver: u64) -> item::Message<'_> {
     let Message { id, conversation, number, sender, time_ms, ref text, device, seq, notice, ref details } = *message;
-    let Details { references: References { reply_to, ref mentions, ref files }, changed, edited_ms, ref reactions } =
-        *details;
+    let Details {
+        references: References { reply_to, ref mentions, ref files, forwarded },
+        pinned,
+        replies,
+        changed,
+        edited_ms,
+        ref reactions,
+    } = *details;
     item::Message {
         id,
         conversation,
@@ -264,6 +273,9 @@ pub(super) fn message(message: &Message, receiver: u64) -> item::Message<'_> {
         edited_ms,
         reactions: reactions.iter().map(|one| Reaction { emoji: &one.emoji, count: one.count, own: one.own }).collect(),
         files: attachments(files),
+        forwarded,
+        pinned,
+        replies,
     }
 }
 

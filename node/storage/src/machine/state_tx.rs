@@ -572,6 +572,12 @@ impl Rows for Tx<'_> {
                 db.write("INSERT OR REPLACE INTO organisation VALUES (0, ?1)", [name])?
             }
             Change::UserRenamed { id, name, keys, time_ms } => self.rename_user(id, name, keys, time_ms)?,
+            Change::MessageAnnotated { conversation, number, pinned, replies, changed } => {
+                details::annotate(db, (conversation, number), pinned, replies, changed)?;
+                self.revised(conversation, changed)?;
+            }
+            Change::PictureSet { user, room, id, jpeg } => self.set_picture([user, room], id, jpeg)?,
+            Change::ProfileSet { id, picture, status, changed } => self.set_profile(id, picture, status, changed)?,
             Change::Audited(row) => admin::add_audit_row(db, row)?,
             Change::ImportAdvanced { digest, progress } => self.advance_import(digest, progress)?,
             Change::MessageDeleted { conversation, number, changed } => {

@@ -121,7 +121,7 @@ impl StateReader {
         let webhooks = "SELECT nickname FROM webhooks JOIN users ON id = user WHERE by = ?1 ORDER BY user";
         Ok(self.find_one(
             "SELECT users.id, users.name, nickname, 1, bot, admin, suspended, users.created_ms,
-                    coalesce(max(seen_ms), 0), count(devices.id), creator
+                    coalesce(max(seen_ms), 0), count(devices.id), creator, picture, status
              FROM users LEFT JOIN devices ON devices.user = users.id AND revoked_ms IS NULL
              WHERE users.id = ?1 AND deleted_ms IS NULL GROUP BY users.id",
             [sql(user)],

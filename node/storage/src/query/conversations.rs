@@ -173,7 +173,7 @@ impl StateReader {
 
     fn participants(&self, conversation: u64) -> Result<Vec<Participant>, QueryError> {
         Ok(self.find_all(
-            "SELECT id, name, nickname, deleted_ms IS NULL, bot, delivered_mark, read_mark, creator
+            "SELECT id, name, nickname, deleted_ms IS NULL, bot, delivered_mark, read_mark, creator, picture, status
              FROM members JOIN users ON users.id = user WHERE conversation = ?1 ORDER BY user",
             [sql(conversation)],
             |row| Ok(Participant { person: person_at(row, 0)?, delivered: u64_at(row, 5)?, read: u64_at(row, 6)? }),

@@ -11,13 +11,13 @@ use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::file::{Attachment, Blob, File};
 use chat_state::message::{Details, Message, Reaction, References};
 use chat_state::room::{Notice, RoomState};
-use data_encoding::HEXLOWER;
+use data_encoding::{BASE64, HEXLOWER};
 use rusqlite::{Connection, Row, params};
 use serde::{Deserialize, Serialize};
 use wire::limits::VIEW_LIMIT_DEFAULT;
 use wire::v2::admin::Setting;
 use wire::v2::item::MENTION_ALL;
-use wire::v2::request::{Block, MarkUnread, Notify, Pin};
+use wire::v2::request::{Block, Hide, MarkUnread, Notify, Pin};
 use wire::v2::room::Role;
 
 use super::timeline::COLUMNS;
@@ -62,6 +62,15 @@ pub enum Line {
         conversation: u64,
         by: u64,
         sha256: String,
+    },
+    Profile {
+        person: u64,
+        status: String,
+        jpeg: String,
+    },
+    RoomPicture {
+        conversation: u64,
+        jpeg: String,
     },
     Message(MessageLine),
     Deleted {
@@ -114,6 +123,10 @@ pub struct MessageLine {
     pub edited_ms: u64,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<FileLine>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub forwarded: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub pinned: bool,
 }
 
 /// An attachment.
@@ -213,6 +226,8 @@ pub struct MemberLine {
     pub muted_until_ms: u64,
     #[serde(skip_serializing_if = "is_default")]
     pub marked_by: u64,
+    #[serde(skip_serializing_if = "is_default")]
+    pub hidden: bool,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -257,6 +272,7 @@ impl StateReader {
         export.people(&mut emit)?;
         export.conversations(&mut emit)?;
         export.webhooks(&mut emit)?;
+        export.profiles(&mut emit)?;
         export.messages(self, &mut emit)?;
         export.members(&mut emit)?;
         export.policy(&mut emit)?;
@@ -399,6 +415,20 @@ impl<'c> Export<'c> {
         })
     }
 
+    fn profiles(&self, emit: Emit<'_>) -> Result<(), ExportError> {
+        let jpeg =
+            |row: &Row<'_>| row.get::<_, Option<Vec<u8>>>(1).map(|bytes| BASE64.encode(&bytes.unwrap_or_default()));
+        let query = "SELECT users.id, jpeg, status FROM users LEFT JOIN pictures ON pictures.id = picture
+                     WHERE picture <> 0 OR status <> '' ORDER BY 1";
+        self.each(emit, query, |row| {
+            Ok(Some(Line::Profile { person: self.person_at(row, 0)?, jpeg: jpeg(row)?, status: row.get(2)? }))
+        })?;
+        self.each(emit, "SELECT room, jpeg FROM pictures WHERE user = 0 ORDER BY room", |row| {
+            let conversation = number_in(&self.conversations, u64_at(row, 0)?);
+            Ok(Some(Line::RoomPicture { conversation, jpeg: jpeg(row)? }).filter(|_| conversation != 0))
+        })
+    }
+
     /// In the order of the whole cluster, by which clients sort their lists of conversations.
     fn messages(&self, reader: &StateReader, emit: Emit<'_>) -> Result<(), ExportError> {
         let mut statement =
@@ -407,8 +437,14 @@ impl<'c> Export<'c> {
         for message in statement.query_map([], |row| reader.message_at(row, 0))? {
             let Message { conversation: id, number, sender, time_ms, text, notice, details, id: _, device: _, seq: _ } =
                 message?;
-            let Details { references: References { reply_to, mentions, files }, edited_ms, reactions, changed: _ } =
-                details;
+            let Details {
+                references: References { reply_to, mentions, files, forwarded },
+                edited_ms,
+                reactions,
+                pinned,
+                replies: _,
+                changed: _,
+            } = details;
             let (conversation @ 1.., position) = (number_in(&self.conversations, id), self.position(id, number)) else {
                 continue;
             };
@@ -443,6 +479,8 @@ impl<'c> Export<'c> {
                         mentions,
                         edited_ms,
                         files,
+                        forwarded,
+                        pinned,
                     })
                 }
             })?;
@@ -493,6 +531,7 @@ impl<'c> Export<'c> {
                 pinned,
                 notify,
                 muted_until_ms,
+                hidden: record(Hide::TABLE)? != 0,
                 marked_by: number_in(&self.users, record(MarkUnread::TABLE)?),
             };
             Ok((conversation != 0).then_some(Line::Member(line)))

@@ -57,7 +57,8 @@ impl StateReader {
     /// The live account with this name, without the data for a login.
     pub fn person_named(&self, username: &str) -> Result<Option<Person>, QueryError> {
         Ok(self.find_one(
-            "SELECT id, name, nickname, deleted_ms IS NULL, bot, creator FROM users WHERE name = ?1 AND deleted_ms IS NULL",
+            "SELECT id, name, nickname, deleted_ms IS NULL, bot, creator, picture, status FROM users
+             WHERE name = ?1 AND deleted_ms IS NULL",
             [username],
             |row| person_at(row, 0),
         )?)
@@ -107,6 +108,17 @@ impl StateReader {
             }
         }
         Ok((people, total))
+    }
+
+    /// The picture with this id. That of a private room is only for its members and for administrators.
+    pub fn picture(&self, user: u64, id: u64) -> Result<Option<Vec<u8>>, QueryError> {
+        let query =
+            "SELECT jpeg, iif(public, 0, room) FROM pictures LEFT JOIN rooms ON rooms.id = room WHERE pictures.id = ?1";
+        let Some((jpeg, room)) = self.find_one(query, [sql(id)], |row| Ok((row.get(0)?, rows::u64_at(row, 1)?)))?
+        else {
+            return Ok(None);
+        };
+        Ok((room == 0 || self.is_in_room(user, room)? || self.is_admin(user)?).then_some(jpeg))
     }
 
     /// A live account as its owner sees it.

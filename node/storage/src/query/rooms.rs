@@ -185,7 +185,7 @@ impl StateReader {
             }
         }
         let mut statement = self.connection.prepare_cached(
-            "SELECT id, name, nickname, 1, bot, search, nickname_search, role, creator
+            "SELECT id, name, nickname, 1, bot, search, nickname_search, role, creator, picture, status
              FROM room_members JOIN users ON id = user
              WHERE room = ?1 AND role BETWEEN ?2 AND ?3 AND read_mark >= ?4 AND joined < ?5 AND user <> ?6
                 AND deleted_ms IS NULL AND (?7 IS NULL OR user IN

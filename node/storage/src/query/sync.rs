@@ -548,11 +548,15 @@ impl Chunk {
             Item::Receipts(receipts) => self.out.receipts.push(receipts),
             Item::Person(user) => {
                 if let Some(person) = reader.person(user)? {
-                    self.content += person.username.len() + person.nickname.len();
+                    self.content += person.username.len() + person.nickname.len() + person.status.len();
                     self.out.people.push(person);
                 }
             }
-            Item::Account => self.out.account = reader.profile(self.user)?,
+            Item::Account => {
+                self.out.account = reader.profile(self.user)?;
+                // The account lacks the picture and the status.
+                self.out.people.extend(reader.person(self.user)?.filter(|_| self.out.next.rooms != RoomSync::Off));
+            }
             Item::Record(ref record) => {
                 self.content += record.table.len();
                 self.out.records.push(record.clone());

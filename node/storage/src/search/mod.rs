@@ -15,13 +15,14 @@ mod indexer;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::ops::Range;
 
 use chat_state::message::Message;
 use rusqlite::Row;
 use wire::limits::REPLY_CONTENT_BYTES_MAX;
 use wire::search::{Query, fold};
+use wire::v2::item::is_mentioned;
 
 use self::index::Index;
 pub use self::indexer::{Indexer, start_indexer};
@@ -56,6 +57,43 @@ pub struct MessageSearch {
     pub before: u64,
     /// Most messages that are returned, at least 1.
     pub count: usize,
+    /// What the details must have.
+    pub details: DetailFilter,
+    /// Whether `conversation` may be a room that the user could join.
+    pub unjoined: bool,
+}
+
+/// Filters on the details of a message. The default admits every message.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct DetailFilter {
+    /// Only pinned messages.
+    pub pinned: bool,
+    /// Only messages with an attachment.
+    pub has_file: bool,
+    /// Only messages of others that mention the user.
+    pub mentioned: bool,
+    /// Only replies to the message with this number.
+    pub reply_to: Option<u64>,
+}
+
+impl DetailFilter {
+    fn admits(self, Message { sender, details, .. }: &Message, user: u64) -> bool {
+        (!self.pinned || details.pinned)
+            && (!self.has_file || !details.references.files.is_empty())
+            && (!self.mentioned || (*sender != user && is_mentioned(&details.references.mentions, user)))
+            && self.reply_to.is_none_or(|number| details.references.reply_to == number)
+    }
+
+    /// The smallest partial index that has all candidates, and its condition.
+    fn index(self) -> Option<(&'static str, &'static str)> {
+        Some(match self {
+            Self { reply_to: Some(_), .. } => ("details_by_reply", "reply_to > 0 AND reply_to = ?1"),
+            Self { pinned: true, .. } => ("details_pinned", "pinned"),
+            Self { has_file: true, .. } => ("details_with_files", "files IS NOT NULL"),
+            Self { mentioned: true, .. } => ("details_with_mentions", "mentions IS NOT NULL"),
+            Self { .. } => return None,
+        })
+    }
 }
 
 /// Leaves out the query, which may repeat the text of a message.
@@ -104,8 +142,10 @@ impl Hits<'_> {
             let folded = fold(text);
             self.work +=
                 folded.len().max(text.len()) / if text.is_ascii() { ASCII_CANDIDATE_BYTES } else { CANDIDATE_BYTES };
-            if self.search.query.matches_folded(&folded) {
-                let message = self.state.message(self.user, conversation, number)?;
+            if self.search.query.matches_folded(&folded)
+                && let message = self.state.message(self.user, conversation, number)?
+                && self.search.details.admits(&message, self.user)
+            {
                 self.bytes += message.content_bytes();
                 self.found.messages.push(message);
             }
@@ -180,6 +220,30 @@ impl Hits<'_> {
         Ok(())
     }
 
+    /// Checks the candidates in an index of `details`, by merging the conversations from their newest ones on.
+    fn merge(&mut self, (index, condition): (&str, &str)) -> Result<(), QueryError> {
+        let query = format!(
+            "SELECT id, number FROM details INDEXED BY {index} CROSS JOIN messages USING (conversation, number)
+             WHERE {condition} AND conversation = ?2 AND number > ?3 AND number < ?4 AND deleted = 0 AND id < ?5
+             ORDER BY number DESC LIMIT 1"
+        );
+        let (state, search) = (self.state, self.search);
+        let next = |conversation, floor, below| {
+            let bounds = [search.details.reply_to.unwrap_or(0), conversation, floor, below, search.before].map(capped);
+            state.find_one(&query, bounds, |row| Ok((u64_at(row, 0)?, conversation, floor, u64_at(row, 1)?)))
+        };
+        let mut newest = BinaryHeap::new();
+        for (&conversation, &floor) in &self.floors {
+            newest.extend(next(conversation, floor, u64::MAX)?);
+        }
+        while let Some((id, conversation, floor, number)) = newest.pop()
+            && !self.look_up(id)?
+        {
+            newest.extend(next(conversation, floor, number)?);
+        }
+        Ok(())
+    }
+
     /// The query for the next candidates. Selecting several conversations costs more than all words together, so it
     /// waits until most candidates are hidden.
     fn filter(&self) -> String {
@@ -194,19 +258,31 @@ impl Hits<'_> {
 impl StateReader {
     /// The newest messages that match a search and that `user` may see. Notices are never found.
     pub fn search_messages(&self, user: u64, search: &MessageSearch) -> Result<Found, QueryError> {
-        let floors = self.find_all(
+        let mut floors = self.find_all(
             "SELECT * FROM (SELECT conversation AS id, cleared FROM members WHERE user = ?1
                 UNION ALL SELECT room, max(floor, expired) FROM room_members JOIN rooms ON id = room
                 WHERE user = ?1 AND role >= 3 AND state <> 2) WHERE ?2 IS NULL OR id = ?2",
             [Some(sql(user)), search.conversation.map(sql)],
             |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)),
         )?;
+        if let Some(room) = search.conversation.filter(|_| search.unjoined && floors.is_empty()) {
+            floors = self.find_all(
+                "SELECT max(history_from, expired, ifnull(floor, 0)) FROM rooms
+                 LEFT JOIN room_members ON room = id AND user = ?1
+                 WHERE id = ?2 AND public AND state = 0 AND history_from IS NOT NULL AND role IS NOT 1",
+                [user, room].map(sql),
+                |row| Ok((room, u64_at(row, 0)?)),
+            )?;
+        }
         if floors.is_empty() {
             return Ok(Found::default());
         }
         let floors = floors.into_iter().collect();
         let mut hits =
             Hits { state: self, user, search, floors, found: Found::default(), work: 0, hidden: 0, bytes: 0 };
+        if let Some(index) = search.details.index() {
+            return hits.merge(index).map(|()| hits.found);
+        }
         let index = Index::open_if_valid(self)?;
         let unindexed = index.as_ref().map_or(0, |index| index.progress.message + 1);
         hits.scan(unindexed..search.before)?;

@@ -1,5 +1,7 @@
 use std::fs;
 
+use chat_state::features::PinMessage;
+use chat_state::op::EncodedOp;
 use chat_state::resolve::Chat;
 use proptest::prelude::*;
 use tempfile::TempDir;
@@ -76,7 +78,16 @@ impl World {
 
 fn everywhere(query: &str) -> MessageSearch {
     let (query, times_ms) = (Query::parse(query), 0..u64::MAX);
-    MessageSearch { query, conversation: None, sender: None, times_ms, before: u64::MAX, count: 3 }
+    MessageSearch {
+        query,
+        conversation: None,
+        sender: None,
+        times_ms,
+        before: u64::MAX,
+        count: 3,
+        details: DetailFilter::default(),
+        unjoined: false,
+    }
 }
 
 #[test]
@@ -257,5 +268,47 @@ proptest! {
                 prop_assert_eq!(world.find(user, search.clone()), world.scan(user, &search), "{:?}", query);
             }
         }
+    }
+}
+
+#[test]
+fn lists_page_across_conversations_and_omit_what_is_deleted_or_hidden() {
+    let mut world = World::new();
+    let [ann, bob, _] = world.users;
+    for id in [world.conversations; 6].concat() {
+        let (Outcome::Sent { number, .. } | Outcome::Posted { number, .. }) =
+            world.machine.write(ann, ops::post(id, "text", 0, &[bob]))
+        else {
+            panic!()
+        };
+        world.machine.write(bob, EncodedOp::new(&PinMessage { conversation: id, number, pinned: true }));
+    }
+    for id in world.conversations {
+        world.machine.write(ann, ops::delete(Chat::Id(id), vec![4]));
+        world.machine.write(bob, ops::clear(id, 2));
+    }
+    let (visible, none) = (world.scan(bob, &everywhere("")), DetailFilter::default());
+    world.send("neither pinned nor a mention");
+    for details in [DetailFilter { pinned: true, ..none }, DetailFilter { mentioned: true, ..none }] {
+        assert_eq!((world.find(bob, MessageSearch { details, ..everywhere("") }), 7), (visible.clone(), visible.len()));
+    }
+}
+
+#[test]
+fn preview_shows_only_what_joining_would() {
+    let mut world = World::new();
+    let [ann, bob, _] = world.users;
+    for (public, history, is_banned, count) in
+        [(true, true, false, 1), (false, true, false, 0), (true, false, false, 0), (true, true, true, 0)]
+    {
+        let room = world.machine.create_room(ann, Room { name: "room", public, history, ..Room::default() }, &[]);
+        world.machine.write(ann, ops::send(Chat::Id(room), "text"));
+        if is_banned {
+            world.machine.write(ann, ops::set_role(room, &[bob], Role::Banned));
+        }
+        assert_eq!(
+            world.find(bob, MessageSearch { conversation: Some(room), unjoined: true, ..everywhere("") }).len(),
+            count
+        );
     }
 }

@@ -30,13 +30,21 @@ pub(crate) fn read(connection: &Connection, (conversation, number): Key, user: u
         Ok(Reaction { emoji, count, own })
     };
     let found = connection.find_one(
-        "SELECT reply_to, mentions, changed, edited_ms, counts, files FROM details WHERE conversation = ?1 AND number = ?2",
+        "SELECT reply_to, mentions, changed, edited_ms, counts, files, forwarded, pinned, replies FROM details
+         WHERE conversation = ?1 AND number = ?2",
         [conversation, number].map(sql),
         |row| {
             Ok(Details {
-                references: References { reply_to: u64_at(row, 0)?, mentions: list_at(row, 1)?, files: list_at(row, 5)? },
+                references: References {
+                    reply_to: u64_at(row, 0)?,
+                    mentions: list_at(row, 1)?,
+                    files: list_at(row, 5)?,
+                    forwarded: row.get(6)?,
+                },
                 changed: u64_at(row, 2)?,
                 edited_ms: u64_at(row, 3)?,
+                pinned: row.get(7)?,
+                replies: u64_at(row, 8)?,
                 reactions: list_at(row, 4)?.into_iter().map(reaction).collect::<rusqlite::Result<_>>()?,
             })
         },
@@ -49,10 +57,10 @@ pub(crate) fn add(
     (conversation, number): Key,
     references: &References,
 ) -> rusqlite::Result<()> {
-    let References { reply_to, mentions, files } = references;
+    let References { reply_to, mentions, files, forwarded } = references;
     connection.write(
-        "INSERT INTO details (conversation, number, reply_to, mentions, files) VALUES (?1, ?2, ?3, ?4, ?5)",
-        params![sql(conversation), sql(number), sql(*reply_to), encode(mentions), encode(files)],
+        "INSERT INTO details (conversation, number, reply_to, mentions, files, forwarded) VALUES (?, ?, ?, ?, ?, ?)",
+        params![sql(conversation), sql(number), sql(*reply_to), encode(mentions), encode(files), forwarded],
     )?;
     super::files::attach(connection, [conversation, number, 0], files)
 }
@@ -68,6 +76,20 @@ pub(crate) fn edit(
         "INSERT INTO details (conversation, number, mentions, edited_ms, edited, changed) VALUES (?1, ?2, ?3, ?4, ?5, ?5)
          ON CONFLICT DO UPDATE SET mentions = ?3, edited_ms = ?4, edited = ?5, changed = ?5",
         params![sql(conversation), sql(number), encode(mentions), sql(time_ms.max(1)), sql(changed)],
+    )
+}
+
+pub(crate) fn annotate(
+    connection: &Connection,
+    (conversation, number): Key,
+    pinned: bool,
+    replies: u64,
+    changed: u64,
+) -> rusqlite::Result<()> {
+    connection.write(
+        "INSERT INTO details (conversation, number, pinned, replies, changed) VALUES (?1, ?2, ?3, ?4, ?5)
+         ON CONFLICT DO UPDATE SET pinned = ?3, replies = ?4, changed = ?5",
+        [conversation, number, pinned.into(), replies, changed].map(sql),
     )
 }
 

@@ -65,12 +65,21 @@ pub(crate) fn attach<'a>(
 }
 
 /// Removes the attachments that an SQL `condition` selects. Deletes the files that have no other, and returns their ids.
+/// Each of the rest passes to the sender of a message that still has it.
 pub(crate) fn detach(connection: &Connection, condition: &str, params: impl Params) -> rusqlite::Result<Vec<u64>> {
     let (statement, mut deleted) = (format!("DELETE FROM attachments WHERE {condition} RETURNING file"), Vec::new());
     for file in connection.find_all(&statement, params, |row| u64_at(row, 0))? {
         let unused =
             "DELETE FROM files WHERE id = ?1 AND NOT EXISTS (SELECT 1 FROM attachments WHERE file = ?1) RETURNING id";
         deleted.extend(connection.find_all(unused, [sql(file)], |row| u64_at(row, 0))?);
+        // Otherwise a forward would hold on to the quota of the uploader, who cannot delete it.
+        connection.write(
+            "UPDATE files SET owner = sender, key = files.id
+             FROM (SELECT sender FROM attachments JOIN messages USING (conversation, number)
+                   WHERE file = ?1 AND deleted = 0 ORDER BY conversation, number LIMIT 1)
+             WHERE files.id = ?1 AND owner <> sender",
+            [sql(file)],
+        )?;
     }
     Ok(deleted)
 }

@@ -8,7 +8,7 @@ use super::rows::{Prepared as _, sql, u64_at};
 
 /// Columns that [`room_at`] reads.
 pub(crate) const ROOM: &str =
-    "state, name, search, topic, public, history_from, announce, size, rooms.changed, days, expired";
+    "state, name, search, topic, public, history_from, announce, size, rooms.changed, days, expired, picture";
 
 /// Columns of `room_members` joined with `rooms` that [`membership_at`] reads. Retention raises the floor of all members
 /// without writing their rows.
@@ -41,6 +41,7 @@ pub(crate) fn room_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Room> {
         size: u64_at(row, at + 7)?,
         changed: u64_at(row, at + 8)?,
         retention: Retention { days: u64_at(row, at + 9)?, floor: u64_at(row, at + 10)? },
+        picture: u64_at(row, at + 11)?,
     })
 }
 
@@ -96,14 +97,14 @@ pub(crate) fn successor(connection: &Connection, room: u64, of: u64) -> rusqlite
 
 /// Inserts a room or replaces its settings. Its [`Counters`] stay.
 pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlite::Result<()> {
-    let Room { state, name, search, topic, public, history_from, announce, size, changed, retention } = room;
+    let Room { state, name, search, topic, public, history_from, announce, size, changed, retention, picture } = room;
     let state = STATES.iter().position(|known| known == state).map(|number| number as u8);
     connection.write(
         "INSERT INTO rooms (id, state, name, search, topic, public, history_from, announce, size, changed, touched,
-                            days, expired)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10, ?11, ?12)
+                            days, expired, picture)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?10, ?11, ?12, ?13)
          ON CONFLICT (id) DO UPDATE SET state = ?2, name = ?3, search = ?4, topic = ?5, public = ?6, history_from = ?7,
-            announce = ?8, size = ?9, changed = ?10, days = ?11, expired = ?12",
+            announce = ?8, size = ?9, changed = ?10, days = ?11, expired = ?12, picture = ?13",
         params![
             sql(id),
             state,
@@ -116,7 +117,8 @@ pub(crate) fn set_room(connection: &Connection, id: u64, room: &Room) -> rusqlit
             sql(*size),
             sql(*changed),
             sql(retention.days),
-            sql(retention.floor)
+            sql(retention.floor),
+            sql(*picture)
         ],
     )
 }

@@ -98,7 +98,7 @@ pub(crate) fn user(connection: &Connection, id: u64) -> rusqlite::Result<Option<
     })
 }
 
-/// Reads id, user name, nickname, existence and the column `bot`, from column `at` on, and `creator` from the last column.
+/// Reads id, user name, nickname, existence and the column `bot`, from column `at` on, and the other fields by name.
 pub(crate) fn person_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Person> {
     Ok(Person {
         user: u64_at(row, at)?,
@@ -106,12 +106,14 @@ pub(crate) fn person_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Person> {
         nickname: row.get(at + 2)?,
         live: row.get(at + 3)?,
         bot: row.get(at + 4)?,
-        creator: u64_at(row, row.as_ref().column_count() - 1)?,
+        creator: row.get::<_, i64>("creator")?.cast_unsigned(),
+        picture: row.get::<_, i64>("picture")?.cast_unsigned(),
+        status: row.get("status")?,
     })
 }
 
 pub(crate) fn person(connection: &Connection, id: u64) -> rusqlite::Result<Option<Person>> {
-    let query = "SELECT id, name, nickname, deleted_ms IS NULL, bot, creator FROM users WHERE id = ?1";
+    let query = "SELECT id, name, nickname, deleted_ms IS NULL, bot, creator, picture, status FROM users WHERE id = ?1";
     connection.find_one(query, [sql(id)], |row| person_at(row, 0))
 }
 

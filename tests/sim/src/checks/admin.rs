@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 use chat_state::admin::{Flags, Invitation};
 use chat_state::features::accounts::Rehash;
 use chat_state::features::{
-    AddWebhook, DeleteAccount, DeleteMessages, Register, ResetPassword, SetPassword, SetRole, Signup,
+    AddWebhook, DeleteAccount, DeleteMessages, Forward, Register, ResetPassword, SetPassword, SetRole, Signup,
 };
 use wire::replication::command::Command;
 use wire::replication::op::Auth;
@@ -60,7 +60,7 @@ pub(crate) struct Administration {
     /// Members of each direct conversation.
     pub(crate) directs: BTreeMap<u64, Vec<u64>>,
     /// Messages that expiry, erasure or a report has removed, until the caller takes them.
-    pub(crate) removed: Vec<(Position, String)>,
+    pub(crate) removed: Vec<(Position, Posted)>,
     /// Owner of each device.
     devices: BTreeMap<u64, u64>,
     policy: BTreeMap<Setting, u64>,
@@ -159,12 +159,34 @@ impl Administration {
                 if !group.is_import {
                     self.check_unblocked(conversation, row)?;
                 }
+                let mut forwards = group.commands.writes::<Forward<'_>>().map(|(_, op)| (op.source, op.number));
+                let is_original = |source| {
+                    self.may_see(message.sender, source, group)
+                        && group.rooms.versions.current(source).is_some_and(|version| version.text == message.text)
+                };
+                ensure!(
+                    !message.references.forwarded || forwards.any(is_original),
+                    "a forward copies what its sender may see: {row:?}"
+                );
                 self.messages.insert((conversation, message.number), message.clone());
             }
             Row::Edit { position, .. } | Row::Reaction { position, .. } => {
                 self.check_unblocked(position.0, row)?;
                 ensure!(self.messages.contains_key(&position), "a deleted message stays away: {row:?}");
             }
+            Row::Annotation { position, pinned, replies, .. } => {
+                ensure!(self.messages.contains_key(&position), "a deleted message stays away: {row:?}");
+                let later = self.messages.range(position..(position.0, u64::MAX));
+                let count = later.filter(|(_, reply)| reply.references.reply_to == position.1).count();
+                ensure!(count as u64 == replies, "a message counts its replies: {row:?} has {count}");
+                let is_same = group.rooms.versions.current(position).is_none_or(|version| version.pinned == pinned);
+                ensure!(
+                    is_same || group.author.is_some_and(|user| self.may_see(user, position, group)),
+                    "members pin what they see: {row:?}"
+                );
+            }
+            Row::Profile { id } if group.author == Some(id) => {}
+            Row::Profile { id } => group.require_audit(&[AdminAct::RemovePicture], id, &self.admins())?,
             Row::Deletion { conversation, number, .. } => self.delete_message((conversation, number), group)?,
             Row::Expiry { conversation, upto } => self.expire(conversation, upto, group)?,
             Row::Policy { setting, value } => {
@@ -321,6 +343,15 @@ impl Administration {
         Ok(())
     }
 
+    fn may_see(&self, user: u64, (id, number): (u64, u64), group: &Group<'_>) -> bool {
+        let room = group.rooms.all.get(&id).filter(|room| !room.is_gone());
+        let is_in_room = room.is_some_and(|room| {
+            room.visible(user).any(|message| message.number == number) && room.membership(user).role.is_member()
+        });
+        self.messages.contains_key(&(id, number))
+            && (is_in_room || self.directs.get(&id).is_some_and(|members| members.contains(&user)))
+    }
+
     /// Whether a credential is the password or a device of `user`.
     fn is_own(&self, auth: Auth, user: u64) -> bool {
         match auth {
@@ -355,7 +386,7 @@ impl Administration {
             |row: &Row| matches!(*row, Row::ReportDropped { id } if self.reports[id as usize - 1] == Some(position));
         let is_erased = self.accounts.get(&message.sender).is_some_and(|sender| sender.flags.erasing);
         if is_erased || group.rows.iter().any(resolves) {
-            self.removed.push((position, message.text));
+            self.removed.push((position, message));
             return if is_erased {
                 Ok(())
             } else {
@@ -378,7 +409,7 @@ impl Administration {
                 "only old messages expire: {message:?} in {conversation} at {}, after {days:?} days",
                 group.commands.time_ms
             );
-            self.removed.push((position, message.text));
+            self.removed.push((position, message));
         }
         Ok(())
     }
@@ -398,7 +429,9 @@ impl Administration {
                 group.require_audit(&[AdminAct::SetPolicy], 0, &permitted)
             }
             Row::Room { room: ref new, .. } if new.changed != was.changed && own < Role::Owner => {
-                if own == Role::Moderator && new.topic != was.topic && new.state == was.state {
+                let [before, after] =
+                    [was, new].map(|it| (&it.name, it.public, it.announce, it.history_from, it.state));
+                if own == Role::Moderator && before == after {
                     return Ok(());
                 }
                 group.require_audit(&[AdminAct::ConfigureRoom, AdminAct::DeleteRoom], 0, &self.admins())

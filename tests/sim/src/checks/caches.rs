@@ -120,6 +120,7 @@ pub(crate) fn settings(RoomHistory { row, .. }: &RoomHistory) -> RoomSettings {
         size: row.size,
         changed: row.changed,
         days: row.retention.days,
+        picture: row.picture,
     }
 }
 

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result, ensure};
+use client_core::model::Message;
 
 /// Conversation id and message number.
 pub(crate) type Position = (u64, u64);
@@ -77,10 +78,10 @@ impl Messages {
     }
 
     /// Records that expiry, erasure or a report has removed a message, which a client may just have read.
-    pub(crate) fn remove(&mut self, position: Position, text: &str) {
+    pub(crate) fn remove(&mut self, position: Position, text: &str, is_forward: bool) {
         self.deletions.entry(position).or_insert(WriteStatus::Unknown);
         self.removed.insert(text.trim_end_matches('.').to_owned());
-        if let Ok(index) = self.find(text) {
+        if !is_forward && let Ok(index) = self.find(text) {
             self.written[index].position.get_or_insert(position);
         }
     }
@@ -107,6 +108,14 @@ impl Messages {
         }
         self.shown_to(account, text)?;
         self.found_at(position, text)
+    }
+
+    /// Like [`Self::seen`]. A forward repeats a text, and is checked when it is stored.
+    pub(crate) fn seen_message(&mut self, account: &str, conversation: u64, message: &Message) -> Result<()> {
+        if message.details().references.forwarded {
+            return Ok(());
+        }
+        self.seen(account, (conversation, message.number), &message.text)
     }
 
     /// Records the position of a text, whoever may see it.

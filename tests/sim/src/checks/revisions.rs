@@ -20,6 +20,8 @@ pub(crate) struct Version {
     pub(crate) text: String,
     pub(crate) references: References,
     is_edited: bool,
+    pub(crate) pinned: bool,
+    replies: u64,
     /// Users by emoji.
     pub(crate) reactions: BTreeMap<String, BTreeSet<u64>>,
 }
@@ -37,14 +39,13 @@ impl Version {
         let is_counted = |Reaction { emoji, count, own }: &Reaction| {
             self.reactions.get(emoji).is_some_and(|all| all.len() as u64 == *count && all.contains(&user) == *own)
         };
-        // A former member keeps the outbox's copy of a message, which has no id. Its mentions are in the order in which
-        // they were written.
-        let has_mentions =
-            BTreeSet::from_iter(&self.references.mentions) == BTreeSet::from_iter(&details.references.mentions);
+        // A former member keeps the outbox's copy of a message, which has no id, and lacks the author of its original.
+        let has_mentions = message.id == 0 || self.references.mentions == details.references.mentions;
         (self.sender, self.text.len(), self.is_edited) == (message.sender, length, details.edited_ms != 0)
             && self.begins_with(&message.text)
             && self.references.reply_to == details.references.reply_to
             && has_mentions
+            && (self.pinned, self.replies) == (details.pinned, details.replies)
             && self.reactions.len() == details.reactions.len()
             && details.reactions.iter().all(is_counted)
     }
@@ -84,6 +85,10 @@ impl Versions {
                 let is_new = if is_on { users.insert(user) } else { users.remove(&user) };
                 ensure!(is_new && users.len() as u64 == count, "a reaction counts its users: {row:?} gives {users:?}");
                 reactions.retain(|_, users| !users.is_empty());
+            }
+            Row::Annotation { position, pinned, replies, changed } => {
+                let version = self.revise(position, changed)?;
+                (version.pinned, version.replies) = (pinned, replies);
             }
             _ => {}
         }

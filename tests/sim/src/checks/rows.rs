@@ -96,6 +96,8 @@ pub(crate) enum Row {
     Deletion { conversation: u64, number: u64, changed: u64 },
     Edit { position: Position, text: String, mentions: Vec<u64>, changed: u64 },
     Reaction { position: Position, user: u64, emoji: String, is_on: bool, count: u64, changed: u64 },
+    Annotation { position: Position, pinned: bool, replies: u64, changed: u64 },
+    Profile { id: u64 },
     Expiry { conversation: u64, upto: u64 },
     Policy { setting: Setting, value: u64 },
     Invitation { digest: [u8; 32], invitation: Invitation },
@@ -151,6 +153,10 @@ impl Row {
             Change::ReactionSet { conversation, number, user, emoji, on, count, changed } => {
                 Row::Reaction { position: (conversation, number), user, emoji: emoji.into(), is_on: on, count, changed }
             }
+            Change::MessageAnnotated { conversation, number, pinned, replies, changed } => {
+                Row::Annotation { position: (conversation, number), pinned, replies, changed }
+            }
+            Change::ProfileSet { id, .. } => Row::Profile { id },
             Change::MessagesExpired { conversation, upto, .. } => Row::Expiry { conversation, upto },
             Change::PolicySet { setting, value } => Row::Policy { setting, value },
             Change::InvitationSet { digest, invitation } => {

@@ -54,6 +54,7 @@ impl<'a> Viewer<'a> {
                     && version.references.mentions == edit.mentions
             }),
             Event::Reacted(it) => self.content((it.conversation, it.number), it.id, |version| version.since == it.id),
+            Event::Annotated(it) => self.content((it.conversation, it.number), it.id, |version| version.since == it.id),
             Event::Room(changed) => {
                 let Some(room) = self.room(changed.conversation)? else { return Ok(()) };
                 // The room ends with the change that deletes it.

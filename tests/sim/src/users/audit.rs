@@ -81,7 +81,7 @@ impl Auditor {
         }
         for number in 1..=summary.last_number {
             require(match held.get(&number) {
-                Some(message) => messages().seen(self.account, (conversation, number), &message.text),
+                Some(message) => messages().seen_message(self.account, conversation, message),
                 None => messages().missed((conversation, number)),
             });
         }

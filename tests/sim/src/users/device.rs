@@ -252,7 +252,7 @@ impl Device {
         // The client may have exited between storing a message and showing it.
         for (id, talk) in model.conversations.iter().filter(|(_, talk)| talk.room.is_none()) {
             let mut held = talk.messages.values().filter(|message| !message.deleted);
-            held.try_for_each(|message| messages().seen(self.account, (*id, message.number), &message.text))?;
+            held.try_for_each(|message| messages().seen_message(self.account, *id, message))?;
         }
         person.shown = model;
         person.shown.outbox.keys().try_for_each(|&key| record_status(&person.shown, key))?;
@@ -284,7 +284,7 @@ impl Device {
                 messages().missed((*conversation, message.number))?
             }
             Delta::Message { conversation, message, .. } => {
-                messages().seen(self.account, (*conversation, message.number), &message.text)?
+                messages().seen_message(self.account, *conversation, message)?
             }
             Delta::Deleted { conversation, number } => messages().missed((*conversation, *number))?,
             Delta::Queued(outgoing) => record_status(&person.shown, outgoing.key)?,

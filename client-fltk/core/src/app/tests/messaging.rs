@@ -12,7 +12,7 @@ use crate::model::{Details, Person, Record, References, Revision, Role, RoomSett
 /// A pushed message of Bo.
 fn posted(number: u64, text: &str, reply_to: u64, mentions: &[u64]) -> Delta {
     let details = Details {
-        references: References { reply_to, mentions: mentions.into(), files: Vec::new() },
+        references: References { reply_to, mentions: mentions.into(), files: Vec::new(), forwarded: false },
         ..Details::default()
     };
     let message = Message { text: text.into(), details: details.boxed(), ..message(number, BO) };
@@ -75,7 +75,7 @@ fn reply_and_edit_use_the_composer_and_keep_the_draft() {
     assert!(cmds.contains(&written("draft")));
 
     update(&mut app, Msg::Reply(1), NOW);
-    let references = References { reply_to: 1, mentions: vec![BO], files: Vec::new() };
+    let references = References { reply_to: 1, mentions: vec![BO], files: Vec::new(), forwarded: false };
     let reply = Write::Send { to: Target::Conversation(CHAT), text: "yes @u2".into(), references };
     assert!(commands(&update(&mut app, sent("yes @u2"), NOW)).contains(&&Command::Write(reply)));
     assert_eq!(composer::context(&app), None);

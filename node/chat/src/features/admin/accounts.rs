@@ -12,12 +12,13 @@ use wire::v2::{Code, request};
 
 use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::features::accounts::{self, change_flags, log_out_everywhere, require_other_admin};
+use crate::features::annotations::delete_message;
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::reauthentication::require_recent_password;
 use crate::features::rooms::timeline::add_notice;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::{RoomState, WebhookFilter};
-use crate::rule::{Context, Rejection, RuleResult, change_number, refuse, require};
+use crate::rule::{Context, Rejection, RuleResult, refuse, require};
 use crate::state::{Change, Lookup, MessageLocation, Revocation, Rows, State, User};
 
 /// An action on an account or a report. One that would change nothing succeeds, and is not audited.
@@ -183,8 +184,7 @@ fn resolve<S: State>(state: &mut S, at: Context, id: u64, delete: bool) -> Resul
     let (conversation, number) = (report.conversation, report.number);
     require(!delete || number != 0, AdminRefusal::NoSuchMessage)?;
     if delete && state.sender(conversation, number)?.is_some() {
-        let changed = change_number(state);
-        state.write(&Change::MessageDeleted { conversation, number, changed })?;
+        delete_message(state, conversation, number)?;
         if state.room(conversation)?.is_some_and(|room| room.state != RoomState::Gone) {
             add_notice(state, at, conversation, (Act::DeletedMessages, &[report.sender], ""))?;
         }
@@ -202,8 +202,7 @@ pub(crate) fn erase<S: State>(state: &mut S, user: u64, messages: &[u64], is_las
         if let Some(MessageLocation { conversation, number, sender, .. }) = state.locate_message(id)?
             && sender == user
         {
-            let changed = change_number(state);
-            state.write(&Change::MessageDeleted { conversation, number, changed })?;
+            delete_message(state, conversation, number)?;
         }
     }
     change_flags(state, user, |flags| flags.erasing = !is_last)?;

@@ -92,7 +92,11 @@ fn copy_person<S: State>(state: &S, by: u64, user: u64) -> Result<Report, Reject
     let Some(person) = state.person(user)? else {
         return refuse(AdminRefusal::UnknownUser(user));
     };
-    Ok(Report { sender: user, text: person.nickname, ..Report::default() })
+    Ok(Report {
+        sender: user,
+        text: [person.nickname, person.status].join("\n").trim_end_matches('\n').to_owned(),
+        ..Report::default()
+    })
 }
 
 fn copy_room<S: State>(state: &S, by: u64, conversation: u64) -> Result<Report, Rejection<S::Error>> {

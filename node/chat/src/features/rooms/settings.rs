@@ -234,7 +234,7 @@ impl Op for ConfigureRoom<'_> {
 }
 
 /// A room, the role of `user` in it, and whether the user is an administrator. Only administrators need not be members.
-fn manage<S: State>(state: &S, id: u64, user: u64) -> Result<(Arc<Room>, Role, bool), Rejection<S::Error>> {
+pub(crate) fn manage<S: State>(state: &S, id: u64, user: u64) -> Result<(Arc<Room>, Role, bool), Rejection<S::Error>> {
     if !is_admin(state, user)? {
         return enter(state, id, user).map(|(room, own)| (room, own.role, false));
     }

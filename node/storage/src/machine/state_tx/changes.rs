@@ -18,10 +18,12 @@ impl Tx<'_> {
     pub(super) fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
         webhooks::remove(self.connection, id)?;
         self.connection.write(
-            "UPDATE users SET deleted_ms = ?2, password_hash = NULL, changed = max(changed, ?3), shown = max(shown, ?3)
+            "UPDATE users SET deleted_ms = ?2, password_hash = NULL, picture = 0, status = '',
+             changed = max(changed, ?3), shown = max(shown, ?3)
                  WHERE id = ?1",
             params![sql(id), sql(time_ms), sql(changed)],
         )?;
+        self.set_picture([id, 0], 0, &[])?;
         records::delete_all(self.connection, id)?;
         self.cache.records.get_mut().clear();
         self.cache.users.get_mut().remove(&id);
@@ -63,6 +65,23 @@ impl Tx<'_> {
         )?;
         self.number(changed);
         Ok(())
+    }
+
+    pub(super) fn set_profile(&mut self, id: u64, picture: u64, status: &str, changed: u64) -> rusqlite::Result<()> {
+        self.number(changed);
+        self.connection.write(
+            "UPDATE users SET picture = ?2, status = ?3, changed = ?4, shown = ?4 WHERE id = ?1",
+            params![sql(id), sql(picture), status, sql(changed)],
+        )
+    }
+
+    pub(super) fn set_picture(&mut self, [user, room]: [u64; 2], id: u64, jpeg: &[u8]) -> rusqlite::Result<()> {
+        self.connection.write("DELETE FROM pictures WHERE user = ?1 AND room = ?2", [user, room].map(sql))?;
+        self.deleted |= self.connection.changes() > 0;
+        if jpeg.is_empty() {
+            return Ok(());
+        }
+        self.connection.write("INSERT INTO pictures VALUES (?, ?, ?, ?)", params![sql(id), sql(user), sql(room), jpeg])
     }
 
     pub(super) fn add_conversation(
@@ -150,6 +169,7 @@ impl Tx<'_> {
     }
 
     pub(super) fn purge_room(&mut self, id: u64, count_max: u32) -> rusqlite::Result<()> {
+        self.set_picture([0, id], 0, &[])?;
         if self.remove_messages(id, u64::MAX, count_max)? >= count_max as usize {
             return Ok(());
         }

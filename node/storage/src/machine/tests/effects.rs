@@ -71,7 +71,17 @@ fn every_change_is_reported_to_its_audience() {
         |device| (10, vec![BOB], EffectKind::DeviceRevoked { user: BOB, device, why: Revocation::AccountDeleted });
     let person = |live| {
         EffectKind::Person(
-            Person { user: BOB, username: "bob".into(), nickname: "Bobby".into(), live, bot: false, creator: 0 }.into(),
+            Person {
+                user: BOB,
+                username: "bob".into(),
+                nickname: "Bobby".into(),
+                live,
+                bot: false,
+                creator: 0,
+                picture: 0,
+                status: Default::default(),
+            }
+            .into(),
         )
     };
     let cleared = EffectKind::Cleared { conversation: 1, user: BOB, upto: 2 };

@@ -178,3 +178,15 @@ fn report_keeps_its_files_for_the_other_administrators_until_it_is_resolved() {
     uploads.machine.write(cat, EncodedOp::new(&Administer::Resolve { report: 1, delete: false }));
     assert!(uploads.reader.file_ids().unwrap().is_empty());
 }
+
+#[test]
+fn forwarded_file_outlives_its_original_at_the_expense_of_the_forwarder() {
+    let mut uploads = Uploads::new();
+    let ([ann, bob, cat], (file, source, number)) = (uploads.users, uploads.send(1, MIB));
+    uploads.machine.write(bob, request::Forward { user: cat, source, number, ..Default::default() }.prepare().unwrap());
+    uploads.write(ops::delete(Chat::Id(source), vec![number]));
+    let owner = |user| uploads.reader.attached_file(user, file).unwrap().map(|(file, _)| file.owner);
+    assert_eq!([ann, cat].map(owner), [None, Some(bob)]);
+    uploads.machine.write(bob, ops::delete(Chat::Id(source + 1), vec![1]));
+    assert_eq!(uploads.reader.file(file).unwrap(), None);
+}

@@ -48,6 +48,7 @@ fn member(conversation: u64, person: u64, role: Role, floor: u64) -> Item<'stati
         delivered: 0,
         pinned: false,
         notify: 0,
+        hidden: false,
     })
 }
 
@@ -245,6 +246,7 @@ fn blocks_and_pins_are_imported_and_exported() {
         delivered: 0,
         pinned: true,
         notify: 0,
+        hidden: false,
     });
     import(&mut m, 0, &[&items()[..5], &[pin, Item::Block { person: 2, blocked: 1 }]].concat());
     let mut found = Vec::new();

@@ -9,6 +9,7 @@ mod files;
 mod import;
 mod names;
 mod pins;
+mod profiles;
 mod receipts;
 mod replicas;
 mod revisions;

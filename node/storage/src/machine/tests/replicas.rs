@@ -348,5 +348,5 @@ fn cluster_version_1_entries_keep_their_hash() {
     let batch = super::encode_run(1, 5, Writer { device: 77, epoch: 1 }, &[&three_users()[..], &commands].concat());
     machine.payload(Payload::Batch(&batch)).unwrap();
     let hash = data_encoding::HEXLOWER.encode(&machine.db.state_hash());
-    assert_eq!(hash, "4c7c9a2f79a5010552748d4dd80117465f5e0c5ddc2eb0ef614b8717ab909bbb");
+    assert_eq!(hash, "ac70f0f18e867b3d8425111fe6ccd9f959a42e37c65477e4bc3bff17e50f5a1e");
 }

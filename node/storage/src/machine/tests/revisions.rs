@@ -192,3 +192,31 @@ fn every_fully_qualified_emoji_is_accepted_and_nothing_else() {
     talk.state.accept(talk.users[1], ops::react(talk.id, talk.number, longest, true));
     assert_eq!(talk.details(talk.users[1], talk.number).reactions[0].emoji, *longest);
 }
+
+#[test]
+fn reply_is_counted_and_mentions_the_author_until_it_is_deleted() {
+    for mut talk in Talk::both("question") {
+        let (id, number, [ann, bob, _]) = (talk.id, talk.number, talk.users);
+        talk.state.accept(bob, ops::post(id, "anser", number, &[]));
+        talk.state.accept(bob, ops::edit(id, number + 1, "answer", &[]));
+        assert_eq!((talk.details(ann, number).replies, talk.mentions(ann)), (1, vec![number + 1]));
+        talk.state.accept(bob, ops::delete(Chat::Id(id), vec![number + 1]));
+        assert_eq!((talk.details(ann, number).replies, talk.mentions(ann)), (0, vec![]));
+    }
+}
+
+#[test]
+fn hidden_message_is_neither_pinned_nor_forwarded() {
+    for mut talk in Talk::both("secret") {
+        let (source, number, [_, bob, _]) = (talk.id, talk.number, talk.users);
+        let forward = || request::Forward { user: bob, source, number, ..Default::default() }.prepare().unwrap();
+        talk.state.accept(bob, forward());
+        talk.state.accept(bob, ops::clear(source, number));
+        talk.refuse(bob, forward(), NoSuchMessage);
+        talk.refuse(
+            bob,
+            request::PinMessage { conversation: source, number, pinned: true, seq: 0 }.prepare().unwrap(),
+            NoSuchMessage,
+        );
+    }
+}

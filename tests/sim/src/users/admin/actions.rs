@@ -18,7 +18,8 @@ use crate::watch::{self, messages};
 
 /// Chooses a write that only an administrator may make; `None` if the chosen one is impossible.
 pub(super) fn administer(rng: &mut Rng) -> Option<Command> {
-    Some(match rng.u8(..21) {
+    Some(match rng.u8(..22) {
+        21 => Command::remove_picture(prefer(rng, |_| true)?),
         0..6 => {
             let (act, user) = on_account(rng)?;
             Command::administer(act, user)
@@ -64,12 +65,17 @@ pub(super) fn manage_room(me: u64, rng: &mut Rng) -> Option<Command> {
     })
 }
 
-/// Chooses a write that needs no role: a block, a message or a report.
+/// Chooses a write that needs no role: a block, a message, a forward or a report.
 pub(super) fn take_part(me: u64, rng: &mut Rng) -> Option<Command> {
     let blocks = Vec::from_iter(watch::administration().blocks.iter().copied());
     let rooms = Vec::from_iter(watch::rooms().of(me).map(|(id, _)| id));
     let send = |to, text: String| Command::Send { to, text: text.into() };
-    Some(match rng.u8(..11) {
+    Some(match rng.u8(..15) {
+        // To the user's notes, because the texts that the other workloads see must be unique.
+        11.. => {
+            let room = if rng.bool() { rng.choice(rooms)? } else { any_room(rng)? };
+            Command::forward((room, rng.u64(..=watch::rooms().all[&room].last_number())), 0, me)
+        }
         0 | 1 => Command::block(prefer(rng, |_| true)?, true),
         2 => Command::block(rng.choice(Vec::from_iter(blocks.iter().filter(|(by, _)| *by == me)))?.1, false),
         3..6 => send(Target::Username(peer(me, rng)?), "unless blocked".into()),

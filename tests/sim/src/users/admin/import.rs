@@ -137,6 +137,7 @@ impl Source {
                 pinned: false,
                 notify: 0,
                 marked_by: 0,
+                hidden: false,
             }));
         }
         items.push(Item::Block { person: people, blocked: people - 1 });

@@ -6,6 +6,7 @@ use fastrand::Rng;
 use wire::v2::Request;
 use wire::v2::item::MENTION_ALL;
 use wire::v2::notify::NotifyLevel;
+use wire::v2::request::Search;
 
 use super::actions::{ACCOUNTS, Actor};
 use crate::checks::messages::{EDIT_MARK, unedited};
@@ -30,7 +31,26 @@ impl Actor {
         let (number, version) = rng.choice(candidates)?;
         let mention = |rng: &mut Rng| if rng.u8(..4) == 0 { MENTION_ALL } else { rooms.users[pick(rng, &ACCOUNTS)] };
         let mentions = (0..rng.u8(..4)).map(|_| mention(rng)).collect();
-        Some(match rng.u8(..16) {
+        Some(match rng.u8(..22) {
+            16 | 17 => Command::pin_message(id, number, !version.pinned),
+            18 => Command::hide(id, rng.bool()),
+            19 => match rng.u8(..3) {
+                0 => Command::set_status(pick(rng, &["", "away"])),
+                which => Command::set_picture((which == 1).then_some(id), &vec![1; rng.usize(..3)]),
+            },
+            20 | 21 => {
+                let (list, conversation) = (rng.u8(..4), pick(rng, &[0, id]));
+                let ([pinned, has_file, mentioned], reply_to) =
+                    ([0, 1, 2].map(|one| one == list), if list == 3 { number } else { 0 });
+                Command::read(Request::Search(Search {
+                    conversation,
+                    pinned,
+                    has_file,
+                    mentioned,
+                    reply_to,
+                    ..Search::default()
+                }))
+            }
             0 => Command::notify(id, pick(rng, &[NotifyLevel::All, NotifyLevel::Mentions]), pick(rng, &[0, 1 << 42])),
             1 | 2 => {
                 let (pattern, conversation) = (pick(rng, &["from", "to", self.device]).into(), pick(rng, &[0, id]));
@@ -40,7 +60,7 @@ impl Actor {
             }
             3..7 => {
                 let text = messages().write(self.device, [self.account, peer], 0).into();
-                let references = References { reply_to: pick(rng, &[0, number]), mentions, files: Vec::new() };
+                let references = References { reply_to: pick(rng, &[0, number]), mentions, ..References::default() };
                 Command::Write(Write::Send { to: Target::Conversation(id), text, references })
             }
             7..11 => {

@@ -144,6 +144,7 @@ pub(super) fn store(listing: &mut Listing, answer: Answer, is_next: bool) {
         | Answer::Devices(_)
         | Answer::Location(_)
         | Answer::About(_)
+        | Answer::Image(_)
         | Answer::Lost(_)
         | Answer::Invitation(_) => {}
     }

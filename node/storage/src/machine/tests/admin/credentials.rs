@@ -32,6 +32,7 @@ const NO_CREDENTIALS: &str = "audit.room_name conversations.legacy_id details.co
     progress.applied progress.membership progress.membership_log_id progress.state_hash reactions.emoji records.name
     removed_nodes.by removed_nodes.name reports.reason reports.text reports.webhook rooms.name rooms.search rooms.topic
     skipped_numbers.life users.fold users.name users.nickname users.nickname_search users.search users.skeleton
+    users.status pictures.jpeg
     webhook_keys.key";
 
 /// A state with every kind of credential.

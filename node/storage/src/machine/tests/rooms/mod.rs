@@ -27,6 +27,7 @@ pub(super) const PRIVATE: Room<'_> = Room {
     size: 0,
     changed: 0,
     days: 0,
+    picture: 0,
 };
 pub(super) const PUBLIC: Room<'_> = Room { public: true, history: true, ..PRIVATE };
 
