@@ -10,6 +10,7 @@
 //! UI strings.
 
 mod alerts;
+mod answers;
 mod avatar;
 pub mod blocks;
 pub mod chat;
