@@ -14,7 +14,7 @@ fn main() -> std::io::Result<()> {
                 && !(group == Group::PeopleAndBody && emoji.as_str().contains('\u{200d}'))
         });
         offered.fold(String::new(), |mut lines, emoji| {
-            _ = writeln!(lines, "{emoji} {}", emoji.name());
+            _ = writeln!(lines, "{emoji} {}\t{}", emoji.name(), Vec::from_iter(emoji.shortcodes()).join(" "));
             lines
         })
     });

@@ -9,6 +9,7 @@
 mod frames;
 mod look;
 mod notify;
+mod system_theme;
 mod transfers;
 mod view;
 
@@ -18,11 +19,12 @@ use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::rc::Rc;
+use std::sync::Once;
 use std::time::Duration;
 
 use clap::Parser;
 use client_core::app::notifications::Preferences;
-use client_core::app::{App, Cmd, Msg, Purpose, Theme, update};
+use client_core::app::{App, Cmd, Msg, Purpose, Theme, files, update};
 use client_core::command::{Event, Failure, Ticket};
 use client_core::link::Link;
 use client_native::env::Clock;
@@ -241,6 +243,16 @@ impl Program {
             self.posted.borrow_mut().push_back(Msg::Open(id));
             self.shell.window().clone().show();
         }
+        if self.app.borrow().settings.theme == Theme::System {
+            static WATCH: Once = Once::new();
+            let reporter = self.transfers.reporter.clone();
+            WATCH.call_once(|| {
+                _ = std::thread::spawn(move || system_theme::watch(|theme| reporter.post(Msg::SystemTheme(theme))))
+            });
+        }
+        self.posted
+            .borrow_mut()
+            .extend(look::avatars::take_missing().into_iter().map(|id| files::Input::NeedAvatar(id).into()));
         changed |= self.take_posted();
         if !changed && self.shell.window().shown() {
             return;
@@ -265,6 +277,10 @@ impl Program {
             if self.purposes.len() == before {
                 break;
             }
+        }
+        // A view may have posted while it ran a command.
+        if !self.posted.borrow().is_empty() {
+            fltk::app::awake();
         }
         self.set_tick();
     }
@@ -360,7 +376,7 @@ impl Program {
 }
 
 /// Opens a URL with the desktop's own program. Callers pass only addresses that were found in a message and begin with
-/// http, and the directory of downloads.
+/// http, the directory of downloads, and files that `transfers` has checked.
 fn open_url(address: &OsStr) {
     let opened = std::process::Command::new("xdg-open").arg(address).spawn();
     if let Ok(mut child) = opened {

@@ -5,8 +5,9 @@
 use std::collections::HashMap;
 use std::ffi::OsStr;
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{self, Read as _, Write};
 use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -15,17 +16,18 @@ use std::thread;
 use std::time::Duration;
 
 use client_core::app::files::{Action, Ended, Input, Job, Prepared, Use};
-use client_core::app::{Msg, strings};
+use client_core::app::{Msg, panel, strings};
 use client_core::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
 use client_core::model::Attachment;
 use client_core::picture::Picture;
 use client_native::env::{Clock, random};
 use client_native::net::files::{self, Download, DownloadError, Outbox};
+use client_native::previews::Previews;
 use image::RgbImage;
-use tempfile::NamedTempFile;
+use tempfile::{NamedTempFile, TempDir};
 
 use crate::look::images::Images;
-use crate::look::toolkit;
+use crate::look::{avatars, toolkit};
 
 /// Interval between two reports of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -50,9 +52,10 @@ enum Source {
 }
 
 enum Report {
-    Input(Input),
+    Msg(Box<Msg>),
     Offered(String, Source),
-    Decoded(Job, RgbImage),
+    /// With the bytes, if they are to be cached.
+    Decoded(Job, RgbImage, Option<Vec<u8>>),
 }
 
 /// Handle through which views and threads reach [`Transfers`].
@@ -63,6 +66,10 @@ impl Reporter {
     fn send(&self, report: Report) {
         let _ = self.0.send(report);
         self.1();
+    }
+
+    pub(crate) fn post(&self, msg: impl Into<Msg>) {
+        self.send(Report::Msg(Box::new(msg.into())));
     }
 
     fn offer(&self, path: PathBuf) {
@@ -147,6 +154,9 @@ struct Running {
 pub(crate) struct Transfers {
     /// `None` for a profile in memory.
     outbox: Option<Outbox>,
+    previews: Option<Previews>,
+    /// Directory of the files that other programs have been given. It goes when the window is closed.
+    opened: Option<TempDir>,
     sources: HashMap<u64, Source>,
     running: HashMap<u64, Running>,
     /// Queue of the one thread that prepares files, because a decoded photo takes 36 MB or more.
@@ -163,6 +173,8 @@ impl Transfers {
         thread::spawn(move || queue.into_iter().for_each(|prepare| prepare()));
         Self {
             outbox,
+            previews: profile.map(Previews::of_profile),
+            opened: None,
             preparations,
             sources: HashMap::new(),
             running: HashMap::new(),
@@ -174,7 +186,7 @@ impl Transfers {
     /// The next input for the view model. A decoded picture goes into `images` first.
     pub(crate) fn poll(&mut self, images: &mut Images) -> Option<Msg> {
         let input = match self.reports.try_recv().ok()? {
-            Report::Input(input) => input,
+            Report::Msg(msg) => return Some(*msg),
             Report::Offered(name, content) => {
                 let size = match &content {
                     Source::Path(path) => fs::metadata(path).map_or(0, |metadata| metadata.len()),
@@ -184,14 +196,27 @@ impl Transfers {
                 self.sources.insert(source, content);
                 Input::Add { source, name, size }
             }
-            Report::Decoded(job, pixels) => {
+            Report::Decoded(job, pixels, bytes) => {
                 if self.running.remove(&job.serial).is_some() {
                     images.insert(job.id, job.purpose, &pixels);
+                    if let (Some(cache), Some(key), Some(bytes)) = (&self.previews, &job.cache_key, bytes) {
+                        cache.write(key, &bytes);
+                    }
                 }
                 Input::Ended(job.serial, Ended::Done(None))
             }
         };
         Some(input.into())
+    }
+
+    /// Makes an attempt at a download on a thread, and reports how it has ended.
+    fn run(&mut self, job: Job, attempt: impl FnOnce(Job, &Running) -> Result<Report, Ended> + Send + 'static) {
+        let (serial, reporter, running) =
+            (job.serial, self.reporter.clone(), self.running.entry(job.serial).or_default().clone());
+        thread::spawn(move || match attempt(job, &running) {
+            Ok(report) => reporter.send(report),
+            Err(ended) => reporter.post(Input::Ended(serial, ended)),
+        });
     }
 
     /// Carries out an action. `scale` is that of the screen.
@@ -204,29 +229,50 @@ impl Transfers {
                 let _ = self.preparations.send(Box::new(move || {
                     let prepared = outbox.zip(source).ok_or_else(|| io::Error::other("this profile is not on disk"));
                     let prepared = prepared.and_then(|(outbox, source)| prepare(&outbox, source, &name));
-                    reporter.send(Report::Input(Input::Prepared(id, prepared.map_err(|error| error.to_string()))));
+                    reporter.post(Input::Prepared(id, prepared.map_err(|error| error.to_string())));
                 }));
             }
             Action::Release(key) => {
                 self.sources.remove(&key);
                 outbox.inspect(|outbox| outbox.remove(key));
             }
-            Action::Download(job, from) => {
-                let running = self.running.entry(job.serial).or_default().clone();
-                thread::spawn(move || {
-                    let received = match (from, outbox) {
-                        (Some(from), _) => receive(&job, &from, &running, &reporter),
-                        (None, outbox) => {
-                            Ok(Destination::Memory(outbox.and_then(|it| it.read(job.id).ok()).unwrap_or_default()))
+            Action::Keep(source, text) => _ = self.sources.insert(source, Source::Bytes(text.0.into_bytes())),
+            Action::ChooseAvatar => {
+                let Some(path) = toolkit::choose_files(strings::CHOOSE_PICTURE_ITEM).pop() else { return };
+                let crop = move || {
+                    fs::metadata(&path).ok().filter(|it| it.is_file() && it.len() <= PICTURE_BYTES_MAX)?;
+                    Picture::parse(&fs::read(path).ok()?, PICTURE_PIXELS_MAX)?.avatar()
+                };
+                let _ =
+                    self.preparations.send(Box::new(move || reporter.post(Msg::Panel(panel::Input::Picture(crop())))));
+            }
+            Action::Decode(job, bytes) => self.run(job, move |job, _| finish(job, Destination::Memory(bytes), scale)),
+            Action::Download(job, None) => {
+                let cache = self.previews.clone();
+                self.run(job, move |job, _| {
+                    let pixels = match &job.cache_key {
+                        Some(key) => {
+                            cache.and_then(|cache| decode(&job, &cache.read(key)?, scale).ok()).ok_or(Ended::NotCached)
                         }
-                    };
+                        None => decode(&job, &outbox.and_then(|it| it.read(job.id).ok()).unwrap_or_default(), scale),
+                    }?;
+                    Ok(Report::Decoded(job, pixels, None))
+                });
+            }
+            Action::Download(job, Some(from)) => {
+                if job.purpose == Use::Open && self.opened.is_none() {
+                    self.opened =
+                        tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o700)).tempdir().ok();
+                }
+                let directory =
+                    self.opened.as_ref().filter(|_| job.purpose == Use::Open).map(|it| it.path().to_owned());
+                self.run(job, move |job, running| {
+                    let received = receive(&job, &from, directory, running, &reporter)?;
                     let _turn = (job.purpose == Use::View).then(|| DECODING.lock());
-                    if job.purpose == Use::View && running.is_cancelled.load(Relaxed) {
-                        return;
+                    if running.is_cancelled.load(Relaxed) {
+                        return Err(Ended::Done(None));
                     }
-                    let serial = job.serial;
-                    let report = received.and_then(|received| finish(job, received, scale));
-                    reporter.send(report.unwrap_or_else(|ended| Report::Input(Input::Ended(serial, ended))));
+                    finish(job, received, scale)
                 });
             }
             Action::Cancel(serial) => {
@@ -251,13 +297,14 @@ fn prepare(outbox: &Outbox, source: Source, name: &str) -> io::Result<Box<Prepar
     let file = Attachment { name: name.into(), content, ..Attachment::default() };
     let original = (file.content.size <= PICTURE_BYTES_MAX).then(|| outbox.read(file.content.key)).transpose()?;
     let stripped = original.and_then(|bytes| Picture::parse(&bytes, PICTURE_PIXELS_MAX));
-    let Some(((preview, (width, height)), stripped)) = stripped.and_then(|it| Some((it.preview()?, it))) else {
+    let Some(((preview, size), stripped)) = stripped.and_then(|it| Some((it.preview()?, it))) else {
         return Ok(Box::new(Prepared { file, picture: None }));
     };
+    let (content, (width, height)) = stripped.scaled(size).unwrap_or_else(|| (stripped.bytes().to_vec(), size));
     let picture = Attachment {
         name: name.into(),
         media_type: stripped.media_type().to_owned(),
-        content: outbox.add(stripped.bytes(), drop)?,
+        content: outbox.add(&content[..], drop)?,
         preview: Some(outbox.add(&preview[..], drop)?),
         width: width.into(),
         height: height.into(),
@@ -280,17 +327,25 @@ fn not_saved(error: io::Error) -> Ended {
 }
 
 /// Makes one attempt at a download.
-fn receive(job: &Job, from: &Location, running: &Running, reporter: &Reporter) -> Result<Destination, Ended> {
+fn receive(
+    job: &Job,
+    from: &Location,
+    directory: Option<PathBuf>,
+    running: &Running,
+    reporter: &Reporter,
+) -> Result<Destination, Ended> {
     let mut partial = running.partial.lock().unwrap_or_else(PoisonError::into_inner);
     let begin = || {
         let to = match job.purpose {
-            Use::Save => Destination::File(files::temporary_in(&downloads()).map_err(not_saved)?),
-            Use::Preview | Use::View => Destination::Memory(Vec::new()),
+            Use::Save | Use::Open => {
+                Destination::File(files::temporary_in(&directory.unwrap_or_else(downloads)).map_err(not_saved)?)
+            }
+            Use::Preview | Use::View | Use::Avatar => Destination::Memory(Vec::new()),
         };
         Ok(Download::new(Sink { to, is_cancelled: running.is_cancelled.clone() }))
     };
     let (mut download, mut reported) = (partial.take().map_or_else(begin, Ok)?, Clock::start());
-    let report = |bytes| reporter.send(Report::Input(Input::Progress(job.serial, bytes)));
+    let report = |bytes| reporter.post(Input::Progress(job.serial, bytes));
     let progress = |bytes| {
         if reported.elapsed() >= PROGRESS_INTERVAL {
             reported = Clock::start();
@@ -310,21 +365,38 @@ fn receive(job: &Job, from: &Location, running: &Running, reporter: &Reporter) -
     }
 }
 
-/// Saves or decodes a complete download. `scale` is that of the screen.
+/// Saves, opens or decodes a complete download. `scale` is that of the screen.
 fn finish(job: Job, received: Destination, scale: f32) -> Result<Report, Ended> {
-    let bytes = match received {
-        Destination::Memory(bytes) => bytes,
-        Destination::File(file) => {
-            let path = files::save(file, &job.name).map_err(not_saved)?.to_string_lossy().into_owned();
-            return Ok(Report::Input(Input::Ended(job.serial, Ended::Done(Some(path)))));
+    let path = match received {
+        Destination::Memory(bytes) => {
+            return decode(&job, &bytes, scale).map(|pixels| Report::Decoded(job, pixels, Some(bytes)));
         }
+        Destination::File(file) => files::save(file, &job.name).map_err(not_saved)?,
     };
+    if job.purpose == Use::Open {
+        let mut start = [0; 12];
+        if File::open(&path).and_then(|mut file| file.read(&mut start)).is_err() || !is_openable(&start) {
+            return Err(Ended::Failed(strings::CANNOT_OPEN.to_owned()));
+        }
+        crate::open_url(path.as_os_str());
+    }
+    let saved = (job.purpose == Use::Save).then(|| path.to_string_lossy().into_owned());
+    Ok(Report::Msg(Box::new(Input::Ended(job.serial, Ended::Done(saved)).into())))
+}
+
+/// Whether a file begins like audio, video or a PDF. The desktop may choose a program by the content, and not by the name.
+fn is_openable(start: &[u8]) -> bool {
+    [&b"%PDF-"[..], b"\x1a\x45\xdf\xa3", b"OggS", b"ID3", b"RIFF", b"fLaC"].iter().any(|magic| start.starts_with(magic))
+        || matches!(start, [0, 0, _, _, b'f', b't', b'y', b'p', ..] | [0xff, 0xe2..=0xfb, ..])
+}
+
+fn decode(job: &Job, bytes: &[u8], scale: f32) -> Result<RgbImage, Ended> {
     let (picture, side) = match job.purpose {
-        Use::Preview => (Picture::parse_preview(&bytes), (THUMBNAIL_SIDE * scale) as u32),
-        Use::View | Use::Save => (Picture::parse(&bytes, PICTURE_PIXELS_MAX), VIEWED_SIDE),
+        Use::Preview => (Picture::parse_preview(bytes), (THUMBNAIL_SIDE * scale) as u32),
+        Use::Avatar => (Picture::parse_preview(bytes), (avatars::SIDE as f32 * scale) as u32),
+        Use::View | Use::Save | Use::Open => (Picture::parse(bytes, PICTURE_PIXELS_MAX), VIEWED_SIDE),
     };
-    let pixels = picture.and_then(|picture| picture.render(side));
-    Ok(Report::Decoded(job, pixels.ok_or_else(|| Ended::Failed(strings::NOT_A_PICTURE.to_owned()))?))
+    picture.and_then(|picture| picture.render(side)).ok_or_else(|| Ended::Failed(strings::NOT_A_PICTURE.to_owned()))
 }
 
 #[cfg(test)]
@@ -339,8 +411,22 @@ mod tests {
         let picture = prepare(&outbox, Source::Bytes(source.into()), "a.webp").unwrap().picture.unwrap();
         let sent = outbox.read(picture.content.key).unwrap();
         assert_eq!((&*picture.name, &sent[..]), ("a.webp", &source[..]));
-        let job = Job { serial: 1, id: 1, size: picture.content.size, purpose: Use::View, name: "a.webp".into() };
+        let job = Job {
+            serial: 1,
+            id: 1,
+            size: picture.content.size,
+            purpose: Use::View,
+            name: "a.webp".into(),
+            cache_key: None,
+        };
         assert!(matches!(finish(job, Destination::Memory(sent), 1.0), Ok(Report::Decoded(..))));
+    }
+
+    #[test]
+    fn only_media_and_pdf_are_given_to_other_programs() {
+        let starts =
+            [&b"%PDF-1.7"[..], b"\0\0\0 ftypisom", b"<html>", b"<!--ftyp-->", b"[Desktop Entry]", b"#EXTM3U", b""];
+        assert_eq!(starts.map(is_openable), [true, true, false, false, false, false, false]);
     }
 
     #[test]

@@ -93,7 +93,7 @@ async function screenshot(page, name) {
 /** Runs in the page. */
 async function countStoredFiles() {
   const result = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
-  const database = await result(indexedDB.open("samira-outbox"));
+  const database = await result(indexedDB.open("samira-files"));
   return database.objectStoreNames.length && result(database.transaction("files").objectStore("files").count());
 }
 

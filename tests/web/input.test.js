@@ -129,7 +129,7 @@ test("nothing is sent or dropped against the user's intent", async (t) => {
     await composer(page).fill("the caption");
     // Reading ends with a write to IndexedDB, which waits for this transaction.
     await page.evaluate(async () => {
-      const request = indexedDB.open("samira-outbox");
+      const request = indexedDB.open("samira-files");
       request.onupgradeneeded = () => request.result.createObjectStore("files");
       await new Promise((opened) => (request.onsuccess = opened));
       const store = request.result.transaction("files", "readwrite").objectStore("files");

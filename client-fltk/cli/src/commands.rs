@@ -149,8 +149,8 @@ pub(crate) fn run(
             }
             out.done("read");
         }
-        ChatCommand::Pin { who } => set_pinned(connected()?, &who, true, out)?,
-        ChatCommand::Unpin { who } => set_pinned(connected()?, &who, false, out)?,
+        ChatCommand::Pin { who, number } => set_pinned(connected()?, &who, number, true, out)?,
+        ChatCommand::Unpin { who, number } => set_pinned(connected()?, &who, number, false, out)?,
         ChatCommand::Delete { who, numbers } => {
             let mut client = connected()?;
             let conversation = client.conversation(&who)?.id;
@@ -534,9 +534,15 @@ fn conversations(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     Ok(())
 }
 
-fn set_pinned(mut client: Client, who: &str, pinned: bool, out: &mut Output) -> Result<(), CliError> {
-    let conversation = client.conversation(who)?.id;
-    client.write(pin(conversation, pinned))?;
+fn set_pinned(
+    mut client: Client,
+    who: &str,
+    number: Option<u64>,
+    pinned: bool,
+    out: &mut Output,
+) -> Result<(), CliError> {
+    let id = client.conversation(who)?.id;
+    client.write(number.map_or_else(|| pin(id, pinned), |number| Command::pin_message(id, number, pinned)))?;
     out.done(if pinned { "pinned" } else { "unpinned" });
     Ok(())
 }

@@ -7,8 +7,9 @@ use std::thread;
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Ticket};
-use client_core::files::name_to_send;
+use client_core::files::{PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX, media_type, name_to_send};
 use client_core::model::Attachment;
+use client_core::picture::Picture;
 use client_core::sanitize::for_line;
 use client_native::env::Clock;
 use client_native::net::files::{self, Download, DownloadError, Outbox};
@@ -28,17 +29,39 @@ const BAR_INTERVAL: Duration = Duration::from_millis(200);
 /// Characters of a progress bar, without its label and numbers.
 const BAR_CHARS: u64 = 24;
 
-/// Copies files into the outbox.
+/// Copies files into the outbox, byte for byte. A picture gets a preview.
 pub(crate) fn attach(outbox: &Outbox, paths: &[PathBuf]) -> Result<Vec<Attachment>, CliError> {
     let attach = |path: &PathBuf| {
         let (source, mut bar) = (File::open(path)?, ProgressBar::new());
         let size = source.metadata()?.len();
         let content = outbox.add(source, |bytes| bar.show("Reading", bytes, size))?;
         let name = name_to_send(&path.file_name().unwrap_or_default().to_string_lossy());
-        io::Result::Ok(Attachment { name, content, ..Attachment::default() })
+        let bytes = (content.size <= PICTURE_BYTES_MAX).then(|| outbox.read(content.key)).transpose()?;
+        let mut file = Attachment {
+            media_type: media_type(&name).unwrap_or_default().to_owned(),
+            name,
+            content,
+            ..Attachment::default()
+        };
+        if let Some(picture) = bytes.and_then(|bytes| Picture::parse(&bytes, PICTURE_PIXELS_MAX))
+            && let Some((preview, (width, height))) = picture.preview()
+        {
+            (file.width, file.height, file.media_type) = (width.into(), height.into(), picture.media_type().to_owned());
+            file.preview = Some(outbox.add(&preview[..], drop)?);
+        }
+        io::Result::Ok(file)
     };
     let failed = |path: &Path, error| CliError::Refused(format!("cannot attach {}: {error}", path.display()));
     paths.iter().map(|path| attach(path).map_err(|error| failed(path, error))).collect()
+}
+
+/// Crops a picture for a profile.
+pub(crate) fn avatar(path: &Path) -> Result<Vec<u8>, CliError> {
+    let failed = |why: String| CliError::Refused(format!("cannot use {}: {why}", path.display()));
+    let bytes = std::fs::read(path).map_err(|error| failed(error.to_string()))?;
+    Picture::parse(&bytes, PICTURE_PIXELS_MAX)
+        .and_then(|picture| picture.avatar())
+        .ok_or_else(|| failed("it is no JPEG, PNG, GIF or WebP picture".into()))
 }
 
 /// Waits for as long as uploads make progress, until the message with this ticket is answered. Returns false once

@@ -42,11 +42,14 @@ pub(crate) fn message(model: &Model, conversation: u64, message: &Message) -> Va
     if message.is_cut() {
         value["length"] = json!(message.length);
     }
-    if let Some(Details { references, edited_ms, reactions, .. }) = message.details.as_deref() {
+    if let Some(Details { references, edited_ms, reactions, pinned, replies, .. }) = message.details.as_deref() {
         let reaction = |one: &Reaction| json!({"emoji": one.emoji, "count": one.count, "own": one.own});
         value["reply_to"] = json!(references.reply_to);
         value["mentions"] = json!(references.mentions);
         value["mentions_me"] = json!(is_mentioned(&references.mentions, model.me()));
+        value["forwarded"] = json!(references.forwarded);
+        value["pinned"] = json!(pinned);
+        value["replies"] = json!(replies);
         value["edited_ms"] = json!(edited_ms);
         value["reactions"] = reactions.iter().map(reaction).collect();
     }
@@ -183,6 +186,7 @@ pub(crate) fn count(of: &str, count: u64) -> Value {
 pub(crate) fn person(person: &Person) -> Value {
     json!({
         "type": "user", "user_id": person.user, "username": person.username, "nickname": person.nickname,
+        "status": person.status,
         "gone": person.gone, "bot": person.bot,
     })
 }

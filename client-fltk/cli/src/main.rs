@@ -155,15 +155,19 @@ enum ChatCommand {
         #[command(subcommand)]
         command: room::RoomCommand,
     },
-    /// Keep a conversation at the top of the list, on all your devices
+    /// Keep a conversation at the top of the list, on all your devices; or pin a message for all members
     Pin {
         /// User name, room:NAME, or '#N' for conversation N
         who: String,
+        /// Message number, as shown by history
+        number: Option<u64>,
     },
-    /// Return a pinned conversation to its usual place
+    /// Return a pinned conversation to its usual place, or unpin a message
     Unpin {
         /// User name, room:NAME, or '#N' for conversation N
         who: String,
+        /// Message number, as shown by history
+        number: Option<u64>,
     },
     /// Mark everything in a conversation as read
     Read {

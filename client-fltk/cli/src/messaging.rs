@@ -1,4 +1,6 @@
-//! `chat edit`, `chat react`, `chat search` and `chat notify`, and the mentions of `chat send`.
+//! The commands for existing messages, notifications and the profile, and the mentions of `chat send`.
+
+use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 use client_core::app::{notifications, strings};
@@ -37,6 +39,35 @@ pub(crate) enum MessagingCommand {
         #[arg(long)]
         remove: bool,
     },
+    /// Send a copy of a message, with its files
+    Forward {
+        /// User name, room:NAME, or '#N' for conversation N
+        who: String,
+        /// Message number, as shown by history
+        number: u64,
+        /// Where to: a user name, room:NAME, or '#N'
+        to: String,
+    },
+    /// Print the link to a conversation, or to a message in it
+    Link {
+        /// User name, room:NAME, or '#N' for conversation N
+        who: String,
+        /// Message number, as shown by history
+        number: Option<u64>,
+    },
+    /// Set your status line or picture
+    #[command(arg_required_else_help = true)]
+    Profile {
+        /// One short line; an empty one removes it
+        #[arg(long, value_name = "TEXT")]
+        status: Option<String>,
+        /// A JPEG, PNG, GIF or WebP file, of which the middle square is used
+        #[arg(long, value_name = "PATH")]
+        picture: Option<PathBuf>,
+        /// Remove your picture
+        #[arg(long, conflicts_with = "picture")]
+        no_picture: bool,
+    },
     /// Search the messages that you may see, the newest first
     Search(Search),
     /// Show or choose when a conversation notifies, on all your devices
@@ -67,6 +98,18 @@ pub(crate) struct Search {
     /// Only messages up to the end of this day
     #[arg(long, value_name = "DATE", value_parser = |text: &str| day(text, 1))]
     until: Option<u64>,
+    /// Only pinned messages
+    #[arg(long)]
+    pinned: bool,
+    /// Only messages with files
+    #[arg(long)]
+    has_file: bool,
+    /// Only messages that mention you or reply to you
+    #[arg(long)]
+    mentions: bool,
+    /// Only replies to the message with this number
+    #[arg(long, value_name = "NUMBER", requires = "who")]
+    reply_to: Option<u64>,
     /// Maximum number of messages
     #[arg(short, long, value_name = "N", default_value_t = 20)]
     number: usize,
@@ -98,6 +141,31 @@ pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Outpu
             client.write(Command::react(client.conversation(&who)?.id, number, emoji, !remove))?;
             out.done(&format!("{} {emoji}", if remove { "removed" } else { "added" }));
         }
+        MessagingCommand::Forward { who, number, to } => {
+            let source = (client.conversation(&who)?.id, number);
+            let command = match client.conversation(&to).map(|found| found.id) {
+                Ok(conversation) => Command::forward(source, conversation, 0),
+                Err(error) => Command::forward(source, 0, room::person(&mut client, &to).map_err(|_| error)?.user),
+            };
+            client.write(command)?;
+            out.done(&format!("forwarded #{number}"));
+        }
+        MessagingCommand::Link { who, number } => {
+            let url = client.model.url(client.conversation(&who)?.id, number);
+            out.either(&json!({"type": "link", "url": url}), &url);
+        }
+        MessagingCommand::Profile { status, picture, no_picture } => {
+            let jpeg = picture.as_deref().map(crate::files::avatar).transpose()?.or(no_picture.then(Vec::new));
+            for command in status
+                .as_deref()
+                .map(Command::set_status)
+                .into_iter()
+                .chain(jpeg.map(|jpeg| Command::set_picture(None, &jpeg)))
+            {
+                client.write(command)?;
+            }
+            out.done("changed");
+        }
         MessagingCommand::Search(wanted) => search(client, &wanted, out)?,
         MessagingCommand::Notify { who, level, mute } => notify(client, &who, level, mute, out)?,
     }
@@ -124,6 +192,10 @@ fn search(mut client: Client, wanted: &Search, out: &mut Output) -> Result<(), C
         sender: wanted.from.as_ref().map_or(Ok(0), |name| room::person(&mut client, name).map(|person| person.user))?,
         since_ms: wanted.since.unwrap_or(0),
         until_ms: wanted.until.unwrap_or(0),
+        pinned: wanted.pinned,
+        has_file: wanted.has_file,
+        mentioned: wanted.mentions,
+        reply_to: wanted.reply_to.unwrap_or(0),
         ..MessageSearch::default()
     };
     let (mut screen, mut left, mut has_warned) = (Screen::new(), wanted.number, false);

@@ -113,13 +113,19 @@ fn message_text(
         if own { format!(" {}", delivery_icon(model.delivery(conversation, message.number))) } else { String::new() };
     let details = message.details();
     let reply = match details.references.reply_to {
+        0 if details.references.forwarded => "[forwarded] ".to_owned(),
         0 => String::new(),
         number => format!("[re #{number}] "),
     };
+    let pinned = if details.pinned { " (pinned)" } else { "" };
     let edited = if details.edited_ms == 0 { "" } else { " (edited)" };
     let reactions: String =
         details.reactions.iter().map(|one| format!(" [{} {}]", for_line(&one.emoji), one.count)).collect();
-    wrap(&head, &format!("{reply}{}{cut}{edited}{reactions}{delivery_icon}", for_terminal(&message.text)), width)
+    wrap(
+        &head,
+        &format!("{reply}{}{cut}{edited}{pinned}{reactions}{delivery_icon}", for_terminal(&message.text)),
+        width,
+    )
 }
 
 /// A name as printed before a colon. A name with a colon in it is quoted, or its owner could write lines that seem to

@@ -11,6 +11,7 @@ use zeroize::Zeroizing;
 
 use crate::admin::{About, AccountInfo, AuditEntry, Health, Invitation, Page, Policy, Report};
 use crate::files::Location;
+use crate::model::Draft;
 use crate::model::{Delta, EncodedRequest, Message, Model, Person, Refusal, Role, RoomSettings, Target, Text, Write};
 use crate::secret::{Secret, hex_sha256};
 
@@ -154,8 +155,8 @@ pub enum Command {
     Draft {
         /// Id of the conversation.
         conversation: u64,
-        /// Text of the draft.
-        text: Text,
+        /// The draft.
+        draft: Draft,
     },
     /// Fetches the next unread messages from the backlog. Answered with [`Answer::Messages`].
     Next {

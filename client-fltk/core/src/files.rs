@@ -2,12 +2,14 @@
 
 use std::borrow::Cow;
 use std::fmt;
+use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Serialize};
 use wire::limits::FILE_NAME_BYTES_MAX;
 use wire::v2::file::is_name_char;
 
 use crate::link::Pin;
+use crate::model::{Delta, Summary};
 
 /// Pixels of the largest picture that is decoded, enough for a camera with "50 megapixels". A larger one is only a file,
 /// because 49 kB of PNG can take 1.6 GB.
@@ -21,6 +23,57 @@ pub const PREVIEW_SIDE: u32 = 640;
 
 /// Pixels of the largest preview that is decoded. Previews are shown without being asked for.
 pub const PREVIEW_PIXELS_MAX: u64 = 1 << 20;
+
+/// Pixels to which a larger photo is scaled down, unless its original is sent.
+pub const PHOTO_PIXELS_MAX: u64 = 2560 * 1920;
+
+/// Previews and avatars that a profile keeps for use without a connection.
+pub const CACHED_MAX: usize = 1000;
+
+/// Extensions of the files that are played or opened, with their media types.
+const MEDIA_TYPES: [(&str, &str); 10] = [
+    (".mp4 .m4v", "video/mp4"),
+    (".mov", "video/quicktime"),
+    (".webm", "video/webm"),
+    (".mp3", "audio/mpeg"),
+    (".m4a", "audio/mp4"),
+    (".ogg .oga .opus", "audio/ogg"),
+    (".weba", "audio/webm"),
+    (".wav", "audio/wav"),
+    (".flac", "audio/flac"),
+    (".pdf", "application/pdf"),
+];
+
+/// Media type of an audio, video or PDF file with this name.
+#[must_use]
+pub fn media_type(name: &str) -> Option<&'static str> {
+    let is_it = |known: &str| known.eq_ignore_ascii_case(split_extension(name).1);
+    MEDIA_TYPES.into_iter().find(|(extensions, _)| extensions.split(' ').any(is_it)).map(|(_, media_type)| media_type)
+}
+
+/// Name under which the preview `id` of a message is cached. An avatar has conversation 0.
+#[must_use]
+pub fn cache_key(conversation: u64, number: u64, id: u64) -> String {
+    format!("{conversation:016x}-{number:016x}-{id:016x}")
+}
+
+/// The keys of the cached previews that must be deleted with a change.
+#[must_use]
+pub fn evicted(delta: &Delta) -> Option<RangeInclusive<String>> {
+    let (conversation, first, last) = match *delta {
+        Delta::Wipe | Delta::OrphanHistory => {
+            return Some(cache_key(0, 0, 0)..=cache_key(u64::MAX, u64::MAX, u64::MAX));
+        }
+        Delta::Deleted { conversation, number } => (conversation, number, number),
+        Delta::RoomRemoved { conversation } | Delta::Conversation(Summary { conversation, gone: true, .. }) => {
+            (conversation, 0, u64::MAX)
+        }
+        Delta::Cleared { conversation, upto }
+        | Delta::Conversation(Summary { conversation, cleared: upto @ 1.., .. }) => (conversation, 0, upto),
+        _ => return None,
+    };
+    Some(cache_key(conversation, first, 0)..=cache_key(conversation, last, u64::MAX))
+}
 
 /// Where the bytes of one file can be read or written over HTTP. Debug output leaves out the ticket.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

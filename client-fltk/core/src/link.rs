@@ -324,6 +324,12 @@ impl From<SecretError> for LinkError {
     }
 }
 
+/// Path and query of the link to a conversation, or to a message in it.
+#[must_use]
+pub fn path_of((conversation, number): (u64, Option<u64>)) -> String {
+    number.map_or_else(|| format!("/?c={conversation}"), |number| format!("/?c={conversation}&m={number}"))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

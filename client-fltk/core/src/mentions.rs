@@ -17,6 +17,22 @@ fn names(model: &Model, users: impl IntoIterator<Item = u64>) -> Vec<(u64, &str)
     users.into_iter().filter_map(|user| Some((user, name(user)?))).collect()
 }
 
+/// The display name of a user, if a mention may use it: it is nobody else's, and has nothing that could be markup.
+#[must_use]
+pub fn display_name(model: &Model, user: u64) -> Option<&str> {
+    let name = &*model.people.get(&user)?.nickname;
+    let is_plain = name.chars().all(|c| c.is_alphanumeric() || " -'".contains(c));
+    // `@All Stars` would notify everybody.
+    let is_all = name.split([' ', '-', '\'']).next().is_some_and(|word| word.eq_ignore_ascii_case(ALL));
+    (is_plain && !is_all && model.name(user) == name).then_some(name)
+}
+
+/// Like [`names`], followed by the display names.
+fn both_names<'m>(model: &'m Model, users: &[u64]) -> Vec<(u64, &'m str)> {
+    let shown = users.iter().filter_map(|&user| Some((user, display_name(model, user)?)));
+    names(model, users.iter().copied()).into_iter().chain(shown).collect()
+}
+
 /// Requests for the members of a room whom a text may mention. The answers add them to the model, for [`find`].
 pub fn lookups(conversation: u64, text: &str) -> impl Iterator<Item = Command> {
     mention_starts(text).take(MENTIONS_MAX).map(move |start| {
@@ -39,23 +55,30 @@ pub fn find(model: &Model, conversation: u64, text: &str, chosen: &[u64]) -> Vec
         None => names(model, found.members.keys().copied()),
     };
     let mut formatted = Formatted::parse(text);
-    let mut mentions = formatted.mark_mentions(&names(model, chosen.iter().copied()));
-    let typed = formatted.mark_mentions(&known).into_iter().filter(|user| !mentions.contains(user));
-    mentions.extend(typed.collect::<Vec<_>>());
+    let mut mentions = formatted.mark_mentions(&both_names(model, chosen));
+    // Display names come last, so that "sam please" cannot take a mention away from sam.
+    let is_typed = |user: &u64| model.people.get(user).is_some_and(|person| text.contains(&person.nickname));
+    let shown = both_names(model, &Vec::from_iter(known.iter().map(|&(user, _)| user).filter(is_typed)));
+    for user in [known, shown].iter().flat_map(|names| formatted.mark_mentions(names)) {
+        if !mentions.contains(&user) {
+            mentions.push(user);
+        }
+    }
     mentions.truncate(MENTIONS_MAX);
     mentions
 }
 
-/// A message as it is shown, with its `mentions` marked.
+/// A message as it is shown, with its `mentions` marked, and by their display names.
 #[must_use]
 pub fn formatted(model: &Model, text: &str, mentions: &[u64]) -> Formatted {
     let mut formatted = Formatted::parse(text);
-    formatted.mark_mentions(&names(model, mentions.iter().copied()));
+    formatted.mark_mentions(&both_names(model, mentions));
+    formatted.rename_mentions(|user| display_name(model, user));
     formatted
 }
 
-/// Number of `mentions` that [`formatted`] can mark. It rises as names are fetched.
+/// The names that [`formatted`] depends on. They change as they are fetched.
 #[must_use]
-pub fn named(model: &Model, mentions: &[u64]) -> usize {
-    names(model, mentions.iter().copied()).len()
+pub fn named(model: &Model, mentions: &[u64]) -> String {
+    both_names(model, mentions).into_iter().map(|(_, name)| name).collect()
 }

@@ -55,5 +55,6 @@ pub mod env;
 pub mod limits;
 pub mod net;
 pub mod options;
+pub mod previews;
 pub mod profile;
 pub mod store;

@@ -1,6 +1,7 @@
 //! Appearance of the window. [`palette`] has the colours by role, [`paint`] the shapes, and [`sizes`] the distances.
 //! [`toolkit`] passes text to FLTK.
 
+pub(crate) mod avatars;
 pub(crate) mod images;
 pub(crate) mod paint;
 pub(crate) mod palette;

@@ -11,7 +11,7 @@ use fltk::enums::{Color, Font};
 use fltk::prelude::WidgetExt;
 
 use super::palette::{QR_DARK, QR_LIGHT};
-use super::{Palette, Rgb, sizes, toolkit};
+use super::{Palette, Rgb, avatars, sizes, toolkit};
 
 /// Rectangle in pixels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -232,24 +232,22 @@ pub(crate) fn paragraph(shown: &str, rect: Rect, face: Face, rgb: Rgb) {
     }
 }
 
-/// Draws an avatar with the name's initial. The colour depends on the user name, so it survives nickname changes.
-pub(crate) fn avatar(username: &str, shown: &str, gone: bool, (x, y): (i32, i32), palette: &Palette) {
-    let rgb = if gone { palette.avatar_gone } else { palette.avatar(username) };
-    circle(x, y, sizes::AVATAR, rgb);
-    centered(&initial(shown), Rect::new(x, y, sizes::AVATAR, sizes::AVATAR), BOLD, palette.on_fill);
-}
-
 /// Draws the avatar of a person or a room. Presence is shown if the colour of the `ground` around it is given.
 pub(crate) fn picture(picture: &Avatar, (x, y): (i32, i32), ground: Option<Rgb>, palette: &Palette) {
+    let has_picture = picture.picture().is_some_and(|id| avatars::draw(id, (x, y), sizes::AVATAR));
     match picture {
         Avatar::Person { username, name, is_gone, is_online, .. } => {
-            avatar(username, name, *is_gone, (x, y), palette);
+            if !has_picture {
+                circle(x, y, sizes::AVATAR, if *is_gone { palette.avatar_gone } else { palette.avatar(username) });
+                centered(&initial(name), Rect::new(x, y, sizes::AVATAR, sizes::AVATAR), BOLD, palette.on_fill);
+            }
             if let Some(ground) = ground.filter(|_| *is_online) {
                 circle(x + 26, y + 26, 12, ground);
                 circle(x + 28, y + 28, 8, palette.good_text);
             }
         }
-        Avatar::Room { name, is_public, is_inactive } => {
+        Avatar::Room { .. } if has_picture => {}
+        Avatar::Room { name, is_public, is_inactive, .. } => {
             let rect = Rect::new(x, y, sizes::AVATAR, sizes::AVATAR);
             let rgb = if *is_inactive { palette.avatar_gone } else { palette.avatar(name) };
             rounded(rect, 10, rgb);
@@ -262,6 +260,41 @@ pub(crate) fn picture(picture: &Avatar, (x, y): (i32, i32), ground: Option<Rgb>,
             rounded(Rect::new(x + 11, y + 16, 14, 10), 2, palette.on_fill);
         }
     }
+}
+
+/// Draws an avatar of [`avatars::SIDE`] pixels.
+pub(crate) fn portrait(avatar: &Avatar, (x, y): (i32, i32), palette: &Palette) {
+    let (Avatar::Person { username: key, name, .. } | Avatar::Room { name: key @ name, .. }) = avatar;
+    if !avatar.picture().is_some_and(|id| avatars::draw(id, (x, y), avatars::SIDE)) {
+        circle(x, y, avatars::SIDE, palette.avatar(key));
+        centered(
+            &initial(name),
+            Rect::new(x, y, avatars::SIDE, avatars::SIDE),
+            Face { bold: true, size: 30 },
+            palette.on_fill,
+        );
+    }
+}
+
+/// Draws a smiling face in the middle of `rect`.
+pub(crate) fn smile(rect: Rect, rgb: Rgb) {
+    let (x, y) = (rect.x + rect.w / 2 - 9, rect.y + rect.h / 2 - 9);
+    color(rgb);
+    draw::set_line_style(draw::LineStyle::Solid | draw::LineStyle::CapRound, 2);
+    draw::draw_arc(x, y, 19, 19, 0.0, 360.0);
+    draw::draw_arc(x + 4, y + 4, 11, 11, 215.0, 325.0);
+    draw::set_line_style(draw::LineStyle::Solid, 0);
+    [5, 11].into_iter().for_each(|left| circle(x + left, y + 6, 3, rgb));
+}
+
+/// Draws an arrow that turns back, in the middle of `rect`.
+pub(crate) fn reply_arrow(rect: Rect, rgb: Rgb) {
+    let (x, y) = (rect.x + rect.w / 2 - 8, rect.y + rect.h / 2 - 1);
+    color(rgb);
+    draw::set_line_style(draw::LineStyle::Solid | draw::LineStyle::CapRound, 2);
+    [(5, -5), (5, 5), (9, 0)].into_iter().for_each(|(dx, dy)| draw::draw_line(x, y, x + dx, y + dy));
+    draw::draw_arc(x + 2, y, 15, 15, 0.0, 90.0);
+    draw::set_line_style(draw::LineStyle::Solid, 0);
 }
 
 /// Draws a count on a badge that ends at `right`, in these colours. Returns the left edge of the badge.

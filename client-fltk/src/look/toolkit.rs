@@ -101,6 +101,11 @@ pub(crate) fn fill(buffer: &mut TextBuffer, text: &str) {
     buffer.set_text(&sanitize::plain(text));
 }
 
+/// Inserts a text at a byte of a buffer.
+pub(crate) fn insert(buffer: &mut TextBuffer, at: i32, text: &str) {
+    buffer.insert(at, &text.replace('\0', ""));
+}
+
 /// Lets the user choose files in the desktop's own dialog, and waits until that is closed.
 pub(crate) fn choose_files(title: &'static str) -> Vec<std::path::PathBuf> {
     let mut chooser = fltk::dialog::NativeFileChooser::new(fltk::dialog::NativeFileChooserType::BrowseMultiFile);

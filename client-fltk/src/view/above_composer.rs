@@ -9,6 +9,7 @@ use fltk::widget::Widget;
 
 use super::accessibility::AccessibleText;
 use super::{Ui, canvas};
+use crate::look::images::{self, Images};
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, sizes};
 
@@ -79,11 +80,16 @@ fn placed_files(app: &App, rect: Rect) -> Vec<((u64, String, String), Rect)> {
     files::staged(app).into_iter().zip((0..).map(place)).collect()
 }
 
-fn draw_files(app: &App, rect: Rect, palette: &Palette) {
-    for ((_, name, detail), place) in placed_files(app, rect) {
+fn draw_files(app: &App, rect: Rect, palette: &Palette, all: &mut Images) {
+    for ((source, name, detail), place) in placed_files(app, rect) {
         paint::rounded(place, sizes::FIELD_RADIUS, palette.raised);
         paint::rounded_line(place, sizes::FIELD_RADIUS, 1, palette.line);
-        let line = Rect::new(place.x + 10, place.y + 4, place.w - 10 - REMOVE, 17);
+        let mut left = 10;
+        if let Some(mut image) = files::staged_preview(app, source).and_then(|id| all.preview(id)) {
+            images::cover(&mut image, Rect { w: place.h, ..place }.inset(4));
+            left = place.h + 2;
+        }
+        let line = Rect::new(place.x + left, place.y + 4, place.w - left - REMOVE, 17);
         paint::file_name(&name, line, SMALL_BOLD, palette.text);
         paint::line(&detail, Rect { y: line.y + 17, ..line }, SMALL, palette.text_dim);
         paint::centered(
@@ -113,7 +119,7 @@ fn draw(widget: &Widget, ui: &Ui) {
     let (app, palette, rect) = (ui.app(), ui.palette(), Rect::of(widget));
     paint::fill(rect, palette.panel);
     paint::horizontal(rect.x, rect.y, rect.w, palette.line);
-    draw_files(&app, rect, palette);
+    draw_files(&app, rect, palette, &mut ui.images());
     if let Some(list) = completion::shown(&app) {
         for (at, candidate) in list.candidates.iter().enumerate() {
             let row = Rect::new(rect.x + 12, rect.y + EDGE + at as i32 * ROW, rect.w - 24, ROW);

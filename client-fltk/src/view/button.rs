@@ -38,6 +38,8 @@ pub(super) enum Style {
     Bell,
     /// Attaches files, drawn as a paperclip. Only screen readers get the label.
     Paperclip,
+    /// The same for emoji, drawn as a face.
+    Smile,
 }
 
 /// Button that is pressed by the mouse, by Space or by Enter.
@@ -141,6 +143,7 @@ impl Accessible for AccessibleButton {
         };
         // Arrows before the text are not read out.
         let label = match button.label().trim_start_matches(['‹', '↑', '↓', ' ']) {
+            "+" => "New conversation and more".to_owned(),
             "···" => "More".to_owned(),
             label => label.to_owned(),
         };
@@ -209,9 +212,10 @@ fn draw(button: &mut button::Button, style: Style, ui: &Ui) {
             paint::fill(rect, palette.panel);
             paint::bell(at, chosen, rgb, palette);
         }
-        Style::Paperclip => {
+        Style::Paperclip | Style::Smile => {
             paint::fill(rect, palette.surface);
-            paint::paperclip(rect, if hover { palette.text } else { palette.text_dim });
+            let icon = if style == Style::Smile { paint::smile } else { paint::paperclip };
+            icon(rect, if hover { palette.text } else { palette.text_dim });
         }
         Style::Quiet => paint::centered(&label, rect, PLAIN, if hover { palette.text } else { palette.text_dim }),
         Style::Link => paint::centered(&label, rect, if hover { BOLD } else { PLAIN }, palette.accent),

@@ -11,7 +11,7 @@ use client_core::app::panel::{Input, Screen};
 use client_core::app::rooms::why_disabled;
 use client_core::app::sending::notice;
 use client_core::app::timeline::{selection_title, subtitle};
-use client_core::app::{App, Avatar, Msg, completion, files, messages, rooms, strings};
+use client_core::app::{App, Avatar, Msg, completion, files, messages, notifications, rooms, strings};
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::menu::MenuButton;
@@ -68,7 +68,6 @@ pub(super) struct Chat {
     delete: Button,
     cancel_selection: Button,
     more: Button,
-    menu: MenuButton,
     pub(super) timeline: Timeline,
     to_new: Button,
     to_newest: Button,
@@ -80,6 +79,7 @@ pub(super) struct Chat {
     /// Conversation that the text in the composer is for.
     recipient: Rc<Cell<u64>>,
     attach: Button,
+    emoji: Button,
     send: Button,
     /// Button beside the reason why the user cannot post.
     instead: Button,
@@ -146,11 +146,14 @@ impl Chat {
                 if event == Event::Unfocus {
                     ui.post(Msg::Left);
                 }
-                if event != Event::KeyDown || keys::is_text() {
+                if event != Event::KeyDown {
                     return false;
                 }
-                // What the key does depends on the text before it.
+                // What the key does depends on the text before it, whose `:name:` may have to be replaced first.
                 ui.flush();
+                if keys::is_text() {
+                    return false;
+                }
                 let (is_completing, edit) = (completion::shown(&ui.app()).is_some(), edit_last(&ui.app()));
                 match keys::in_composer(is_empty, is_completing) {
                     Some(InComposer::Send) => ui.post(sent()),
@@ -174,6 +177,8 @@ impl Chat {
             })
         };
         let attach = Button::new(ui, Style::Paperclip, strings::ATTACH, || files::Input::Choose.into());
+        let emoji =
+            Button::new(ui, Style::Smile, strings::EMOJI, || Msg::Panel(Input::Show(Screen::Emoji(None, None))));
         let action = |app: &App| rooms::read_only_action(app).map_or(Msg::Tick, |(_, msg)| msg);
         let instead = Button::with_state(ui, Style::Plain, "", action);
         let confirm = Button::new(ui, Style::Danger, "", || Msg::Confirm);
@@ -196,7 +201,6 @@ impl Chat {
             delete,
             cancel_selection,
             more,
-            menu,
             timeline,
             to_new,
             to_newest,
@@ -207,6 +211,7 @@ impl Chat {
             composer,
             recipient,
             attach,
+            emoji,
             send,
             instead,
             confirm,
@@ -221,13 +226,15 @@ impl Chat {
 
     pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
         self.composer.sync(ui);
-        super::paint_menu(&mut self.menu, ui.palette());
         self.arrange(&ui.app());
         for canvas in [&mut self.head, &mut self.typing, &mut self.above_composer, &mut self.foot] {
             canvas.redraw();
         }
         let msgs = self.timeline.sync(ui);
         let app = ui.app();
+        self.back.set_text(
+            &notifications::unread_badge(&app).map_or_else(|| "‹ Back".to_owned(), |count| format!("‹ {count} new")),
+        );
         let newest = !self.timeline.is_at_newest() && app.chat.is_some();
         let id = app.chat.as_ref().map_or(0, |chat| chat.id);
         self.to_newest.set_text(&match app.model.unread(id) {
@@ -282,7 +289,7 @@ impl Chat {
         let half = (w - 50) / 2;
         let (confirm, cancel) = (self.confirm.text_width().max(90).min(half), 90.min(half));
         let send = self.send.text_width().max(70);
-        let beside = w - 50 - send - ATTACH;
+        let beside = w - 50 - send - 2 * ATTACH;
         let has_send = beside >= FIELD_MIN;
         let field = if has_send { beside } else { w - 40 };
         let is_read_only = rooms::why_read_only(app).is_some();
@@ -310,6 +317,7 @@ impl Chat {
         self.to_new.resize(middle, top + 10, pill, 32);
         self.attach.resize(x + 12, y + h - 13 - 46, ATTACH + 4, 46);
         self.composer.place(x + 20 + if has_send { ATTACH } else { 0 }, y + h - foot + 13, field, foot - 26);
+        self.emoji.resize(x + w - 25 - send - ATTACH, y + h - 13 - 46, ATTACH, 46);
         self.send.resize(x + w - 20 - send, y + h - 13 - 46, send, 46);
         let id = app.chat.as_ref().map_or(0, |chat| chat.id);
         let gone = why_disabled(app, id).is_some();
@@ -332,6 +340,7 @@ impl Chat {
         self.send.enable(!gone);
         show(&mut *self.send, can_write && has_send);
         show(&mut *self.attach, can_write && has_send);
+        show(&mut *self.emoji, can_write && has_send && !gone);
         self.attach.enable(files::attach(app).is_some());
         self.confirm.resize(x + w - 20 - confirm, y + h - 13 - 46, confirm, 46);
         self.cancel.resize(x + w - 30 - confirm - cancel, y + h - 13 - 46, cancel, 46);
@@ -377,15 +386,15 @@ impl Chat {
 
 /// Shows the menu of the conversation.
 fn show_menu(ui: &Ui, menu: &MenuButton) {
-    let mut menu = menu.clone();
-    menu.clear();
-    // The state is not borrowed while the menu is open.
-    let actions = conversations::actions(&ui.app());
-    for Action { label, shortcut, msg } in actions {
-        let hint = shortcut.map_or_else(String::new, |letter| format!("  ·  Ctrl+{}", letter.to_ascii_uppercase()));
-        super::add_to_menu(&mut menu, ui, &format!("{label}{hint}"), msg);
-    }
-    menu.popup();
+    let item = |Action { label, shortcut, msg }| {
+        (
+            shortcut
+                .map_or_else(|| label.to_owned(), |letter| format!("{label}  ·  Ctrl+{}", letter.to_ascii_uppercase())),
+            msg,
+        )
+    };
+    let items = conversations::actions(&ui.app()).into_iter().map(item).collect();
+    super::pop_up(menu, ui, items);
 }
 
 fn draw_head(head: &Widget, right: i32, ui: &Ui) {
@@ -424,6 +433,10 @@ fn draw_typing(line: &Widget, ui: &Ui) {
     } else if let Some(typing) = app.typing(chat.id) {
         let text = Rect::new(rect.x + 20, rect.y, rect.w - 40, rect.h);
         paint::line(&typing, text, SMALL, palette.text_dim);
+    } else if !app.drafts.of(chat.id).is_empty() {
+        const HINT: &str = "**bold**  *italic*  `code`  ·  Ctrl+/";
+        let w = SMALL.width(HINT).ceil() as i32;
+        paint::line(HINT, Rect { x: rect.x + rect.w - 20 - w, w, ..rect }, SMALL, palette.text_dim);
     }
 }
 

@@ -100,7 +100,7 @@ impl Composer {
                 return true;
             }
             let bytes = too_much(&buffer, event);
-            bytes.into_iter().for_each(|bytes| ui.post(Msg::TooLong { bytes }));
+            bytes.into_iter().for_each(|_| ui.post(Msg::TooLong));
             bytes.is_some()
         });
     }
@@ -173,6 +173,14 @@ impl Composer {
             self.editor.show_insert_position();
             self.group.redraw();
         }
+    }
+
+    /// Inserts a text at the caret, as if it was typed.
+    pub(super) fn insert(&mut self, text: &str) {
+        let at = self.editor.insert_position();
+        toolkit::insert(&mut self.buffer, at, text);
+        self.set_caret(at as usize + text.len());
+        self.focus();
     }
 
     /// Moves the caret to a byte of the text.

@@ -104,6 +104,7 @@ pub(super) fn in_window() -> Option<InWindow> {
         Key::Up if alt => InWindow::Step(-1),
         Key::Down if alt => InWindow::Step(1),
         Q if ctrl => InWindow::Quit,
+        _ if ctrl && app::event_key() == Key::from_char('/') => InWindow::Show(Screen::Help),
         K if ctrl => InWindow::Find,
         D if ctrl && app::is_event_shift() => InWindow::DoNotDisturb,
         F if ctrl => InWindow::Show(Screen::Search(Scope::Everywhere)),

@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
-use client_core::app::{App, ListEntry, Listed, Tab, strings};
+use client_core::app::{App, Avatar, ListEntry, Listed, Msg, Tab, conversations, strings};
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -58,7 +58,15 @@ impl List {
         }
         {
             let (ui, state) = (ui.clone(), Rc::clone(&state));
-            widget.handle(move |widget, event| ui.flush_after(event, handle(&state, widget, event, &ui)));
+            let menu = super::menu();
+            widget.handle(move |widget, event| {
+                if event == Event::Push && app::event_mouse_button() == app::MouseButton::Right {
+                    let items = state.borrow().actions(&ui.app(), app::event_y() - widget.y());
+                    super::pop_up(&menu, &ui, items);
+                    return true;
+                }
+                ui.flush_after(event, handle(&state, widget, event, &ui))
+            });
         }
         ui.add_accessible(&widget, AccessibleList { widget: widget.clone(), state: Rc::clone(&state) });
         Self { widget, state }
@@ -100,6 +108,16 @@ impl List {
 }
 
 impl ListState {
+    /// The menu of the line at a height.
+    fn actions(&self, app: &App, y: i32) -> Vec<(&'static str, Msg)> {
+        let listed = app.listed();
+        if let Some(Listed::Conversation(id)) = self.at(&listed, y).map(|at| listed[at]) {
+            conversations::list_actions(&app.model, id)
+        } else {
+            Vec::new()
+        }
+    }
+
     /// Scrolls a line into view.
     fn show(&mut self, listed: &[Listed<'_>], at: usize, h: i32) {
         let top: i32 = listed[..at].iter().copied().map(height).sum();
@@ -131,6 +149,7 @@ fn number(listed: Listed<'_>) -> Option<u64> {
     match listed {
         Listed::Conversation(id) => Some(id << 2),
         Listed::Person(person) => Some(person.user << 2 | 1),
+        Listed::Room(room) => Some(room.conversation << 2),
         Listed::More(_) => Some(2),
         Listed::Messages(_) => Some(3),
         Listed::Heading(_) => None,
@@ -295,17 +314,15 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
                 paint::line(&strings::search_messages_for(&text), rect, PLAIN, palette.accent);
             }
             Listed::Conversation(id) => conversation(&app, id, rect, palette),
-            Listed::Person(person) => {
-                let at = (rect.x + sizes::PAD, rect.y + 11);
-                paint::picture(
-                    &client_core::app::Avatar::of_person(&app.model, person),
-                    at,
-                    Some(palette.panel),
-                    palette,
-                );
-                let text = Rect::new(rect.x + 64, rect.y + 9, rect.w - 64 - sizes::PAD, 20);
-                paint::name(&person.shown(), person.bot, text, BOLD, palette.text);
-                paint::line(&format!("@{}", person.username), Rect { y: text.y + 20, ..text }, SMALL, palette.text_dim);
+            Listed::Person(person) => found(
+                &Avatar::of_person(&app.model, person),
+                &person.shown(),
+                &strings::dotted([&*format!("@{}", person.username), app.model.status(person)]),
+                rect,
+                palette,
+            ),
+            Listed::Room(room) => {
+                found(&Avatar::of_room(&room.settings, false), &room.settings.name, strings::NOT_JOINED, rect, palette)
             }
         }
         if widget.has_focus() && state.cursor == Some(at) {
@@ -313,6 +330,14 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
         }
     }
     draw::pop_clip();
+}
+
+/// Draws a person or a room that a search has found.
+fn found(avatar: &Avatar, name: &str, detail: &str, rect: Rect, palette: &Palette) {
+    paint::picture(avatar, (rect.x + sizes::PAD, rect.y + 11), Some(palette.panel), palette);
+    let text = Rect::new(rect.x + 64, rect.y + 9, rect.w - 64 - sizes::PAD, 20);
+    paint::name(name, avatar.is_bot(), text, BOLD, palette.text);
+    paint::line(detail, Rect { y: text.y + 20, ..text }, SMALL, palette.text_dim);
 }
 
 fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {

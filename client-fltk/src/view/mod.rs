@@ -115,6 +115,17 @@ fn add_to_menu(menu: &mut MenuButton, ui: &Ui, label: &str, msg: Msg) {
     toolkit::add_to_menu(menu, &format!("  {label}    "), move || msg.take().into_iter().for_each(|msg| ui.post(msg)));
 }
 
+/// Shows a menu of labels and messages at the mouse. The state must not be borrowed.
+fn pop_up(menu: &MenuButton, ui: &Ui, items: Vec<(impl AsRef<str>, Msg)>) {
+    let mut menu = menu.clone();
+    menu.clear();
+    paint_menu(&mut menu, ui.palette());
+    if !items.is_empty() {
+        items.into_iter().for_each(|(label, msg)| add_to_menu(&mut menu, ui, label.as_ref(), msg));
+        menu.popup();
+    }
+}
+
 fn paint_menu(menu: &mut MenuButton, palette: &Palette) {
     menu.set_color(palette.raised.into());
     menu.set_text_color(palette.text.into());

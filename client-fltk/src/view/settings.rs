@@ -38,6 +38,7 @@ pub(super) struct Settings {
     page: Widget,
     nickname: Field,
     save_nickname: Button,
+    profile: Button,
     limit: Field,
     save_limit: Button,
     old: Field,
@@ -48,7 +49,7 @@ pub(super) struct Settings {
     revoke: Vec<Button>,
     blocked: Button,
     notifications: Button,
-    themes: [(Theme, Button); 3],
+    themes: [(Theme, Button); 4],
     log_out: Button,
     stay: Button,
     delete_password: Field,
@@ -60,6 +61,7 @@ pub(super) struct Settings {
 struct Tops {
     nickname: i32,
     nickname_field: i32,
+    profile: i32,
     limit: i32,
     password: i32,
     reset: i32,
@@ -82,14 +84,15 @@ impl Tops {
         let under = |setting| app.settings.under(setting).map_or(0, |(_, text)| lines(text) + 4).max(UNDER);
         let mut top = Self { nickname: 24, ..Self::default() };
         top.nickname_field = top.nickname + SECTION_HEAD - sizes::LINE + lines(&strings::known_as(&app.model));
-        top.limit = top.nickname_field + FIELD + under(Setting::Nickname) + SPACE;
+        top.profile = top.nickname_field + FIELD + under(Setting::Nickname);
+        top.notifications = top.profile + FIELD + SPACE + 8;
+        top.theme = top.notifications + SECTION_HEAD + FIELD + SPACE + 8;
+        top.limit = top.theme + 32 + FIELD + SPACE + 8;
         top.password = top.limit + SECTION_HEAD + FIELD + under(Setting::ViewLimit) + SPACE;
         top.reset = top.password + SECTION_HEAD + 4 * (FIELD + 8) + under(Setting::Password) + SPACE;
         top.devices = top.reset + SECTION_HEAD + FIELD + SPACE + 8;
         top.blocked = top.devices + SECTION_HEAD + 48 * app.settings.devices.len().clamp(1, DEVICES_MAX) as i32 + SPACE;
-        top.notifications = top.blocked + SECTION_HEAD + FIELD + SPACE + 8;
-        top.theme = top.notifications + SECTION_HEAD + FIELD + SPACE + 8;
-        top.log_out = top.theme + 32 + FIELD + SPACE + 8;
+        top.log_out = top.blocked + SECTION_HEAD + FIELD + SPACE + 8;
         top.log_out_button = top.log_out + SECTION_HEAD - sizes::LINE + lines(&leaving(app));
         top.account = top.log_out_button + FIELD + SPACE;
         top.delete_password =
@@ -119,6 +122,17 @@ impl Settings {
         });
         let mut nickname = Field::new(ui, FieldKind::Line, "").named("Display name");
         let save_nickname = nickname.with_button(ui, Style::Plain, "Save", Msg::Nickname);
+        let profile =
+            Button::new(ui, Style::Plain, strings::PICTURE_AND_STATUS, || Msg::Panel(Input::Show(Screen::Profile)));
+        let notifications = || Msg::Panel(Input::Show(Screen::NotificationSettings));
+        let notifications = Button::new(ui, Style::Plain, strings::NOTIFICATIONS_ITEM, notifications);
+        let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
+        let themes = [
+            theme(Theme::System, "System"),
+            theme(Theme::Dark, "Dark"),
+            theme(Theme::Light, "Light"),
+            theme(Theme::Contrast, "Contrast"),
+        ];
         let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named("Unread messages at a time");
         let save_limit = limit.with_button(ui, Style::Plain, "Save", Msg::ViewLimit);
         let mut old = Field::new(ui, FieldKind::Secret, "Current password");
@@ -141,10 +155,6 @@ impl Settings {
         let revoke = (0..DEVICES_MAX).map(revoke).collect();
         let blocked = || Msg::Panel(Input::Show(AdminScreen::Blocked.into()));
         let blocked = Button::new(ui, Style::Plain, "Blocked people", blocked);
-        let notifications = || Msg::Panel(Input::Show(Screen::NotificationSettings));
-        let notifications = Button::new(ui, Style::Plain, strings::NOTIFICATIONS_ITEM, notifications);
-        let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
-        let themes = [theme(Theme::Dark, "Dark"), theme(Theme::Light, "Light"), theme(Theme::Contrast, "Contrast")];
         let log_out = Button::with_state(ui, Style::Plain, "Log out", |app| match app.prompt {
             Some(Confirmation::LogOut { .. }) => Msg::Confirm,
             _ => Msg::LogOut,
@@ -163,6 +173,7 @@ impl Settings {
             page,
             nickname,
             save_nickname,
+            profile,
             limit,
             save_limit,
             old,
@@ -256,9 +267,10 @@ impl Settings {
         }
         self.blocked.resize(left, field(tops.blocked), 170.min(width), FIELD);
         self.notifications.resize(left, field(tops.notifications), 170.min(width), FIELD);
-        let third = 90.min((width - 20) / 3);
+        self.profile.resize(left, origin + tops.profile, 170.min(width), FIELD);
+        let quarter = 90.min((width - 30) / 4);
         for (at, (_, theme)) in self.themes.iter_mut().enumerate() {
-            theme.resize(left + at as i32 * (third + 10), origin + tops.theme + 32, third, FIELD);
+            theme.resize(left + at as i32 * (quarter + 10), origin + tops.theme + 32, quarter, FIELD);
         }
         self.log_out.resize(left, origin + tops.log_out_button, log_out, FIELD);
         self.stay.resize(left + log_out + 10, origin + tops.log_out_button, 70, FIELD);
@@ -320,7 +332,7 @@ fn draw(page: &Widget, ui: &Ui) {
         "Sound, text and do not disturb."
     };
     section(tops.notifications, strings::NOTIFICATIONS, state);
-    paint::line("Theme", Rect::new(left, rect.y + tops.theme, width, 22), BOLD, palette.text);
+    paint::line("Appearance", Rect::new(left, rect.y + tops.theme, width, 22), BOLD, palette.text);
     section(tops.log_out, "Log out", &leaving(&app));
     section(tops.account, "Delete account", "Enter your password to confirm.");
     let rgb = if app.settings.loss.is_some() { palette.danger_text } else { palette.text_dim };

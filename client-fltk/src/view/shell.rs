@@ -143,6 +143,7 @@ impl Shell {
     /// Updates everything from the state. Returns what views need, and what the user has seen.
     pub(crate) fn sync(&mut self) -> Vec<Msg> {
         let page = self.ui.app().page();
+        self.ui.images().in_view.clear();
         let was_typing = self.chat.composer.has_focus();
         self.paint();
         self.arrange(page);
@@ -205,6 +206,8 @@ impl Shell {
             Cmd::ShowNewest => self.chat.timeline.show_newest(),
             Cmd::ShowMessage(number) => self.chat.timeline.show_message(*number),
             Cmd::Reveal(number) => self.chat.timeline.reveal(*number),
+            Cmd::ShowAt(position) => self.chat.timeline.show_at(*position),
+            Cmd::Insert(text) => self.chat.composer.insert(text),
             Cmd::Caret(at) => self.chat.composer.set_caret(*at),
             Cmd::Ask(..)
             | Cmd::Files(_)
@@ -245,7 +248,7 @@ impl Shell {
 
     /// Sets the colours of everything that FLTK draws itself, such as tooltips, menus and selections.
     fn paint(&mut self) {
-        let theme = self.ui.app().settings.theme;
+        let theme = self.ui.app().settings.shown_theme();
         if self.theme.replace(theme) == Some(theme) {
             return;
         }
@@ -271,7 +274,7 @@ impl Shell {
         let is_narrow = is_narrow(w);
         let viewed = files::viewed(&self.ui.app()).filter(|_| page == Page::Main);
         let has_closed = viewed.is_none() && self.viewer.group.visible();
-        self.viewer.sync(viewed.as_ref(), (w, h));
+        self.viewer.sync(&self.ui.app(), viewed.as_ref(), (w, h));
         let is_main = page == Page::Main && viewed.is_none();
         let is_of_chat = self.ui.app().panel.screen().map(Screen::is_of_chat);
         let has_panel = is_main && is_of_chat.is_some();

@@ -2,7 +2,7 @@
 
 use accesskit::Role;
 use client_core::app::panel::{AdminScreen, Input, Screen};
-use client_core::app::{App, Msg, Tab, rooms, strings};
+use client_core::app::{App, Avatar, Msg, Tab, conversations, notifications, rooms, strings};
 use client_core::model::LinkState;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
@@ -35,6 +35,7 @@ pub(super) struct Sidebar {
     head: Widget,
     log_in: Button,
     bell: Button,
+    more: Button,
     rooms: Button,
     pub(super) search: Field,
     pub(super) list: List,
@@ -60,6 +61,14 @@ impl Sidebar {
         toolkit::tooltip(&mut *bell, "Do not disturb  ·  Ctrl+Shift+D");
         // A click leaves the focus in the composer. The keyboard has the shortcut.
         bell.clear_visible_focus();
+        let (mut more, menu, state) = (Button::new(ui, Style::Plain, "+", || Msg::Tick), super::menu(), ui.clone());
+        more.set_callback(move |_| {
+            let items = [conversations::start_actions, conversations::main_actions]
+                .iter()
+                .flat_map(|of| of(&state.app()))
+                .collect();
+            super::pop_up(&menu, &state, items);
+        });
         let panel = |screen: Screen| move || Msg::Panel(Input::Show(screen.clone()));
         // It comes before the search field, so that Tab and the arrow keys move between that field and the list.
         let rooms = Button::new(ui, Style::Plain, "Rooms", panel(Screen::Directory));
@@ -94,7 +103,7 @@ impl Sidebar {
         let tabs = [tab(Tab::Chats, "Chats"), tab(Tab::People, "People"), tab(Tab::Settings, "Settings")];
         let admin = Button::new(ui, Style::Tab, "Admin", panel(AdminScreen::Home.into()));
         super::end_group(&group);
-        Self { group, head, log_in, bell, rooms, search, list, first_steps, foot, tabs, admin }
+        Self { group, head, log_in, bell, more, rooms, search, list, first_steps, foot, tabs, admin }
     }
 
     pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, app: &App) {
@@ -103,6 +112,7 @@ impl Sidebar {
         self.head.resize(x, y, w, 64);
         self.log_in.resize(x + w - sizes::PAD - LOG_IN, y + 14, LOG_IN, 36);
         self.bell.resize(x + w - 12 - SWITCH, y + 14, SWITCH, SWITCH);
+        self.more.resize(x + w - 16 - 2 * SWITCH, y + 14, SWITCH, SWITCH);
         self.search.place(x + 12, y + 64, w - 32 - ROOMS, 38);
         self.rooms.resize(x + w - 12 - ROOMS, y + 64, ROOMS, 38);
         let list = y + 112;
@@ -130,6 +140,11 @@ impl Sidebar {
             let app = ui.app();
             self.search.set_value(&app.search.text);
             self.search.hint(if app.tab == Tab::People { "Search people" } else { "Search  ·  Ctrl+K" });
+            self.tabs[0].1.set_text(
+                &notifications::unread_badge(&app)
+                    .filter(|_| app.tab != Tab::Chats)
+                    .map_or_else(|| "Chats".to_owned(), |count| format!("Chats ({count})")),
+            );
             self.admin.set_text(&app.report_count.tab_label());
             let is_admin = app.panel.is_administration();
             let tabs = self.tabs.iter_mut().map(|(tab, button)| (app.tab == *tab && !is_admin, button));
@@ -140,6 +155,7 @@ impl Sidebar {
         }
         self.list.sync(ui);
         show(&mut *self.log_in, ui.app().is_logged_out());
+        show(&mut *self.more, !ui.app().is_logged_out());
         show(&mut *self.bell, !ui.app().is_logged_out());
         self.group.redraw();
     }
@@ -151,8 +167,8 @@ fn draw_head(head: &Widget, ui: &Ui) {
     paint::fill(rect, palette.panel);
     let Some(account) = &app.model.account else { return };
     let at = (rect.x + sizes::PAD, rect.y + 14);
-    paint::avatar(&account.username, &account.nickname, false, at, palette);
-    let beside = if app.is_logged_out() { LOG_IN + 8 } else { SWITCH };
+    paint::picture(&Avatar::of_user(&app.model, account.user), at, None, palette);
+    let beside = if app.is_logged_out() { LOG_IN + 8 } else { 2 * SWITCH + 4 };
     let text = Rect::new(rect.x + 62, rect.y + 13, rect.w - 62 - sizes::PAD - beside, 20);
     paint::line(&account.nickname, text, BOLD, palette.text);
     let is_online = app.model.link.state == LinkState::Online;

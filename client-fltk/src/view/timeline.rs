@@ -14,7 +14,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 use std::rc::Rc;
 
-use client_core::app::chat::{RowContent, RowId};
+use client_core::app::chat::{Position, RowContent, RowId};
 use client_core::app::{App, Msg, files};
 use client_core::model::LinkState;
 use fltk::menu::MenuButton;
@@ -153,7 +153,11 @@ impl Timeline {
 
     /// Scrolls to a message, with some of what came before it.
     pub(super) fn show_message(&mut self, number: u64) {
-        self.state.borrow_mut().anchor = Anchor::Number(number, self.widget.h() / 3);
+        self.show_at((number, self.widget.h() / 3));
+    }
+
+    pub(super) fn show_at(&mut self, (number, top): Position) {
+        self.state.borrow_mut().anchor = Anchor::Number(number, top);
         self.widget.redraw();
     }
 
@@ -195,6 +199,7 @@ impl Timeline {
         let id = app.chat.as_ref().map_or(0, |chat| chat.id);
         if state.chat != id {
             state.chat = id;
+            state.cursor = None;
             state.cache.clear();
             state.rows.clear();
             state.text_selection = None;
@@ -304,6 +309,11 @@ impl TimelineState {
             Some(row) => Anchor::At(row.id, row.top),
             None => Anchor::Newest,
         };
+        chat.position.set(if let Anchor::At(RowId::Message(number), top) = self.anchor {
+            Some((number, top))
+        } else {
+            None
+        });
         self.cache.trim(&rows, self.text_selection.map(|selection| selection.row_id));
         self.rows = rows;
     }
@@ -435,6 +445,11 @@ impl TimelineState {
         let row = self.rows.iter().find(|row| (row.top..row.top + row.h).contains(&y))?;
         let bubble = Rect::new(row.bubble.x, row.top + row.bubble.y, row.bubble.w, row.bubble.h);
         Some((row, bubble.contains(x, y)))
+    }
+
+    /// Row under the mouse.
+    fn hovered(&self) -> Option<RowId> {
+        self.hover.and_then(|(x, y)| Some(self.at(x, y)?.0.id))
     }
 
     /// Moves focus to the row above or below, and scrolls it into view.

@@ -81,8 +81,8 @@ impl Ui {
     }
 
     pub(super) fn palette(&self) -> &'static Palette {
-        match self.app().settings.theme {
-            Theme::Dark => &DARK,
+        match self.app().settings.shown_theme() {
+            Theme::Dark | Theme::System => &DARK,
             Theme::Light => &LIGHT,
             Theme::Contrast => &CONTRAST,
         }

@@ -1,9 +1,13 @@
-//! The viewer, which shows one picture in the whole window.
+//! The viewer, which shows one picture in the whole window. The wheel, + and - zoom, a drag pans, and the arrows turn.
+
+use std::cell::{Cell, RefCell};
+use std::rc::Rc;
 
 use accesskit::Role;
 use client_core::app::files::{self, Card};
 use client_core::app::{App, Msg, strings};
-use fltk::enums::{Event, FrameType};
+use fltk::app;
+use fltk::enums::{Event, FrameType, Key};
 use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -14,55 +18,140 @@ use super::{Ui, canvas, show};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::{images, sizes};
 
-/// Width of each of the two buttons.
+/// Width of a button.
 const BUTTON: i32 = 76;
+
+/// Factor of one step of the zoom, and the largest zoom.
+const ZOOM_STEP: f64 = 1.3;
+const ZOOM_MAX: f64 = 8.0;
 
 pub(super) struct Viewer {
     pub(super) group: Group,
     picture: Widget,
-    save: Button,
-    close: Button,
+    /// From right to left: Close, Save and Copy.
+    buttons: [Button; 3],
+    /// To the previous and to the next picture.
+    steps: [Button; 2],
+    zoom: Rc<Cell<Zoom>>,
+    /// The picture that the zoom is for.
+    shown: Option<u64>,
+}
+
+#[derive(Clone, Copy)]
+struct Zoom {
+    factor: f64,
+    /// Pixels from the middle of the window to that of the picture.
+    offset: (i32, i32),
+}
+
+impl Zoom {
+    const NONE: Self = Self { factor: 1.0, offset: (0, 0) };
+
+    /// Zooms in by so many steps, around a point that is given like the offset.
+    fn by(self, steps: i32, (x, y): (i32, i32)) -> Self {
+        let factor = (self.factor * ZOOM_STEP.powi(steps)).clamp(1.0, ZOOM_MAX);
+        let moved = |offset: i32, fixed: i32| fixed + (f64::from(offset - fixed) * factor / self.factor) as i32;
+        Self { factor, offset: (moved(self.offset.0, x), moved(self.offset.1, y)) }
+    }
 }
 
 impl Viewer {
     pub(super) fn new(ui: &Ui) -> Self {
-        let group = super::begin_group(FrameType::NoBox);
-        let (mut picture, posted) = (canvas(ui, draw), ui.clone());
-        picture.handle(move |_, event| {
-            let is_click = event == Event::Push && fltk::app::event_y() > sizes::HEADER;
-            is_click.then(|| posted.post(Msg::Back)).is_some()
+        let (mut group, zoom) = (super::begin_group(FrameType::NoBox), Rc::new(Cell::new(Zoom::NONE)));
+        let drawn = Rc::clone(&zoom);
+        let mut picture = canvas(ui, move |widget, ui| draw(widget, ui, &drawn));
+        let (posted, moved, mut grip) = (ui.clone(), Rc::clone(&zoom), (0, 0));
+        picture.handle(move |widget, event| {
+            let (zoom, (x, y)) =
+                (moved.get(), (app::event_x() - widget.w() / 2, app::event_y() - (widget.h() + sizes::HEADER) / 2));
+            match event {
+                Event::MouseWheel => moved.set(zoom.by(-super::wheel().unwrap_or(0), (x, y))),
+                Event::Push if zoom.factor > 1.0 => grip = (x - zoom.offset.0, y - zoom.offset.1),
+                Event::Push if app::event_y() > sizes::HEADER => posted.post(Msg::Back),
+                Event::Drag => moved.set(Zoom { offset: (x - grip.0, y - grip.1), ..zoom }),
+                _ => return false,
+            }
+            posted.post(Msg::Tick);
+            true
         });
         let describe = |app: &App| files::viewed(app).map(|card| format!("{}, {}", card.name, card.detail));
         AccessibleText::add(ui, &picture, Role::Image, false, describe);
+        let steps = [("Previous", false), ("Next", true)].map(|(label, is_next)| {
+            Button::with_state(ui, Style::Plain, label, move |app| files::neighbour(app, is_next).unwrap_or(Msg::Tick))
+        });
+        let (state, clipboard) = (ui.clone(), RefCell::new(None));
+        let mut copy = Button::new(ui, Style::Plain, strings::COPY_TEXT, move || {
+            // On X11 the picture is gone with its owner.
+            clipboard.replace(copy_picture(&state));
+            Msg::Tick
+        });
         let save = Button::with_state(ui, Style::Plain, "", |app| files::viewed(app).map_or(Msg::Tick, Card::press));
-        let close = Button::new(ui, Style::Plain, strings::CLOSE_PICTURE, || Msg::Back);
+        let buttons = [Button::new(ui, Style::Plain, strings::CLOSE_PICTURE, || Msg::Back), save, copy.clone()];
         super::end_group(&group);
-        Self { group, picture, save, close }
+        let (ui, zoomed) = (ui.clone(), Rc::clone(&zoom));
+        group.super_handle_first(false);
+        group.handle(move |_, event| {
+            if event != Event::KeyDown {
+                return false;
+            }
+            match (app::event_key(), &*app::event_text()) {
+                (key @ (Key::Left | Key::Right), _) => {
+                    files::neighbour(&ui.app(), key == Key::Right).into_iter().for_each(|msg| ui.post(msg))
+                }
+                (_, sign @ ("+" | "-")) => zoomed.set(zoomed.get().by(if sign == "+" { 1 } else { -1 }, (0, 0))),
+                (key, _) if key == Key::from_char('c') && app::is_event_ctrl() => copy.do_callback(),
+                _ => return false,
+            }
+            ui.post(Msg::Tick);
+            ui.flush_after(event, true)
+        });
+        Self { group, picture, buttons, steps, zoom, shown: None }
     }
 
     /// Shows the viewer over a window of this size, or hides it if `card` is `None`.
-    pub(super) fn sync(&mut self, card: Option<&Card>, (w, h): (i32, i32)) {
-        let was_shown = self.group.visible();
+    pub(super) fn sync(&mut self, app: &App, card: Option<&Card>, (w, h): (i32, i32)) {
+        let id = card.and_then(|card| Some(card.picture?.content));
+        let is_new = std::mem::replace(&mut self.shown, id) != id;
         show(&mut self.group, card.is_some());
         let Some(card) = card else { return };
         self.group.widget_resize(0, 0, w, h);
         self.picture.resize(0, 0, w, h);
-        self.close.resize(w - sizes::PAD - BUTTON, 14, BUTTON, 32);
-        self.save.resize(w - sizes::PAD - 2 * BUTTON - 8, 14, BUTTON, 32);
-        self.save.set_text(card.button.unwrap_or_default());
-        show(&mut *self.save, card.button.is_some());
+        for (button, at) in self.buttons.iter_mut().zip(1..) {
+            button.resize(w - 8 - at * (BUTTON + 8), 14, BUTTON, 32);
+        }
+        for (button, (x, is_next)) in self.steps.iter_mut().zip([(sizes::PAD, false), (w - sizes::PAD - BUTTON, true)])
+        {
+            button.resize(x, h / 2, BUTTON, 32);
+            show(&mut **button, files::neighbour(app, is_next).is_some());
+        }
+        let [close, save, _] = &mut self.buttons;
+        save.set_text(card.button.unwrap_or_default());
+        show(&mut **save, card.button.is_some());
         self.group.redraw();
-        if !was_shown {
-            let _ = self.close.take_focus();
+        if is_new {
+            self.zoom.set(Zoom::NONE);
+            let _ = close.take_focus();
         }
     }
 }
 
-fn draw(widget: &Widget, ui: &Ui) {
+/// Puts the picture on the clipboard, once it has arrived.
+fn copy_picture(ui: &Ui) -> Option<arboard::Clipboard> {
+    let shown = files::viewed(&ui.app())?.picture?.content;
+    let (_, image) = ui.images().viewed.clone().filter(|(id, _)| *id == shown)?;
+    let bytes = image.to_rgb_data().chunks_exact(3).flat_map(|rgb| [rgb[0], rgb[1], rgb[2], u8::MAX]).collect();
+    let mut clipboard = arboard::Clipboard::new().ok()?;
+    clipboard
+        .set_image(arboard::ImageData { width: image.data_w() as usize, height: image.data_h() as usize, bytes })
+        .ok()?;
+    Some(clipboard)
+}
+
+fn draw(widget: &Widget, ui: &Ui, zoom: &Cell<Zoom>) {
     let (rect, palette) = (Rect::of(widget), ui.palette());
     paint::fill(rect, palette.surface);
     let Some((picture, card)) = files::viewed(&ui.app()).and_then(|card| Some((card.picture?, card))) else { return };
-    let line = Rect::new(20, 10, rect.w - 2 * BUTTON - 60, 20);
+    let line = Rect::new(20, 10, rect.w - 3 * BUTTON - 60, 20);
     paint::file_name(&card.name, line, BOLD, palette.text);
     paint::line(&card.detail, Rect { y: 30, ..line }, SMALL, palette.text_dim);
     let (area, mut all) = (Rect { y: sizes::HEADER, h: rect.h - sizes::HEADER, ..rect }.inset(8), ui.images());
@@ -70,6 +159,14 @@ fn draw(widget: &Widget, ui: &Ui) {
     let whole = all.viewed.clone().filter(|(id, _)| *id == picture.content).map(|(_, image)| (image, 1.0));
     if let Some((mut image, scale_max)) = whole.or_else(|| Some((all.preview(picture.preview)?, 4.0))) {
         let (wide, high) = images::scales(&image, area);
-        images::draw(&mut image, area, wide.min(high).min(scale_max));
+        let Zoom { factor, offset: (x, y) } = zoom.get();
+        let scale = wide.min(high).min(scale_max) * factor;
+        let within = |offset: i32, pixels: i32, space: i32| {
+            let slack = ((f64::from(pixels) * scale) as i32 - space).max(0) / 2;
+            offset.clamp(-slack, slack)
+        };
+        let offset = (within(x, image.data_w(), area.w), within(y, image.data_h(), area.h));
+        zoom.set(Zoom { factor, offset });
+        images::draw(&mut image, area, scale, offset);
     }
 }

@@ -6,28 +6,32 @@ import { Picture, Sha256 } from "./web.js";
 const PICTURE_BYTES_MAX = 64 << 20;
 const PREVIEW_SIDE = 640;
 const PREVIEW_BYTES_MAX = 128 << 10;
+const PHOTO_PIXELS_MAX = 2560 * 1920;
+const CACHED_MAX = 1000;
 
-const PREVIEWS_CACHED_MAX = 256;
 const STALL_MS = 15_000;
 const PROGRESS_MS = 150;
 const SLICE_BYTES = 1 << 20;
 
-const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+export const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 // The outbox. It is a database, except for a login on a shared computer, whose page passes each blob to its worker.
 
 const inMemory = new Map();
 let database;
 
-async function transact(mode, act) {
+async function transact(mode, act, name = "files") {
   database ??= new Promise((resolve, reject) => {
-    const request = indexedDB.open("samira-outbox");
-    request.onupgradeneeded = () => request.result.createObjectStore("files");
+    const request = indexedDB.open("samira-files");
+    request.onupgradeneeded = () => {
+      request.result.createObjectStore("files");
+      request.result.createObjectStore("previews").createIndex("time", "time");
+    };
     request.onsuccess = () => resolve(request.result);
     request.onerror = () => reject(request.error);
   });
-  const transaction = (await database).transaction("files", mode, { durability: "strict" });
-  const request = act(transaction.objectStore("files"));
+  const transaction = (await database).transaction(name, mode, { durability: name === "files" ? "strict" : "relaxed" });
+  const request = act(transaction.objectStore(name));
   return new Promise((resolve, reject) => {
     transaction.oncomplete = () => resolve(request.result);
     transaction.onabort = () => reject(transaction.error);
@@ -82,6 +86,22 @@ export function upload(key, url, offset, until, progressed, ended) {
   return () => ((isCancelled = true), request.abort());
 }
 
+// The cache of previews and avatars. Without it they are downloaded again, so its errors are ignored.
+
+const inCache = (mode, act) => transact(mode, act, "previews").catch(() => {});
+
+export const evict = (first, last) => inCache("readwrite", (cache) => cache.delete(IDBKeyRange.bound(first, last)));
+
+function addToCache(key, blob) {
+  inCache("readwrite", (cache) => {
+    cache.index("time").getAllKeys().onsuccess = ({ target }) => target.result.slice(0, 1 - CACHED_MAX).forEach((old) => cache.delete(old));
+    return cache.put({ blob, time: Date.now() }, key);
+  });
+}
+
+/** Resolves to a blob of the cache, or without a key to one of the outbox. */
+export const readLocal = async (id, cacheKey) => (cacheKey ? (await inCache("readonly", (cache) => cache.get(cacheKey)))?.blob : read(id));
+
 // Attaching.
 
 const sources = new Map();
@@ -93,7 +113,7 @@ let lastPicture = Promise.resolve();
 /** A random number from 1 to 2^52, which is exact as a double. */
 const randomKey = () => Number(crypto.getRandomValues(new BigUint64Array(1))[0] >> 12n) + 1;
 
-function offer(files) {
+export function offer(files) {
   for (const file of files) {
     const source = randomKey();
     sources.set(source, file);
@@ -117,11 +137,18 @@ export function start(offered, progressed) {
   });
 }
 
-export function choose() {
+export const keep = (source, text) => sources.set(source, new Blob([text]));
+
+export const choose = () => pick({ multiple: true }).then(offer);
+
+/** Resolves to the cropped JPEG, or to nothing if the chosen file is no picture. */
+export const chooseAvatar = () => pick({ accept: "image/*" }).then(([file]) => withPicture(file, false, (picture) => picture.avatar()));
+
+function pick(options) {
   // Safari reports nothing if the input is collected before the user has chosen.
-  const input = (page.input = Object.assign(document.createElement("input"), { type: "file", multiple: true }));
-  input.onchange = () => offer(input.files);
+  const input = (page.input = Object.assign(document.createElement("input"), { type: "file", ...options }));
   input.click();
+  return new Promise((resolve) => (input.onchange = () => resolve(input.files)));
 }
 
 /** Calls `use` with a `Picture`, unless the blob is none or exceeds the limits. Browsers would decode any size. */
@@ -139,7 +166,7 @@ async function withPicture(blob, isPreview, use) {
 
 const toBlob = (picture) => new Blob([picture.bytes()], { type: picture.mediaType() });
 
-function filledCanvas(width, height, fillStyle) {
+export function filledCanvas(width, height, fillStyle) {
   const canvas = Object.assign(document.createElement("canvas"), { width, height });
   const context = Object.assign(canvas.getContext("2d"), { fillStyle, imageSmoothingQuality: "high" });
   context.fillRect(0, 0, width, height);
@@ -159,14 +186,29 @@ async function previewOf(picture, bitmap) {
     const bytes = picture.preview();
     return bytes && new Blob([bytes]);
   }
-  const scale = Math.min(1, PREVIEW_SIDE / Math.max(bitmap.width, bitmap.height));
+  const canvas = scaled(bitmap, Math.min(1, PREVIEW_SIDE / Math.max(bitmap.width, bitmap.height)));
+  for (const quality of [0.8, 0.6, 0.35, 0.1]) {
+    const preview = await toJpeg(canvas, quality);
+    if (preview.size <= PREVIEW_BYTES_MAX) return preview;
+  }
+}
+
+function scaled(bitmap, scale) {
   const [width, height] = [bitmap.width, bitmap.height].map((pixels) => Math.max(1, Math.round(pixels * scale)));
   const context = filledCanvas(width, height, "#fff");
   context.drawImage(bitmap, 0, 0, width, height);
-  for (const quality of [0.8, 0.6, 0.35, 0.1]) {
-    const preview = await new Promise((resolve) => context.canvas.toBlob(resolve, "image/jpeg", quality));
-    if (preview.size <= PREVIEW_BYTES_MAX) return preview;
-  }
+  return context.canvas;
+}
+
+const toJpeg = (canvas, quality) => new Promise((resolve) => canvas.toBlob(resolve, "image/jpeg", quality));
+
+/** A large photo, scaled down. `undefined` if it is to be sent as it is. */
+async function smaller(original, bitmap) {
+  const scale = Math.sqrt(PHOTO_PIXELS_MAX / (bitmap.width * bitmap.height));
+  if (original.type !== "image/jpeg" || scale >= 1 || !isCanvasReadable()) return;
+  const canvas = scaled(bitmap, scale);
+  const content = await toJpeg(canvas, 0.8);
+  if (content?.size < original.size) return { content, width: canvas.width, height: canvas.height };
 }
 
 /** A picture as it is sent, without metadata such as a location. `undefined` if it is only a file. */
@@ -175,8 +217,8 @@ function asPicture(file) {
     const content = toBlob(picture);
     const bitmap = await createImageBitmap(content);
     const { width, height } = bitmap;
-    const preview = await previewOf(picture, bitmap).finally(() => bitmap.close());
-    return preview && { content, preview, width, height };
+    const [preview, small] = await Promise.all([previewOf(picture, bitmap), smaller(content, bitmap)]).finally(() => bitmap.close());
+    return preview && { content, preview, width, height, ...small };
   });
 }
 
@@ -205,11 +247,11 @@ export async function prepare(source, name, port) {
 // Downloads.
 
 const downloads = new Map();
-const previews = new Map();
-let viewed = [];
+/** The URLs of the pictures that are loaded, and how many of each kind are kept. */
+const loaded = { viewed: [new Map(), 1], previews: [new Map(), 256], avatars: [new Map(), CACHED_MAX] };
 
 /** The URL of a picture that was loaded. Only an `img` may get it. */
-export const pictureUrl = (id) => (viewed[0] === id ? viewed[1] : previews.get(id));
+export const pictureUrl = (id) => Object.values(loaded).map(([urls]) => urls.get(id)).find(Boolean);
 
 export function cancel(serial) {
   downloads.get(serial)?.abort();
@@ -251,25 +293,27 @@ async function receive(serial, url, size, digest) {
   return new Blob(state.parts, { type: "application/octet-stream" });
 }
 
-/**
- * Makes one attempt at a download, or reads from the outbox if there is no `url`. It is saved if it has a `name`, and
- * otherwise kept for `pictureUrl`. Resolves to the reason if it has to be resumed.
- */
-export async function download(serial, id, isPreview, name, url, size, digest) {
-  const blob = url ? await receive(serial, url, size, digest) : await read(id);
-  if (typeof blob === "string") return sleep(1000).then(() => blob);
-  if (name) {
-    const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(blob), download: name });
-    link.click();
-    return void sleep(60_000).then(() => URL.revokeObjectURL(link.href));
-  }
-  const checked = blob && (await withPicture(blob, isPreview, toBlob));
-  if (!checked) throw new Error("this picture cannot be shown");
-  const shown = URL.createObjectURL(checked);
-  if (!isPreview) {
-    URL.revokeObjectURL(viewed[1]);
-    return void (viewed = [id, shown]);
-  }
-  const [[oldest, obsolete]] = previews.set(id, shown);
-  if (previews.size > PREVIEWS_CACHED_MAX && previews.delete(oldest)) URL.revokeObjectURL(obsolete);
+/** Makes one attempt at a download. Resolves like `receive`. */
+export async function download(...what) {
+  const outcome = await receive(...what);
+  if (typeof outcome === "string") await sleep(1000);
+  return outcome;
+}
+
+export function save(blob, name) {
+  const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(blob), download: name });
+  link.click();
+  sleep(60_000).then(() => URL.revokeObjectURL(link.href));
+}
+
+/** Checks a picture, and keeps it for `pictureUrl`. `kind` is a key of `loaded`. */
+export async function show(id, bytes, kind, cacheKey) {
+  const checked = await withPicture(new Blob([bytes]), kind !== "viewed", toBlob);
+  const url = checked && URL.createObjectURL(checked);
+  const isShown = url && (await new Promise((end) => Object.assign(new Image(), { src: url, onload: end, onerror: () => end() })));
+  if (!isShown) throw new Error("this picture cannot be shown");
+  if (cacheKey) addToCache(cacheKey, checked);
+  const [urls, countMax] = loaded[kind];
+  const [[oldest, obsolete]] = urls.set(id, url);
+  if (urls.size > countMax && urls.delete(oldest)) URL.revokeObjectURL(obsolete);
 }

@@ -6,7 +6,9 @@
 
   try {
     // Before the first paint, so that a light theme does not start dark.
-    document.documentElement.dataset.theme = localStorage.getItem("theme") || "dark";
+    var theme = localStorage.getItem("theme");
+    if (theme === "system") theme = matchMedia("(prefers-color-scheme: light)").matches && "light";
+    document.documentElement.dataset.theme = theme || "dark";
   } catch (denied) {
     // The module reports storage that is denied.
   }
@@ -50,7 +52,7 @@
     // As above.
   }
 
-  Promise.all([import("{{base}}/web.js"), fetch("{{base}}/web_bg.wasm"), import("{{base}}/files.js")])
+  Promise.all([import("{{base}}/web.js"), fetch("{{base}}/web_bg.wasm"), import("{{base}}/files.js"), import("{{base}}/media.js")])
     .then(function (loaded) {
       return loaded[0].default({ module_or_path: loaded[1] }).then(function () {
         return new Promise(whenLoaded).then(function () {

@@ -86,7 +86,7 @@ async function respond(event, url) {
 /** Shows the conversation whose id is the notification's tag. */
 async function open({ tag }) {
   const [tab] = await self.clients.matchAll({ type: "window" });
-  if (!tab) return self.clients.openWindow(PAGE);
+  if (!tab) return self.clients.openWindow(`${PAGE}?c=${tag}`);
   tab.postMessage({ open: tag });
   return tab.focus();
 }

@@ -42,7 +42,6 @@ pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker
         browser::window::attach(ui);
         browser::files::attach(ui);
         browser::history::follow(ui);
-        browser::history::restore_conversation(ui);
         shell::view(
             ui,
             session,

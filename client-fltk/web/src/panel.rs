@@ -68,11 +68,9 @@ fn screen(ui: Ui) -> AnyView {
         field.inspect(|field| field.unchecked_ref::<web_sys::HtmlInputElement>().select());
     });
     let missing = move |app: &App| missing_previews(app, &mut std::iter::empty(), &|id| picture_url(id).is_some());
-    let missing_count = ui.memo(move |app| missing(app).len());
     widgets::effect(move || {
-        if missing_count.get() > 0 {
-            ui.with(missing).into_iter().for_each(|msg| ui.post(msg))
-        }
+        ui.track();
+        ui.with(missing).into_iter().for_each(|msg| ui.post(msg));
     });
     let count = |of: fn(&Form) -> usize| Memo::new(move |_| (0..of(&shown.read()) as u64).collect());
     let fields = widgets::keyed(count(|form| form.fields.len()), move |at| text_field(ui, shown, at as usize));
@@ -134,6 +132,7 @@ fn text_field(ui: Ui, shown: Memo<Form>, at: usize) -> AnyView {
             panel::Field::Name => ("panel-name", Kind::Text),
             panel::Field::Username => ("panel-username", Kind::Text),
             panel::Field::Topic => ("panel-topic", Kind::Text),
+            panel::Field::Status => ("panel-own-status", Kind::Text),
             panel::Field::Reason => ("panel-reason", Kind::Text),
             panel::Field::Password => ("panel-password", Kind::Password),
             panel::Field::Date => ("panel-date", Kind::Date),
@@ -162,6 +161,12 @@ fn row(ui: Ui, at: usize, Row { kind, label, detail, is_enabled }: Row) -> AnyVi
         RowKind::Quote(quote) => {
             let figure = html::figure().class("quote").attr("dir", "auto").attr("aria-label", label);
             return figure.child(client_core::sanitize::plain(&quote).into_owned()).into_any();
+        }
+        RowKind::Portrait(picture) => {
+            return block(
+                "portrait",
+                vec![avatar(&picture), widgets::name(&label, picture.is_bot()), paragraph("about", &detail)],
+            );
         }
         RowKind::Qr(code) => return qr_code(&code, label),
         RowKind::Button { is_danger: true } => (Style::Danger.class(), None, vec![text("", &label)]),

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use client_core::app::notifications::Preferences;
+use client_core::app::route::Route;
 use client_core::app::{App, Cmd, Msg, Page, Purpose, Theme};
 use client_core::command::{Event, Ticket};
 use client_core::link::Link;
@@ -44,6 +45,7 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
     let mut app = App::default();
     (app.settings.theme, app.settings.notifications) = (saved_theme(), saved_notifications());
     app.wanted = window().location().host().unwrap_or_default();
+    app.positions.extend(browser::history::kept_position());
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
     let may_share = certificate == Certificate::Unknown;
     let connection = Connection::start(worker_url, worker, may_share, move |update| session.handle(ui, update));
@@ -124,6 +126,8 @@ impl Session {
             | Cmd::ShowMessage(_)
             | Cmd::Reveal(_)
             | Cmd::Caret(_)
+            | Cmd::Insert(_)
+            | Cmd::ShowAt(_)
             | Cmd::Notify(_)
             | Cmd::Withdraw(_)
             | Cmd::ShowNew => return Some(cmd),
@@ -152,7 +156,7 @@ fn open_links(ui: Ui) {
             pending.write_untracked().take().into_iter().for_each(|msg| ui.post(msg));
         }
         if page.get() == Page::Main && link().is_some() {
-            _ = window().history().and_then(|history| history.replace_state_with_url(&0.into(), "", Some("/")));
+            browser::history::set_url(&ui.with(Route::of).url());
         }
     });
 }

@@ -1,7 +1,7 @@
 //! Page for the settings of the account and of this browser.
 
-use client_core::app::panel::{AdminScreen, Input};
-use client_core::app::{App, Cmd, Msg, Setting, Theme};
+use client_core::app::panel::{AdminScreen, Input, Screen};
+use client_core::app::{App, Avatar, Cmd, Msg, Setting, Theme};
 
 use crate::browser::alerts::{Alerts, Permission};
 use crate::leptos::prelude::*;
@@ -30,9 +30,9 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
         }
     });
     let sections = vec![
-        section(strings::PROFILE, vec![nickname(ui)]),
-        section(strings::THEME, vec![themes(ui)]),
+        section(strings::PROFILE, vec![portrait(ui), nickname(ui)]),
         section(strings::NOTIFICATIONS, vec![notifications(ui, alerts)]),
+        section(strings::APPEARANCE, vec![themes(ui)]),
         section(strings::MESSAGES, vec![view_limit(ui), blocked(ui)]),
         section(strings::PASSWORD, vec![password(ui)]),
         section(strings::DEVICES, vec![devices(ui)]),
@@ -84,6 +84,18 @@ fn single(ui: Ui, field: Field, setting: Setting, msg: fn(String) -> Msg, about:
     field::form("row stack", move || ui.post(msg(field.value())), vec![line, about])
 }
 
+fn portrait(ui: Ui) -> AnyView {
+    let avatar = widgets::show_some(ui.memo(|app| Some(Avatar::of_user(&app.model, app.model.me()))), |own| {
+        widgets::avatar(&own)
+    });
+    let content = vec![avatar, block("lines", vec![text("", strings::PICTURE_AND_STATUS)]), icon(Icon::Forward)];
+    html::button()
+        .class("row")
+        .on(ev::click, move |_| ui.post(Msg::Panel(Input::Show(Screen::Profile))))
+        .child(content)
+        .into_any()
+}
+
 fn nickname(ui: Ui) -> AnyView {
     single(ui, NICKNAME, Setting::Nickname, Msg::Nickname, about(ui, |app| strings::known_as(&app.model)))
 }
@@ -104,7 +116,12 @@ fn themes(ui: Ui) -> AnyView {
         let sample = html::span().class("sample").attr("data-theme", theme.name()).child(bubbles);
         html::label().child(radio).child(sample).child(label).into_any()
     };
-    let all = [(Theme::Dark, strings::DARK), (Theme::Light, strings::LIGHT), (Theme::Contrast, strings::HIGH_CONTRAST)];
+    let all = [
+        (Theme::System, strings::SYSTEM_THEME),
+        (Theme::Dark, strings::DARK),
+        (Theme::Light, strings::LIGHT),
+        (Theme::Contrast, strings::HIGH_CONTRAST),
+    ];
     block("row themes", all.into_iter().map(choice).collect())
 }
 

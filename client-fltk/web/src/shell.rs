@@ -26,7 +26,8 @@ pub(crate) fn view(ui: Ui, session: Session, installation: Installation, alerts:
         when(move || shown.get() == Some(Page::Login), move || login::view(ui, session)),
         columns(ui, alerts, Memo::new(move |_| shown.get() != Some(Page::Main))),
     ];
-    let banners = vec![connection(ui), certificate(ui, session), eviction(ui, session), update(installation)];
+    // `pages.css` shows only the first. A refused certificate explains an outage, and so replaces its banner.
+    let banners = vec![certificate(ui, session), connection(ui, session), update(installation)];
     let banners = html::aside().attr("aria-label", strings::NOTICES).attr("aria-live", "polite").child(banners);
     block("app", vec![banners.into_any(), content.into_any(), log_out_prompt(ui)])
 }
@@ -136,29 +137,45 @@ fn when(condition: impl Fn() -> bool + Send + Sync + 'static, view: impl Fn() ->
     show(move || if condition.get() { view() } else { ().into_any() })
 }
 
-fn connection(ui: Ui) -> AnyView {
-    let state = ui.memo(|app| {
+fn connection(ui: Ui, session: Session) -> AnyView {
+    let state = ui.memo(move |app| {
         let text = app.banner().filter(|_| app.page() == Page::Main)?;
-        Some((text, app.banner_action().map(|(label, _)| label)))
+        let text = eviction(app, session).map_or_else(|| text.clone(), |warning| format!("{text} {warning}"));
+        Some((
+            text,
+            app.banner_action().map(|(label, _)| label),
+            is_cut_off(app) && session.certificate.get() == Certificate::Unknown,
+        ))
     });
     let act = move || ui.with(App::banner_action).into_iter().for_each(|(_, msg)| ui.post(msg));
-    show_some(state, move |(text, action)| {
-        banner("banner", text, action.map(|label| button(Style::Link, label, act)).into_iter().collect())
+    show_some(state, move |(text, action, suspects_certificate)| {
+        let check = suspects_certificate.then(|| trust_link(strings::CHECK));
+        banner("banner", text, action.map(|label| button(Style::Link, label, act)).into_iter().chain(check).collect())
     })
 }
 
 /// Warns while messages wait in storage that may not last.
-fn eviction(ui: Ui, session: Session) -> AnyView {
-    let is_waiting = ui.memo(|app| {
-        let is_cut_off = strings::connection_warning(&app.model.link, app.now_ms).is_some();
-        is_cut_off && app.model.outbox.values().any(|outgoing| outgoing.write.is_send())
-    });
-    let text = Memo::new(move |_| match is_waiting.get() {
-        true if session.is_shared.get() => Some(strings::QUEUED_IN_MEMORY),
-        true if !session.is_persistent.get() => Some(strings::MAY_BE_EVICTED),
-        _ => None,
-    });
-    show_some(text, |text| banner("banner info", text, Vec::new()))
+fn eviction(app: &App, session: Session) -> Option<&'static str> {
+    strings::connection_warning(&app.model.link, app.now_ms)?;
+    app.model.outbox.values().find(|outgoing| outgoing.write.is_send())?;
+    if session.is_shared.get() {
+        Some(strings::QUEUED_IN_MEMORY)
+    } else {
+        (!session.is_persistent.get()).then_some(strings::MAY_BE_EVICTED)
+    }
+}
+
+/// Whether an outage has lasted for which the certificate may be the reason.
+fn is_cut_off(app: &App) -> bool {
+    let (link, has_lasted) = (&app.model.link, |since_ms| app.now_ms.saturating_sub(since_ms) >= strings::GRACE_MS);
+    !link.busy
+        && link.outage.as_ref().is_some_and(|outage| has_lasted(outage.since_ms))
+        && is_https()
+        && window().navigator().on_line()
+}
+
+fn trust_link(label: &'static str) -> AnyView {
+    html::a().class("button link").attr("href", TRUST_PATH).attr("target", "_blank").child(label).into_any()
 }
 
 fn update(Installation { has_update, .. }: Installation) -> AnyView {
@@ -174,39 +191,37 @@ fn update(Installation { has_update, .. }: Installation) -> AnyView {
 /// Explains a certificate that is not trusted. The cached page hides the browser's own warning, so during an outage this
 /// links to a page that is never cached.
 fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyView {
-    let is_cut_off = ui.memo(|app| {
-        let has_lasted = |since_ms| app.now_ms.saturating_sub(since_ms) >= strings::GRACE_MS;
-        let link = &app.model.link;
-        !link.busy
-            && link.outage.as_ref().is_some_and(|outage| has_lasted(outage.since_ms))
-            && is_https()
-            && window().navigator().on_line()
-    });
+    let (is_cut_off, is_alone) =
+        (ui.memo(is_cut_off), ui.memo(|app| app.page() != Page::Main || app.banner().is_none()));
     let is_wanted = RwSignal::new(preferences::is_on(preferences::CERTIFICATE_NOTICE));
     let dismiss = move |_| {
         preferences::set_on(preferences::CERTIFICATE_NOTICE, false);
         is_wanted.set(false);
     };
-    let anchor = |label: &'static str| html::a().class("button link").attr("href", TRUST_PATH).child(label);
-    let link = move |label| anchor(label).attr("target", "_blank").into_any();
     let state = Memo::new(move |_| (certificate.get(), is_cut_off.get(), is_wanted.get()));
     show(move || match state.get() {
         (Certificate::Refused, true, _) => {
             // The warning can be accepted only once the cached page is gone. A login in memory would go with its tab.
             let target = is_shared.get().then_some("_blank");
-            let check = anchor(strings::CHECK).attr("target", target).on(ev::click, move |click| {
-                let next = target.is_none().then_some(TRUST_PATH);
-                if install::uninstall(next) && next.is_some() {
-                    click.prevent_default();
-                }
-            });
+            let check = html::a()
+                .class("button link")
+                .attr("href", TRUST_PATH)
+                .child(strings::CHECK)
+                .attr("target", target)
+                .on(ev::click, move |click| {
+                    let next = target.is_none().then_some(TRUST_PATH);
+                    if install::uninstall(next) && next.is_some() {
+                        click.prevent_default();
+                    }
+                });
             banner("banner info", strings::REFUSED_CERTIFICATE, vec![check.into_any()])
         }
+        _ if !is_alone.get() => ().into_any(),
         (Certificate::Unknown, true, _) => {
-            banner("banner info", strings::SUSPECT_CERTIFICATE, vec![link(strings::CHECK)])
+            banner("banner info", strings::SUSPECT_CERTIFICATE, vec![trust_link(strings::CHECK)])
         }
         (Certificate::Accepted, _, true) => {
-            let actions = vec![link(strings::SET_UP), icon_button(Icon::Close, strings::DISMISS, dismiss)];
+            let actions = vec![trust_link(strings::SET_UP), icon_button(Icon::Close, strings::DISMISS, dismiss)];
             banner("banner info", strings::UNTRUSTED_CERTIFICATE, actions)
         }
         _ => ().into_any(),

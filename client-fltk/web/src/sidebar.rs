@@ -1,7 +1,9 @@
 //! Sidebar with the user's name, the search field and the list, and the tabs below it.
 
-use client_core::app::panel::{AdminScreen, Input, Screen};
-use client_core::app::{App, Avatar, Cmd, ListEntry, Listed, Msg, Tab, rooms};
+use client_core::app::conversations::{list_actions, main_actions, start_actions};
+use client_core::app::panel::{AdminScreen, Input, List, Screen};
+use client_core::app::{App, Avatar, Cmd, ListEntry, Listed, Msg, Tab, notifications, rooms};
+use client_core::command::ListedRoom;
 use client_core::model::{Delivery, LinkState};
 
 use crate::leptos::prelude::*;
@@ -30,7 +32,7 @@ pub(crate) fn view(ui: Ui) -> AnyView {
         .on(ev::keydown, |event| menu::step_focus(&event, "#search, .listed"))
         .child(head(ui))
         .child(field::form("", move || ui.post(Msg::SubmitSearch), vec![search]))
-        .child(block("list", vec![conversations(ui), people(ui), empty(ui)]))
+        .child(block("list", vec![conversations(ui), public_rooms(ui), people(ui), empty(ui)]))
         .into_any()
 }
 
@@ -48,35 +50,30 @@ fn show_screen(ui: Ui, screen: Screen) {
 fn head(ui: Ui) -> AnyView {
     let account = ui.memo(|app| {
         let account = app.model.account.as_ref()?;
-        let (username, name) = (account.username.clone(), account.nickname.clone());
         let health = match app.model.link.state {
             LinkState::Online if app.model.link.stale => "subtitle status stale",
             LinkState::Online => "subtitle status online",
             _ => "subtitle status",
         };
-        let picture = Avatar::Person { username, name: name.clone(), is_gone: false, is_online: false, is_bot: false };
-        Some((picture, name, health, strings::status(&app.model)))
+        Some((Avatar::of_user(&app.model, account.user), account.nickname.clone(), health, strings::status(&app.model)))
     });
     let account = show_some(account, |(picture, name, health, status)| {
         let titles = vec![html::h1().child(widgets::name(&name, false)).into_any(), text(health, status)];
         block("account", vec![avatar(&picture), block("titles", titles)])
     });
-    let start = icon_button(Icon::Plus, strings::NEW_CONVERSATION, move |event| {
-        let screen = |screen: Screen| Msg::Panel(Input::Show(screen));
-        let steps = [
-            Some((strings::FIND_PEOPLE, Msg::Tab(Tab::People))),
-            Some((strings::BROWSE_ROOMS, screen(Screen::Directory))),
-            ui.with(rooms::may_create).then(|| (strings::CREATE_A_ROOM, screen(Screen::Create))),
-            ui.with(|app| app.model.is_admin())
-                .then(|| (strings::INVITE_PEOPLE, screen(AdminScreen::NewInvitation.into()))),
-        ];
-        menu::open(
-            ui,
-            menu::below(&event),
-            steps.into_iter().flatten().map(|(label, msg)| (label.into(), msg)).collect(),
-        );
-    });
-    block("header", vec![account, start])
+    let with_menu = |symbol, label, items: fn(&App) -> Vec<(&'static str, Msg)>| {
+        icon_button(symbol, label, move |event| menu::open(ui, menu::below(&event), ui.with(items)))
+    };
+    let mentions = icon_button(Icon::At, strings::MENTIONS, move |_| show_screen(ui, Screen::Messages(List::Mentions)));
+    block(
+        "header",
+        vec![
+            account,
+            mentions,
+            with_menu(Icon::Plus, strings::NEW_CONVERSATION, start_actions),
+            with_menu(Icon::More, strings::MENU, main_actions),
+        ],
+    )
 }
 
 fn conversations(ui: Ui) -> AnyView {
@@ -93,10 +90,12 @@ fn conversations(ui: Ui) -> AnyView {
             .attr("aria-current", move || widgets::aria(is_open.get()))
             .on(ev::click, move |_| ui.post(Msg::Open(id)))
             .on(ev::contextmenu, move |event| {
-                if let Some((label, msg)) = ui.with(|app| client_core::app::conversations::toggle_pin(&app.model, id)) {
-                    event.prevent_default();
-                    menu::open(ui, (event.client_x().into(), event.client_y().into()), vec![(label.to_owned(), msg)]);
-                }
+                event.prevent_default();
+                menu::open(
+                    ui,
+                    (event.client_x().into(), event.client_y().into()),
+                    ui.with(|app| list_actions(&app.model, id)),
+                );
             })
             .child(show_some(entry, summary))
             .into_any()
@@ -143,6 +142,28 @@ fn summary(entry: ListEntry) -> AnyView {
         ]);
     }
     block("summary", vec![avatar(&entry.avatar), block(class, vec![block("top", top), block("bottom", bottom)])])
+}
+
+/// Rooms that a search has found, and that the user may join.
+fn public_rooms(ui: Ui) -> AnyView {
+    let found = ui.memo(|app| {
+        Vec::from_iter(
+            app.listed()
+                .into_iter()
+                .filter_map(|listed| if let Listed::Room(room) = listed { Some(room.clone()) } else { None }),
+        )
+    });
+    let row = move |room: ListedRoom| {
+        let lines =
+            block("lines", vec![widgets::name(&room.settings.name, false), text("detail", strings::NOT_JOINED)]);
+        let content = block("summary", vec![avatar(&Avatar::of_room(&room.settings, false)), lines]);
+        html::button()
+            .class("listed")
+            .on(ev::click, move |_| Listed::Room(&room).chosen().into_iter().for_each(|msg| ui.post(msg)))
+            .child(content)
+            .into_any()
+    };
+    show(move || Vec::from_iter(found.get().into_iter().map(row)))
 }
 
 /// People that a search has found, between their heading and the button for more.
@@ -262,7 +283,7 @@ pub(crate) fn tabs(ui: Ui) -> AnyView {
         false => ().into_any(),
     });
     let tabs = vec![
-        tab(Place::Chats, Icon::Chat, strings::CHATS, |_| None),
+        tab(Place::Chats, Icon::Chat, strings::CHATS, notifications::unread_badge),
         tab(Place::People, Icon::People, strings::PEOPLE, |_| None),
         tab(Place::Rooms, Icon::Hash, strings::ROOMS, |_| None),
         admin,

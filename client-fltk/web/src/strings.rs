@@ -47,14 +47,12 @@ pub(crate) const SECTIONS: &str = "Sections";
 pub(crate) const CHATS: &str = "Chats";
 pub(crate) const SEARCH: &str = "Search";
 pub(crate) const NEW_CONVERSATION: &str = "New conversation";
-pub(crate) const FIND_PEOPLE: &str = "Find people";
-pub(crate) const BROWSE_ROOMS: &str = "Browse rooms";
 pub(crate) const CHOOSE_CONVERSATION: &str = "Choose a conversation, or start a new one.";
 
 // The settings.
 pub(crate) const SETTINGS: &str = "Settings";
-pub(crate) const PROFILE: &str = "Profile";
-pub(crate) const THEME: &str = "Theme";
+pub(crate) const APPEARANCE: &str = "Appearance";
+pub(crate) const SYSTEM_THEME: &str = "Follow the system";
 pub(crate) const DARK: &str = "Dark";
 pub(crate) const LIGHT: &str = "Light";
 pub(crate) const HIGH_CONTRAST: &str = "High contrast";
@@ -88,3 +86,7 @@ pub(crate) const DELETE_SELECTED_ITEM: &str = "Delete…";
 pub(crate) const END_SELECTION: &str = "End selection";
 pub(crate) const COMPOSER: &str = "Message";
 pub(crate) const SEND_MESSAGE: &str = "Send";
+pub(crate) const RECORD: &str = "Record a voice message";
+pub(crate) const RECORDING: &str = "Recording";
+pub(crate) const FORMATTING_HINT: &str = "**bold**  *italic*  `code`  · More…";
+pub(crate) const NOT_COPIED: &str = "Not copied";

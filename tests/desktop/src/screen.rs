@@ -421,5 +421,5 @@ pub fn held(profile: &Path) -> Model {
 
 /// Draft on disk in the only conversation of a profile.
 pub fn draft(profile: &Path) -> String {
-    held(profile).drafts.into_values().next().map(|draft| draft.0).unwrap_or_default()
+    held(profile).drafts.into_values().next().map(|draft| draft.text.0).unwrap_or_default()
 }

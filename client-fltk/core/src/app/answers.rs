@@ -5,7 +5,7 @@ use wire::v2::Code;
 use super::navigation::{jump, open};
 use super::panel::state::{Input, Screen};
 use super::panel::update::{self as panel, Outcome};
-use super::{App, Cmd, Purpose, Setting, completion, files, login, messages, sending, settings, strings};
+use super::{App, Cmd, Purpose, Setting, completion, files, login, messages, route, sending, settings, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::model::is_orphaned;
 
@@ -38,6 +38,9 @@ pub(super) fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, 
         }
         (Purpose::Completion { conversation, typed }, Ok(Answer::Members { members, .. })) => {
             completion::listed(app, conversation, &typed, &members);
+        }
+        (Purpose::Completion { typed, .. }, Ok(Answer::People { people, .. })) => {
+            return completion::meet(app, &typed, &people);
         }
         (Purpose::Locating(id), Ok(Answer::Messages { messages, .. })) if app.panel.screen() == Some(&Screen::Date) => {
             let last = app.model.conversations.get(&id).map_or(0, |found| found.last_number);
@@ -76,10 +79,18 @@ pub(super) fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, 
                     app.search.total = total;
                 }
                 Ok(_) => {}
+                Err(Failure::Offline(_)) => app.search.failure = Some(strings::SEARCH_OFFLINE.to_owned()),
                 Err(failure) => app.search.failure = Some(strings::failure(&failure)),
             }
         }
-        (Purpose::People { .. }, _) => {}
+        (Purpose::Rooms(serial), Ok(Answer::Rooms(rooms))) if serial == app.search.serial => {
+            app.search.rooms = rooms.items
+        }
+        (Purpose::People { .. } | Purpose::Rooms(_), _) => {}
+        (Purpose::Linked(id), outcome) => return route::found_rooms(app, id, outcome),
+        (Purpose::Membership { conversation, user }, outcome) => {
+            completion::found_members(app, conversation, user, outcome)
+        }
         (Purpose::Listing { serial, is_next }, outcome) => return panel::listed(app, serial, is_next, outcome),
         (Purpose::Room { page, change }, outcome) => match panel::applied(app, page, change, outcome) {
             Outcome::Cmds(cmds) => return cmds,

@@ -18,6 +18,8 @@ pub enum Avatar {
         is_online: bool,
         /// True for a bot account.
         is_bot: bool,
+        /// See [`Avatar::picture`].
+        picture: u64,
     },
     /// Square with a symbol for a public or a private room.
     Room {
@@ -27,6 +29,8 @@ pub enum Avatar {
         is_public: bool,
         /// True if the room is archived, or the user is no longer in it.
         is_inactive: bool,
+        /// See [`Avatar::picture`].
+        picture: u64,
     },
 }
 
@@ -52,6 +56,12 @@ impl Avatar {
         }
     }
 
+    /// Id of the picture that covers it once it is loaded. Views ask for it with [`super::files::Input::NeedAvatar`].
+    pub fn picture(&self) -> Option<u64> {
+        let (Self::Person { picture, .. } | Self::Room { picture, .. }) = *self;
+        (picture != 0).then_some(picture)
+    }
+
     /// Whether this is the avatar of a bot account.
     pub fn is_bot(&self) -> bool {
         matches!(self, Self::Person { is_bot: true, .. })
@@ -59,26 +69,38 @@ impl Avatar {
 
     /// Avatar of a user, also of one whose name has not arrived yet.
     pub fn of_user(model: &Model, user: u64) -> Self {
-        let person = model.people.get(&user);
+        let (person, own) = (model.people.get(&user), model.account.as_ref().filter(|own| own.user == user));
         Self::Person {
-            username: person.map_or_else(String::new, |person| person.username.clone()),
+            username: person
+                .map(|person| &person.username)
+                .or(own.map(|own| &own.username))
+                .cloned()
+                .unwrap_or_default(),
             name: model.name(user),
             is_gone: person.is_some_and(|person| person.gone),
             is_online: model.is_online(user),
             is_bot: person.is_some_and(|person| person.bot),
+            picture: person.filter(|_| !model.is_blocked(user)).map_or(0, |person| person.picture),
         }
     }
 
     /// Avatar of a person whom a search has found, and whom the model may not know.
     pub fn of_person(model: &Model, person: &crate::model::Person) -> Self {
         let (username, name, is_online) = (person.username.clone(), person.shown(), model.is_online(person.user));
-        Self::Person { username, name, is_gone: person.gone, is_online, is_bot: person.bot }
+        Self::Person {
+            username,
+            name,
+            is_gone: person.gone,
+            is_online,
+            is_bot: person.bot,
+            picture: if model.is_blocked(person.user) { 0 } else { person.picture },
+        }
     }
 
     /// Avatar of a room. `has_left`: the user was a member once.
     pub fn of_room(settings: &RoomSettings, has_left: bool) -> Self {
         let is_inactive = has_left || settings.archived;
-        Self::Room { name: settings.name.clone(), is_public: settings.public, is_inactive }
+        Self::Room { name: settings.name.clone(), is_public: settings.public, is_inactive, picture: settings.picture }
     }
 
     /// Avatar of a conversation.
@@ -86,10 +108,7 @@ impl Avatar {
         match (app.model.room(id), app.peer(id)) {
             (Some(room), _) => Self::of_room(&room.settings, !room.role.is_member()),
             (None, Some(person)) => Self::of_user(&app.model, person.user),
-            (None, None) => {
-                let name = app.model.title(id);
-                Self::Person { username: name.clone(), name, is_gone: false, is_online: false, is_bot: false }
-            }
+            (None, None) => Self::of_user(&app.model, app.model.me()),
         }
     }
 }

@@ -3,9 +3,11 @@
 //! A conversation may have a million messages. Only the newest ones and those near the viewport are in memory. A
 //! [`RowId::Gap`] represents the others, and is loaded when it scrolls into view. That includes a backlog of unread ones.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
+pub use crate::model::Composing;
 use crate::model::{Conversation, Delivery, Message, Model, Outgoing, References, Spans, Write, WriteState};
 
 /// Messages that one request fetches, which is enough for several screens.
@@ -32,7 +34,7 @@ pub struct Chat {
     pub selecting: bool,
     /// Numbers of the selected messages.
     pub selected: BTreeSet<u64>,
-    /// Numbers of the messages of blocked users that the user has chosen to see.
+    /// Numbers of the messages, long or of blocked users, that the user has chosen to see.
     pub expanded: BTreeSet<u64>,
     /// Number below which messages are being fetched.
     pub fetching_before: Option<u64>,
@@ -40,6 +42,13 @@ pub struct Chat {
     pub history_unavailable: bool,
     /// Number of the message that the user has jumped to, which is outlined.
     pub target: Option<u64>,
+    /// Scroll position; `None` at the newest message. Views write it directly, because an input for each frame would
+    /// recompute the whole window.
+    pub position: Cell<Option<Position>>,
+    /// Whether users are in the room; `None` while that is being asked.
+    pub(super) members: BTreeMap<u64, Option<bool>>,
+    /// A person whom the text in the composer mentions, and who is not in the room.
+    pub(super) absent: Option<u64>,
     /// What the composer is used for.
     pub composing: Composing,
     pub(super) completion: Option<Completion>,
@@ -48,6 +57,12 @@ pub struct Chat {
     /// Quoted messages that were asked for and are not in memory, by number.
     pub(super) missing_quotes: BTreeMap<u64, Missing>,
 }
+
+/// The id of a conversation, and the number of a message in it, as a link names them.
+pub type Place = (u64, Option<u64>);
+
+/// The number of a message, and the distance in pixels from the top of the view to its row.
+pub type Position = (u64, i32);
 
 /// Row of the window, identified by its content, so that it is found again after changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -75,19 +90,7 @@ impl RowId {
     }
 }
 
-/// What Enter does with the text in the composer.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub enum Composing {
-    /// Sends a message.
-    #[default]
-    New,
-    /// Sends a reply to the message with this number.
-    Reply(u64),
-    /// Edits the message with this number. The text in the composer is kept here, so that the draft stays.
-    Edit(u64, crate::model::Text),
-}
-
-/// The list of people to mention; see [`super::completion`].
+/// The list of people to mention, or of emoji; see [`super::completion`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Completion {
     /// Bytes of the composer's text from the `@` to the caret.
@@ -103,13 +106,13 @@ pub struct Completion {
 /// Row of a [`Completion`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Candidate {
-    /// Id of the user.
-    pub(super) user: u64,
+    /// Id of the user; `None` for an emoji.
+    pub(super) user: Option<u64>,
     /// How well the name matches; 0 is best.
     pub(super) rank: usize,
-    /// What is inserted: `@` and the user name.
+    /// What is inserted: `@` and a name, or an emoji.
     pub mention: String,
-    /// Nickname, if it is another.
+    /// The other name of the person, or that of the emoji.
     pub detail: String,
 }
 

@@ -1,8 +1,11 @@
 //! What the composer is used for, and the texts in and around it. [`super::sending`] handles Enter.
 
+use std::collections::BTreeMap;
+
 use super::chat::{Composing, RowId};
 use super::rooms::why_disabled;
-use super::{App, Cmd, Msg, messages, strings};
+use super::{App, Cmd, Msg, files, messages, strings};
+use crate::model::DraftState;
 
 /// Text in the composer of the open conversation.
 pub fn text(app: &App) -> &str {
@@ -68,5 +71,26 @@ pub fn placeholder(app: &App, conversation: u64) -> String {
         (Some(why), _) => why.to_owned(),
         (None, "Notes") => strings::PLACEHOLDER_NOTES.to_owned(),
         (None, title) => strings::placeholder_for(&title),
+    }
+}
+
+/// Copies the replies, edits and files of all composers into their drafts.
+pub(super) fn record(app: &mut App) {
+    let closed = app.unfinished.iter().map(|(&id, (composing, chosen))| (id, composing, chosen));
+    let all = closed.chain(app.chat.iter().map(|chat| (chat.id, &chat.composing, &chat.chosen)));
+    let mut states = BTreeMap::from_iter(all.map(|(id, composing, chosen)| {
+        (id, DraftState { composing: composing.clone(), chosen: chosen.clone(), files: Vec::new() })
+    }));
+    files::drafted(app).for_each(|(id, file)| states.entry(id).or_default().files.push(file));
+    app.drafts.set_states(states, app.now_ms);
+}
+
+/// The inverse of [`record`], for one conversation.
+pub(super) fn restore(app: &mut App, conversation: u64) {
+    let DraftState { composing, chosen, files } = app.drafts.state(conversation);
+    files::restore(app, conversation, files);
+    match app.chat.as_mut().filter(|chat| chat.id == conversation) {
+        Some(chat) => (chat.composing, chat.chosen) = (composing, chosen),
+        None => _ = app.unfinished.insert(conversation, (composing, chosen)),
     }
 }

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 
 use wire::v2::Request;
-use wire::v2::request::Pin;
+use wire::v2::request::{Hide, Pin};
 
 use super::panel::admin::{AdminScreen, Reportable};
-use super::panel::state::{Change, Input, Scope, Screen};
-use super::{App, Msg, Tab, blocks, rooms, strings};
+use super::panel::state::{Change, Input, List, Scope, Screen};
+use super::{App, Cmd, Msg, Purpose, Tab, blocks, rooms, strings};
 use crate::command::Command;
 use crate::model::{Model, Record, Role, is_orphaned};
 
@@ -57,10 +57,70 @@ pub fn is_begun(model: &Model, conversation: u64) -> bool {
 
 /// Ids of the conversations in the list: those that have begun, and those in which the user is about to write.
 pub fn listed(app: &App) -> Vec<u64> {
-    let is_in_use = |id| {
-        app.chat.as_ref().is_some_and(|chat| chat.id == id) || !app.drafts.of(id).is_empty() || app.files.has_any(id)
+    let is_listed = |&id: &u64| is_in_use(app, id) || (is_begun(&app.model, id) && !is_put_away(app, id));
+    in_order(&app.model).into_iter().filter(is_listed).collect()
+}
+
+fn is_in_use(app: &App, id: u64) -> bool {
+    app.chat.as_ref().is_some_and(|chat| chat.id == id) || !app.drafts.of(id).is_empty() || app.files.has_any(id)
+}
+
+/// Whether the user has hidden a conversation, and has not opened it since.
+pub fn is_hidden(model: &Model, id: u64) -> bool {
+    model.record(Hide::TABLE, id) != 0
+}
+
+/// Whether only a search lists a conversation: it is hidden, and has nothing new.
+pub(super) fn is_put_away(app: &App, id: u64) -> bool {
+    is_hidden(&app.model, id) && !has_unread(&app.model, id) && !is_in_use(app, id)
+}
+
+fn has_unread(model: &Model, id: u64) -> bool {
+    model.unread(id) > 0 || model.is_marked_unread(id)
+}
+
+pub(super) fn mark_read(model: &Model, conversation: u64) -> impl Iterator<Item = Cmd> {
+    let read =
+        model.conversations.get(&conversation).map(|found| Command::MarkRead { conversation, upto: found.last_number });
+    let unmark = model.is_marked_unread(conversation).then(|| Command::mark_unread(conversation, false, model.me()));
+    read.into_iter().chain(unmark).map(|command| Cmd::Ask(command, Purpose::Nothing))
+}
+
+/// Labels and inputs of the items in the menu of a row of the list.
+pub fn list_actions(model: &Model, id: u64) -> Vec<(&'static str, Msg)> {
+    let Some(pin) = toggle_pin(model, id) else { return Vec::new() };
+    let mark = if has_unread(model, id) {
+        (strings::MARK_READ, Msg::MarkRead(vec![id]))
+    } else {
+        (strings::MARK_UNREAD, Msg::MarkUnread(id))
     };
-    in_order(&app.model).into_iter().filter(|&id| is_begun(&app.model, id) || is_in_use(id)).collect()
+    vec![pin, mark, (strings::COPY_LINK, Msg::Copy(model.url(id, None))), (strings::HIDE_CONVERSATION, Msg::Hide(id))]
+}
+
+/// Labels and inputs of the ways to start a conversation.
+pub fn start_actions(app: &App) -> Vec<(&'static str, Msg)> {
+    let (show, may_create) = (|screen| Msg::Panel(Input::Show(screen)), rooms::may_create(app));
+    let items = [
+        Some((strings::FIND_PEOPLE, Msg::Tab(Tab::People))),
+        may_create.then(|| (strings::NEW_GROUP, show(Screen::Group))),
+        app.model.account.as_ref().map(|own| (strings::NOTES_TO_SELF, Msg::OpenPerson(own.username.clone()))),
+        Some((strings::BROWSE_ROOMS, show(Screen::Directory))),
+        may_create.then(|| (strings::CREATE_A_ROOM, show(Screen::Create))),
+        app.model.is_admin().then(|| (strings::INVITE_PEOPLE, show(AdminScreen::NewInvitation.into()))),
+    ];
+    items.into_iter().flatten().collect()
+}
+
+/// Labels and inputs of the items in the menu above the list.
+pub fn main_actions(app: &App) -> Vec<(&'static str, Msg)> {
+    let show = |screen| Msg::Panel(Input::Show(screen));
+    let unread = app.model.conversations.keys().copied().filter(|&id| has_unread(&app.model, id));
+    vec![
+        (strings::MENTIONS, show(Screen::Messages(List::Mentions))),
+        (strings::MARK_ALL_READ, Msg::MarkRead(unread.collect())),
+        (strings::PICTURE_AND_STATUS, show(Screen::Profile)),
+        (strings::HELP, show(Screen::Help)),
+    ]
 }
 
 /// Item in the menu of the open conversation.
@@ -93,6 +153,10 @@ pub fn actions(app: &App) -> Vec<Action> {
         actions.insert(0, show(strings::SEARCH_HERE, Some('f'), Screen::Search(Scope::Here)));
         actions.insert(1, show(strings::JUMP_TO_DATE_ITEM, Some('g'), Screen::Date));
         actions.insert(5, show(strings::NOTIFICATIONS_ITEM, Some('m'), Screen::Notify));
+        let rest = list_actions(&app.model, chat.id).into_iter().skip(1);
+        actions.splice(6..6, rest.map(|(label, msg)| Action { label, shortcut: None, msg }));
+        let lists = [(strings::PINNED_MESSAGES, List::Pinned), (strings::FILES, List::Files)];
+        actions.splice(1..1, lists.map(|(label, list)| show(label, None, Screen::Messages(list))));
     }
     if let Some(msg) = super::files::attach(app) {
         actions.insert(0, Action { label: strings::ATTACH_ITEM, shortcut: Some('o'), msg });

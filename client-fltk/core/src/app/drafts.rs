@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Cmd, Purpose};
 use crate::command::Command;
-use crate::model::Text;
+use crate::model::{Draft, DraftState, Text};
 
 /// Milliseconds that typed text may be in memory alone. That much is lost if the machine fails.
 pub(super) const SAVE_AFTER_MS: u64 = 300;
@@ -16,6 +16,8 @@ pub(super) const SAVE_AFTER_MS: u64 = 300;
 #[derive(Debug, Default)]
 pub struct Drafts {
     texts: BTreeMap<u64, Text>,
+    /// The rest of each draft, as it was last recorded or loaded.
+    states: BTreeMap<u64, DraftState>,
     /// Captions of the messages that wait for their files. They are stored before the draft, and so are a part of it
     /// after a restart.
     captions: BTreeMap<u64, Text>,
@@ -29,20 +31,45 @@ pub struct Drafts {
 
 impl Drafts {
     /// Adopts the drafts that were on disk, except where the previous driver has failed to save a newer one.
-    pub fn load(&mut self, mut texts: BTreeMap<u64, Text>) {
+    pub fn load(&mut self, mut drafts: BTreeMap<u64, Draft>) {
         let is_newer =
             |conversation: &u64| self.unsaved.contains(conversation) || self.captions.contains_key(conversation);
-        texts.retain(|conversation, _| !is_newer(conversation));
+        drafts.retain(|conversation, _| !is_newer(conversation));
         self.texts.retain(|conversation, _| is_newer(conversation));
-        self.texts.append(&mut texts);
+        self.states.retain(|conversation, _| is_newer(conversation));
+        drafts.into_iter().for_each(|(conversation, draft)| self.replace(conversation, draft));
+    }
+
+    fn replace(&mut self, conversation: u64, Draft { text, state }: Draft) {
+        self.forget(conversation);
+        self.texts.extend((!text.is_empty()).then_some((conversation, text)));
+        self.states.insert(conversation, state);
+    }
+
+    /// The parts of a draft beside its text.
+    pub(super) fn state(&self, conversation: u64) -> DraftState {
+        self.states.get(&conversation).cloned().unwrap_or_default()
+    }
+
+    /// Takes the present states of all drafts, and schedules the save of those that have changed.
+    pub(super) fn set_states(&mut self, states: BTreeMap<u64, DraftState>, now_ms: u64) {
+        let (before, none) = (std::mem::take(&mut self.states), DraftState::default());
+        for id in before.keys().chain(states.keys()) {
+            if before.get(id).unwrap_or(&none) != states.get(id).unwrap_or(&none) {
+                self.not_saved(*id, now_ms);
+            }
+        }
+        self.states = states;
     }
 
     /// Adopts a draft that another tab of a browser has stored. Returns false if it is the same, or if this client has a
     /// newer one.
-    pub fn adopt(&mut self, conversation: u64, text: &Text) -> bool {
-        let is_news = self.in_flight == 0 && !self.unsaved.contains(&conversation) && self.of(conversation) != &**text;
+    pub fn adopt(&mut self, conversation: u64, draft: &Draft) -> bool {
+        let is_news = self.in_flight == 0
+            && !self.unsaved.contains(&conversation)
+            && (self.of(conversation) != &*draft.text || self.state(conversation) != draft.state);
         if is_news {
-            self.texts.insert(conversation, text.clone());
+            self.replace(conversation, draft.clone());
         }
         is_news
     }
@@ -107,7 +134,8 @@ impl Drafts {
         let unsaved = std::mem::take(&mut self.unsaved).into_iter();
         let draft = |conversation| {
             let parts = [&self.captions, &self.texts].into_iter().filter_map(|texts| texts.get(&conversation));
-            Command::Draft { conversation, text: parts.map(|part| &**part).collect::<Vec<_>>().join("\n").into() }
+            let text = parts.map(|part| &**part).collect::<Vec<_>>().join("\n").into();
+            Command::Draft { conversation, draft: Draft { text, state: self.state(conversation) } }
         };
         unsaved.map(|conversation| Cmd::Ask(draft(conversation), Purpose::Draft(conversation))).collect()
     }

@@ -4,6 +4,7 @@ use wire::v2::notify::NotifyLevel;
 
 use super::chat::RowContent;
 use super::conversations::is_pinned;
+use super::panel::state::{Input, Screen};
 use super::{App, Avatar, Listed, Msg, messages, notifications, strings};
 use crate::model::Delivery;
 
@@ -66,10 +67,12 @@ impl ListEntry {
             }
             (None, ..) if room.is_some() => app.presence(id),
             (None, ..) => String::new(),
-            (Some(body), ..) => match last.as_ref().and_then(RowContent::references).and_then(|it| it.files.first()) {
-                Some(file) if body.text.is_empty() => app.preview(id, body.by, &file.fallback_line().to_string()),
-                _ => app.preview(id, body.by, body.text),
-            },
+            (Some(body), ..) => {
+                match last.as_ref().and_then(RowContent::references).filter(|it| !it.files.is_empty()) {
+                    Some(references) => app.preview(id, body.by, &references.text_with(body.text)),
+                    None => app.preview(id, body.by, body.text),
+                }
+            }
         };
         let is_gone = app.peer(id).is_some_and(|person| person.gone);
         Some(Self {
@@ -97,6 +100,7 @@ impl Listed<'_> {
         match self {
             Self::Conversation(id) => Some(Msg::Open(id)),
             Self::Person(person) => Some(Msg::OpenPerson(person.username.clone())),
+            Self::Room(room) => Some(Msg::Panel(Input::Show(Screen::preview(room)))),
             Self::More(_) => Some(Msg::MorePeople),
             Self::Messages(text) => Some(Msg::SearchMessages(Some(text.to_owned()))),
             Self::Heading(_) => None,
@@ -107,6 +111,7 @@ impl Listed<'_> {
     pub fn accessible_label(self, app: &App) -> String {
         match self {
             Self::Heading(words) => words.to_owned(),
+            Self::Room(room) => format!("{}, {}", room.settings.name, strings::NOT_JOINED),
             Self::More(more) => strings::show_more(more),
             Self::Messages(text) => strings::search_messages_for(&text),
             Self::Person(person) if app.model.is_online(person.user) => {

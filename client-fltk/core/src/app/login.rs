@@ -155,7 +155,7 @@ impl LoginForm {
             Failure::Refused(refusal) => Some(refusal.code),
             _ => None,
         };
-        let other = strings::failure(failure);
+        let other = strings::sentence(&failure.to_string());
         let (field, text) = match code {
             Some(Code::NameTaken) => (LoginField::Username, strings::USERNAME_TAKEN),
             Some(Code::NameRefused | Code::NoSuchUser) => (LoginField::Username, &*other),
@@ -203,7 +203,7 @@ pub(super) fn looked_up(app: &mut App, outcome: Result<Answer, Failure>) -> Vec<
         (Err(Failure::Refused(refusal)), _) if refusal.code == Code::BadInvitation => {
             Lookup::Invalid(strings::INVALID_LINK.to_owned())
         }
-        (Err(failure), _) => Lookup::Failed(code, strings::link_unchecked(&strings::failure(&failure))),
+        (Err(failure), _) => Lookup::Failed(code, strings::link_unchecked(&strings::sentence(&failure.to_string()))),
         (Ok(_), _) => Lookup::None,
     };
     match &link {

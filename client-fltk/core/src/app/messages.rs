@@ -2,12 +2,21 @@
 
 use std::collections::BTreeSet;
 
+use wire::limits::{PEOPLE_PER_REPLY_MAX, SMALL_ROOM_MEMBERS_MAX};
+use wire::v2::item::MENTION_ALL;
+
 use super::chat::{Missing, RowContent, RowId};
-use super::panel::{Input, Screen};
+use super::panel::{Input, List, Screen};
 use super::{App, Cmd, Msg, Purpose, rooms, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::format::{BlockKind, Formatted};
-use crate::model::{BLOCKED_MESSAGE, Message, Reaction, References};
+use crate::model::{BLOCKED_MESSAGE, Message, Reaction, References, Role, is_orphaned};
+
+/// Lines of a long message that are shown before "Show more". It has at least twice as many.
+pub const SHORTENED_LINES: usize = 12;
+
+/// Characters on a line of the widest bubble, roughly.
+const LINE_CHARS: usize = 70;
 
 /// Quoted messages that are fetched at once.
 const LOADING_MAX: usize = 8;
@@ -32,7 +41,7 @@ pub struct Quote {
 /// The beginning of a message on one line, without markup.
 pub fn excerpt(text: &str) -> String {
     strings::one_line(
-        &Formatted::parse(&crate::files::with_extensions_first(&text[..text.floor_char_boundary(EXCERPT_BYTES)])).text,
+        &Formatted::parse(&strings::with_files_described(&text[..text.floor_char_boundary(EXCERPT_BYTES)])).text,
     )
 }
 
@@ -115,7 +124,7 @@ pub(super) fn quote_fetched(app: &mut App, conversation: u64, number: u64, outco
 /// Whether a row is outlined: the panel shows its reactions, or else the user has jumped to it.
 pub fn is_marked(app: &App, row_id: RowId) -> bool {
     let marked = match app.panel.screen() {
-        Some(&(Screen::React(number, _) | Screen::Reactors(number, _))) => Some(number),
+        Some(&(Screen::Emoji(Some(number), _) | Screen::Forward(number) | Screen::Reactors(number, _))) => Some(number),
         _ => app.chat.as_ref().and_then(|chat| chat.target),
     };
     marked.is_some_and(|number| row_id == RowId::Message(number))
@@ -128,6 +137,71 @@ pub fn edit_label(app: &App, row_id: RowId) -> Option<&'static str> {
         Some(_) => Some(strings::EDIT_QUEUED),
         None => (message(app, number)?.details().edited_ms != 0).then_some(strings::EDITED),
     }
+}
+
+/// The conversation and message of a row, if the cluster still lets the user see it.
+fn stored(app: &App, row_id: RowId) -> Option<(u64, &Message)> {
+    let (RowContent::Message(message, ..), id) = (app.shown(row_id)?, app.chat.as_ref()?.id) else { return None };
+    (!is_orphaned(id) && !app.model.is_removable(id)).then_some((id, message))
+}
+
+/// Line at the top of a message that is forwarded or pinned.
+pub fn label(app: &App, row_id: RowId) -> Option<&'static str> {
+    let details = message(app, row_id.number()?)?.details();
+    match (details.references.forwarded, details.pinned) {
+        (true, true) => Some(strings::FORWARDED_AND_PINNED),
+        (true, false) => Some(strings::FORWARDED),
+        (false, pinned) => pinned.then_some(strings::PINNED),
+    }
+}
+
+/// Label and input of the link to the replies of a row, if it has any.
+pub fn replies(app: &App, row_id: RowId) -> Option<(String, Msg)> {
+    let (_, message) = stored(app, row_id).filter(|(_, message)| message.details().replies > 0)?;
+    Some((
+        strings::reply_count(message.details().replies),
+        Msg::Panel(Input::Show(Screen::Messages(List::Replies(message.number)))),
+    ))
+}
+
+/// Input that shows the rest of a long message, of which views show [`SHORTENED_LINES`] until then.
+pub fn show_more(app: &App, row_id: RowId) -> Option<Msg> {
+    let (number, text) = (row_id.number()?, app.shown(row_id)?.body()?.text);
+    let lines = text.lines().flat_map(|line| line.chars().chain([' ']).step_by(LINE_CHARS));
+    (lines.take(2 * SHORTENED_LINES).count() == 2 * SHORTENED_LINES && !app.chat.as_ref()?.expanded.contains(&number))
+        .then_some(Msg::Expand(number))
+}
+
+/// Input that shows the card of the person who has sent a row, unless that is the user.
+pub fn show_sender(app: &App, row_id: RowId) -> Option<Msg> {
+    show_person(app.shown(row_id)?.body()?.by?)
+}
+
+/// Input for a click on the name of a user; `None` for `@all`.
+pub fn show_person(user: u64) -> Option<Msg> {
+    (user != MENTION_ALL).then_some(Msg::Panel(Input::Show(Screen::Person(user))))
+}
+
+/// Name above a message. A display name comes with the user name if it could be taken for that of another member. In a
+/// room whose members this device does not fetch, any could.
+pub fn sender_name(app: &App, conversation: u64, user: u64) -> String {
+    let is_large = app.model.room(conversation).is_some_and(|room| room.settings.size > PEOPLE_PER_REPLY_MAX as u64);
+    let is_bot = app.model.people.get(&user).is_some_and(|person| person.bot);
+    if is_large && !is_bot { app.model.sender_name(conversation, user) } else { app.model.name(user) }
+}
+
+/// Explanation if the message that the user has jumped to is deleted.
+pub(super) fn lost_target(app: &App) -> Option<String> {
+    let (chat, number) = app.chat.as_ref().and_then(|chat| Some((chat, chat.target?)))?;
+    message(app, number)
+        .map_or(chat.loaded.covers(number, number), |message| message.deleted)
+        .then(|| strings::TARGET_DELETED.to_owned())
+}
+
+fn may_pin(app: &App) -> bool {
+    may_write(app)
+        && rooms::open(app)
+            .is_none_or(|room| room.settings.size <= SMALL_ROOM_MEMBERS_MAX || room.role >= Role::Moderator)
 }
 
 /// Reactions to a row, including the user's pending ones.
@@ -169,7 +243,7 @@ pub fn edit(app: &App, row_id: RowId) -> Option<Msg> {
 pub fn react(app: &App, row_id: RowId) -> Option<Msg> {
     let RowContent::Message(message, ..) = app.shown(row_id)? else { return None };
     let is_live_room = rooms::open(app).is_some_and(|room| !room.settings.archived);
-    (is_live_room || may_write(app)).then_some(Msg::Panel(Input::Show(Screen::React(message.number, None))))
+    (is_live_room || may_write(app)).then_some(Msg::Panel(Input::Show(Screen::Emoji(Some(message.number), None))))
 }
 
 /// Emoji and inputs for a reaction straight from the menu of a row; empty if the user cannot react.
@@ -188,11 +262,24 @@ pub(super) fn actions(app: &App, row_id: RowId) -> impl Iterator<Item = (&'stati
         let code = formatted.blocks.iter().find(|block| block.kind == BlockKind::Code)?;
         Some(Msg::Copy(formatted.text[code.range.clone()].to_owned()))
     });
+    let stored = stored(app, row_id);
+    let is_pinned = stored.is_some_and(|(_, message)| message.details().pinned);
     let items = [
         (strings::REPLY, reply(app, row_id)),
         (strings::REACT_ITEM, react(app, row_id)),
         (strings::EDIT_MESSAGE, edit(app, row_id)),
+        (strings::FORWARD_ITEM, stored.map(|(_, message)| Msg::Panel(Input::Show(Screen::Forward(message.number))))),
+        (
+            if is_pinned { strings::UNPIN_MESSAGE } else { strings::PIN_MESSAGE },
+            stored
+                .filter(|_| may_pin(app))
+                .map(|(id, message)| Msg::Command(Command::pin_message(id, message.number, !is_pinned))),
+        ),
+        (strings::SHOW_REPLIES, replies(app, row_id).map(|(_, msg)| msg)),
+        (strings::SHOW_MORE, show_more(app, row_id)),
+        (strings::VIEW_PROFILE, show_sender(app, row_id)),
         (strings::WHO_REACTED, reactors),
+        (strings::COPY_LINK, stored.map(|(id, message)| Msg::Copy(app.model.url(id, Some(message.number))))),
         (strings::COPY_CODE_ITEM, code),
     ];
     items.into_iter().filter_map(|(label, msg)| Some((label, msg?)))

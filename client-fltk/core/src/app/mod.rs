@@ -28,6 +28,7 @@ pub mod notifications;
 pub mod panel;
 mod report_count;
 pub mod rooms;
+pub mod route;
 pub mod sending;
 mod settings;
 pub mod strings;
@@ -39,6 +40,7 @@ pub mod update;
 use wire::names::Pattern;
 
 use crate::admin::{About, Policy};
+use crate::command::ListedRoom;
 use crate::format::Formatted;
 use crate::model::{BLOCKED_MESSAGE, LinkState, Model, Person, WriteState, is_orphaned, only};
 use crate::sanitize::isolated;
@@ -88,8 +90,12 @@ pub struct App {
     pub search: Search,
     /// Open conversation, if there is one.
     pub chat: Option<Chat>,
-    /// Replies and edits that were begun in conversations that are closed now.
-    unfinished: std::collections::BTreeMap<u64, chat::Composing>,
+    /// Replies and edits that were begun in conversations that are closed now, and whom they mention.
+    unfinished: std::collections::BTreeMap<u64, (chat::Composing, Vec<u64>)>,
+    /// Where the user has left each place, unless that was at its newest message.
+    pub positions: std::collections::BTreeMap<chat::Place, Option<chat::Position>>,
+    /// Place of a link that waits for the first sync.
+    linked: Option<chat::Place>,
     /// Screens about rooms and administration, beside or in place of the conversation.
     pub panel: Panel,
     /// Policy of the cluster as it was last fetched. It only decides what is offered.
@@ -164,6 +170,8 @@ pub struct Search {
     pub text: String,
     /// People that were found so far.
     pub people: Vec<Person>,
+    /// Public rooms that were found.
+    pub rooms: Vec<ListedRoom>,
     /// Number of all people that match.
     pub total: u64,
     /// True until the answer has come.
@@ -190,6 +198,8 @@ pub enum Confirmation {
     LogOut { waiting: usize, kept: usize, is_offline: bool },
     /// Asks whether the text in the field is to be sent in so many messages.
     Parts(usize),
+    /// Asks whether that text is to be sent as a file.
+    AsFile,
 }
 
 impl Confirmation {
@@ -206,6 +216,7 @@ impl Confirmation {
                 strings::DELETE,
             ),
             Self::Parts(count) => (strings::send_in_parts_prompt(&count), strings::SEND_IN_PARTS),
+            Self::AsFile => (strings::SEND_AS_FILE_PROMPT.to_owned(), strings::SEND_AS_FILE),
             Self::Clear(_) => (strings::CLEAR_PROMPT.to_owned(), strings::CLEAR),
             Self::RemoveRoom { has_unsent: false } => (strings::REMOVE_ROOM_PROMPT.to_owned(), strings::REMOVE),
             Self::RemoveRoom { has_unsent: true } => (strings::REMOVE_ROOM_AND_TEXT_PROMPT.to_owned(), strings::REMOVE),
@@ -232,6 +243,8 @@ pub enum Listed<'a> {
     Conversation(u64),
     /// Person that a search has found.
     Person(&'a Person),
+    /// Public room that a search has found, and that the user is not in.
+    Room(&'a ListedRoom),
     /// Heading above the people that a search has found.
     Heading(&'static str),
     /// Button for more people, with their number.
@@ -409,12 +422,20 @@ impl App {
         let mut listed = Vec::new();
         if self.tab != Tab::People {
             let wanted = Pattern::parse(text);
-            let ids = conversations::listed(self).into_iter();
+            let hidden = self
+                .model
+                .conversations
+                .keys()
+                .copied()
+                .filter(|&id| !text.is_empty() && conversations::is_put_away(self, id));
+            let ids = conversations::listed(self).into_iter().chain(hidden);
             let fits = |id: &u64| text.is_empty() || self.model.fits(*id, &wanted);
             listed.extend(ids.filter(fits).map(Listed::Conversation));
             if text.is_empty() {
                 return listed;
             }
+            let is_new = |room: &&ListedRoom| !self.model.conversations.contains_key(&room.conversation);
+            listed.extend(self.search.rooms.iter().filter(is_new).map(Listed::Room));
         }
         let me = self.model.me();
         let known = |person: &Person| {

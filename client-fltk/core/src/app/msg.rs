@@ -1,8 +1,9 @@
 //! Inputs to the application state, and the actions that it returns.
 
+use super::chat::{Place, Position};
 use super::notifications::{Notification, Preferences};
 use super::panel::admin::Action;
-use super::panel::state::{Change, Input};
+use super::panel::state::{Change, Input, Screen};
 use super::{Tab, Theme, files};
 use crate::command::{Answer, Command, Failure};
 use crate::model::{Attachment, Delta, Model};
@@ -85,7 +86,21 @@ pub enum Msg {
     /// The user sends a text that is too long for one message. It stays in the composer of this conversation.
     SendLong(u64),
     /// The user has added a text that does not fit into the composer.
-    TooLong { bytes: usize },
+    TooLong,
+    /// The user has chosen this emoji for the composer.
+    Insert(String),
+    /// The program has this error to show.
+    Notice(String),
+    /// The browser has moved in its history, or has loaded the page.
+    Navigate(Box<Route>),
+    /// The user marks the conversations with these ids as read.
+    MarkRead(Vec<u64>),
+    /// The user marks a conversation as unread.
+    MarkUnread(u64),
+    /// The user hides a conversation until it has something new.
+    Hide(u64),
+    /// The system has this theme, dark or light.
+    SystemTheme(Theme),
     /// The text in the composer of this conversation has changed, and the caret is at this byte of it.
     Typed { conversation: u64, text: String, caret: usize },
     /// The composer has lost focus, or the window is closed. So nothing more is typed for now.
@@ -168,6 +183,19 @@ pub enum Msg {
     FailedLoginsSeen,
 }
 
+/// What is on the screen, as one entry in the history of a browser; see [`super::route`].
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct Route {
+    /// Tab of the sidebar.
+    pub tab: Tab,
+    /// The open conversation.
+    pub place: Option<Place>,
+    /// Screens of the panel, from the bottom up.
+    pub screens: Vec<Screen>,
+    /// Number of other things that Back leaves, such as a prompt or the viewer.
+    pub overlays: usize,
+}
+
 /// Action that follows from an input. [`super::update()`] only returns it, and the loop of the program carries it out.
 #[derive(Debug, PartialEq)]
 #[expect(missing_docs, reason = "each variant describes its fields")]
@@ -210,6 +238,10 @@ pub enum Cmd {
     Reveal(u64),
     /// Moves the caret of the composer to this byte of its text.
     Caret(usize),
+    /// Inserts a text at the caret of the composer, as if it was typed.
+    Insert(String),
+    /// Scrolls to a position that the user has left.
+    ShowAt(Position),
     /// Shows a notification, in place of the one for the same conversation.
     Notify(Notification),
     /// Removes the notification of the conversation with this id.
@@ -332,6 +364,17 @@ pub enum Purpose {
     },
     /// Finds the first message of a day in the conversation with this id.
     Locating(u64),
+    /// Fetches the public rooms that match the search with this number.
+    Rooms(u64),
+    /// Looks for the room of a link among the public ones.
+    Linked(u64),
+    /// Finds out whether a user is in a room.
+    Membership {
+        /// Id of the room.
+        conversation: u64,
+        /// Id of the user.
+        user: u64,
+    },
 }
 
 /// Setting whose result is shown under its field.

@@ -4,8 +4,13 @@ use wire::names::found_by;
 use wire::v2::{Request, request};
 
 use super::chat::Composing;
-use super::{App, Chat, Cmd, Listed, Msg, PEOPLE_PAGE, Purpose, Search, Tab, composer, sending, strings};
+use super::{
+    App, Chat, Cmd, Listed, Msg, PEOPLE_PAGE, Purpose, Search, Tab, composer, conversations, sending, strings,
+};
 use crate::command::Command;
+
+/// Public rooms that the search field asks for.
+const FOUND_ROOMS_MAX: u64 = 20;
 
 /// Opens a conversation, and closes whatever covers it.
 pub(super) fn open(app: &mut App, id: u64) -> Vec<Cmd> {
@@ -22,6 +27,9 @@ pub(super) fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     if app.model.is_marked_unread(id) {
         cmds.push(Cmd::Ask(Command::mark_unread(id, false, app.model.me()), Purpose::Nothing));
     }
+    if conversations::is_hidden(&app.model, id) {
+        cmds.push(Cmd::Ask(Command::hide(id, false), Purpose::Nothing));
+    }
     if app.chat.as_ref().is_some_and(|chat| chat.id == id) {
         cmds.push(Cmd::FocusFirst);
         return cmds;
@@ -29,17 +37,21 @@ pub(super) fn open(app: &mut App, id: u64) -> Vec<Cmd> {
     cmds.extend(sending::stop_typing(app));
     app.model.trim(Some(id));
     close_chat(app);
-    app.chat = Some(Chat { composing: app.unfinished.remove(&id).unwrap_or_default(), ..Chat::open(&app.model, id) });
+    let ((composing, chosen), position) =
+        (app.unfinished.remove(&id).unwrap_or_default(), app.positions.get(&(id, None)).copied().flatten());
+    app.chat = Some(Chat { composing, chosen, position: position.into(), ..Chat::open(&app.model, id) });
     let text = composer::text(app).to_owned();
-    cmds.extend([Cmd::ShowChat, Cmd::Write { conversation: id, text }]);
+    cmds.extend([position.map_or(Cmd::ShowChat, Cmd::ShowAt), Cmd::Write { conversation: id, text }]);
     cmds
 }
 
 /// Opens a conversation at a message.
 pub(super) fn jump(app: &mut App, conversation: u64, number: u64) -> Vec<Cmd> {
     if app.model.conversations.get(&conversation).is_none_or(|found| number <= found.cleared) {
+        app.notice = Some(strings::MESSAGE_HIDDEN.to_owned());
         return Vec::new();
     }
+    keep_position(app);
     let mut panel = std::mem::take(&mut app.panel);
     let mut cmds = open(app, conversation);
     if app.is_wide && panel.move_search_beside() {
@@ -63,21 +75,34 @@ pub(super) fn uncover(app: &mut App) {
 }
 
 pub(super) fn close_chat(app: &mut App) {
-    let unfinished = app.chat.take().filter(|chat| chat.composing != Composing::New);
-    app.unfinished.extend(unfinished.map(|chat| (chat.id, chat.composing)));
+    keep_position(app);
+    let Some(chat) = app.chat.take() else { return };
+    app.positions.insert((chat.id, None), chat.position.get());
+    if chat.composing != Composing::New || !chat.chosen.is_empty() {
+        app.unfinished.insert(chat.id, (chat.composing, chat.chosen));
+    }
+}
+
+/// Notes the scroll position of the place that the user is about to leave.
+pub(super) fn keep_position(app: &mut App) {
+    app.positions.extend(app.chat.as_ref().map(|chat| ((chat.id, chat.target), chat.position.get())));
 }
 
 /// Ends a search, so that the list shows everybody again.
-pub(super) fn end_search(app: &mut App) -> Option<Cmd> {
+pub(super) fn end_search(app: &mut App) -> Vec<Cmd> {
     app.search.text.clear();
     search(app)
 }
 
-pub(super) fn search(app: &mut App) -> Option<Cmd> {
+pub(super) fn search(app: &mut App) -> Vec<Cmd> {
     let text = std::mem::take(&mut app.search.text);
     let waiting = app.tab == Tab::People || !text.trim().is_empty();
     app.search = Search { text, waiting, serial: app.search.serial + 1, ..Search::default() };
-    waiting.then(|| ask_people(app))
+    let rooms =
+        request::Rooms { pattern: &strings::pattern(&app.search.text), limit: FOUND_ROOMS_MAX, ..Default::default() };
+    let rooms = (waiting && app.tab != Tab::People)
+        .then(|| Cmd::Ask(Command::read(Request::Rooms(rooms)), Purpose::Rooms(app.search.serial)));
+    rooms.into_iter().chain(waiting.then(|| ask_people(app))).collect()
 }
 
 /// Input for Enter in the search field, once there is a row for it: the person with exactly that user name, or else the first.

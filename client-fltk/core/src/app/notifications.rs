@@ -87,12 +87,25 @@ pub fn level(app: &App, conversation: u64) -> NotifyLevel {
 
 /// Number of unread messages that may notify, for the title of the window and the icon of the app.
 pub fn unread_total(app: &App) -> u64 {
+    unread_without(app, None)
+}
+
+/// Text of the badge for what is unread outside the open conversation; `None` if nothing is.
+pub fn unread_badge(app: &App) -> Option<String> {
+    match unread_without(app, app.chat.as_ref().map(|chat| chat.id)) {
+        0 => None,
+        count @ ..100 => Some(count.to_string()),
+        _ => Some("99+".to_owned()),
+    }
+}
+
+fn unread_without(app: &App, except: Option<u64>) -> u64 {
     let count = |&id: &u64| match (app.model.unread(id).max(app.model.is_marked_unread(id).into()), level(app, id)) {
         (0, _) | (_, NotifyLevel::Nothing) => 0,
         (_, NotifyLevel::Mentions) => app.model.mention_count(id) as u64,
         (unread, NotifyLevel::All) => unread,
     };
-    app.model.conversations.keys().map(count).sum()
+    app.model.conversations.keys().filter(|&&id| Some(id) != except).map(count).sum()
 }
 
 /// What was already considered, and what is being shown.

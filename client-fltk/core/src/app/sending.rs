@@ -10,9 +10,11 @@ use wire::v2::Request;
 
 use super::chat::Composing;
 use super::{App, Cmd, Confirmation, Purpose, composer, files, messages, strings};
+use crate::admin::Setting;
 use crate::command::Command;
 use crate::mentions;
 use crate::model::{Delta, Outgoing, References, Target, Text, Write, WriteState};
+use crate::sanitize::isolated;
 
 /// Bytes in the composer, which is enough for 16 messages. A longer text belongs into a file.
 pub const FIELD_BYTES_MAX: usize = 16 * MESSAGE_TEXT_BYTES_MAX;
@@ -85,6 +87,7 @@ pub(super) fn send_ready(app: &mut App, conversation: u64) -> Vec<Cmd> {
     let mut cmds: Vec<_> = ready.into_iter().flat_map(|one| queue(app, one)).collect();
     // The draft is deleted after the message was queued. So the text may be on disk twice, but is never missing.
     keep_captions(app, conversation);
+    composer::record(app);
     cmds.extend(app.drafts.save());
     cmds
 }
@@ -188,10 +191,14 @@ pub(super) fn refused_edits(app: &mut App, deltas: &[Delta]) -> Vec<Cmd> {
     cmds
 }
 
-/// Asks whether a text that is too long for one message is to be sent in parts. It stays in the field until then.
-pub(super) fn ask_for_parts(app: &mut App, conversation: u64) {
+/// Asks whether a text that is too long for one message is to be sent as a file, or in parts where files are
+/// turned off. It stays in the field until then.
+pub(super) fn ask_about_long_text(app: &mut App, conversation: u64) {
     match app.chat.as_ref().filter(|chat| chat.id == conversation) {
         Some(chat) if chat.is_editing() => app.notice = Some(strings::EDIT_TOO_LONG.to_owned()),
+        Some(_) if app.policy.as_ref().is_some_and(|policy| policy.value(Setting::FileMaxMb) > 0) => {
+            app.open_prompt(Confirmation::AsFile)
+        }
         Some(_) => app.open_prompt(Confirmation::Parts(parts(app.drafts.of(conversation)).len())),
         None => {}
     }
@@ -207,25 +214,16 @@ pub(super) fn send_parts(app: &mut App, conversation: u64) -> Vec<Cmd> {
 
 /// Error of the last action, or else a hint about the text in the composer, or why a message was refused.
 pub fn notice(app: &App) -> Option<String> {
-    let draft = || long_draft(app.drafts.of(app.chat.as_ref()?.id));
+    let draft = || long_draft(app.drafts.of(app.chat.as_ref().filter(|_| app.prompt.is_none())?.id));
     // A refused message may stay for days, and must not hide who is typing.
     let refusal = || app.refusal().filter(|_| app.chat.as_ref().and_then(|chat| app.typing(chat.id)).is_none());
-    app.notice.clone().or_else(draft).or_else(refusal)
+    let absent = || Some(strings::not_in_room(&isolated(&app.model.name(app.chat.as_ref()?.absent?))));
+    app.notice.clone().or_else(|| messages::lost_target(app)).or_else(absent).or_else(draft).or_else(refusal)
 }
 
 /// Hint about a text in the field that is too long for one message.
 pub fn long_draft(text: &str) -> Option<String> {
-    (trimmed(text).len() > MESSAGE_TEXT_BYTES_MAX).then(|| {
-        let (kib, kib_max) = (trimmed(text).len().div_ceil(1024), MESSAGE_TEXT_BYTES_MAX / 1024);
-        let parts = parts(text).len();
-        strings::long_draft_hint(&kib, &kib_max, &parts)
-    })
-}
-
-/// Error about a text that does not fit into the field.
-pub(super) fn too_long(bytes: usize) -> String {
-    let (kib, kib_max) = (bytes.div_ceil(1024), FIELD_BYTES_MAX / 1024);
-    strings::paste_too_long(&kib, &kib_max)
+    (trimmed(text).len() > MESSAGE_TEXT_BYTES_MAX).then(|| strings::EDIT_TOO_LONG.to_owned())
 }
 
 /// Splits a text into messages at line breaks, or else between words, and never within a character.
@@ -296,7 +294,7 @@ mod tests {
         let line = format!("{}\n", "é".repeat(500));
         let text = line.repeat(200);
         update(&mut app, typed(&text), NOW);
-        assert!(long_draft(app.drafts.of(CHAT)).unwrap().contains("4 parts"));
+        assert!(long_draft(app.drafts.of(CHAT)).unwrap().contains("too long"));
         let cmds = update(&mut app, Msg::SendLong(CHAT), NOW);
         assert_eq!((sent(&cmds), &app.prompt), (Vec::new(), &Some(Confirmation::Parts(4))));
         // The text is still there if the user decides against it.

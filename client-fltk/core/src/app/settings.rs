@@ -16,6 +16,8 @@ pub enum Theme {
     Light,
     /// High contrast, mostly black and white.
     Contrast,
+    /// Dark or light, as the system is.
+    System,
 }
 
 impl Theme {
@@ -25,12 +27,13 @@ impl Theme {
             Self::Dark => "dark",
             Self::Light => "light",
             Self::Contrast => "contrast",
+            Self::System => "system",
         }
     }
 
     /// Parses a theme name. Unknown names give the dark theme.
     pub fn named(name: &str) -> Self {
-        let known = [Self::Light, Self::Contrast];
+        let known = [Self::Light, Self::Contrast, Self::System];
         known.into_iter().find(|theme| theme.name() == name.trim()).unwrap_or_default()
     }
 }
@@ -48,11 +51,18 @@ pub struct Settings {
     pub loss: Option<Lost>,
     /// Selected theme.
     pub theme: Theme,
+    /// Theme of the system.
+    pub(super) system_theme: Theme,
     /// How this device notifies.
     pub notifications: super::notifications::Preferences,
 }
 
 impl Settings {
+    /// The theme to draw with, which is never [`Theme::System`].
+    pub fn shown_theme(&self) -> Theme {
+        if self.theme == Theme::System { self.system_theme } else { self.theme }
+    }
+
     /// Text under a field, and whether it reports a success.
     pub fn under(&self, setting: Setting) -> Option<(bool, &str)> {
         self.result.as_ref().filter(|result| result.0 == setting).map(|(_, done, text)| (*done, text.as_str()))

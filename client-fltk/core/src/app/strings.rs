@@ -10,6 +10,7 @@ mod conversations;
 mod files;
 mod login;
 mod messaging;
+mod people;
 mod rooms;
 mod timeline;
 
@@ -24,6 +25,7 @@ pub use conversations::*;
 pub use files::*;
 pub use login::*;
 pub use messaging::*;
+pub use people::*;
 pub use rooms::*;
 pub use timeline::*;
 
@@ -102,9 +104,9 @@ pub fn until_midnight(now_ms: u64) -> u64 {
 /// Tooltip for the delivery status of a sent message.
 pub fn delivery(delivery: Delivery) -> &'static str {
     match delivery {
-        Delivery::Queued => "queued on this device",
-        Delivery::Stored => "stored by the servers",
-        Delivery::Delivered => "delivered to a device",
+        Delivery::Queued => "waiting to be sent",
+        Delivery::Stored => "sent",
+        Delivery::Delivered => "delivered",
         Delivery::Read => "read",
     }
 }
@@ -136,9 +138,7 @@ pub fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
             // Short interruptions are not shown.
             let outage = link.outage.as_ref().filter(|outage| now_ms.saturating_sub(outage.since_ms) >= GRACE_MS)?;
             let since = short(outage.since_ms, now_ms);
-            Some(format!(
-                "No connection since {since}, trying all servers. You can read and write; messages are queued and sent later."
-            ))
+            Some(format!("No connection since {since}. You can read and write; messages are sent when it is back."))
         }
     }
 }
@@ -157,12 +157,18 @@ pub fn server_problems(first: &str, others: u64) -> String {
 /// Button beside that banner.
 pub const PROBLEM_DETAILS: &str = "Details";
 
-/// Text under the user's own name, with the state of the connection.
+/// Text under the user's own name: their status, or what is wrong with the connection.
 pub fn status(model: &Model) -> String {
     let link = &model.link;
     match &link.state {
         LinkState::Online if link.stale => "cannot send".to_owned(),
-        LinkState::Online => "connected".to_owned(),
+        LinkState::Online => model
+            .people
+            .get(&model.me())
+            .map(|own| &*own.status)
+            .filter(|status| !status.is_empty())
+            .unwrap_or(ONLINE_LOWER)
+            .to_owned(),
         LinkState::Connecting { .. } => "connecting…".to_owned(),
         LinkState::Offline { .. } | LinkState::Stopped { .. } => "no connection".to_owned(),
         LinkState::Idle | LinkState::LogInNeeded { .. } => "not logged in".to_owned(),
@@ -226,7 +232,10 @@ pub fn device(device: &ListedDevice, now_ms: u64) -> (String, String) {
 
 /// Formats a failure as a sentence.
 pub fn failure(failure: &Failure) -> String {
-    sentence(&failure.to_string())
+    match failure {
+        Failure::Offline(_) => "This needs a connection.".to_owned(),
+        failure => sentence(&failure.to_string()),
+    }
 }
 
 /// Adds a capital letter and a full stop to a text.

@@ -263,7 +263,7 @@ fn sending_clears_the_draft_and_typing_is_rate_limited() {
     let expected = [
         &Command::Typing { conversation: CHAT, on: false },
         &Command::Write(Write::send(Target::Conversation(CHAT), "hello".into())),
-        &Command::Draft { conversation: CHAT, text: "".into() },
+        &Command::Draft { conversation: CHAT, draft: "".into() },
     ];
     assert_eq!(commands(&cmds), expected);
     assert!(!cmds.iter().any(|cmd| matches!(cmd, Cmd::Write { .. })), "the field is of the next message already");
@@ -284,7 +284,7 @@ fn text_typed_during_a_switch_stays_a_draft_of_its_conversation() {
 
 fn drafts(cmds: &[Cmd]) -> Vec<&str> {
     let texts = commands(cmds).into_iter().filter_map(|one| match one {
-        Command::Draft { conversation: CHAT, text } => Some(&**text),
+        Command::Draft { conversation: CHAT, draft } => Some(&*draft.text),
         _ => None,
     });
     texts.collect()
@@ -293,12 +293,12 @@ fn drafts(cmds: &[Cmd]) -> Vec<&str> {
 #[test]
 fn opening_a_conversation_restores_its_draft() {
     let mut model = Model::default();
-    model.apply_all(&[empty(CHAT), Delta::Draft { conversation: CHAT, text: "half".into() }]);
+    model.apply_all(&[empty(CHAT), Delta::Draft { conversation: CHAT, draft: "half".into() }]);
     let mut app = started(model);
     assert!(update(&mut app, Msg::Open(CHAT), NOW).contains(&written("half")));
     // A draft that the driver reports is older than what was typed since.
     update(&mut app, typed("half a"), NOW);
-    receive(&mut app, vec![Delta::Draft { conversation: CHAT, text: "half".into() }]);
+    receive(&mut app, vec![Delta::Draft { conversation: CHAT, draft: "half".into() }]);
     update(&mut app, Msg::Back, NOW);
     assert!(update(&mut app, Msg::Open(CHAT), NOW).contains(&written("half a")));
 }
@@ -307,7 +307,7 @@ fn opening_a_conversation_restores_its_draft() {
 fn draft_of_another_tab_is_shown_but_an_echo_is_not() {
     let mut app = opened(1);
     let stored = |app: &mut App, text: &str| {
-        update(app, Msg::Changed(vec![Delta::Draft { conversation: CHAT, text: text.into() }]), NOW)
+        update(app, Msg::Changed(vec![Delta::Draft { conversation: CHAT, draft: text.into() }]), NOW)
             .contains(&written(text))
     };
     for text in ["a", "ab"] {
@@ -515,7 +515,7 @@ fn refused_message_can_be_edited() {
     // The text goes after the one that was begun. It is a draft before the message is given up.
     update(&mut app, typed("well"), NOW);
     let cmds = update(&mut app, Msg::Rewrite(3), NOW);
-    let draft = Command::Draft { conversation: CHAT, text: "well\nno".into() };
+    let draft = Command::Draft { conversation: CHAT, draft: "well\nno".into() };
     assert_eq!(commands(&cmds), [&draft, &Command::Discard { key: 3 }]);
     assert!(cmds.contains(&written("well\nno")));
 }

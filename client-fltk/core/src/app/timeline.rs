@@ -55,7 +55,12 @@ pub fn subtitle(app: &App, conversation: u64) -> String {
         NotifyLevel::Mentions => strings::MENTIONS_ONLY_LOWER,
         NotifyLevel::Nothing => strings::MUTED_LOWER,
     };
-    strings::dotted([&*name, &app.presence(conversation), level])
+    strings::dotted([
+        &*name,
+        &app.presence(conversation),
+        app.peer(conversation).map_or("", |peer| app.model.status(peer)),
+        level,
+    ])
 }
 
 /// Title in selection mode.

@@ -9,13 +9,14 @@ use super::chat::{Composing, Missing};
 use super::chat::{PAGE, RowId};
 use super::composer;
 use super::messages;
-use super::navigation::{ask_people, close_chat, end_search, jump, open, poll_submitted, search, uncover};
+use super::navigation::{ask_people, end_search, jump, open, poll_submitted, search, uncover};
 use super::panel::admin::AdminScreen;
 use super::panel::state::{Input, Scope, Screen};
 use super::panel::update::{self as panel};
+use super::route::{back, show_tab};
 use super::{
     App, Chat, Cmd, Confirmation, Drafts, Msg, Page, Purpose, Search, Settings, TYPING_REPEAT_MS, Tab, Top, completion,
-    conversations, files, login, notifications, rooms, sending, settings, strings,
+    conversations, files, login, notifications, rooms, route, sending, settings, strings,
 };
 use crate::command::{Command, Password};
 use crate::model::{Delta, LinkState, Message, MessageSource, Model, Role, Summary, Write, is_orphaned};
@@ -49,10 +50,12 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         let screen = AdminScreen::PasswordReset(std::mem::take(&mut app.model.reset_ms));
         cmds.extend(panel::input(app, Input::Show(screen.into())));
     }
+    cmds.extend(files::release_unused(app));
+    composer::record(app);
+    cmds.extend(completion::check_members(app));
     if app.chat.as_ref().map(|chat| chat.id) != before {
         cmds.extend(app.drafts.save());
     }
-    cmds.extend(files::release_unused(app));
     cmds.extend(app.drafts.save_due(now_ms));
     cmds.extend(app.report_count.poll(&app.model, now_ms));
     cmds.extend(app.alerts.poll(&app.model, now_ms));
@@ -60,6 +63,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     let is_other_view = std::mem::replace(&mut app.viewed, viewed) != viewed;
     if is_other_view {
         cmds.push(Cmd::Ask(Command::View(viewed), Purpose::Nothing));
+        cmds.extend(viewed.map(completion::ask_members));
     }
     if is_model_change || is_listing || is_other_view || app.page() != page {
         watch(app, &mut cmds);
@@ -76,7 +80,8 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
         app.wants_attention = !app.has_focus;
         cmds.push(Cmd::Attention(app.wants_attention));
     }
-    if let Some(chosen) = poll_submitted(app).or_else(|| login::poll_invitation(app)) {
+    if let Some(chosen) = poll_submitted(app).or_else(|| login::poll_invitation(app)).or_else(|| route::poll_link(app))
+    {
         cmds.extend(update(app, chosen, now_ms));
     }
     cmds
@@ -139,6 +144,19 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
         Msg::Escape if app.on_top() == Some(Top::Chat) => {}
         Msg::Escape => cmds.extend(back(app)),
         Msg::Uncover => uncover(app),
+        Msg::Navigate(route) => cmds.extend(route::navigate(app, *route)),
+        Msg::MarkRead(ids) => cmds.extend(ids.into_iter().flat_map(|id| conversations::mark_read(&app.model, id))),
+        Msg::MarkUnread(id) => cmds.push(put_away(app, id, Command::mark_unread(id, true, app.model.me()))),
+        Msg::Hide(id) => {
+            cmds.extend(conversations::mark_read(&app.model, id));
+            cmds.push(put_away(app, id, Command::hide(id, true)));
+        }
+        Msg::Insert(text) => {
+            app.panel.close();
+            cmds.push(Cmd::Insert(text));
+        }
+        Msg::SystemTheme(theme) => app.settings.system_theme = theme,
+        Msg::Notice(text) => app.notice = Some(text),
         Msg::Panel(input) => cmds.extend(panel::input(app, input)),
         Msg::Files(input) => cmds.extend(files::update(app, input)),
         Msg::Find => {
@@ -151,6 +169,9 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
         Msg::Reconnect => cmds.push(Cmd::Ask(Command::ConnectNow, Purpose::Nothing)),
         Msg::FailedLoginsSeen => app.model.failed_logins = 0,
         Msg::Copy(text) => cmds.push(Cmd::Copy(text)),
+        Msg::OpenUrl(address) if let Some(place) = route::linked(app, &address) => {
+            cmds.extend(route::follow(app, place))
+        }
         Msg::OpenUrl(address) => cmds.push(Cmd::OpenUrl(address)),
         Msg::Nickname(nickname) => settings::set_nickname(app, &nickname, cmds),
         Msg::ViewLimit(text) => settings::set_view_limit(app, &text, cmds),
@@ -170,14 +191,20 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
             app.settings.notifications = preferences;
             cmds.push(Cmd::SaveNotifications(preferences));
         }
-        Msg::Reply(number) => cmds.extend(composer::switch(app, Composing::Reply(number))),
+        Msg::Reply(number) => {
+            // The list of replies may cover the composer.
+            if !app.is_wide {
+                app.panel.close();
+            }
+            cmds.extend(composer::switch(app, Composing::Reply(number)));
+        }
         Msg::Edit(number) => cmds.extend(composer::edit(app, number)),
         Msg::CancelComposing => cmds.extend(composer::switch(app, Composing::New)),
         Msg::StepCompletion(rows) => completion::step(app, rows),
         Msg::Complete(index) => cmds.extend(completion::choose(app, index).into_iter().flatten()),
         Msg::React { number, emoji } => {
             cmds.extend(messages::toggle_reaction(app, number, &emoji));
-            if let Some(Screen::React(..)) = app.panel.screen() {
+            if let Some(Screen::Emoji(..)) = app.panel.screen() {
                 cmds.extend(panel::input(app, Input::Close));
             }
         }
@@ -191,8 +218,8 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
         }
         Msg::Confirm => cmds.extend(confirm(app)),
         Msg::Send { conversation, text } => cmds.extend(sending::send(app, conversation, &text)),
-        Msg::SendLong(conversation) => sending::ask_for_parts(app, conversation),
-        Msg::TooLong { bytes } => app.notice = Some(sending::too_long(bytes)),
+        Msg::SendLong(conversation) => sending::ask_about_long_text(app, conversation),
+        Msg::TooLong => app.notice = Some(strings::PASTE_TOO_LONG.to_owned()),
         Msg::Left => cmds.extend(app.drafts.save()),
         Msg::Typed { conversation, text, caret } => cmds.extend(typed(app, conversation, &text, caret)),
         msg => cmds.extend(in_chat(app, msg)),
@@ -201,7 +228,7 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
 
 /// Takes the model of a driver that has started.
 fn started(app: &mut App, model: Model, cmds: &mut Vec<Cmd>) {
-    let was_editing = app.chat.as_ref().is_some_and(Chat::is_editing);
+    let shown = composer::text(app).to_owned();
     app.drafts.load(model.drafts.clone());
     app.model = model;
     app.is_started = true;
@@ -209,8 +236,13 @@ fn started(app: &mut App, model: Model, cmds: &mut Vec<Cmd>) {
     let open = app.chat.as_ref().map(|chat| chat.id).filter(|id| app.model.conversations.contains_key(id));
     app.chat = open.map(|id| Chat::open(&app.model, id));
     cmds.extend(open.map(|_| Cmd::ShowChat));
-    // The composer may hold an edit, which has ended.
-    cmds.extend(open.filter(|_| was_editing).map(|id| Cmd::Write { conversation: id, text: app.drafts.of(id).into() }));
+    for id in BTreeSet::from_iter(app.model.drafts.keys().copied().chain(open)) {
+        composer::restore(app, id);
+    }
+    cmds.extend(
+        open.filter(|_| composer::text(app) != shown)
+            .map(|id| Cmd::Write { conversation: id, text: composer::text(app).into() }),
+    );
     // A new driver knows neither.
     (app.watched, app.viewed) = (Vec::new(), None);
     app.server = None;
@@ -228,6 +260,7 @@ fn model_changed(app: &mut App, deltas: &[Delta], cmds: &mut Vec<Cmd>) {
     cmds.extend(sending::refused_edits(app, deltas));
     changed(app, deltas);
     panel::search::changed(app, deltas);
+    cmds.extend(files::cancel_evicted(app, deltas));
     let mut notifier = std::mem::take(&mut app.notifier);
     cmds.extend(notifier.changed(app, deltas));
     app.notifier = notifier;
@@ -235,7 +268,7 @@ fn model_changed(app: &mut App, deltas: &[Delta], cmds: &mut Vec<Cmd>) {
     if is_back {
         cmds.extend(ask_again(app));
     }
-    let is_outdated = is_back || membership(app) != membership_before;
+    let is_outdated = is_back || membership(app) != membership_before || panel::search::is_list_outdated(app, deltas);
     cmds.extend(panel::changed(app, is_outdated));
 }
 
@@ -249,20 +282,12 @@ fn connect(app: &mut App, link: String, cmds: &mut Vec<Cmd>) {
     cmds.push(Cmd::Connect(link));
 }
 
-fn show_tab(app: &mut App, tab: Tab, cmds: &mut Vec<Cmd>) {
-    app.tab = tab;
-    app.panel.close();
-    app.search.text.clear();
-    if tab == Tab::Settings {
-        app.settings.result = None;
-        app.settings.loss = None;
-        cmds.push(Cmd::Ask(Command::devices(), Purpose::Devices));
-        cmds.extend([Cmd::ClearSettings, panel::admin::ask_policy()]);
-    } else {
-        cmds.extend(search(app));
-        // What is typed next is a name, and not a message to the open conversation.
-        cmds.push(Cmd::OfferSearch);
+/// Closes a conversation if it is open, and sends a write that opening it would undo.
+fn put_away(app: &mut App, id: u64, write: Command) -> Cmd {
+    if app.chat.as_ref().is_some_and(|chat| chat.id == id) {
+        uncover(app);
     }
+    Cmd::Ask(write, Purpose::ReportFailure)
 }
 
 /// Opens the conversation `step` rows further down the list.
@@ -300,11 +325,13 @@ fn membership(app: &App) -> Option<(u64, Role, Option<u64>)> {
 fn adopt_drafts(app: &mut App, deltas: &[Delta]) -> Option<Cmd> {
     let mut shown = None;
     for delta in deltas {
-        if let &Delta::Draft { conversation, ref text } = delta
-            && app.drafts.adopt(conversation, text)
-            && app.chat.as_ref().is_some_and(|chat| chat.id == conversation && !chat.is_editing())
+        if let &Delta::Draft { conversation, ref draft } = delta
+            && app.drafts.adopt(conversation, draft)
         {
-            shown = Some(Cmd::Write { conversation, text: text.to_string() });
+            composer::restore(app, conversation);
+            if app.chat.as_ref().is_some_and(|chat| chat.id == conversation) {
+                shown = Some(Cmd::Write { conversation, text: composer::text(app).to_owned() });
+            }
         }
     }
     shown
@@ -344,17 +371,23 @@ fn changed(app: &mut App, deltas: &[Delta]) {
         app.drafts = Drafts::default();
         app.submitted.clear();
         app.unfinished.clear();
+        app.positions.clear();
         app.tab = Tab::Chats;
         app.prompt = None;
         app.search = Search::default();
         app.panel.codes.clear();
-        app.settings =
-            Settings { theme: app.settings.theme, notifications: app.settings.notifications, ..Settings::default() };
+        app.settings = Settings {
+            theme: app.settings.theme,
+            system_theme: app.settings.system_theme,
+            notifications: app.settings.notifications,
+            ..Settings::default()
+        };
         app.panel.searched.clear();
     }
     let was_orphaned = deltas.iter().any(|delta| matches!(delta, Delta::OrphanHistory));
     if was_orphaned {
         app.unfinished.clear();
+        app.positions.clear();
         // Their ids may now mean other conversations. The captions are in the drafts on disk.
         app.submitted.clear();
         app.drafts.forget_captions();
@@ -407,25 +440,6 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
     Some(Cmd::Ask(command, Purpose::Login))
 }
 
-/// Leaves the part of the window that is on top.
-fn back(app: &mut App) -> Vec<Cmd> {
-    match app.on_top() {
-        Some(Top::Viewer) => app.files.viewed = None,
-        Some(Top::Confirmation) => app.prompt = None,
-        Some(Top::Notice) => app.notice = None,
-        Some(Top::Server) => app.server = None,
-        Some(Top::Selecting) => app.chat.iter_mut().for_each(Chat::end_selection),
-        Some(Top::Completion) => app.chat.iter_mut().for_each(|chat| chat.completion = None),
-        Some(Top::Composing) => return composer::switch(app, Composing::New),
-        Some(Top::Search) => return end_search(app).into_iter().collect(),
-        Some(Top::Panel) => return panel::input(app, Input::Back),
-        Some(Top::Settings) => app.tab = Tab::Chats,
-        Some(Top::Chat) => close_chat(app),
-        None => {}
-    }
-    Vec::new()
-}
-
 /// Repeats requests for what is on the screen, if they failed without a connection.
 fn ask_again(app: &mut App) -> Vec<Cmd> {
     let mut cmds = vec![panel::admin::ask_policy(), login::ask_about()];
@@ -461,7 +475,11 @@ fn in_chat(app: &mut App, msg: Msg) -> Vec<Cmd> {
             return vec![fetch(chat, 0), Cmd::ShowNewest];
         }
         Msg::Newest => return vec![Cmd::ShowNewest],
-        Msg::Expand(number) => _ = chat.expanded.insert(number),
+        Msg::Expand(number) => {
+            let is_long = messages::show_more(app, RowId::Message(number)).is_some();
+            app.chat.iter_mut().for_each(|chat| _ = chat.expanded.insert(number));
+            return Vec::from_iter(is_long.then_some(Cmd::ShowMessage(number)));
+        }
         Msg::FirstNew => return vec![Cmd::ShowNew],
         Msg::StartSelection(first) => {
             chat.selecting = true;
@@ -534,7 +552,7 @@ fn fetch(chat: &mut Chat, before: u64) -> Cmd {
 
 fn confirm(app: &mut App) -> Vec<Cmd> {
     // Parts of a text destroy nothing, so they may be sent as fast as somebody types.
-    let destroys = !matches!(app.prompt, Some(Confirmation::Parts(_)));
+    let destroys = !matches!(app.prompt, Some(Confirmation::Parts(_) | Confirmation::AsFile));
     if destroys && app.is_too_soon() {
         return Vec::new();
     }
@@ -548,6 +566,7 @@ fn confirm(app: &mut App) -> Vec<Cmd> {
         Confirmation::Clear(upto) => Command::clear(conversation, upto),
         Confirmation::RemoveRoom { .. } => Command::RemoveRoom { conversation },
         Confirmation::LogOut { .. } => return vec![Cmd::Ask(Command::LogOut, Purpose::ReportFailure)],
+        Confirmation::AsFile => return files::attach_text(app, conversation),
         Confirmation::Parts(_) => return sending::send_parts(app, conversation),
     };
     vec![Cmd::Ask(command, Purpose::ReportFailure)]
@@ -565,7 +584,7 @@ fn typed(app: &mut App, conversation: u64, text: &str, caret: usize) -> Vec<Cmd>
     composer::set_text(app, text);
     // A late answer must not take the user away in mid-sentence.
     app.search.is_submitted = false;
-    let mut cmds = Vec::from_iter(completion::typed(app, text, caret));
+    let mut cmds = completion::typed(app, text, caret);
     // The list looks up a name that is being typed, but not those that were pasted.
     if has_new_mention && !text[..text.floor_char_boundary(caret)].ends_with('@') && rooms::open(app).is_some() {
         cmds.extend(crate::mentions::lookups(conversation, text).map(|lookup| Cmd::Ask(lookup, Purpose::Nothing)));

@@ -68,7 +68,7 @@ impl Engine {
             }
             // It was under way when the others were erased.
             Command::Draft { .. } if self.local.model.is_revoked() => {}
-            Command::Draft { conversation, text } => self.local.change(Delta::Draft { conversation, text }),
+            Command::Draft { conversation, draft } => self.local.change(Delta::Draft { conversation, draft }),
             Command::Typing { conversation, on } => {
                 // Typing notifications are ephemeral, so they are dropped while disconnected.
                 if self.wire.has_capacity() && !is_orphaned(conversation) {
@@ -207,6 +207,11 @@ impl Engine {
     /// Keys of the uploads in the outbox, whose bytes the program must keep.
     pub fn upload_keys(&self) -> impl Iterator<Item = u64> {
         self.local.model.outbox.values().flat_map(|outgoing| outgoing.write.uploads()).map(|blob| blob.key)
+    }
+
+    /// Keys of the bytes that drafts hold. The program that shows a draft releases them.
+    pub fn draft_keys(&self) -> impl Iterator<Item = u64> {
+        self.local.model.drafts.values().flat_map(|draft| &draft.state.files).flat_map(|(file, _)| file.keys())
     }
 
     // ---- sync --------------------------------------------------------------------------------------------------

@@ -141,6 +141,24 @@ impl Formatted {
         true
     }
 
+    /// Replaces the name in each mention for which `name_of` has one.
+    pub fn rename_mentions<'n>(&mut self, name_of: impl Fn(u64) -> Option<&'n str>) {
+        for index in 0..self.spans.len() {
+            let (Range { start, end }, Style { kind: SpanKind::Mention(user), .. }) = self.spans[index] else {
+                continue;
+            };
+            let Some(name) = name_of(user) else { continue };
+            self.text.replace_range(start + 1..end, name);
+            let ranges = self.spans[index..]
+                .iter_mut()
+                .map(|(range, _)| range)
+                .chain(self.blocks.iter_mut().map(|block| &mut block.range));
+            for at in ranges.flat_map(|range| [&mut range.start, &mut range.end]).filter(|at| **at >= end) {
+                *at = *at - end + start + 1 + name.len();
+            }
+        }
+    }
+
     /// Marks each `@` that begins a word and is followed by one of `names`, outside code and links. The longest name
     /// wins, and the case of ASCII letters makes no difference. Returns the ids of those who were found.
     pub fn mark_mentions(&mut self, names: &[(u64, &str)]) -> Vec<u64> {

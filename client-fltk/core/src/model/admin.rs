@@ -52,18 +52,39 @@ impl Model {
         self.room(conversation).is_some() && self.is_blocked(message.sender)
     }
 
+    /// The status line of a person. That of a blocked one is not shown.
+    #[must_use]
+    pub fn status<'p>(&self, person: &'p super::Person) -> &'p str {
+        if self.is_blocked(person.user) { "" } else { &person.status }
+    }
+
+    /// Addresses of the nodes. A browser may depend on the first, so that is of one that is known to run.
+    fn addresses(&self) -> Vec<Address> {
+        let (running, others): (Vec<_>, Vec<_>) = self.nodes.iter().partition(|node| node.name == self.link.node);
+        running.iter().chain(&others).filter_map(|node| node.address.parse().ok()).collect()
+    }
+
+    /// Where browsers reach the cluster; `None` until a node has answered.
+    #[must_use]
+    pub fn origin(&self) -> Option<Origin> {
+        self.link.origin.clone().or_else(|| {
+            // An administrator who sits at a server may be connected to an address that means nothing elsewhere.
+            let known = self.link.address.parse().into_iter().chain(self.addresses());
+            known.min_by_key(Address::is_loopback).map(|address| Origin { is_https: !address.is_loopback(), address })
+        })
+    }
+
+    /// The URL of a conversation, or of a message in it.
+    #[must_use]
+    pub fn url(&self, conversation: u64, number: Option<u64>) -> String {
+        self.origin().map(|origin| origin.to_string()).unwrap_or_default()
+            + &crate::link::path_of((conversation, number))
+    }
+
     /// Makes the link with which somebody else uses a code. It has no address until a node has answered.
     #[must_use]
     pub fn share_link(&self, code: &Secret) -> WebLink {
-        // A browser may depend on the first address, so that is of a node that is known to run.
-        let (running, others): (Vec<_>, Vec<_>) = self.nodes.iter().partition(|node| node.name == self.link.node);
-        let mut nodes: Vec<Address> =
-            running.iter().chain(&others).filter_map(|node| node.address.parse().ok()).collect();
-        let origin = self.link.origin.clone().or_else(|| {
-            // An administrator who sits at a server may be connected to an address that means nothing elsewhere.
-            let known = self.link.address.parse().into_iter().chain(nodes.iter().cloned());
-            known.min_by_key(Address::is_loopback).map(|address| Origin { is_https: !address.is_loopback(), address })
-        });
+        let (origin, mut nodes) = (self.origin(), self.addresses());
         let is_node = self.link.origin.as_ref().is_none_or(|origin| nodes.contains(&origin.address));
         nodes.truncate(if is_node { 0 } else { LINK_ADDRESSES_MAX });
         WebLink { origin, needs_root: self.link.needs_root, nodes, pin: self.link.pin, code: code.clone() }
@@ -72,7 +93,7 @@ impl Model {
     /// The URL of the webhook with this code. Its path works on every node.
     #[must_use]
     pub fn webhook_url(&self, code: &Secret) -> String {
-        let origin = self.share_link(code).origin.map(|origin| origin.to_string()).unwrap_or_default();
+        let origin = self.origin().map(|origin| origin.to_string()).unwrap_or_default();
         format!("{origin}/hooks/{}", code.as_str())
     }
 }

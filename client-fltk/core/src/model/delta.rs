@@ -6,9 +6,9 @@ use wire::v2::Event;
 use wire::v2::room::Role;
 use wire::v2::{item, reply};
 
+use super::Draft;
 use super::{
-    Account, Link, Message, Node, Outgoing, Person, Receipts, Record, Revision, RoomChange, RoomSettings, Text,
-    WriteState,
+    Account, Link, Message, Node, Outgoing, Person, Receipts, Record, Revision, RoomChange, RoomSettings, WriteState,
 };
 
 /// How a message reached this device.
@@ -206,8 +206,8 @@ pub enum Delta {
     Draft {
         /// Id of the conversation.
         conversation: u64,
-        /// Text of the draft.
-        text: Text,
+        /// The draft.
+        draft: Draft,
     },
     /// Replaces the state of the connection.
     Link(Link),

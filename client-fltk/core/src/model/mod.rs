@@ -27,7 +27,8 @@
 mod admin;
 pub mod conversation;
 pub mod delta;
-pub mod file;
+pub mod draft;
+mod file;
 pub mod hash;
 pub mod item;
 pub mod link;
@@ -44,6 +45,7 @@ pub(crate) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use self::draft::{Composing, Draft, DraftState, Prepared};
 pub use admin::{BLOCKED_MESSAGE, reset_warning};
 pub use conversation::{Conversation, Delivery};
 pub use delta::{Delta, MessageSource, Summary};
@@ -77,7 +79,7 @@ pub struct Model {
     /// Writes of this device that are not finished, by their key.
     pub outbox: BTreeMap<u64, Outgoing>,
     /// Drafts, by conversation.
-    pub drafts: BTreeMap<u64, Text>,
+    pub drafts: BTreeMap<u64, Draft>,
     /// Change number up to which this device knows everything.
     pub cursor: u64,
     /// True once this device has caught up, so that the node pushes every new change.
@@ -343,8 +345,8 @@ impl Model {
             Delta::Queued(outgoing) => _ = self.outbox.insert(outgoing.key, outgoing.clone()),
             Delta::WriteState { key, seq, state } => self.write_state(*key, *seq, state),
             Delta::Dropped { key } => _ = self.outbox.remove(key),
-            Delta::Draft { conversation, text } if text.is_empty() => _ = self.drafts.remove(conversation),
-            Delta::Draft { conversation, text } => _ = self.drafts.insert(*conversation, text.clone()),
+            Delta::Draft { conversation, draft } if *draft == Draft::default() => _ = self.drafts.remove(conversation),
+            Delta::Draft { conversation, draft } => _ = self.drafts.insert(*conversation, draft.clone()),
             Delta::Link(link) => {
                 // Presence and typing came over a connection that is gone.
                 if !matches!(link.state, LinkState::Online) {

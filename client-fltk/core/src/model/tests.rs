@@ -304,7 +304,7 @@ fn events_advance_the_cursor_and_resync_orphans_history() {
     let pushed = item::Message { id: 5, conversation: CHAT, number: 1, sender: BO, text: "x", ..Default::default() };
     model.apply_all(&of_event(&Event::Message(pushed), 0));
     assert_eq!((model.cursor, model.unread(CHAT)), (5, 1));
-    model.apply(&Delta::Draft { conversation: CHAT, text: "begun".into() });
+    model.apply(&Delta::Draft { conversation: CHAT, draft: "begun".into() });
     let summary = item::Conversation { conversation: 8, last_number: 2, ..Default::default() };
     let changes = reply::Changes { conversations: vec![summary], cursor: 3, resync: true, ..Default::default() };
     model.apply_all(&of_changes(&changes));
@@ -337,7 +337,7 @@ fn hash_covers_only_replicated_state() {
     // Another device never held the deleted message, and has its own draft and presence.
     let mut other = model();
     other.apply_all(&[streamed(2, ME), Delta::Conversation(summary(&[ME, BO], 2, 0))]);
-    other.apply(&Delta::Draft { conversation: CHAT, text: "begun".into() });
+    other.apply(&Delta::Draft { conversation: CHAT, draft: "begun".into() });
     other.apply(&Delta::Presence { user: BO, online: true });
     assert_eq!(one.hash(), other.hash());
     for delta in

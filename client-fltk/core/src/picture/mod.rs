@@ -8,12 +8,15 @@ use image::codecs::jpeg::JpegEncoder;
 use image::metadata::Orientation;
 use image::{DynamicImage, ImageDecoder as _, ImageEncoder as _, ImageFormat, ImageReader, RgbImage};
 use moxcms::{ColorProfile, Layout, TransformOptions};
-use wire::limits::FILE_PREVIEW_BYTES_MAX;
+use wire::limits::{AVATAR_BYTES_MAX, FILE_PREVIEW_BYTES_MAX};
 
-use crate::files::{PREVIEW_PIXELS_MAX, PREVIEW_SIDE};
+use crate::files::{PHOTO_PIXELS_MAX, PREVIEW_PIXELS_MAX, PREVIEW_SIDE};
 
-/// JPEG qualities that are tried for a preview until it is small enough.
-const PREVIEW_QUALITIES: [u8; 4] = [80, 60, 35, 10];
+/// Pixels on a side of the picture of a person or a room.
+const AVATAR_SIDE: u32 = 160;
+
+/// JPEG qualities that are tried until a picture is small enough.
+const QUALITIES: [u8; 4] = [80, 60, 35, 10];
 
 /// Bytes of the largest colour profile that is applied, or copied into a preview. Those of cameras have a few kB.
 const PROFILE_BYTES_MAX: usize = 64 << 10;
@@ -64,13 +67,35 @@ impl Picture {
     #[must_use]
     pub fn preview(&self) -> Option<(Vec<u8>, (u32, u32))> {
         let Decoded { pixels, profile, full_size } = without_panic(|| self.decode(PREVIEW_SIDE))?;
-        PREVIEW_QUALITIES.into_iter().find_map(|quality| {
-            let mut bytes = Vec::new();
-            let mut encoder = JpegEncoder::new_with_quality(&mut bytes, quality);
-            encoder.set_icc_profile(profile.clone().unwrap_or_default()).ok()?;
-            encoder.encode_image(&pixels).ok()?;
-            (bytes.len() as u64 <= FILE_PREVIEW_BYTES_MAX).then_some((bytes, full_size))
-        })
+        Some((encode(&pixels, profile, FILE_PREVIEW_BYTES_MAX as usize)?, full_size))
+    }
+
+    /// A JPEG of `full_size`, scaled down to [`PHOTO_PIXELS_MAX`], with its new size. `None` if it is to be sent as it is.
+    #[must_use]
+    pub fn scaled(&self, (width, height): (u32, u32)) -> Option<(Vec<u8>, (u32, u32))> {
+        let scale = (PHOTO_PIXELS_MAX as f64 / (f64::from(width) * f64::from(height))).sqrt();
+        let side = (self.format == ImageFormat::Jpeg && scale < 1.0)
+            .then(|| (f64::from(width.max(height)) * scale).round() as u32)?;
+        let Decoded { pixels, profile, .. } = without_panic(|| self.decode(side))?;
+        Some((
+            encode(&pixels, profile, usize::MAX).filter(|bytes| bytes.len() < self.bytes.len())?,
+            pixels.dimensions(),
+        ))
+    }
+
+    /// Crops the middle square, as a JPEG of at most [`AVATAR_BYTES_MAX`]. `None` if it cannot be decoded.
+    #[must_use]
+    pub fn avatar(&self) -> Option<Vec<u8>> {
+        let whole = self.render(4 * AVATAR_SIDE)?;
+        let side = whole.width().min(whole.height());
+        let square = RgbImage::from_fn(side, side, |x, y| {
+            whole[(x + (whole.width() - side) / 2, y + (whole.height() - side) / 2)]
+        });
+        encode(
+            &image::imageops::thumbnail(&square, side.min(AVATAR_SIDE), side.min(AVATAR_SIDE)),
+            None,
+            AVATAR_BYTES_MAX,
+        )
     }
 
     /// The first frame for a screen: upright, opaque, in sRGB, and at most `side_max` pixels wide and high. `None` if it
@@ -107,6 +132,17 @@ impl Picture {
         let full_size = if orientation.to_exif() > 4 { (height, width) } else { (width, height) };
         Some(Decoded { pixels: on_white(upright), profile, full_size })
     }
+}
+
+/// A JPEG in the best quality that fits `bytes_max`.
+fn encode(pixels: &RgbImage, profile: Option<Vec<u8>>, bytes_max: usize) -> Option<Vec<u8>> {
+    QUALITIES.into_iter().find_map(|quality| {
+        let mut bytes = Vec::new();
+        let mut encoder = JpegEncoder::new_with_quality(&mut bytes, quality);
+        encoder.set_icc_profile(profile.clone().unwrap_or_default()).ok()?;
+        encoder.encode_image(pixels).ok()?;
+        (bytes.len() <= bytes_max).then_some(bytes)
+    })
 }
 
 /// Treats a bug in a library like a damaged file. WebAssembly cannot unwind, but there only the user's own files are decoded.

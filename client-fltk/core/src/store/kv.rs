@@ -12,7 +12,7 @@
 //! | `data/message/ID/NUMBER` | a [`Message`]; the number's bits are inverted, so that the newest comes first |
 //! | `data/record/KEY/TABLE` | a [`Record`] |
 //! | `data/outbox/KEY` | an [`Outgoing`] |
-//! | `data/draft/ID` | the id and the text |
+//! | `data/draft/ID` | the id and the [`Draft`] |
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 use super::{Batch, Contents, Touched};
 use crate::link::Address;
 use crate::model::orphaned::next_range;
-use crate::model::{Account, Conversation, Message, Model, Outgoing, Person, Record, Text, is_orphaned};
+use crate::model::{Account, Conversation, Draft, Message, Model, Outgoing, Person, Record, is_orphaned};
 
 /// Version of the rows. Raise it when a build would misread them or lose a part. Lower ones are of pre-release builds.
 pub const FORMAT: u32 = 9;
@@ -138,7 +138,7 @@ pub async fn load<T: Transaction>(from: &T) -> Result<Contents, T::Error> {
     let (head, conversations) = (read_one(from, HEAD), read_table::<Conversation, _>(from, CONVERSATIONS));
     let (identity, people) = (read_one(from, IDENTITY), read_table::<Person, _>(from, PEOPLE));
     let (records, outbox) = (read_table(from, RECORDS), read_table::<Outgoing, _>(from, OUTBOX));
-    let (drafts, addresses) = (read_table::<(u64, Text), _>(from, DRAFTS), load_addresses(from));
+    let (drafts, addresses) = (read_table::<(u64, Draft), _>(from, DRAFTS), load_addresses(from));
     let Head { account, cursor } = head.await?.unwrap_or_default();
     let mut model = Model::default();
     (model.account, model.cursor) = (account, cursor);

@@ -16,7 +16,7 @@ use crate::limits::{MEMORY_MESSAGES_MAX, TAIL_MESSAGES};
 use crate::link::Pin;
 use crate::model::{
     Account, Delta, Message, MessageSource, Model, Notice, Outgoing, Person, Receipts, Record, Refusal, Revision, Role,
-    RoomSettings, Summary, Target, Text, Write, WriteState,
+    RoomSettings, Summary, Target, Write, WriteState,
 };
 
 const ME: u64 = 1;
@@ -236,7 +236,7 @@ async fn refused_message_stays_with_its_orphaned_room_after_a_restart<S: Subject
 
 async fn deleted_room_leaves_nothing_on_disk<S: Subject>() {
     let mut db = Db::<S>::new().await;
-    let draft = Delta::Draft { conversation: 3, text: "begun".into() };
+    let draft = Delta::Draft { conversation: 3, draft: "begun".into() };
     db.commit(&[account(), Delta::Conversation(room(3, Role::Owner, 0, 0)), message(3, 1, 2, 0), draft]).await;
     db.commit(&[Delta::Conversation(Summary { gone: true, ..room(3, Role::Out, 0, 0) })]).await;
     assert_eq!(db.page(3, 0, 9).await, []);
@@ -247,7 +247,7 @@ async fn deleted_room_keeps_its_unsent_message_until_it_is_removed<S: Subject>()
     let mut db = Db::<S>::new().await;
     let write = Write::send(Target::Conversation(3), "x".into());
     let queued = Delta::Queued(Outgoing { key: 1, seq: 0, write, created_ms: 5, state: WriteState::Queued });
-    let draft = Delta::Draft { conversation: 3, text: "begun".into() };
+    let draft = Delta::Draft { conversation: 3, draft: "begun".into() };
     db.commit(&[account(), Delta::Conversation(room(3, Role::Owner, 0, 0)), message(3, 1, 2, 0), queued, draft]).await;
     db.commit(&[Delta::Conversation(Summary { gone: true, ..room(3, Role::Out, 0, 0) })]).await;
     db = db.reopen_unchanged().await;
@@ -267,13 +267,13 @@ async fn records_and_pending_records_round_trip_losslessly<S: Subject>() {
 
 async fn every_kind_of_queued_write_survives_reopen<S: Subject>() {
     let mut db = Db::<S>::new().await;
-    let mut deltas = vec![account(), Delta::Draft { conversation: 3, text: "begun".into() }];
+    let mut deltas = vec![account(), Delta::Draft { conversation: 3, draft: "begun".into() }];
     deltas.extend(sample_outbox().into_iter().map(Delta::Queued));
     db.commit(&deltas).await;
     db = db.reopen_unchanged().await;
     // A message that comes removes its write, and an empty draft removes the one before.
     db.commit(&[message(3, 2, ME, 42), message(3, 8, ME, 0), Delta::Dropped { key: 3 }]).await;
-    db.commit(&[Delta::Draft { conversation: 3, text: Text::default() }, message(3, 9, ME, 41)]).await;
+    db.commit(&[Delta::Draft { conversation: 3, draft: "".into() }, message(3, 9, ME, 41)]).await;
     assert_eq!(db.reopen_unchanged().await.model.outbox.keys().copied().collect::<Vec<_>>(), [4, 5, 6, 7]);
 }
 
@@ -443,7 +443,7 @@ fn random_delta(rng: &mut Rng) -> Delta {
         26..28 => Delta::WriteState { key, seq: key, state: WriteState::Stored { conversation, number } },
         28 => Delta::WriteState { key, seq: key, state: WriteState::Sent },
         29 => Delta::Dropped { key },
-        30 => Delta::Draft { conversation, text: if flag { "d".into() } else { Text::default() } },
+        30 => Delta::Draft { conversation, draft: if flag { "d".into() } else { "".into() } },
         31..33 => Delta::Cursor { cursor: rng.u64(1..99), synced: false },
         33..37 => Delta::Record(record(if flag { "t" } else { "u" }, rng.u64(0..3), rng.u64(0..3))),
         _ => Delta::OrphanHistory,

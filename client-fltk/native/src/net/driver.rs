@@ -31,6 +31,7 @@ use super::socket::{Socket, SocketError};
 use super::upload::Uploads;
 use crate::env::{Clock, random};
 use crate::limits::{COMMANDS_MAX, EVENTS_MAX, READ_BYTES, SHUTDOWN_MS_MAX};
+use crate::previews::Previews;
 use crate::profile::{Profile, ProfileError};
 use crate::store::{Store, StoreError};
 
@@ -165,6 +166,7 @@ impl Driver {
         let uploads =
             settings.directory.as_deref().map(|it| Uploads::new(Outbox::of_profile(it), &engine, waker.clone()));
         let worker = Worker {
+            previews: settings.directory.as_deref().map(Previews::of_profile),
             engine,
             dialler,
             store,
@@ -294,6 +296,7 @@ struct Worker {
     sharing: Option<Sharing>,
     /// `None` without a directory.
     uploads: Option<Uploads>,
+    previews: Option<Previews>,
 }
 
 impl Worker {
@@ -451,7 +454,9 @@ impl Worker {
     /// Writes to disk, hands out the events, and passes bytes to the socket, in this order.
     fn finish(&mut self) -> Result<(), StoreError> {
         block_on(self.engine.read_pages(&self.store))?;
-        block_on(self.store.persist(self.engine.poll_batch(self.clock.now())))?;
+        let batch = self.engine.poll_batch(self.clock.now());
+        self.previews.iter().for_each(|previews| previews.evict(batch.deltas));
+        block_on(self.store.persist(batch))?;
         let Output { events, bytes } = self.engine.persisted(self.clock.now());
         let any = !events.is_empty();
         self.uploads.iter_mut().for_each(|uploads| uploads.follow(&self.engine));

@@ -268,7 +268,10 @@ mod tests {
         (1..=ATTACHED_MAX).for_each(|token| sharing.ready(poll.registry(), Token(token)));
         assert_eq!(sharing.programs.len(), 1);
         let text = "x".repeat(ATTACHED_BACKLOG_BYTES_MAX + (4 << 20)).into();
-        assert!(sharing.forward(&Event::Changed(vec![Delta::Draft { conversation: 1, text }])));
+        assert!(sharing.forward(&Event::Changed(vec![Delta::Draft {
+            conversation: 1,
+            draft: client_core::model::Draft { text, ..Default::default() }
+        }])));
         sharing.flush(|| unreachable!());
         assert!(sharing.programs.is_empty(), "it does not read");
     }

@@ -40,7 +40,8 @@ impl Uploads {
     /// Deletes the bytes that an earlier process has left behind.
     pub(super) fn new(outbox: Outbox, engine: &Engine, waker: Arc<Waker>) -> Uploads {
         let keys = engine.upload_keys().collect();
-        outbox.keys().difference(&keys).for_each(|&key| outbox.remove(key));
+        let kept = engine.upload_keys().chain(engine.draft_keys()).collect();
+        outbox.keys().difference(&kept).for_each(|&key| outbox.remove(key));
         Uploads { outbox, waker, running: None, keys }
     }
 

@@ -4,7 +4,7 @@ use client_core::app::panel::{Row, RowKind};
 use client_core::layout::lay_out;
 
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
-use crate::look::{Palette, sizes};
+use crate::look::{Palette, avatars, sizes};
 use crate::view::timeline::cards;
 use crate::view::ui::Ui;
 
@@ -73,6 +73,7 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
         }
         RowKind::Choice(_) => height_of_texts(row, BOLD, width - 2 * MARGIN - RADIO.1) + 16,
         RowKind::Emoji(_) => CELL,
+        RowKind::Portrait(_) => avatars::SIDE + height_of_texts(row, BOLD, width - 2 * MARGIN) + 28,
         RowKind::File(card) => cards::size(std::slice::from_ref(card), width).1 + 10,
         RowKind::Hit { text, .. } => sizes::LINE + paint::height_of_lines(text, width - 2 * MARGIN, PLAIN) + 16,
         RowKind::Warning => boxed(&row.label),
@@ -115,6 +116,7 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
         }
         &RowKind::Button { is_danger } => {
             let fill = match () {
+                () if row.msg.is_none() => palette.avatar_gone,
                 () if is_danger => palette.danger_fill,
                 () if is_hovered => palette.accent_hover,
                 () => palette.accent_fill,
@@ -165,6 +167,18 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
         RowKind::File(card) => {
             let w = cards::size(std::slice::from_ref(card), inner.w).0;
             cards::draw_card(card, Rect { w, ..inner }, palette, &mut ui.images());
+        }
+        RowKind::Portrait(avatar) => {
+            paint::portrait(avatar, (inner.x + (inner.w - avatars::SIDE) / 2, inner.y), palette);
+            let name =
+                Rect { y: inner.y + avatars::SIDE + 8, h: paint::height_of_lines(&row.label, inner.w, BOLD), ..inner };
+            paint::paragraph(&row.label, name, BOLD, palette.text);
+            paint::paragraph(
+                &row.detail,
+                Rect { y: name.y + name.h, h: paint::height_of_lines(&row.detail, inner.w, SMALL), ..inner },
+                SMALL,
+                palette.text_dim,
+            );
         }
         RowKind::Emoji(emoji) => paint::centered(emoji, rect, Face { bold: false, size: 22 }, palette.text),
         RowKind::Hit { text, matches } => {

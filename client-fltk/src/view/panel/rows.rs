@@ -273,6 +273,7 @@ impl Accessible for Rows {
                 RowKind::Emoji(_) | RowKind::File(_) => (Role::Button, row.label.clone()),
                 RowKind::Hit { text, .. } => (Role::Button, format!("{}: {}", row.label, &**text)),
                 RowKind::Qr(_) => (Role::Image, row.label.clone()),
+                RowKind::Portrait(_) => (Role::Paragraph, [&*row.label, &row.detail].join("\n")),
                 RowKind::Choice(_) => (Role::RadioButton, row.label.clone()),
                 RowKind::Item { tag, .. } if tag.is_empty() => (item, row.label.clone()),
                 RowKind::Item { tag, .. } => (item, format!("{}, {tag}", row.label)),

@@ -22,23 +22,28 @@ const GAP: i32 = 6;
 
 /// Places of the cards from the upper left corner of the first, within `width`.
 fn places(cards: &[Card], width: i32) -> impl Iterator<Item = Rect> {
-    cards.iter().scan(0, move |y, card| {
+    cards.iter().scan((0, 0), move |(column, y), card| {
         let (w, h) = card.picture.map_or(FILE, |picture| (picture.size.0 as i32, picture.size.1 as i32));
-        *y += h + GAP;
-        Some(Rect::new(0, *y - h - GAP, w.min(width), h))
+        let per_line = card.picture.map_or(1, |picture| picture.per_line as i32);
+        let left = |column| ((if per_line == 1 { w } else { FILE.0 }).min(width) + GAP) * column / per_line;
+        let place = Rect::new(left(*column), *y, left(*column + 1) - left(*column) - GAP, h);
+        *column = (*column + 1) % per_line;
+        *y += if *column == 0 { h + GAP } else { 0 };
+        Some(place)
     })
 }
 
 /// Width and height that the cards take within `width`.
 pub(in crate::view) fn size(cards: &[Card], width: i32) -> (i32, i32) {
-    places(cards, width).fold((0, 0), |(w, _), place| (w.max(place.w), place.y + place.h + GAP))
+    places(cards, width).fold((0, 0), |(w, _), place| (w.max(place.x + place.w), place.y + place.h + GAP))
 }
 
 /// The cards of a row, with their places directly above its `text`.
 fn placed(app: &App, row_id: RowId, text: Rect) -> Vec<(Card, Rect)> {
     let (cards, width) = (files::cards(app, row_id), text.w);
     let (x, y) = (text.x, text.y - size(&cards, width).1 + GAP / 2);
-    let places: Vec<Rect> = places(&cards, width).map(|place| Rect { x, y: y + place.y, ..place }).collect();
+    let places: Vec<Rect> =
+        places(&cards, width).map(|place| Rect { x: x + place.x, y: y + place.y, ..place }).collect();
     cards.into_iter().zip(places).collect()
 }
 
@@ -67,10 +72,7 @@ pub(super) fn draw(app: &App, row_id: RowId, text: Rect, window: Rect, palette: 
 
 pub(in crate::view) fn draw_card(card: &Card, place: Rect, palette: &Palette, images: &mut Images) {
     match card.picture.map(|picture| images.preview(picture.preview)) {
-        Some(Some(mut image)) => {
-            let (wide, high) = images::scales(&image, place);
-            images::draw(&mut image, place, wide.max(high));
-        }
+        Some(Some(mut image)) => images::cover(&mut image, place),
         Some(None) => {
             paint::fill(place, palette.surface);
             paint::file_name(&card.name, Rect { h: place.h - STATUS / 2, ..place }.inset(8), SMALL, palette.text_dim);

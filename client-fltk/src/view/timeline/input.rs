@@ -114,8 +114,9 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
     toolkit::tooltip(widget, exact.as_deref().unwrap_or(""));
     let is_near_bar = x >= widget.w() - BAR_REACH;
     let was_near_bar = state.hover.is_some_and(|(x, _)| x >= widget.w() - BAR_REACH);
+    let was_over = state.hovered();
     state.hover = Some((x, y));
-    if is_near_bar != was_near_bar {
+    if is_near_bar != was_near_bar || was_over != state.hovered() {
         widget.redraw();
     }
 }
@@ -130,6 +131,9 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
             let toggle =
                 state.cache.click(&app, row, x, y).filter(|_| app::event_mouse_button() != app::MouseButton::Right);
             return ui.post(toggle.unwrap_or_else(who));
+        }
+        if let Some(msg) = row.beside(&app, x, y) {
+            return ui.post(msg);
         }
         (on.then_some(row.id), state.cache.caret(row, x, y))
     };

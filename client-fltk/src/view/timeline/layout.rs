@@ -7,13 +7,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use client_core::app::chat::{MessageBody, RowContent, RowId};
 use client_core::app::timeline::{Heading, delivery_label};
 use client_core::app::{App, Msg, files, messages, strings};
-use client_core::format::{BlockKind, Formatted, Style, link_target};
+use client_core::format::{BlockKind, Formatted, SpanKind, Style, link_target};
 use client_core::layout::{Layout, TextLine, lay_out_formatted};
-use client_core::mentions;
 use client_core::model::Reaction;
+use client_core::{emoji, mentions};
 
 use super::cards;
-use crate::look::paint::{DELIVERY_WIDTH, PLAIN, Rect, SMALL, SMALL_BOLD, height_of_lines, run_width};
+use crate::look::paint::{DELIVERY_WIDTH, Face, PLAIN, Rect, SMALL, SMALL_BOLD, height_of_lines, run_width};
 use crate::look::sizes;
 
 /// Cached message layouts at which those that are not in use are dropped.
@@ -46,6 +46,12 @@ pub(super) const MARGIN: i32 = 20;
 /// Width of the column for the avatars in a room.
 const AVATARS: i32 = sizes::AVATAR + 8;
 
+/// Font of a lone emoji, which takes two lines.
+pub(super) const LARGE: Face = Face { bold: false, size: 32 };
+
+/// Side of a button beside a bubble.
+const BUTTON: i32 = 30;
+
 /// Width below which the narrow layout is used.
 const NARROW: i32 = 560;
 
@@ -66,6 +72,8 @@ pub(super) struct Row {
     pub(super) bubble: Rect,
     /// Distance from the top of the bubble to its text, which is below the quote and the attachments.
     pub(super) text_top: i32,
+    /// The same for the quote, which is below [`messages::label`].
+    pub(super) quote_top: i32,
     /// True if the bubble is on the right.
     pub(super) is_own: bool,
     /// Place of the time in the bubble, as its left edge and the top of its line.
@@ -123,6 +131,47 @@ impl Row {
             line.iter_mut().for_each(|chip| chip.x -= excess);
         }
         chips
+    }
+
+    /// Place of the link with this label, below the reactions.
+    pub(super) fn replies(&self, label: &str) -> Rect {
+        let w = SMALL_BOLD.width(label).ceil() as i32;
+        Rect::new(
+            self.bubble.x + if self.is_own { self.bubble.w - BUBBLE_X - w } else { BUBBLE_X },
+            self.h - CHIP,
+            w,
+            CHIP,
+        )
+    }
+
+    /// Places and inputs of the buttons that react and reply, which appear under the mouse.
+    pub(super) fn buttons(&self, app: &App) -> [(Rect, Option<Msg>); 2] {
+        let Rect { x, y, w, .. } = self.bubble;
+        let place = |at: i32| {
+            Rect::new(
+                if self.is_own { x - 4 - (at + 1) * BUTTON } else { x + w + 4 + at * BUTTON },
+                y + 3,
+                BUTTON,
+                BUTTON,
+            )
+        };
+        [(place(0), messages::react(app, self.id)), (place(1), messages::reply(app, self.id))]
+    }
+
+    /// Input for a click on those buttons, on the link to the replies, or on the sender.
+    pub(super) fn beside(&self, app: &App, x: i32, y: i32) -> Option<Msg> {
+        let replies = messages::replies(app, self.id).map(|(label, msg)| (self.replies(&label), Some(msg)));
+        let sender = [
+            Rect { y: self.bubble.y - NAME, h: NAME, ..self.bubble },
+            Rect::new(MARGIN, self.bubble.y, sizes::AVATAR, sizes::AVATAR),
+        ];
+        let sender = sender.into_iter().filter(|_| self.name).map(|place| (place, messages::show_sender(app, self.id)));
+        self.buttons(app)
+            .into_iter()
+            .chain(replies)
+            .chain(sender)
+            .find(|(place, _)| place.contains(x, y - self.top) && !app.is_selecting())?
+            .1
     }
 
     /// The reaction at a position.
@@ -183,6 +232,7 @@ impl Cache {
             bubble: Rect::default(),
             meta: (0, 0),
             text_top: BUBBLE_Y,
+            quote_top: BUBBLE_Y,
             is_own: false,
             w: self.width,
         };
@@ -207,30 +257,40 @@ impl Cache {
         let max = ((self.width - if is_room { AVATARS } else { 0 }) * percent / 100).min(sizes::BUBBLE);
         let inner = max - 2 * BUBBLE_X;
         let mentions = messages::mentions(app, row_id);
-        let source = self.blocks.hasher().hash_one((body.text, &mentions, mentions::named(&app.model, &mentions)));
+        let (is_shortened, is_large) = (messages::show_more(app, row_id).is_some(), emoji::is_lone(body.text));
+        let source =
+            self.blocks.hasher().hash_one((is_shortened, body.text, &mentions, mentions::named(&app.model, &mentions)));
         if self.blocks.get(&row_id).is_none_or(|(known, ..)| *known != source) {
             let parse = || mentions::formatted(&app.model, body.text, &mentions);
-            let (formatted, block) = lay_out_or_replace(parse, f64::from(inner), run_width);
+            let (formatted, mut block) = lay_out_or_replace(parse, f64::from(inner), run_width);
+            block.lines.truncate(if is_shortened { messages::SHORTENED_LINES } else { usize::MAX });
             self.blocks.insert(row_id, (source, formatted, block));
         }
         let block = &self.blocks[&row_id].2;
         let meta = meta_width(&found, &time_label(app, row_id, body), body, is_room);
         let quote = messages::quote(app, row_id);
-        let last = block.lines.last().map_or(0.0, |line| line.inset + line.width()).ceil() as i32;
+        let last = block
+            .lines
+            .last()
+            .map_or(0.0, |line| if is_large { LARGE.width(body.text) } else { line.inset + line.width() })
+            .ceil() as i32;
         let is_filled = block
             .lines
             .last()
             .is_some_and(|line| line.is_rtl || matches!(line.block.kind, BlockKind::Code | BlockKind::Table));
-        let beside = last + META_GAP + meta <= inner && !is_filled;
+        let beside = last + META_GAP + meta <= inner && !is_filled && !is_shortened;
         let quoted = quote.as_ref().map_or(0.0, |quote| {
             SMALL.width(&quote.text).max(SMALL_BOLD.width(quote.sender.as_deref().unwrap_or(""))) + 12.0
         });
         let widest = (block.width.ceil() as i32).max((quoted.ceil() as i32).min(QUOTE_WIDTH_MAX).min(inner));
         let attached = cards::size(&files::cards(app, row_id), inner);
-        let widest = widest.max(attached.0);
-        (row.text_top, row.is_own) = (BUBBLE_Y + quote.map_or(0, |_| QUOTE) + attached.1, own);
+        let label = messages::label(app, row_id);
+        let more = if is_shortened { SMALL_BOLD.width(strings::SHOW_MORE) as i32 + META_GAP + meta } else { 0 };
+        let widest = widest.max(attached.0).max(more).max(SMALL.width(label.unwrap_or_default()).ceil() as i32);
+        row.quote_top += label.map_or(0, |_| sizes::LINE);
+        (row.text_top, row.is_own) = (row.quote_top + quote.map_or(0, |_| QUOTE) + attached.1, own);
         let width = if beside { widest.max(last + META_GAP + meta) } else { widest.max(meta) };
-        let lines = (block.lines.len() as i32 + i32::from(!beside)).max(1);
+        let lines = (block.lines.len() as i32 + i32::from(!beside) + i32::from(is_large)).max(1);
         let mut y = match () {
             () if row.day || row.new => 0,
             () if heading.is_continued => sizes::GAP,
@@ -242,6 +302,7 @@ impl Cache {
         row.bubble = Rect::new(x, y, w, h);
         row.meta = (w - BUBBLE_X - meta, row.text_top + (lines - 1) * sizes::LINE);
         row.h = row.chips(&messages::reactions(app, row_id)).last().map_or(y + h, |last| last.y + last.h + CHIP_GAP);
+        row.h += messages::replies(app, row_id).map_or(0, |_| CHIP);
         row
     }
 
@@ -250,18 +311,24 @@ impl Cache {
         if let Some(Reaction { emoji, .. }) = row.reaction(app, x, y) {
             return messages::react(app, row.id).and(row.number()).map(|number| Msg::React { number, emoji });
         }
+        if let Some(msg) = row.beside(app, x, y) {
+            return Some(msg);
+        }
         let (text, block) = self.laid_out(row.id).filter(|_| row.bubble.contains(x, y - row.top))?;
         let Ok(at) = usize::try_from(row.text_line(y)) else {
-            return match messages::quote(app, row.id).filter(|_| y - row.top - row.bubble.y < BUBBLE_Y + QUOTE) {
+            return match messages::quote(app, row.id).filter(|_| y - row.top - row.bubble.y < row.quote_top + QUOTE) {
                 Some(quote) => Some(Msg::Jump { conversation: app.chat.as_ref()?.id, number: quote.number }),
                 None => cards::click(app, row.id, row.text_area(), x, y),
             };
         };
-        let line = block.lines.get(at)?;
+        let Some(line) = block.lines.get(at) else { return messages::show_more(app, row.id) };
         if line.is_header {
             return Some(Msg::Copy(text[line.block.range.clone()].to_owned()));
         }
         let run = line.run_at(f64::from(x) - row.text_left(line))?;
+        if let SpanKind::Mention(user) = run.style.kind {
+            return messages::show_person(user);
+        }
         run.link.clone().map(|link| Msg::OpenUrl(link_target(&text[link])))
     }
 

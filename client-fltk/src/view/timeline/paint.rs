@@ -9,7 +9,7 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 use wire::v2::item::is_mentioned;
 
-use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, MARGIN, NAME, QUOTE, Row, time_label};
+use super::layout::{BUBBLE_X, BUBBLE_Y, DAY, LARGE, MARGIN, NAME, QUOTE, Row, time_label};
 use super::{BAR, BAR_REACH, TimelineState, Ui, cards};
 use crate::look::paint::{self, PLAIN, Rect, SMALL, SMALL_BOLD};
 use crate::look::{Palette, Rgb, sizes};
@@ -85,7 +85,13 @@ impl TimelineState {
             let left = bubble.x + BUBBLE_X;
             let name = Rect::new(left, bubble.y - NAME, window.x + window.w - MARGIN - left, NAME - 2);
             let avatar = Avatar::of_user(&app.model, sender);
-            paint::name(&app.model.sender_name(chat.id, sender), avatar.is_bot(), name, SMALL_BOLD, palette.text_dim);
+            paint::name(
+                &messages::sender_name(app, chat.id, sender),
+                avatar.is_bot(),
+                name,
+                SMALL_BOLD,
+                palette.text_dim,
+            );
             if is_room {
                 paint::picture(&avatar, (window.x + MARGIN, bubble.y), None, palette);
             }
@@ -94,7 +100,12 @@ impl TimelineState {
         if is_outlined {
             paint::rounded_line(bubble, sizes::BUBBLE_RADIUS, 2, palette.accent);
         }
-        let inner = Rect::new(bubble.x + BUBBLE_X, bubble.y + BUBBLE_Y, bubble.w - 2 * BUBBLE_X, QUOTE - 6);
+        let inner = Rect::new(bubble.x + BUBBLE_X, bubble.y + row.quote_top, bubble.w - 2 * BUBBLE_X, QUOTE - 6);
+        let line_at = |y| Rect { y: bubble.y + y, h: sizes::LINE, ..inner };
+        messages::label(app, row.id).inspect(|label| _ = paint::line(label, line_at(BUBBLE_Y), SMALL, dim));
+        messages::show_more(app, row.id)
+            .inspect(|_| _ = paint::line(strings::SHOW_MORE, line_at(row.meta.1), SMALL_BOLD, link));
+        beside(row, app, window, palette, self.hovered() == Some(row.id) && !chat.selecting);
         if let Some(messages::Quote { sender, text, .. }) = messages::quote(app, row.id) {
             paint::fill(Rect { w: 3, ..inner }, link);
             let line = Rect { x: inner.x + 10, w: inner.w - 10, ..inner };
@@ -103,7 +114,15 @@ impl TimelineState {
             paint::line(&text, if sender.is_some() { Rect { y: half.y + half.h, ..half } } else { line }, SMALL, dim);
         }
         reactions(row, app, window, palette);
-        if let Some((text, block)) = self.cache.laid_out(row.id) {
+        if client_core::emoji::is_lone(body.text) {
+            paint::text(
+                body.text,
+                inner.x,
+                bubble.y + row.text_top + LARGE.baseline(2 * sizes::LINE),
+                LARGE,
+                palette.text,
+            );
+        } else if let Some((text, block)) = self.cache.laid_out(row.id) {
             let baseline = PLAIN.baseline(sizes::LINE);
             let selection = self.text_selection.filter(|selection| selection.row_id == row.id);
             let selected = selection.map_or(0..0, |selection| selection.range());
@@ -193,6 +212,19 @@ fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), colour: 
         }
         if run.style.is_struck {
             paint::horizontal(x, baseline - sizes::TEXT / 3, run.width.round() as i32, rgb);
+        }
+    }
+}
+
+/// Draws the link to the replies, and the buttons of the row under the mouse.
+fn beside(row: &Row, app: &App, window: Rect, palette: &Palette, is_hovered: bool) {
+    let placed = |place: Rect| Rect { x: window.x + place.x, y: window.y + row.top + place.y, ..place };
+    if let Some((label, _)) = messages::replies(app, row.id) {
+        paint::line(&label, placed(row.replies(&label)), SMALL_BOLD, palette.accent);
+    }
+    if is_hovered {
+        for ((place, msg), icon) in row.buttons(app).into_iter().zip([paint::smile, paint::reply_arrow]) {
+            msg.inspect(|_| icon(placed(place), palette.text_dim));
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Carries out the actions of [`client_core::app::files`] with `assets/files.js`. Ids and keys are exact as doubles.
 
 use client_core::app::files::{Action, Ended, Input, Job, Prepared, Use};
-use client_core::files::{PICTURE_PIXELS_MAX, name_to_save};
+use client_core::app::{Msg, panel};
+use client_core::files::{Location, PICTURE_PIXELS_MAX, media_type, name_to_save};
 use client_core::picture;
 use js_sys::{Array, Error, Promise, Uint8Array};
 use sha2::Digest as _;
@@ -9,6 +10,7 @@ use wasm_bindgen::prelude::*;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::MessagePort;
 
+use crate::leptos::prelude::window;
 use crate::ui::Ui;
 
 #[wasm_bindgen(raw_module = "./files.js")]
@@ -17,10 +19,34 @@ extern "C" {
     fn choose();
     fn prepare(source: f64, name: &str, port: Option<MessagePort>) -> Promise;
     fn release(key: f64, port: Option<MessagePort>);
-    fn download(serial: f64, id: f64, is_preview: bool, name: &str, url: &str, size: f64, digest: &str) -> Promise;
+    fn keep(source: f64, text: &str);
+    #[wasm_bindgen(js_name = chooseAvatar)]
+    fn choose_avatar() -> Promise;
+    fn download(serial: f64, url: &str, size: f64, digest: &str) -> Promise;
+    #[wasm_bindgen(js_name = readLocal)]
+    fn read_local(id: f64, cache_key: Option<String>) -> Promise;
+    fn save(blob: &JsValue, name: &str);
+    fn show(id: f64, bytes: &JsValue, kind: &str, cache_key: Option<String>) -> Promise;
     fn cancel(serial: f64);
     #[wasm_bindgen(js_name = pictureUrl)]
     fn url_of(id: f64) -> Option<String>;
+}
+
+#[wasm_bindgen(raw_module = "./media.js")]
+extern "C" {
+    #[wasm_bindgen(js_name = startMedia)]
+    fn start_media(need_avatar: JsValue);
+    #[wasm_bindgen(js_name = showAvatar)]
+    fn show_avatar(id: f64);
+    fn play(id: f64, is_video: bool, url: &str) -> Promise;
+    /// Begins to record a voice message, or fails with a sentence for the user.
+    pub(crate) fn record() -> Promise;
+    /// Ends the recording, and attaches it under `name` unless that is empty.
+    #[wasm_bindgen(js_name = endRecording)]
+    pub(crate) fn end_recording(name: &str) -> Promise;
+    /// Puts the picture in the viewer on the clipboard.
+    #[wasm_bindgen(js_name = copyPicture)]
+    pub(crate) fn copy_picture() -> Promise;
 }
 
 /// SHA-256 for `files.js`. That of the browser takes a file only as a whole, and only over HTTPS.
@@ -69,6 +95,10 @@ impl Picture {
         self.0.media_type().to_owned()
     }
 
+    pub fn avatar(&self) -> Option<Vec<u8>> {
+        self.0.avatar()
+    }
+
     pub fn preview(&self) -> Option<Vec<u8>> {
         self.0.preview().map(|(bytes, _)| bytes)
     }
@@ -85,6 +115,7 @@ pub(crate) fn attach(ui: Ui) {
         ui.post(Input::Add { source: source as u64, name, size: size as u64 }.into())
     };
     let progressed = move |serial: f64, bytes: f64| ui.post(Input::Progress(serial as u64, bytes as u64).into());
+    start_media(Closure::<dyn Fn(f64)>::new(move |id| ui.post(Input::NeedAvatar(id as u64).into())).into_js_value());
     start(
         Closure::<dyn Fn(f64, String, f64)>::new(offered).into_js_value(),
         Closure::<dyn Fn(f64, f64)>::new(progressed).into_js_value(),
@@ -95,32 +126,73 @@ pub(crate) fn attach(ui: Ui) {
 pub(crate) fn perform(ui: Ui, action: Action, port: Option<MessagePort>) {
     match action {
         Action::Choose => choose(),
-        Action::Prepare(source, name) => post_when_settled(ui, prepare(source as f64, &name, port), source, prepared),
-        Action::Release(key) => release(key as f64, port),
-        Action::Download(Job { serial, id, size, purpose, name }, from) => {
-            let name = if purpose == Use::Save { name_to_save(&name, 1) } else { String::new() };
-            let (url, digest) =
-                from.map(|from| (format!("//{}{}", from.address, from.url), from.digest)).unwrap_or_default();
-            let attempt =
-                download(serial as f64, id as f64, purpose == Use::Preview, &name, &url, size as f64, &digest);
-            post_when_settled(ui, attempt, serial, |serial, outcome| {
-                let ended = outcome.map(|why| why.as_string().map_or(Ended::Done(None), Ended::Interrupted));
-                Input::Ended(serial, ended.unwrap_or_else(Ended::Failed))
-            });
+        Action::ChooseAvatar => spawn_local(async move {
+            let jpeg = settled(choose_avatar()).await.ok().and_then(|bytes| bytes.dyn_into::<Uint8Array>().ok());
+            ui.post(Msg::Panel(panel::Input::Picture(jpeg.map(|bytes| bytes.to_vec()))));
+        }),
+        Action::Keep(source, text) => keep(source as f64, &text),
+        Action::Prepare(source, name) => {
+            let forms = prepare(source as f64, &name, port);
+            spawn_local(async move { ui.post(prepared(source, settled(forms).await).into()) });
         }
+        Action::Release(key) => release(key as f64, port),
+        Action::Download(job, from) => run(ui, job, from.map_or(Source::Local, Source::Node), port.is_none()),
+        Action::Decode(job, bytes) => run(ui, job, Source::Bytes(bytes), port.is_none()),
         Action::Cancel(serial) => cancel(serial as f64),
         // The browser does not tell where it has saved a file, so this is never offered.
         Action::ShowFolder(_) => {}
     }
 }
 
-fn post_when_settled(ui: Ui, promise: Promise, id: u64, input: fn(u64, Result<JsValue, String>) -> Input) {
+/// Where the bytes of a download are.
+enum Source {
+    Local,
+    Node(Box<Location>),
+    Bytes(Vec<u8>),
+}
+
+fn run(ui: Ui, job: Job, from: Source, may_cache: bool) {
     spawn_local(async move {
-        let outcome = JsFuture::from(promise).await;
-        let message =
-            |error: JsValue| String::from(error.unchecked_into::<Error>().message()).trim_end_matches('.').to_owned();
-        ui.post(input(id, outcome.map_err(message)).into());
+        ui.post(Input::Ended(job.serial, attempt(job, from, may_cache).await.unwrap_or_else(Ended::Failed)).into());
     });
+}
+
+async fn attempt(job: Job, from: Source, may_cache: bool) -> Result<Ended, String> {
+    let (id, mut cache_key) = (job.id as f64, job.cache_key.clone().filter(|_| may_cache));
+    let url = |from: &Location| format!("//{}{}", from.address, from.url);
+    let bytes = match from {
+        Source::Local if job.cache_key.is_some() && !may_cache => return Ok(Ended::NotCached),
+        Source::Local => settled(read_local(id, cache_key.take())).await?,
+        Source::Bytes(bytes) => Uint8Array::from(&bytes[..]).into(),
+        Source::Node(from) if job.purpose != Use::Open => {
+            settled(download(job.serial as f64, &url(&from), job.size as f64, &from.digest)).await?
+        }
+        Source::Node(from) => match media_type(&job.name).filter(|&kind| kind != "application/pdf") {
+            Some(kind) => settled(play(id, kind.starts_with("video"), &url(&from))).await?,
+            // Not as a blob, which would have this page's origin.
+            None => {
+                _ = window().open_with_url_and_target_and_features(&url(&from), "_blank", "noopener,noreferrer");
+                JsValue::NULL
+            }
+        },
+    };
+    match job.purpose {
+        _ if let Some(why) = bytes.as_string() => return Ok(Ended::Interrupted(why)),
+        _ if bytes.is_undefined() && job.cache_key.is_some() => return Ok(Ended::NotCached),
+        Use::Open => {}
+        Use::Save => save(&bytes, &name_to_save(&job.name, 1)),
+        Use::View => _ = settled(show(id, &bytes, "viewed", None)).await?,
+        Use::Preview => _ = settled(show(id, &bytes, "previews", cache_key)).await?,
+        Use::Avatar => settled(show(id, &bytes, "avatars", cache_key)).await.map(|_| show_avatar(id))?,
+    }
+    Ok(Ended::Done(None))
+}
+
+/// The value of a promise, or the message of its error without a full stop.
+pub(crate) async fn settled(promise: Promise) -> Result<JsValue, String> {
+    JsFuture::from(promise)
+        .await
+        .map_err(|error| String::from(error.unchecked_into::<Error>().message()).trim_end_matches('.').to_owned())
 }
 
 fn prepared(source: u64, outcome: Result<JsValue, String>) -> Input {

@@ -1,66 +1,125 @@
-//! Makes the browser's Back button post [`Msg::Back`].
+//! Keeps the session history and the address in step with the [`Route`] on the screen.
 //!
-//! The session history has one entry for each layer of [`client_core::app::App::depth`], and the state of an entry is its
-//! depth. The URL never changes. A single entry that is pushed again after each Back would not do: browsers skip entries
-//! that were added without a user's gesture.
+//! The state of an entry is its index. Routes are kept in memory, because a URL names only a part of one.
 
+use std::collections::BTreeMap;
+
+use client_core::app::chat::{Place, Position};
+use client_core::app::route::Route;
 use client_core::app::{Msg, Page};
-use wasm_bindgen::JsValue;
 
 use super::listen;
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets::{self, menu};
 
-/// Keeps the session history and the view model in step, for the lifetime of the page.
-pub(crate) fn follow(ui: Ui) {
-    let Ok(history) = window().history() else { return };
-    let depth = ui.memo(|app| if app.page() == Page::Main { app.depth() as i32 } else { 0 });
-    // True from our own `go` until its `popstate`.
-    let is_navigating = RwSignal::new(false);
-    // After a reload, the entries below this one belong to the earlier page.
-    _ = history.replace_state(&0.into(), "");
-    widgets::effect(move || {
-        let (wanted, present) = (depth.get(), entry());
-        if is_navigating.get() {
+/// Key in `sessionStorage` of the query and scroll position with which the page was left.
+const POSITION: &str = "position";
+
+#[derive(Default)]
+struct Entries {
+    routes: BTreeMap<i32, Route>,
+    current: i32,
+    /// True from our own `go` until its `popstate`.
+    is_going: bool,
+    /// True until the view model has followed a move of the browser.
+    is_following: bool,
+}
+
+impl Entries {
+    /// Input that shows the current entry.
+    fn follow(&mut self) -> Msg {
+        self.is_following = true;
+        Msg::Navigate(Box::new(self.routes.entry(self.current).or_insert_with(|| Route::parse(&query())).clone()))
+    }
+
+    /// Makes the current entry that of `route`.
+    fn record(&mut self, route: Route) {
+        let is_following = std::mem::take(&mut self.is_following);
+        let before = self.routes.entry(self.current).or_default().clone();
+        let Some(history) = window().history().ok().filter(|_| route != before) else { return };
+        // Closing something returns to the entry from before it was opened.
+        let below = self.routes.range(..=self.current).rfind(|(_, earlier)| earlier.depth() <= route.depth());
+        if let Some((index, _)) = below.filter(|(_, earlier)| **earlier == route && !is_following) {
+            self.is_going = history.go_with_delta(index - self.current).is_ok();
             return;
         }
-        for depth in present + 1..=wanted {
-            _ = history.push_state(&depth.into(), "");
+        let is_same_place = route.place == before.place || route.place == before.place.map(|(id, _)| (id, None));
+        let has_moved = (!is_same_place || route.tab != before.tab) && route.overlays >= before.overlays;
+        let is_deeper = route.depth() > before.depth();
+        let is_new = if is_following { is_deeper && is_same_place } else { is_deeper || has_moved };
+        if is_new {
+            self.current += 1;
+            self.routes.retain(|&index, _| index < self.current);
+            _ = history.push_state_with_url(&self.current.into(), "", Some(&route.url()));
+        } else {
+            _ = history.replace_state_with_url(&self.current.into(), "", Some(&route.url()));
         }
-        if wanted < present && history.go_with_delta(wanted - present).is_ok() {
-            is_navigating.set(true);
+        self.routes.insert(self.current, route);
+    }
+
+    /// Reads the index of the entry that the browser shows. Returns false if that is new, and had none.
+    fn read_index(&mut self) -> bool {
+        let Ok(history) = window().history() else { return false };
+        let index = history.state().ok().and_then(|state| state.as_f64());
+        self.current = index.map_or(self.current + 1, |index| index as i32);
+        if index.is_none() {
+            _ = history.replace_state(&self.current.into(), "");
+        }
+        index.is_some()
+    }
+}
+
+fn query() -> String {
+    window().location().search().unwrap_or_default()
+}
+
+/// Replaces the address, and keeps the entry.
+pub(crate) fn set_url(url: &str) {
+    _ = window().history().and_then(|history| history.replace_state_with_url(&history.state()?, "", Some(url)));
+}
+
+/// Connects the history with the view model, for the lifetime of the page.
+pub(crate) fn follow(ui: Ui) {
+    let entries = StoredValue::new_local(Entries::default());
+    entries.write_value().read_index();
+    widgets::effect(move || {
+        ui.track();
+        let mut entries = entries.write_value();
+        match ui.with(|app| (app.page() == Page::Main).then(|| Route::of(app))) {
+            // A link waits in the address until the login.
+            None if entries.routes.is_empty() => {}
+            None => {
+                entries.routes.clear();
+                set_url("/");
+            }
+            Some(_) if entries.is_going => {}
+            Some(_) if entries.routes.is_empty() && !query().is_empty() => ui.post(entries.follow()),
+            Some(route) => entries.record(route),
         }
     });
     listen(&window(), "popstate", move |_| {
-        menu::close();
-        let steps = depth.get_untracked() - entry();
-        if steps > 0 && !is_navigating.get_untracked() {
-            (0..steps).for_each(|_| ui.post(Msg::Back));
-        } else {
-            // This runs the effect, which also undoes a step forward.
-            is_navigating.set(false);
+        let mut entries = entries.write_value();
+        let is_known = entries.read_index();
+        if std::mem::take(&mut entries.is_going) {
+            ui.post(Msg::Tick);
+        } else if is_known && !entries.routes.is_empty() {
+            menu::close();
+            ui.post(entries.follow());
         }
+    });
+    listen(&window(), "pagehide", move |_| {
+        let Ok(Some(storage)) = window().session_storage() else { return };
+        _ = match ui.with(|app| app.chat.as_ref()?.position.get()) {
+            Some((number, top)) => storage.set_item(POSITION, &format!("{} {number} {top}", query())),
+            None => storage.remove_item(POSITION),
+        };
     });
 }
 
-/// Opens the conversation that this tab showed before it was reloaded, or discarded by a phone.
-pub(crate) fn restore_conversation(ui: Ui) {
-    const KEY: &str = "conversation";
-    let Ok(Some(storage)) = window().session_storage() else { return };
-    let mut before = storage.get_item(KEY).ok().flatten().and_then(|id| id.parse().ok());
-    let open = ui.memo(|app| app.is_started.then(|| app.chat.as_ref().map(|chat| chat.id)));
-    widgets::effect(move || {
-        let Some(open) = open.get() else { return };
-        if let Some(id) = before.take().filter(|id| ui.with(|app| app.model.conversations.contains_key(id))) {
-            ui.post(Msg::Open(id));
-        }
-        _ = open.map_or_else(|| storage.remove_item(KEY), |id| storage.set_item(KEY, &id.to_string()));
-    });
-}
-
-/// Depth of the current entry.
-fn entry() -> i32 {
-    let state = window().history().and_then(|history| history.state()).unwrap_or(JsValue::NULL);
-    state.as_f64().unwrap_or(0.0) as i32
+/// The scroll position from before a reload.
+pub(crate) fn kept_position() -> Option<(Place, Option<Position>)> {
+    let kept = window().session_storage().ok()??.get_item(POSITION).ok()??;
+    let (number, top) = kept.strip_prefix(&(query() + " "))?.split_once(' ')?;
+    Some((Route::parse(&query()).place?, Some((number.parse().ok()?, top.parse().ok()?))))
 }

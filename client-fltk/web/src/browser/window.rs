@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use client_core::app::panel::{Input, Screen};
 use client_core::app::{App, Msg, Page, Theme, conversations};
 use js_sys::{Function, Reflect};
 use wasm_bindgen::prelude::*;
@@ -17,10 +18,14 @@ use crate::widgets;
 pub(crate) fn attach(ui: Ui) {
     let title = ui.memo(App::window_title);
     widgets::effect(move || document().set_title(&title.read()));
-    let theme = ui.memo(|app| app.settings.theme);
+    let theme = ui.memo(|app| app.settings.shown_theme());
     widgets::effect(move || _ = apply_theme(theme.get()));
     report_focus(ui);
-    report_width(ui);
+    // `style.css` shows the panel beside the conversation from the same width on.
+    report_media(ui, "(min-width: 1100px)", Msg::Wide);
+    report_media(ui, "(prefers-color-scheme: light)", |is_light| {
+        Msg::SystemTheme(if is_light { Theme::Light } else { Theme::Dark })
+    });
     tick(ui);
     listen(&window(), "keydown", move |event| {
         // Autofill fires this event without a key.
@@ -43,11 +48,11 @@ fn apply_theme(theme: Theme) -> Option<()> {
     document().query_selector("meta[name=theme-color]").ok()??.set_attribute("content", &colour).ok()
 }
 
-/// `style.css` shows the panel beside the conversation from the same width on.
-fn report_width(ui: Ui) {
-    let Ok(Some(query)) = window().match_media("(min-width: 1100px)") else { return };
-    ui.post(Msg::Wide(query.matches()));
-    listen(&query.clone(), "change", move |_| ui.post(Msg::Wide(query.matches())));
+/// Posts whether a media query matches, now and after each change.
+fn report_media(ui: Ui, query: &str, msg: fn(bool) -> Msg) {
+    let Ok(Some(query)) = window().match_media(query) else { return };
+    ui.post(msg(query.matches()));
+    listen(&query.clone(), "change", move |_| ui.post(msg(query.matches())));
 }
 
 /// Only a tab that is visible and focused marks messages as read.
@@ -92,6 +97,7 @@ fn key(ui: Ui, event: &KeyboardEvent) {
                 .find(|action| action.shortcut == Some('f') && !event.shift_key());
             vec![here.map_or(Msg::SearchMessages(None), |action| action.msg)]
         }
+        "/" if event.ctrl_key() || event.meta_key() => vec![Msg::Panel(Input::Show(Screen::Help))],
         "k" if event.ctrl_key() || event.meta_key() => {
             (!widgets::is_wide()).then_some(Msg::Uncover).into_iter().chain([Msg::Find]).collect()
         }

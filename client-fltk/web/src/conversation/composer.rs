@@ -1,5 +1,6 @@
 //! The field for writing messages, and its button.
 
+use client_core::app::panel::{Input, Screen};
 use client_core::app::sending::{self, FIELD_BYTES_MAX};
 use client_core::app::{Cmd, Msg, Tab, completion, composer, files, rooms};
 use wasm_bindgen::JsCast;
@@ -50,6 +51,14 @@ impl Composer {
                 }
                 self.focus();
             }
+            Cmd::Insert(text) => {
+                let Some(field) = self.field.get_untracked() else { return };
+                let [start, end] =
+                    [field.selection_start(), field.selection_end()].map(|at| at.ok().flatten().unwrap_or(0));
+                _ = field.set_range_text_with_start_and_end_and_mode(text, start, end, "end");
+                self.handle_input();
+                self.focus();
+            }
             &Cmd::Caret(at) => {
                 let at = self.text().get(..at).map_or(0, |before| before.encode_utf16().count()) as u32;
                 self.field.get_untracked().inspect(|field| _ = field.set_selection_range(at, at));
@@ -87,10 +96,29 @@ impl Composer {
             .on(ev::mousedown, |event| event.prevent_default())
             .on(ev::click, move |_| self.send())
             .child(icon(Icon::Send));
-        let field = html::div().class("composer-field").attr("data-text", move || self.mirror.get()).child(field);
+        let show = move |screen: Screen| {
+            ui.post(Msg::Panel(if ui.with(|app| app.panel.screen() == Some(&screen)) {
+                Input::Close
+            } else {
+                Input::Show(screen)
+            }))
+        };
+        let emoji = widgets::icon_button(Icon::Smile, strings::EMOJI, move |_| show(Screen::Emoji(None, None)));
+        let hint = html::button()
+            .class("hint")
+            .attr("tabindex", "-1")
+            .on(ev::click, move |_| show(Screen::Help))
+            .child(strings::FORMATTING_HINT);
+        let field =
+            html::div().class("composer-field").attr("data-text", move || self.mirror.get()).child(field).child(emoji);
         let attach = move |_| ui.with(files::attach).into_iter().for_each(|msg| ui.post(msg));
-        let parts =
-            vec![widgets::icon_button(Icon::Paperclip, strings::ATTACH, attach), field.into_any(), send.into_any()];
+        let parts = vec![
+            widgets::icon_button(Icon::Paperclip, strings::ATTACH, attach),
+            field.into_any(),
+            send.into_any(),
+            super::voice::view(ui),
+            hint.into_any(),
+        ];
         html::div().class("composer").attr("hidden", move || is_hidden.get()).child(parts).into_any()
     }
 
@@ -101,7 +129,7 @@ impl Composer {
         let is_command = event.meta_key() || (event.ctrl_key() && !event.alt_key());
         let is_text = match event.key().as_str() {
             key if is_command => key == "v",
-            " " => !is_on("button, input"),
+            " " => !is_on("button, input, audio, video"),
             "Dead" | "Process" | "Backspace" => true,
             key => key.chars().count() == 1,
         };
@@ -149,7 +177,7 @@ impl Composer {
         let (conversation, text) = (self.recipient.get_value(), self.text());
         if text.len() > FIELD_BYTES_MAX {
             self.ui.with(|app| self.set_text(composer::text(app)));
-            return self.ui.post(Msg::TooLong { bytes: text.len() });
+            return self.ui.post(Msg::TooLong);
         }
         self.resize_for(&text);
         let units = self.field.get_untracked().and_then(|field| field.selection_end().ok()?).unwrap_or(u32::MAX);

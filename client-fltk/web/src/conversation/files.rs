@@ -2,8 +2,9 @@
 
 use client_core::app::Msg;
 use client_core::app::files::{self, Card, Input};
+use wasm_bindgen_futures::spawn_local;
 
-use crate::browser::files::picture_url;
+use crate::browser::files::{copy_picture, picture_url, settled};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
 use crate::strings;
@@ -16,22 +17,31 @@ pub(super) const VIEW_PICTURE: &str = "picture";
 
 /// An attachment in a message. `preview` is the URL of its preview, once that is loaded.
 pub(super) fn card(card: &Card, preview: Option<&String>) -> AnyView {
-    let mut bar = vec![icon(Icon::Paperclip), label(&card.name, &card.detail)];
+    let mut bar =
+        vec![icon(if card.media.is_some() { Icon::Play } else { Icon::Paperclip }), label(&card.name, &card.detail)];
     bar.extend(card.button.map(|label| action(PRESS_FILE, "verb", vec![text("", label)])));
     // The detail says the same to screen readers.
     let progress = |percent: u8| {
         html::progress().attr("max", "100").attr("value", percent.to_string()).attr("aria-hidden", "true")
     };
     bar.extend(card.percent.map(|percent| progress(percent).into_any()));
-    let Some(files::Picture { size: (width, height), .. }) = card.picture else {
-        return block("attachment", vec![block("bar", bar)]);
+    let Some(files::Picture { size: (width, height), per_line, .. }) = card.picture else {
+        let player = card.media.map(|id| html::custom("samira-player").attr("data-id", id.to_string()).into_any());
+        return block("attachment", player.into_iter().chain([block("bar", bar)]).collect());
     };
     // An empty canvas has the size of its attributes, which no image has before it is loaded.
     let space = html::canvas().attr("width", width.to_string()).attr("height", height.to_string()).into_any();
     let shown = preview.map_or_else(|| file_name(&card.name), |url| picture(url, &card.name));
     let mut parts = vec![action(VIEW_PICTURE, "thumbnail", vec![space, shown])];
     parts.extend(card.has_status.then(|| block("bar", bar)));
-    block("attachment picture", parts)
+    block(
+        match per_line {
+            1 => "attachment picture",
+            2 => "attachment picture half",
+            _ => "attachment picture third",
+        },
+        parts,
+    )
 }
 
 /// An attachment in a row of the panel, which is a button as a whole.
@@ -62,7 +72,11 @@ pub(super) fn staged(ui: Ui) -> AnyView {
         let (staged, has_picture) = shown.get();
         let chip = |(source, name, detail): (u64, String, String)| {
             let remove = icon_button(Icon::Close, strings::REMOVE, move |_| ui.post(Input::Remove(source).into()));
-            block("staged-file", vec![label(&name, &detail), remove])
+            let thumbnail =
+                widgets::show_some(ui.memo(move |app| picture_url(files::staged_preview(app, source)?)), |url| {
+                    picture(&url, "")
+                });
+            block("staged-file", vec![thumbnail, label(&name, &detail), remove])
         };
         let mut parts: Vec<_> = staged.into_iter().map(chip).collect();
         if let Some((is_on, _)) = ui.with(files::picture_choice).filter(|_| has_picture) {
@@ -101,8 +115,41 @@ pub(crate) fn viewer(ui: Ui) -> AnyView {
             [label(&name, &detail)].into_iter().chain((!verb.is_empty()).then(|| button(Style::Plain, verb, press))),
         )
     });
-    let bar = block("bar", vec![icon_button(Icon::Close, strings::CLOSE, move |_| close()), about]);
+    let copied = RwSignal::new("");
+    widgets::effect(move || {
+        url.track();
+        copied.set("");
+    });
+    let copy = move |_| {
+        let written = copy_picture();
+        spawn_local(async move {
+            copied.set(if settled(written).await.is_ok() { strings::CODE_COPIED } else { strings::NOT_COPIED });
+        });
+    };
+    let bar = block(
+        "bar",
+        vec![
+            icon_button(Icon::Close, strings::CLOSE, move |_| close()),
+            about,
+            widgets::show(move || text("detail", copied.get())),
+            icon_button(Icon::Copy, strings::COPY_PICTURE, copy),
+        ],
+    );
+    let step = |class, label, is_next| {
+        let go = move |_| ui.with(|app| files::neighbour(app, is_next)).into_iter().for_each(|msg| ui.post(msg));
+        widgets::show_some(ui.memo(move |app| files::neighbour(app, is_next).map(|_| label)), move |label| {
+            block(class, vec![icon_button(Icon::Forward, label, go)])
+        })
+    };
     let shown = widgets::show(move || Vec::from_iter(url.get().map(|url| picture(&url, ""))));
     let dialog = html::dialog().node_ref(dialog).class("viewer").attr("aria-label", strings::VIEWER);
-    dialog.on(ev::close, move |_| close()).child(vec![bar, shown]).into_any()
+    dialog
+        .on(ev::close, move |_| close())
+        .child(vec![
+            bar,
+            block("stage", vec![shown]),
+            step("previous", strings::PREVIOUS_PICTURE, false),
+            step("next", strings::NEXT_PICTURE, true),
+        ])
+        .into_any()
 }

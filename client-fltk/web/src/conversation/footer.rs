@@ -59,7 +59,14 @@ fn people(ui: Ui) -> AnyView {
         html::div()
             .class("completion")
             .attr("role", "group")
-            .attr("aria-label", strings::MENTION_LIST)
+            .attr(
+                "aria-label",
+                if list.candidates.iter().all(|one| one.mention.starts_with('@')) {
+                    strings::MENTION_LIST
+                } else {
+                    strings::EMOJI
+                },
+            )
             .child(rows)
             .into_any()
     })
@@ -75,7 +82,8 @@ fn context(ui: Ui) -> AnyView {
 
 fn confirmation(ui: Ui, prompt: &Confirmation) -> AnyView {
     let (question, verb) = prompt.texts();
-    let style = if matches!(prompt, Confirmation::Parts(_)) { Style::Primary } else { Style::Danger };
+    let style =
+        if matches!(prompt, Confirmation::Parts(_) | Confirmation::AsFile) { Style::Primary } else { Style::Danger };
     let confirm = NodeRef::<html::Button>::new();
     confirm.on_load(|confirm| _ = confirm.focus());
     let confirm = html::button().attr("type", "button").class(style.class()).node_ref(confirm);

@@ -1,10 +1,10 @@
 //! The bar above the messages: the conversation's name and menu, or the actions on the selected messages.
 
-use client_core::app::panel::{Input, Screen};
-use client_core::app::{App, Avatar, Msg, conversations, rooms, timeline};
+use client_core::app::panel::{Input, List, Screen};
+use client_core::app::{App, Avatar, Msg, conversations, notifications, rooms, timeline};
 
-use crate::leptos::html;
 use crate::leptos::prelude::*;
+use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::{self, Icon, icon_button, menu};
@@ -37,10 +37,19 @@ fn normal(ui: Ui) -> AnyView {
     let members = move || is_member.get().then(|| icon_button(Icon::People, strings::MEMBERS, toggle_members));
     let more = icon_button(Icon::More, strings::CONVERSATION_MENU, move |event| {
         let actions = ui.with(conversations::actions).into_iter();
-        menu::open(ui, menu::below(&event), actions.map(|action| (action.label.to_owned(), action.msg)).collect());
+        menu::open(ui, menu::below(&event), actions.map(|action| (action.label, action.msg)).collect());
     });
     let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Msg::Uncover));
-    [back, widgets::show(identity), widgets::show(members), more].into_any()
+    let unread = widgets::show_some(ui.memo(notifications::unread_badge), |count| widgets::text("badge", count));
+    let about = move |_| {
+        let peer = ui.with(|app| Some(app.peer(app.chat.as_ref()?.id)?.user));
+        ui.post(Msg::Panel(Input::Show(peer.map_or(Screen::Members, Screen::Person))));
+    };
+    let identity = html::div().class("identity").on(ev::click, about).child(widgets::show(identity)).into_any();
+    let pinned = icon_button(Icon::Pin, strings::PINNED_MESSAGES, move |_| {
+        ui.post(Msg::Panel(Input::Show(Screen::Messages(List::Pinned))))
+    });
+    vec![back, unread, identity, widgets::block("wide-only", vec![pinned]), widgets::show(members), more].into_any()
 }
 
 fn selection(ui: Ui) -> AnyView {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use client_core::app::chat::RowId;
 use client_core::app::panel::{Input, Screen};
-use client_core::app::{App, Cmd, Msg, blocks, files, messages, timeline};
+use client_core::app::{App, Cmd, Msg, blocks, files, messages, route, timeline};
 use wasm_bindgen::JsCast;
 use wasm_bindgen::closure::Closure;
 use web_sys::{Element, Event, HtmlElement, KeyboardEvent, MouseEvent, ResizeObserver};
@@ -13,7 +13,7 @@ use web_sys::{ScrollIntoViewOptions, ScrollLogicalPosition};
 
 use super::files::{PRESS_FILE, VIEW_PICTURE};
 use super::list::{Entry, focus_in_place};
-use super::row::{COPY_CODE, OPEN_MENU, REACT, SHOW_QUOTED};
+use super::row::{COPY_CODE, OPEN_MENU, PICK_EMOJI, REACT, REPLY, SHOW_MORE, SHOW_QUOTED, SHOW_REPLIES, SHOW_SENDER};
 use super::scroller::{Anchor, Scroller};
 use crate::leptos::prelude::*;
 use crate::leptos::{ev, html};
@@ -87,7 +87,8 @@ impl Log {
             Cmd::ShowNewest => self.jump(Anchor::Newest),
             Cmd::ShowChat | Cmd::ShowNew => self.jump(ui.with(Anchor::first_new)),
             &Cmd::Reveal(number) if self.is_visible(number) => {}
-            &Cmd::ShowMessage(number) | &Cmd::Reveal(number) => self.jump(Anchor::Number(number)),
+            &Cmd::ShowMessage(number) | &Cmd::Reveal(number) => self.jump(Anchor::at(number)),
+            &Cmd::ShowAt(position) => self.jump(Anchor::Number(position)),
             _ => {}
         });
         let is_selecting = ui.memo(App::is_selecting);
@@ -227,13 +228,31 @@ impl Log {
         let Some((target, id)) = self.target(event) else { return };
         let ui = self.ui;
         let button = closest(&target, "[data-action]");
-        let is_on_bubble = closest(&target, ".bubble").is_some() && closest(&target, "a").is_none();
+        let is_on_bubble = closest(&target, ".bubble").is_some() && closest(&target, "a, samira-player").is_none();
         let is_refused = ui.with(|app| app.shown(id).is_some_and(|content| content.is_refused()));
         match (button.as_ref().and_then(|button| button.get_attribute("data-action")).as_deref(), id) {
             (Some(OPEN_MENU), _) => self.open_menu(id, bottom_left(&button.unwrap_or(target))),
             (_, RowId::Message(number)) if ui.with(App::is_selecting) => {
                 event.prevent_default();
                 ui.post(Msg::Toggle(number));
+            }
+            (Some(PICK_EMOJI), _) => self.post_for(id, messages::react),
+            (Some(REPLY), _) => self.post_for(id, messages::reply),
+            (Some(SHOW_MORE), _) => self.post_for(id, messages::show_more),
+            (Some(SHOW_SENDER), _) => self.post_for(id, messages::show_sender),
+            (Some(SHOW_REPLIES), _) => self.post_for(id, |app, id| messages::replies(app, id).map(|(_, msg)| msg)),
+            _ if let Some(card) =
+                target.get_attribute("data-user").and_then(|user| messages::show_person(user.parse().ok()?)) =>
+            {
+                ui.post(card)
+            }
+            _ if let Some(url) = target.get_attribute("href")
+                && !event.ctrl_key()
+                && !event.meta_key()
+                && ui.with(|app| route::linked(app, &url).is_some()) =>
+            {
+                event.prevent_default();
+                ui.post(Msg::OpenUrl(url));
             }
             (Some(SHOW_QUOTED), _) => self.post_for(id, jump_to_quoted),
             (Some(VIEW_PICTURE), _) => ui
@@ -278,7 +297,8 @@ impl Log {
     }
 
     fn handle_key(self, event: &KeyboardEvent) {
-        if event.alt_key() {
+        if event.alt_key() || self.target(event).is_some_and(|(target, _)| closest(&target, "samira-player").is_some())
+        {
             return;
         }
         let (ui, target) = (self.ui, self.target(event));
@@ -292,7 +312,7 @@ impl Log {
             }
             ("ArrowUp", _) => self.step(id, -1),
             ("ArrowDown", _) => self.step(id, 1),
-            ("Home", _) => self.jump(Anchor::Number(1)),
+            ("Home", _) => self.jump(Anchor::at(1)),
             ("End", _) => ui.post(Msg::Newest),
             ("Delete" | "Backspace", _) if ui.with(App::is_selecting) => ui.post(Msg::DeleteSelected),
             ("Delete" | "Backspace", Some((_, RowId::Message(number)))) => ui.post(Msg::DeleteOne(number)),

@@ -12,6 +12,7 @@ mod list;
 mod log;
 mod row;
 mod scroller;
+mod voice;
 
 use crate::leptos::html;
 use crate::leptos::prelude::*;

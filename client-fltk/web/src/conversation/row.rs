@@ -8,9 +8,9 @@ use client_core::app::chat::{RowContent, RowId};
 use client_core::app::timeline::{self, Heading};
 use client_core::app::{App, Avatar, Confirmation, blocks, files, messages};
 use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style, link_target};
-use client_core::mentions;
 use client_core::model::{Delivery, Reaction};
 use client_core::sanitize;
+use client_core::{emoji, mentions};
 use wire::v2::item::is_mentioned;
 
 use crate::browser::files::picture_url;
@@ -24,6 +24,11 @@ pub(super) const OPEN_MENU: &str = "menu";
 pub(super) const SHOW_QUOTED: &str = "quoted";
 pub(super) const COPY_CODE: &str = "code";
 pub(super) const REACT: &str = "react";
+pub(super) const PICK_EMOJI: &str = "emoji";
+pub(super) const REPLY: &str = "reply";
+pub(super) const SHOW_REPLIES: &str = "replies";
+pub(super) const SHOW_MORE: &str = "more";
+pub(super) const SHOW_SENDER: &str = "sender";
 
 /// Bytes of text that a browser lays out together. Chromium needs quadratic time for combining marks, joined letters and
 /// mixed directions: three seconds for one message.
@@ -59,8 +64,13 @@ enum Content {
 #[derive(PartialEq)]
 struct Bubble {
     text: String,
-    /// Ids of those whom it mentions, and how many of their names are known.
-    mentions: (Vec<u64>, usize),
+    /// Ids of those whom it mentions, and their names as far as they are known.
+    mentions: (Vec<u64>, String),
+    label: Option<&'static str>,
+    replies: Option<String>,
+    is_shortened: bool,
+    may_react: bool,
+    may_reply: bool,
     quote: Option<messages::Quote>,
     /// With the URL of each preview that is loaded.
     cards: Vec<(files::Card, Option<String>)>,
@@ -88,7 +98,7 @@ impl Sender {
         if let Avatar::Person { is_online, .. } = &mut avatar {
             *is_online = false;
         }
-        Self { name: app.model.sender_name(conversation, user), avatar }
+        Self { name: messages::sender_name(app, conversation, user), avatar }
     }
 }
 
@@ -123,6 +133,11 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
             Content::Bubble(Box::new(Bubble {
                 text: body.text.to_owned(),
                 mentions: (mentions, named),
+                label: messages::label(app, id),
+                replies: messages::replies(app, id).map(|(label, _)| label),
+                is_shortened: messages::show_more(app, id).is_some(),
+                may_react: messages::react(app, id).is_some(),
+                may_reply: messages::reply(app, id).is_some(),
                 quote: messages::quote(app, id),
                 cards: files::cards(app, id).into_iter().map(with_preview).collect(),
                 reactions: messages::reactions(app, id),
@@ -173,7 +188,7 @@ impl Row {
         let is_bubble = matches!(self.content, Content::Bubble(_));
         match self.is_selected {
             Some(is_selected) => line.push(checkbox(is_selected)),
-            None if is_bubble => line.push(menu_button()),
+            None if let Content::Bubble(bubble) = &self.content => line.push(bubble.buttons()),
             None => {}
         }
         let day = self.day.iter().map(|day| text("day", day));
@@ -215,8 +230,14 @@ impl Bubble {
             Author::Other { sender, has_name: false, .. } => parts.push(text("sr-only", &sender.name)),
             Author::Other { sender, is_in_room, .. } => {
                 let name = widgets::name(&sender.name, sender.avatar.is_bot());
-                parts.push(html::div().class("sender").child(name).into_any());
-                parts.extend(is_in_room.then(|| widgets::avatar(&sender.avatar)));
+                parts.push(
+                    html::div()
+                        .class("sender")
+                        .attr("data-action", SHOW_SENDER)
+                        .child(name)
+                        .child(is_in_room.then(|| widgets::avatar(&sender.avatar)))
+                        .into_any(),
+                );
             }
         }
         let quote = self.quote.as_ref().map(|quote| {
@@ -225,13 +246,27 @@ impl Bubble {
             action(SHOW_QUOTED, "quoted", lines.into_iter().flatten().collect())
         });
         let body = html::div()
-            .class("text")
+            .class(match () {
+                () if self.is_shortened => "text shortened",
+                () if emoji::is_lone(&self.text) => "text large",
+                () => "text",
+            })
             .child(formatted(&mentions::formatted(&app.model, &self.text, &self.mentions.0), app.model.me()));
         let meta = html::span().class("meta").attr("dir", "ltr").attr("title", tooltip).child(meta);
         let cards = self.cards.iter().map(|(card, preview)| super::files::card(card, preview.as_ref()));
-        let content = Vec::from_iter(quote.into_iter().chain(cards).chain([body.into_any(), meta.into_any()]));
+        let cards = (!self.cards.is_empty()).then(|| widgets::block("attachments", cards.collect()));
+        let more = self.is_shortened.then(|| action(SHOW_MORE, "more", vec![text("", strings::SHOW_MORE)]));
+        let content = [
+            self.label.map(|label| text("label", label)),
+            quote,
+            cards,
+            Some(body.into_any()),
+            more,
+            Some(meta.into_any()),
+        ];
+        let content = Vec::from_iter(content.into_iter().flatten());
         parts.push(html::div().class("bubble").attr("dir", "auto").child(content).into_any());
-        if !self.reactions.is_empty() {
+        if !self.reactions.is_empty() || self.replies.is_some() {
             let chip = |Reaction { emoji, count, own }: &Reaction| {
                 let (pressed, content) = (widgets::aria(*own), vec![text("", emoji), text("count", count.to_string())]);
                 let chip = html::button()
@@ -241,16 +276,30 @@ impl Bubble {
                     .attr("data-action", REACT);
                 chip.attr("aria-pressed", pressed).child(content).into_any()
             };
-            parts.push(widgets::block("reactions", self.reactions.iter().map(chip).collect()));
+            let replies = self.replies.as_ref().map(|count| action(SHOW_REPLIES, "replies", vec![text("", count)]));
+            parts.push(widgets::block("reactions", self.reactions.iter().map(chip).chain(replies).collect()));
         }
         parts
     }
-}
 
-fn menu_button() -> AnyView {
-    // The keyboard reaches the menu through the row, so that Tab need not pass every message.
-    let button = html::button().attr("type", "button").class("entry-menu").attr("tabindex", "-1");
-    button.attr("aria-label", strings::MESSAGE_MENU).attr("data-action", OPEN_MENU).child(icon(Icon::More)).into_any()
+    /// The buttons that appear under the mouse. The keyboard has the row's menu, so that Tab need not pass every message.
+    fn buttons(&self) -> AnyView {
+        let all = [
+            (self.may_react, PICK_EMOJI, Icon::Smile, strings::REACT),
+            (self.may_reply, REPLY, Icon::Reply, strings::REPLY),
+            (true, OPEN_MENU, Icon::More, strings::MESSAGE_MENU),
+        ];
+        let buttons = all.into_iter().filter(|(is_offered, ..)| *is_offered).map(|(_, name, symbol, label)| {
+            html::button()
+                .attr("tabindex", "-1")
+                .attr("aria-label", label)
+                .attr("title", label)
+                .attr("data-action", name)
+                .child(icon(symbol))
+                .into_any()
+        });
+        widgets::block("entry-menu", buttons.collect())
+    }
 }
 
 fn checkbox(is_checked: bool) -> AnyView {
@@ -282,7 +331,10 @@ fn formatted(message: &Formatted, me: u64) -> Vec<AnyView> {
             BlockKind::Quote => html::div().class("blockquote").attr("dir", "auto").child(parts(start..end)).into_any(),
             BlockKind::Code => {
                 let copy = action(COPY_CODE, "copy", vec![text("", strings::COPY_CODE)]);
-                widgets::block("codeblock", vec![widgets::block("code", parts(start..end)), copy])
+                widgets::block(
+                    "codeblock",
+                    vec![html::div().class("code").attr("tabindex", "0").child(parts(start..end)).into_any(), copy],
+                )
             }
             BlockKind::Table => {
                 let row = |line: Range<usize>| {
@@ -329,9 +381,11 @@ fn styled(text: &str, (part, style, whole): (Range<usize>, Style, Range<usize>),
     let mut view = match style.kind {
         SpanKind::Text => shown.into_any(),
         SpanKind::Code => html::code().attr("dir", "ltr").child(shown).into_any(),
-        SpanKind::Mention(user) => {
-            html::bdi().class(if is_mentioned(&[user], me) { "mention me" } else { "mention" }).child(shown).into_any()
-        }
+        SpanKind::Mention(user) => html::bdi()
+            .class(if is_mentioned(&[user], me) { "mention me" } else { "mention" })
+            .attr("data-user", user.to_string())
+            .child(shown)
+            .into_any(),
         SpanKind::Link => {
             let anchor = html::a().attr("href", link_target(&text[whole])).attr("target", "_blank");
             anchor.attr("rel", "noopener noreferrer").attr("dir", "ltr").child(shown).into_any()

@@ -9,7 +9,7 @@
 
 use std::ops::Range;
 
-use client_core::app::chat::RowId;
+use client_core::app::chat::{Position, RowId};
 use client_core::app::{App, Chat, Msg};
 use client_core::model::LinkState;
 use web_sys::HtmlElement;
@@ -45,17 +45,22 @@ pub(super) enum Anchor {
     Newest,
     /// The bottom of this row is so many CSS pixels above the bottom of the viewport.
     Row(RowId, f64),
-    /// The message of that number is near the top, or whatever is in its place. It may have to be fetched first.
-    Number(u64),
+    /// The message of that number is so far below the top, or whatever is in its place. It may have to be fetched first.
+    Number(Position),
 }
 
 impl Anchor {
+    /// Position with a message near the top.
+    pub(super) fn at(number: u64) -> Self {
+        Self::Number((number, CONTEXT_PX as i32))
+    }
+
     /// Position at the first new message, or at the newest if there is none or it cannot be fetched.
     pub(super) fn first_new(app: &App) -> Self {
         let is_online = app.model.link.state == LinkState::Online;
         let reachable =
             |chat: &Chat| chat.new_from.filter(|&new| is_online || chat.needed_for(&app.model, new).is_none());
-        app.chat.as_ref().and_then(reachable).map_or(Self::Newest, Self::Number)
+        app.chat.as_ref().and_then(reachable).map_or(Self::Newest, Self::at)
     }
 }
 
@@ -105,7 +110,11 @@ impl Scroller {
         if self.conversation != conversation {
             self.list.update(app, &self.content, &[], false, &self.viewport);
             *self = Self { conversation, ..Self::new(self.viewport.clone(), self.content.clone()) };
-            self.jump(Anchor::first_new(app));
+            let kept = app
+                .chat
+                .as_ref()
+                .and_then(|chat| chat.target.map(Anchor::at).or(chat.position.get().map(Anchor::Number)));
+            self.jump(kept.unwrap_or_else(|| Anchor::first_new(app)));
         }
         let Some(chat) = &app.chat else { return false };
         let size = (self.viewport.client_width(), self.viewport.client_height());
@@ -129,6 +138,7 @@ impl Scroller {
         if self.missing_target(app, chat).is_none() {
             self.apply_anchor(app, chat);
             self.applied_at = Some(size);
+            chat.position.set(self.position());
         }
         has_moved
     }
@@ -149,6 +159,14 @@ impl Scroller {
         app.chat.as_ref().and_then(|chat| chat.new_from).zip(first).is_some_and(|(new, first)| new < first)
     }
 
+    fn position(&self) -> Option<Position> {
+        let Anchor::Row(id, _) = self.anchor else { return None };
+        Some((
+            id.number()?,
+            (self.list.find(id)?.rect().top() - self.viewport.get_bounding_client_rect().top()).round() as i32,
+        ))
+    }
+
     fn distance_to_end(&self) -> f64 {
         self.content.get_bounding_client_rect().bottom() - self.viewport.get_bounding_client_rect().bottom()
     }
@@ -162,8 +180,8 @@ impl Scroller {
                 Anchor::Row(entry.id(), self.viewport.get_bounding_client_rect().bottom() - entry.rect().bottom())
             }
             None => match rest.first().map(Entry::id) {
-                Some(RowId::Message(number)) => Anchor::Number(number),
-                Some(RowId::Gap { after, .. }) => Anchor::Number(after + 1),
+                Some(RowId::Message(number)) => Anchor::at(number),
+                Some(RowId::Gap { after, .. }) => Anchor::at(after + 1),
                 Some(RowId::Outgoing(_)) | None => Anchor::Newest,
             },
         }
@@ -172,7 +190,7 @@ impl Scroller {
     /// Bound for the fetch of the message that the view jumps to; `None` if there is nothing to wait for.
     fn missing_target(&self, app: &App, chat: &Chat) -> Option<u64> {
         match self.anchor {
-            Anchor::Number(number) if !chat.history_unavailable => chat.needed_for(&app.model, number),
+            Anchor::Number((number, _)) if !chat.history_unavailable => chat.needed_for(&app.model, number),
             _ => None,
         }
     }
@@ -184,7 +202,7 @@ impl Scroller {
             Anchor::Row(id, _) if app.shown(id).is_some() => Some(id),
             // It was deleted or stored while the conversation was hidden.
             Anchor::Row(id, _) => id.number().and_then(|number| chat.at(&app.model, number)),
-            Anchor::Number(number) => chat.at(&app.model, number),
+            Anchor::Number((number, _)) => chat.at(&app.model, number),
         };
         row.or_else(|| chat.last(&app.model))
     }
@@ -223,7 +241,7 @@ impl Scroller {
         let rect = self.anchor_row(app, chat).and_then(|id| self.list.find(id)).map(Entry::rect);
         let drift = match (self.anchor, rect) {
             (Anchor::Row(_, height), Some(rect)) => rect.bottom() + height - viewport.bottom(),
-            (Anchor::Number(_), Some(rect)) => rect.top() - CONTEXT_PX - viewport.top(),
+            (Anchor::Number((_, top)), Some(rect)) => rect.top() - f64::from(top) - viewport.top(),
             // The first pixels of a scroll away from the end are not undone.
             (Anchor::Newest, _) if self.applied_at.is_some() => 0.0,
             (Anchor::Newest, _) | (_, None) => self.distance_to_end(),

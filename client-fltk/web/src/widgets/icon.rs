@@ -8,8 +8,13 @@ use crate::leptos::svg;
 /// Symbol that [`icon`] draws.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Icon {
+    At,
     Back,
     Chat,
+    Microphone,
+    Play,
+    Reply,
+    Smile,
     Check,
     Clock,
     Close,
@@ -48,6 +53,11 @@ impl Icon {
     /// SVG path data.
     fn path(self) -> &'static str {
         match self {
+            Self::At => "M12 8.5a3.5 3.5 0 100 7 3.5 3.5 0 000-7zM15.5 8.5V13a2.5 2.5 0 005 0v-1a8.5 8.5 0 10-4 7.2",
+            Self::Microphone => "M9 6a3 3 0 016 0v5.5a3 3 0 01-6 0zM5.5 11a6.5 6.5 0 0013 0M12 17.5V21",
+            Self::Play => "M8 5l11 7-11 7z",
+            Self::Reply => "M9.5 6l-5 5 5 5M4.5 11H13c4 0 6.5 2.5 6.5 7",
+            Self::Smile => "M12 3.5a8.5 8.5 0 100 17 8.5 8.5 0 000-17zM9 9.5v1M15 9.5v1M8.5 14c1.7 2.7 5.3 2.7 7 0",
             Self::Back => "M14.5 5l-7 7 7 7",
             Self::Chat => "M7 4h10a4 4 0 014 4v5a4 4 0 01-4 4h-5l-5 4v-4a4 4 0 01-4-4V8a4 4 0 014-4z",
             Self::Check => "M5 13l4.5 4.5L19 7",

@@ -29,8 +29,8 @@ pub(crate) fn below(event: &MouseEvent) -> (f64, f64) {
 }
 
 /// Opens a menu of labels and inputs at a point of the viewport, or as near to it as fits.
-pub(crate) fn open(ui: Ui, at: (f64, f64), items: Vec<(String, Msg)>) {
-    open_with_emoji(ui, at, None, items);
+pub(crate) fn open(ui: Ui, at: (f64, f64), items: Vec<(&str, Msg)>) {
+    open_with_emoji(ui, at, None, items.into_iter().map(|(label, msg)| (label.to_owned(), msg)).collect());
 }
 
 /// Like [`open`], with the row of `emoji` that the menu of a message has, even if it is empty.

@@ -88,6 +88,8 @@ pub(crate) fn avatar(avatar: &Avatar) -> AnyView {
         }
         Avatar::Room { is_public, .. } => ("room", icon(if *is_public { Icon::Hash } else { Icon::Lock })),
     };
+    let picture = avatar.picture().map(|id| html::custom("samira-avatar").attr("data-id", id.to_string()).into_any());
+    let content = Vec::from_iter([content].into_iter().chain(picture));
     let colour = avatar.colour().map_or_else(|| "gone".to_owned(), |colour| format!("colour-{colour}"));
     html::span().class(format!("avatar {shape} {colour}")).attr("aria-hidden", "true").child(content).into_any()
 }

@@ -216,7 +216,11 @@ impl<'a> Driver<'a> {
     /// Commits, hands out the events, and sends the bytes, in this order.
     async fn finish(&mut self) -> Result<(), Stop> {
         self.engine.read_pages(&self.store).await?;
-        self.store.persist(self.engine.poll_batch(self.clock.now())).await?;
+        let batch = self.engine.poll_batch(self.clock.now());
+        if matches!(self.store, Store::IndexedDb(_)) {
+            crate::upload::evict_previews(batch.deltas);
+        }
+        self.store.persist(batch).await?;
         let Output { events, bytes } = self.engine.persisted(self.clock.now());
         self.uploads.follow(&self.engine, self.inbox);
         events.into_iter().for_each(|event| self.tabs.forward(event));

@@ -16,6 +16,7 @@ extern "C" {
     fn release(key: f64);
     #[wasm_bindgen(js_name = keepOnly)]
     fn keep_only(keys: &Array);
+    fn evict(first: &str, last: &str);
 }
 
 pub(crate) struct Uploads {
@@ -43,7 +44,7 @@ impl Uploads {
     pub(crate) fn new(engine: &Engine, is_persistent: bool) -> Self {
         let keys: Vec<u64> = engine.upload_keys().collect();
         if is_persistent {
-            keep_only(&keys.iter().map(|&key| JsValue::from(key as f64)).collect());
+            keep_only(&keys.iter().copied().chain(engine.draft_keys()).map(|key| JsValue::from(key as f64)).collect());
         }
         Self { running: None, keys }
     }
@@ -75,4 +76,9 @@ fn start(&Put { attempt, key, offset, end, ref to }: &Put, inbox: Rc<Inbox>) -> 
     let url = format!("//{}{}", to.address, to.url);
     let cancel = upload(key as f64, &url, offset as f64, end as f64, progressed.as_ref(), ended.as_ref());
     Running { attempt, cancel, _progressed: progressed, _ended: ended }
+}
+
+/// Deletes the cached previews of the messages that these changes remove.
+pub(crate) fn evict_previews(deltas: &[client_core::model::Delta]) {
+    deltas.iter().filter_map(client_core::files::evicted).for_each(|keys| evict(keys.start(), keys.end()));
 }

@@ -343,7 +343,7 @@ fn complex_scripts_render_at_any_scale_and_window_width() {
     for (text, (arguments, size)) in hard_texts().into_iter().zip(windows) {
         let mut device = Device::start(&profile, link(&cluster.nodes[0]));
         let conversation = *device.model.conversations.keys().next().unwrap();
-        device.ask(Command::Draft { conversation, text: text.as_str().into() }).unwrap();
+        device.ask(Command::Draft { conversation, draft: text.as_str().into() }).unwrap();
         // Bob sends the same text, so that it is drawn for both people.
         bob.ask(Command::Send { to: Target::Conversation(conversation), text: text.as_str().into() }).unwrap();
         last += 1;

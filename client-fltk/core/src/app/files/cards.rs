@@ -1,16 +1,22 @@
 //! What a message shows of its attachments.
 
+use std::collections::BTreeSet;
+
 use wire::v2::file::Size;
 
 use super::downloads::{self, Download, State, Use};
 use super::{Input, attachments, id_of, preview_of};
 use crate::app::chat::RowId;
 use crate::app::{App, Msg, strings};
+use crate::files::media_type;
 use crate::model::{Attachment, WriteState};
 
 /// Largest and smallest box of a picture in the timeline, in pixels.
 const BOX_MAX: (u64, u64) = (320, 240);
 const BOX_MIN: (u64, u64) = (160, 64);
+
+/// Height of a line of pictures in a grid, in pixels.
+const GRID_LINE: u32 = 108;
 
 /// Characters of the stem of a name in a menu, and of its extension.
 const MENU_NAME_CHARS_MAX: usize = 24;
@@ -30,6 +36,8 @@ pub struct Card {
     pub button: Option<&'static str>,
     /// The picture, which [`Input::View`] opens.
     pub picture: Option<Picture>,
+    /// Id of the file, if it is audio or video.
+    pub media: Option<u64>,
     press: Input,
 }
 
@@ -42,6 +50,8 @@ pub struct Picture {
     pub content: u64,
     /// Width and height of its box, in pixels.
     pub size: (u32, u32),
+    /// Number of pictures on its line of a grid; 1 for one that stands alone.
+    pub per_line: u32,
 }
 
 impl Card {
@@ -95,15 +105,25 @@ pub(in crate::app) fn card(app: &App, row_id: Option<RowId>, attachment: &Attach
         preview: id_of(preview),
         content: id_of(&attachment.content),
         size: box_of(attachment.width, attachment.height),
+        per_line: 1,
     });
+    // The type decides what a browser does with the file, and the name what a desktop does.
+    let kind = media_type(&attachment.name).filter(|&kind| kind == attachment.media_type && picture.is_none());
+    let is_media = kind.is_some_and(|kind| kind != "application/pdf");
+    let (button, press) = match kind {
+        Some(_) if is_media && row_id.is_some() => (strings::PLAY, Input::Open(attachment.clone())),
+        Some(_) if !is_media => (strings::OPEN_FILE, Input::Open(attachment.clone())),
+        Some(_) | None => (strings::SAVE, Input::Save(attachment.clone())),
+    };
     let card = Card {
         name: attachment.name.to_string(),
         detail: Size(attachment.content.size).to_string(),
         has_status: false,
         percent: None,
-        button: Some(strings::SAVE),
+        button: Some(button),
         picture,
-        press: Input::Save(attachment.clone()),
+        media: is_media.then_some(attachment.content.file),
+        press,
     };
     if let Some(RowId::Outgoing(key)) = row_id {
         let is_queued = app.model.outbox.get(&key).is_some_and(|outgoing| outgoing.state == WriteState::Queued);
@@ -116,8 +136,11 @@ pub(in crate::app) fn card(app: &App, row_id: Option<RowId>, attachment: &Attach
         };
     }
     let preview = picture.and_then(|picture| downloads::find(app, Use::Preview, picture.preview));
-    match (downloads::find(app, Use::Save, attachment.content.file), preview) {
-        (Some(download), _) => card.with_download(download),
+    let find = |purpose| downloads::find(app, purpose, attachment.content.file);
+    let saving = find(Use::Save)
+        .filter(|saving| kind.is_none() || !matches!(saving.state, State::Saved(_)) || find(Use::Open).is_none());
+    match (saving.or(find(Use::Open)), preview) {
+        (Some(download), _) => Card { press: Input::Save(attachment.clone()), ..card }.with_download(download),
         (None, Some(preview)) if preview.state != State::Running => {
             Card { detail: strings::dotted([&*card.detail, strings::NO_PREVIEW]), has_status: true, ..card }
         }
@@ -125,9 +148,27 @@ pub(in crate::app) fn card(app: &App, row_id: Option<RowId>, attachment: &Attach
     }
 }
 
-/// The attachments of a row.
+/// The attachments of a row. Pictures come first, and several form a grid: lines of three, after one or two lines of two.
 pub fn cards(app: &App, row_id: RowId) -> Vec<Card> {
-    attachments(app, row_id).iter().map(|attachment| card(app, Some(row_id), attachment)).collect()
+    let mut cards =
+        Vec::from_iter(attachments(app, row_id).iter().map(|attachment| card(app, Some(row_id), attachment)));
+    cards.sort_by_key(|card| card.picture.is_none());
+    let count = cards.iter().filter(|card| card.picture.is_some()).count();
+    for (at, picture) in cards.iter_mut().filter_map(|card| card.picture.as_mut()).enumerate().filter(|_| count > 1) {
+        picture.per_line = if at < [0, 4, 2][count % 3] { 2 } else { 3 };
+        picture.size = (BOX_MAX.0 as u32 / picture.per_line, GRID_LINE);
+    }
+    cards
+}
+
+/// Input that shows the next picture in the viewer, or else the previous one; `None` if there is none.
+pub fn neighbour(app: &App, is_next: bool) -> Option<Msg> {
+    let (viewed, (row_id, _)) = (app.files.viewed?, viewed_attachment(app)?);
+    let mut seen = BTreeSet::new();
+    let beside = gallery(app).filter(|(other, _)| other.is_some() == row_id.is_some());
+    let ids = Vec::from_iter(beside.map(|(_, one)| id_of(&one.content)).filter(|&id| seen.insert(id)));
+    let at = ids.iter().position(|&id| id == viewed)?.checked_add_signed(if is_next { 1 } else { -1 })?;
+    Some(Input::View(*ids.get(at)?).into())
 }
 
 /// The pictures that the viewer can show: those of the open conversation that are in memory, and those on the panel.
@@ -173,10 +214,16 @@ fn short_name(name: &str) -> String {
 /// Items for the menu of a row, so that the keyboard reaches every attachment.
 pub(in crate::app) fn actions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
     let mut items = Vec::new();
-    for card in cards(app, row_id) {
+    let cards = cards(app, row_id);
+    // The viewer reaches the other pictures of a grid.
+    let is_listed = |&(at, card): &(usize, &Card)| at == 0 || card.picture.is_none() || card.has_status;
+    for (_, card) in cards.iter().enumerate().filter(is_listed) {
         let name = short_name(&card.name);
         items.extend(row_id.number().and(card.view()).map(|view| (strings::view_file(&name), view)));
-        items.extend(card.button.map(|verb| (format!("{verb} {name}"), card.press())));
+        items.extend(card.button.map(|verb| (format!("{verb} {name}"), card.clone().press())));
+        if let Input::Open(attachment) = &card.press {
+            items.push((format!("{} {name}", strings::SAVE), Input::Save(attachment.clone()).into()));
+        }
     }
     items
 }

@@ -1,13 +1,19 @@
 //! Downloads. Each attempt asks for a new location, so a download continues on another node after a failover.
 
-use super::{Action, Input, attachments, id_of, preview_of};
+use wire::v2::{Request, request};
+
+use super::{Action, Input, attachments, id_of, preview_of, staging};
 use crate::app::chat::RowId;
 use crate::app::{App, Cmd, Msg, Purpose, strings};
 use crate::command::{Answer, Command, Failure};
-use crate::model::{Blob, LinkState, Text};
+use crate::files::{cache_key, evicted};
+use crate::model::{Blob, Delta, LinkState, Text};
 
 /// Previews that are downloaded at a time.
 const PREVIEWS_MAX: usize = 4;
+
+/// Previews of the panel that are loaded. All stay in memory while it is open.
+const PANEL_PREVIEWS_MAX: usize = 64;
 
 /// Attempts in a row that bring no byte, after which a download fails. They are a second apart, which outlasts a failover.
 const ATTEMPTS_MAX: u32 = 12;
@@ -21,6 +27,10 @@ pub enum Use {
     View,
     /// The program saves it.
     Save,
+    /// The program plays it, or opens it in a viewer of the system or the browser.
+    Open,
+    /// Like [`Use::Preview`], for the picture of a person or a room.
+    Avatar,
 }
 
 /// A download, as the program needs to know it.
@@ -36,6 +46,8 @@ pub struct Job {
     pub purpose: Use,
     /// Name that the sender has chosen, for [`Use::Save`].
     pub name: Text,
+    /// [`cache_key`] under which the program keeps the bytes, if it does.
+    pub cache_key: Option<String>,
 }
 
 /// How an attempt has ended.
@@ -45,6 +57,8 @@ pub enum Ended {
     Done(Option<String>),
     /// It can be resumed. The program has waited for a second before it reports this.
     Interrupted(String),
+    /// The cache does not have it.
+    NotCached,
     /// Another attempt would fail too.
     Failed(String),
 }
@@ -74,32 +88,64 @@ fn by_serial(app: &mut App, serial: u64) -> Option<&mut Download> {
 }
 
 fn fetch(job: &Job) -> Cmd {
-    Cmd::Ask(Command::Fetch { file: job.id }, Purpose::Fetch(job.serial))
+    let command = match job.purpose {
+        Use::Avatar => Command::read(Request::Picture(request::Picture { picture: job.id })),
+        Use::Preview | Use::View | Use::Save | Use::Open => Command::Fetch { file: job.id },
+    };
+    Cmd::Ask(command, Purpose::Fetch(job.serial))
 }
 
 /// Inputs that load the previews of the panel and of these rows, as far as the program has not `cached` them.
 pub fn missing_previews(app: &App, rows: &mut dyn Iterator<Item = RowId>, cached: &dyn Fn(u64) -> bool) -> Vec<Msg> {
     let is_running = |download: &&Download| download.job.purpose == Use::Preview && download.state == State::Running;
     let free = PREVIEWS_MAX.saturating_sub(app.files.downloads.iter().filter(is_running).count());
-    let previews = app
+    let others = app
         .panel
         .attachments()
         .into_iter()
-        .chain(rows.flat_map(|row_id| attachments(app, row_id)))
-        .filter_map(preview_of);
-    let missing = previews.filter(|blob| !cached(id_of(blob)) && find(app, Use::Preview, id_of(blob)).is_none());
-    missing.take(free).map(|blob| Input::NeedPreview(blob.clone()).into()).collect()
+        .filter(|one| one.preview.is_some())
+        .take(PANEL_PREVIEWS_MAX)
+        .chain(staging::pictures(app).map(|(_, one)| one))
+        .map(|one| (None, one));
+    let all =
+        others.chain(rows.flat_map(|row_id| attachments(app, row_id).iter().map(move |one| (row_id.number(), one))));
+    let need = |(number, attachment): (Option<u64>, _)| {
+        let blob = preview_of(attachment)
+            .filter(|blob| !cached(id_of(blob)) && find(app, Use::Preview, id_of(blob)).is_none())?;
+        Some(
+            Input::NeedPreview(
+                blob.clone(),
+                app.chat.as_ref().zip(number).map(|(chat, number)| cache_key(chat.id, number, blob.file)),
+            )
+            .into(),
+        )
+    };
+    // `cached` hears of all of them, so that a program knows which to keep.
+    let mut missing = Vec::from_iter(all.filter_map(need));
+    missing.truncate(free);
+    missing
 }
 
-pub(super) fn start(app: &mut App, purpose: Use, blob: &Blob, name: &str) -> Vec<Cmd> {
+/// Keeps the preview of a message that is deleted from entering the cache afterwards.
+pub(in crate::app) fn cancel_evicted(app: &mut App, deltas: &[Delta]) -> Vec<Cmd> {
+    cancel(app, |job| {
+        job.cache_key.as_ref().is_some_and(|key| deltas.iter().filter_map(evicted).any(|keys| keys.contains(key)))
+    })
+}
+
+pub(super) fn start(app: &mut App, purpose: Use, blob: &Blob, name: &str, cache_key: Option<String>) -> Vec<Cmd> {
     let id = id_of(blob);
     if find(app, purpose, id).is_some_and(|download| download.state == State::Running) {
         return Vec::new();
     }
     let mut cmds = cancel(app, |job| (job.purpose, job.id) == (purpose, id));
     app.files.last_serial += 1;
-    let job = Job { serial: app.files.last_serial, id, size: blob.size, purpose, name: name.into() };
-    cmds.push(if blob.file == 0 { Cmd::Files(Action::Download(job.clone(), None)) } else { fetch(&job) });
+    let job = Job { serial: app.files.last_serial, id, size: blob.size, purpose, name: name.into(), cache_key };
+    cmds.push(if blob.file == 0 || job.cache_key.is_some() {
+        Cmd::Files(Action::Download(job.clone(), None))
+    } else {
+        fetch(&job)
+    });
     app.files.downloads.push(Download { job, bytes: 0, attempts: 0, state: State::Running });
     cmds
 }
@@ -112,6 +158,7 @@ pub(in crate::app) fn fetched(app: &mut App, serial: u64, outcome: Result<Answer
         Ok(Answer::Location(from)) if from.size == download.job.size => {
             vec![Cmd::Files(Action::Download(download.job.clone(), Some(from)))]
         }
+        Ok(Answer::Image(bytes)) => vec![Cmd::Files(Action::Decode(download.job.clone(), bytes))],
         Ok(_) => ended(app, serial, Ended::Failed(strings::NO_PREVIEW.to_owned())),
         Err(Failure::Refused(refusal)) => ended(app, serial, Ended::Failed(refusal.text)),
         Err(failure) if is_online => ended(app, serial, Ended::Interrupted(failure.to_string())),
@@ -132,6 +179,7 @@ pub(super) fn ended(app: &mut App, serial: u64, ended: Ended) -> Vec<Cmd> {
     let Some(download) = by_serial(app, serial) else { return Vec::new() };
     download.attempts += 1;
     download.state = match ended {
+        Ended::NotCached => return vec![fetch(&download.job)],
         Ended::Interrupted(_) if download.attempts < ATTEMPTS_MAX => return vec![fetch(&download.job)],
         Ended::Interrupted(why) | Ended::Failed(why) => State::Failed(strings::sentence(&why)),
         Ended::Done(Some(path)) => State::Saved(path),

@@ -12,12 +12,15 @@ mod staging;
 mod tests;
 mod update;
 
-pub use cards::{Card, Picture, cards, viewed};
+pub use crate::model::Prepared;
+pub use cards::{Card, Picture, cards, neighbour, viewed};
 pub(super) use cards::{actions, card};
 pub use downloads::{Ended, Job, Use, missing_previews};
-pub(super) use downloads::{fetched, retry_offline};
-pub use staging::{Prepared, attach, is_any_staged, picture_choice, staged};
-pub(super) use staging::{in_composer_sources, put_back, screenshots, staged_actions, take};
+pub(super) use downloads::{cancel_evicted, fetched, retry_offline};
+pub use staging::{attach, is_any_staged, picture_choice, staged, staged_preview};
+pub(super) use staging::{
+    attach_text, drafted, in_composer_sources, put_back, restore, screenshots, staged_actions, take,
+};
 pub(super) use update::{release_unused, update};
 
 use wire::limits::FILE_PREVIEW_BYTES_MAX;
@@ -25,7 +28,7 @@ use wire::limits::FILE_PREVIEW_BYTES_MAX;
 use super::chat::RowId;
 use super::{App, Msg, messages};
 use crate::files::{Location, PICTURE_BYTES_MAX, PICTURE_PIXELS_MAX};
-use crate::model::{Attachment, Blob};
+use crate::model::{Attachment, Blob, Text};
 
 /// State of attachments.
 #[derive(Debug, Default)]
@@ -33,6 +36,8 @@ pub struct Files {
     staged: Vec<staging::Staged>,
     downloads: Vec<downloads::Download>,
     last_serial: u64,
+    /// Source and text of an overlong message that is being stored as a file.
+    text: Option<(u64, Text)>,
     /// [`Picture::content`] of the picture in the viewer.
     pub(super) viewed: Option<u64>,
 }
@@ -53,8 +58,14 @@ pub enum Input {
     Detach { key: u64, content: u64 },
     /// The user switches between sending pictures and sending their original files.
     ToggleAsFiles,
-    /// A view lacks this preview; see [`missing_previews`].
-    NeedPreview(Blob),
+    /// A view lacks this preview, which may be cached under this key; see [`missing_previews`].
+    NeedPreview(Blob, Option<String>),
+    /// A view lacks the avatar with this id.
+    NeedAvatar(u64),
+    /// The user wants to choose an avatar.
+    ChooseAvatar,
+    /// The user plays or opens a file.
+    Open(Attachment),
     /// The user opens the picture with this [`Picture::content`].
     View(u64),
     /// The user saves a file.
@@ -76,9 +87,15 @@ pub enum Action {
     Choose,
     /// Stores the bytes of this source for the outbox under this name, and posts [`Input::Prepared`].
     Prepare(u64, String),
+    /// Keeps a text under this source.
+    Keep(u64, Text),
+    /// Lets the user choose a picture, crops it, and posts [`panel::Input::Picture`](super::panel::Input::Picture).
+    ChooseAvatar,
+    /// Ends the download of an avatar with these bytes.
+    Decode(Job, Vec<u8>),
     /// Forgets this source, or deletes the bytes with this key.
     Release(u64),
-    /// Starts or resumes a download, and posts [`Input::Ended`]. Without a location, the bytes are in the outbox.
+    /// Starts or resumes a download, and posts [`Input::Ended`]. Without a location, the bytes are in the cache or the outbox.
     Download(Job, Option<Box<Location>>),
     /// Stops the download with this serial, and drops what has arrived.
     Cancel(u64),

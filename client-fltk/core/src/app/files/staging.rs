@@ -8,7 +8,7 @@ use crate::admin::Setting;
 use crate::app::panel::update::admin::ask_policy;
 use crate::app::{App, Cmd, Msg, rooms, strings};
 use crate::files::name_to_send;
-use crate::model::{Attachment, Text};
+use crate::model::{Attachment, Prepared, Text};
 
 /// In place of a conversation: the form for a report.
 pub(super) const REPORT: u64 = 0;
@@ -23,22 +23,13 @@ pub(super) struct Staged {
     as_file: bool,
 }
 
-/// A file whose bytes the program has stored.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Prepared {
-    /// The file byte for byte.
-    pub file: Attachment,
-    /// The same as a picture without metadata, if it can be decoded within the limits.
-    pub picture: Option<Attachment>,
-}
-
 fn release(attachment: &Attachment) -> impl Iterator<Item = Cmd> {
     attachment.blobs().map(|blob| Cmd::Files(Action::Release(blob.key)))
 }
 
 impl Prepared {
     pub(super) fn release(&self) -> Vec<Cmd> {
-        self.picture.iter().chain([&self.file]).flat_map(release).collect()
+        self.keys().map(|key| Cmd::Files(Action::Release(key))).collect()
     }
 
     /// The form that is sent, and the other one.
@@ -51,6 +42,16 @@ impl Prepared {
 }
 
 impl Staged {
+    fn new(conversation: u64, (prepared, as_file): (Prepared, bool)) -> Self {
+        Self {
+            source: prepared.file.content.key,
+            conversation,
+            name: prepared.file.name.as_str().into(),
+            prepared: Some(prepared),
+            as_file,
+        }
+    }
+
     /// Whether it may be a photo, and its metadata cannot be removed.
     pub(super) fn keeps_location(&self) -> bool {
         self.prepared.as_ref().is_some_and(|prepared| prepared.picture.is_none()) && is_photo(&self.name)
@@ -117,6 +118,16 @@ pub fn staged(app: &App) -> Vec<(u64, String, String)> {
         strings::dotted([warning, &Size(prepared.choose(staged.as_file).0.content.size).to_string()])
     };
     shown(app).map(|staged| (staged.source, staged.name.to_string(), detail(staged))).collect()
+}
+
+/// The pictures above the composer, with their sources.
+pub(super) fn pictures(app: &App) -> impl Iterator<Item = (u64, &Attachment)> {
+    shown(app).filter_map(|staged| Some((staged.source, staged.prepared.as_ref()?.picture.as_ref()?)))
+}
+
+/// Number under which the program caches the preview of a file above the composer.
+pub fn staged_preview(app: &App, source: u64) -> Option<u64> {
+    Some(pictures(app).find(|&(of, _)| of == source)?.1.preview.as_ref()?.key)
 }
 
 /// Whether a file with this name may come from a camera.
@@ -193,14 +204,33 @@ pub(in crate::app) fn take(app: &mut App, sources: &[u64], cmds: &mut Vec<Cmd>) 
 
 /// Returns the files of a message that the driver did not accept to the composer.
 pub(in crate::app) fn put_back(app: &mut App, conversation: u64, files: Vec<Attachment>) {
-    for file in files {
-        let (source, name) = (file.content.key, file.name.clone());
-        app.files.staged.push(Staged {
-            source,
-            conversation,
-            name: name.into(),
-            prepared: Some(Prepared { file, picture: None }),
-            as_file: false,
-        });
-    }
+    app.files
+        .staged
+        .extend(files.into_iter().map(|file| Staged::new(conversation, (Prepared { file, picture: None }, false))));
+}
+
+/// The files that belong into drafts, with their conversations.
+pub(in crate::app) fn drafted(app: &App) -> impl Iterator<Item = (u64, (Prepared, bool))> {
+    let unsent =
+        app.files.staged.iter().filter(|staged| staged.conversation != REPORT && caption(app, staged).is_none());
+    unsent.filter_map(|staged| Some((staged.conversation, (staged.prepared.clone()?, staged.as_file))))
+}
+
+/// Replaces the [`drafted`] files of a conversation.
+pub(in crate::app) fn restore(app: &mut App, conversation: u64, files: Vec<(Prepared, bool)>) {
+    let mut all = std::mem::take(&mut app.files.staged);
+    all.retain(|staged| {
+        staged.conversation != conversation || staged.prepared.is_none() || caption(app, staged).is_some()
+    });
+    app.files.staged = files.into_iter().map(|file| Staged::new(conversation, file)).chain(all).collect();
+}
+
+/// Attaches the draft of a conversation as a file, which is sent once it is stored.
+pub(in crate::app) fn attach_text(app: &mut App, conversation: u64) -> Vec<Cmd> {
+    app.files.last_serial += 1;
+    let (source, text) = (app.files.last_serial, Text::from(app.drafts.of(conversation)));
+    let mut cmds = vec![Cmd::Files(Action::Keep(source, text.clone()))];
+    cmds.extend(add(app, source, strings::TEXT_FILE_NAME, text.len() as u64));
+    app.files.text = Some((source, text));
+    cmds
 }

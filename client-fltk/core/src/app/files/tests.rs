@@ -60,7 +60,7 @@ fn message_waits_for_its_files_and_keeps_its_caption() {
     let mut app = opened(1);
     add(&mut app);
     let cmds = update(&mut app, Msg::Send { conversation: CHAT, text: "look".into() }, NOW);
-    assert_eq!(commands(&cmds), [&Command::Draft { conversation: CHAT, text: "look".into() }]);
+    assert_eq!(commands(&cmds), [&Command::Draft { conversation: CHAT, draft: "look".into() }]);
     update(&mut app, typed("next"), NOW);
     update(&mut app, Msg::Back, NOW);
     let cmds = input(&mut app, Input::Prepared(9, Ok(photo())));

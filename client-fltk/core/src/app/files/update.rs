@@ -1,9 +1,10 @@
 //! Applies each [`Input`], and sends the messages that were waiting for a file.
 
 use super::{Action, Input, Prepared, Use, cards, downloads, id_of, staging};
-use crate::app::{App, Cmd, Purpose, sending, strings};
+use crate::app::{App, Cmd, Purpose, composer, sending, strings};
 use crate::command::Command;
-use crate::model::Write;
+use crate::files::{cache_key, media_type};
+use crate::model::{Blob, Write};
 
 pub(in crate::app) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
     match input {
@@ -13,14 +14,31 @@ pub(in crate::app) fn update(app: &mut App, input: Input) -> Vec<Cmd> {
         Input::Remove(source) => return remove(app, source, true),
         Input::Detach { key, content } => return Vec::from_iter(detach(app, key, content)),
         Input::ToggleAsFiles => staging::toggle_as_files(app),
-        Input::NeedPreview(blob) => return downloads::start(app, Use::Preview, &blob, ""),
+        Input::NeedPreview(blob, key) => return downloads::start(app, Use::Preview, &blob, "", key),
+        // One that has failed is not asked for again.
+        Input::NeedAvatar(id) if downloads::find(app, Use::Avatar, id).is_some() => {}
+        Input::NeedAvatar(file) => {
+            return downloads::start(
+                app,
+                Use::Avatar,
+                &Blob { file, ..Blob::default() },
+                "",
+                Some(cache_key(0, 0, file)),
+            );
+        }
+        Input::ChooseAvatar => return vec![Cmd::Files(Action::ChooseAvatar)],
+        Input::Open(attachment) => {
+            return downloads::start(app, Use::Open, &attachment.content, &attachment.name, None);
+        }
         Input::View(id) => {
             app.files.viewed = Some(id);
             if let Some(content) = cards::viewed_attachment(app).map(|(_, attachment)| attachment.content.clone()) {
-                return downloads::start(app, Use::View, &content, "");
+                return downloads::start(app, Use::View, &content, "", None);
             }
         }
-        Input::Save(attachment) => return downloads::start(app, Use::Save, &attachment.content, &attachment.name),
+        Input::Save(attachment) => {
+            return downloads::start(app, Use::Save, &attachment.content, &attachment.name, None);
+        }
         Input::Cancel(serial) => return downloads::cancel(app, |job| job.serial == serial),
         Input::ShowFolder(path) => return vec![Cmd::Files(Action::ShowFolder(path))],
         Input::Progress(serial, bytes) => downloads::progressed(app, serial, bytes),
@@ -56,12 +74,19 @@ pub(in crate::app) fn release_unused(app: &mut App) -> Vec<Cmd> {
 
 fn prepared(app: &mut App, source: u64, outcome: Result<Box<Prepared>, String>) -> Vec<Cmd> {
     match (app.files.staged.iter_mut().find(|staged| staged.source == source), outcome) {
-        (Some(staged), Ok(prepared)) => {
+        (Some(staged), Ok(mut prepared)) => {
+            media_type(&staged.name).unwrap_or_default().clone_into(&mut prepared.file.media_type);
             staged.prepared = Some(*prepared);
             let conversation = staged.conversation;
             if staged.keeps_location() && app.submitted.iter().any(|one| one.sources.contains(&source)) {
                 app.notice = Some(strings::LOCATION_NOT_REMOVED.to_owned());
                 return sending::drop_file(app, source, false);
+            }
+            // The text has stayed in the composer, so that a failure could not lose it.
+            if app.files.text.take_if(|(of, _)| *of == source).is_some_and(|(_, text)| *text == *composer::text(app)) {
+                let mut cmds = sending::send(app, conversation, "");
+                cmds.push(Cmd::Write { conversation, text: String::new() });
+                return cmds;
             }
             if app.submitted.is_empty() { Vec::new() } else { sending::send_ready(app, conversation) }
         }

@@ -3,7 +3,9 @@
 mod accounts;
 mod admin;
 mod invitations;
+mod lists;
 mod messaging;
+mod people;
 mod policy;
 mod reports;
 
@@ -12,10 +14,10 @@ use std::ops::Range;
 
 use admin::Question;
 
-use super::admin::{AdminScreen, Period, QrCode, Reportable};
-use super::state::{Change, Field, Input, Listing, Page, Scope, Screen, Status, Switch};
+use super::admin::{AdminScreen, Period, QrCode};
+use super::state::{Change, Field, Input, List, Listing, Page, Scope, Screen, Status, Switch};
 use crate::app::chat::RowId;
-use crate::app::{App, Avatar, Msg, blocks, files, rooms, strings};
+use crate::app::{App, Avatar, Msg, files, rooms, strings};
 use crate::command::ListedRoom;
 use crate::model::{Attachment, LinkState, Model, Person, Role, Room, RoomSettings, Text};
 
@@ -98,6 +100,8 @@ pub enum RowKind {
     Quote(Text),
     /// QR code, which is always dark on white.
     Qr(QrCode),
+    /// Large avatar, with the label and the detail below it.
+    Portrait(Avatar),
     /// Attachment. A view loads its preview as for the timeline.
     File(Box<files::Card>),
     /// Cell of a grid with this emoji, whose label is its name. Consecutive cells share their lines.
@@ -153,9 +157,11 @@ impl Row {
             () if is_online => strings::ONLINE_LOWER,
             () => "",
         };
-        let detail = strings::dotted([&format!("@{username}"), presence]);
-        let avatar =
-            Avatar::Person { username, name: name.clone(), is_gone: person.gone, is_online, is_bot: person.bot };
+        let detail = strings::dotted([&format!("@{username}"), presence, model.status(person)]);
+        let mut avatar = Avatar::of_person(model, person);
+        if let Avatar::Person { is_online: shown, .. } = &mut avatar {
+            *shown = is_online;
+        }
         Self { detail, ..Self::new(RowKind::Entry { avatar, tag, is_tag_action }, name) }
     }
 }
@@ -174,7 +180,19 @@ pub fn title(app: &App) -> Option<String> {
         Screen::Settings => strings::ROOM_SETTINGS.to_owned(),
         Screen::Unsaved => strings::UNSAVED_TITLE.to_owned(),
         Screen::Confirm(change) => confirmation(change, "").title,
-        Screen::React(_, group) => {
+        Screen::Messages(List::Pinned) => strings::PINNED_MESSAGES.to_owned(),
+        Screen::Messages(List::Files) => strings::FILES.to_owned(),
+        Screen::Messages(List::Replies(_)) => strings::REPLIES.to_owned(),
+        Screen::Messages(List::Mentions) => strings::MENTIONS.to_owned(),
+        Screen::Messages(List::Preview(room)) => room.settings.name.clone(),
+        Screen::Forward(_) => strings::FORWARD_TITLE.to_owned(),
+        Screen::Group => strings::NEW_GROUP.to_owned(),
+        Screen::Person(_) => strings::PROFILE.to_owned(),
+        Screen::Profile => strings::PICTURE_AND_STATUS.to_owned(),
+        Screen::RemovePicture(_) => strings::REMOVE_PROFILE_TITLE.to_owned(),
+        Screen::Help => strings::HELP.to_owned(),
+        Screen::Emoji(None, None) => strings::EMOJI.to_owned(),
+        Screen::Emoji(_, group) => {
             group.and_then(|at| strings::EMOJI_GROUPS.get(at)).unwrap_or(&strings::REACT).to_string()
         }
         Screen::Reactors(..) => strings::WHO_REACTED.to_owned(),
@@ -194,11 +212,20 @@ pub fn form(app: &App) -> Option<Form> {
         (Screen::Create, _) if !rooms::may_create(app) => (Vec::new(), vec![Row::text(strings::ADMINS_CREATE)]),
         (Screen::Create, _) => create(page),
         (Screen::Admin(screen), _) => admin::describe(app, page, screen),
-        (&Screen::React(number, group), _) => {
+        (Screen::Messages(list), _) => (Vec::new(), lists::messages(app, page, list)),
+        (&Screen::Forward(number), _) => (search(strings::FORWARD_HINT), people::forward(app, page, number)),
+        (Screen::Group, _) => (search(strings::GROUP_HINT), people::group(model, page)),
+        (&Screen::Person(user), _) => {
+            (Vec::new(), model.people.get(&user).map_or_else(Vec::new, |person| people::card(app, person, "")))
+        }
+        (Screen::Profile, _) => people::profile(model, page),
+        (&Screen::RemovePicture(user), _) => (Vec::new(), people::remove_picture(user)),
+        (Screen::Help, _) => (Vec::new(), messaging::help()),
+        (&Screen::Emoji(number, group), _) => {
             (search(strings::SEARCH_EMOJI), messaging::picker(app, page, number, group))
         }
         (Screen::Reactors(number, emoji), _) => (Vec::new(), messaging::reactors(app, page, *number, emoji)),
-        (&Screen::Search(scope), _) => (search(strings::SEARCH_HINT), messaging::hits(app, page, scope == Scope::Here)),
+        (&Screen::Search(scope), _) => (search(strings::SEARCH_HINT), lists::hits(app, page, scope == Scope::Here)),
         (Screen::Date, _) => messaging::date(app, page),
         (Screen::Notify, _) => (Vec::new(), messaging::notify(app)),
         (Screen::NotificationSettings, _) => (Vec::new(), messaging::notification_settings(app)),
@@ -232,8 +259,10 @@ pub fn form(app: &App) -> Option<Form> {
             .map(|chat| model.title(chat.id)),
         is_nested: app.panel.pages.len() > 1,
         fields,
-        submits: matches!(page.screen, Screen::Create | Screen::Settings | Screen::Add | Screen::Date)
-            || (matches!(page.screen, Screen::React(..)) && !page.filter.trim().is_empty())
+        submits: matches!(
+            page.screen,
+            Screen::Create | Screen::Settings | Screen::Add | Screen::Date | Screen::Profile
+        ) || (matches!(page.screen, Screen::Emoji(..)) && !page.filter.trim().is_empty())
             || page.edits.password.is_some()
             || matches!(&page.screen, Screen::Admin(screen) if admin::submits(screen)),
         status: page.status.clone().or(waiting),
@@ -256,11 +285,11 @@ fn with_state(mut entries: Vec<Row>, listing: &Listing, if_empty: &str) -> Vec<R
 
 fn directory(app: &App, page: &Page) -> Vec<Row> {
     let (model, may_create) = (&app.model, rooms::may_create(app));
-    let entry = |ListedRoom { conversation, settings, role }: &ListedRoom| {
+    let entry = |room @ ListedRoom { conversation, settings, role }: &ListedRoom| {
         let (tag, msg) = match role {
             _ if rooms::joined(model, *conversation).is_some() => (strings::JOINED, Some(Msg::Open(*conversation))),
             Role::Banned => (strings::BANNED, None),
-            _ => (strings::JOIN, Some(Msg::Panel(Input::Apply(Change::Join(*conversation))))),
+            _ => (strings::VIEW_ROOM, Some(Msg::Panel(Input::Push(Screen::preview(room))))),
         };
         let is_tag_action = matches!(msg, Some(Msg::Panel(_)));
         let kind = RowKind::Entry { avatar: Avatar::of_room(settings, false), tag, is_tag_action };
@@ -318,6 +347,7 @@ fn settings(page: &Page, room: &Room) -> (Vec<FormField>, Vec<Row>) {
     };
     if !fields.is_empty() {
         rows.push(Row::button(strings::SAVE, Input::Submit));
+        rows.extend(people::picture_links(&Avatar::of_room(&room.settings, false)));
     }
     if is_owner {
         rows.push(policy::period_item(Period::Room, room.settings.days));
@@ -387,20 +417,13 @@ fn readers(app: &App, page: &Page, number: u64) -> Vec<Row> {
 
 fn member(app: &App, room: &Room, person: &Person, role: Role) -> Vec<Row> {
     let model = &app.model;
-    let mut rows = vec![Row::person(model, person, rooms::role_name(role), false)];
+    let mut rows = people::card(app, person, rooms::role_name(role));
     let set = |role| Change::SetRole(person.clone(), role);
     if person.user == model.me() {
         rows.extend((room.role > Role::Member).then(|| Row::confirmed(strings::STEP_DOWN_ITEM, set(Role::Member))));
         rows.push(Row::confirmed(strings::LEAVE_ROOM_ITEM, Change::Leave));
         return rows;
     }
-    let message = Msg::OpenPerson(person.username.clone());
-    rows.extend((!person.is_webhook()).then(|| Row::msg_link(strings::SEND_A_DIRECT_MESSAGE, message)));
-    rows.extend(blocks::toggle(model, person.user).map(|(label, msg)| Row::msg_link(label, msg)));
-    let report = blocks::report_newest(app, person.user);
-    rows.extend(report.map(|screen| Row::link(strings::REPORT_LAST_MESSAGE_ITEM, Input::Push(screen.into()))));
-    let report = AdminScreen::NewReport(Reportable::Person(person.user));
-    rows.push(Row::link(strings::REPORT_PERSON_ITEM, Input::Push(report.into())));
     if room.role < Role::Moderator || room.role <= role {
         return rows;
     }
@@ -463,9 +486,16 @@ fn confirmation(change: &Change, room: &str) -> Confirmation {
             Role::Member => (strings::STEP_DOWN, false, strings::STEP_DOWN_QUESTION.to_owned()),
             Role::Moderator | Role::Owner => (strings::MAKE_OWNER, false, strings::make_owner_question(&nickname)),
         },
-        Change::Create | Change::Join(_) | Change::Save | Change::Add(_) | Change::Unban(_) => {
-            (strings::CONTINUE, false, String::new())
-        }
+        Change::CreateGroup
+        | Change::Forward(..)
+        | Change::SetStatus
+        | Change::SetPicture(_)
+        | Change::RemovePicture(_)
+        | Change::Create
+        | Change::Join(_)
+        | Change::Save
+        | Change::Add(_)
+        | Change::Unban(_) => (strings::CONTINUE, false, String::new()),
     };
     let title = match change {
         Change::SetRole(person, _) if person.is_webhook() => format!("{button}?"),

@@ -33,8 +33,22 @@ pub enum Screen {
     Confirm(Change),
     /// Administration, or blocks and reports.
     Admin(AdminScreen),
-    /// Emoji picker for the message with this number: its first page, or the group of emoji with this index.
-    React(u64, Option<usize>),
+    /// Emoji picker for the message with this number or else for the composer: its first page, or the group with this index.
+    Emoji(Option<u64>, Option<usize>),
+    /// A list of messages.
+    Messages(List),
+    /// Where to forward the message with this number.
+    Forward(u64),
+    /// Choice of the people for a group.
+    Group,
+    /// Card of the user with this id.
+    Person(u64),
+    /// The user's own picture and status.
+    Profile,
+    /// Question whether to remove the picture and status of the user with this id.
+    RemovePicture(u64),
+    /// Formatting and keyboard shortcuts.
+    Help,
     /// People who have reacted to the message with this number, with this emoji.
     Reactors(u64, String),
     /// Search for messages.
@@ -64,14 +78,50 @@ pub enum Scope {
     EverywhereBeside,
 }
 
+/// Which messages [`Screen::Messages`] lists.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum List {
+    /// The pinned ones of the open conversation.
+    Pinned,
+    /// Its files.
+    Files,
+    /// The replies to the one with this number.
+    Replies(u64),
+    /// Those that mention the user, anywhere.
+    Mentions,
+    /// The newest of a room that the user may join.
+    Preview(Box<ListedRoom>),
+}
+
 impl Screen {
+    pub(in crate::app) fn preview(room: &ListedRoom) -> Self {
+        Self::Messages(List::Preview(Box::new(room.clone())))
+    }
+
+    /// Whether the Forward button of a browser may show it again. A question or a secret must not come back.
+    pub(in crate::app) fn is_restorable(&self) -> bool {
+        match self {
+            Self::Admin(screen) => matches!(screen, AdminScreen::Home | AdminScreen::Blocked | AdminScreen::Health),
+            other => !matches!(other, Self::Confirm(_) | Self::Unsaved | Self::RemovePicture(_)),
+        }
+    }
+
     /// Whether the screen belongs to the open conversation, so that it may be shown beside its messages.
     pub fn is_of_chat(&self) -> bool {
         match self {
             Self::Admin(screen) => screen.is_of_chat(),
             Self::Search(scope) => *scope != Scope::Everywhere,
-            Self::Directory | Self::Create | Self::NotificationSettings => false,
-            Self::React(..)
+            Self::Directory
+            | Self::Create
+            | Self::NotificationSettings
+            | Self::Group
+            | Self::Profile
+            | Self::RemovePicture(_)
+            | Self::Help => false,
+            Self::Messages(list) => !matches!(list, List::Mentions | List::Preview(_)),
+            Self::Forward(_)
+            | Self::Person(_)
+            | Self::Emoji(..)
             | Self::Reactors(..)
             | Self::Date
             | Self::Notify
@@ -87,7 +137,7 @@ impl Screen {
     }
 }
 
-/// Write that the panel sends. All but the first two apply to the open room.
+/// Write that the panel sends. Most apply to the open room.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Change {
     /// Creates a room from the form.
@@ -108,6 +158,16 @@ pub enum Change {
     Archive(bool),
     /// Deletes the room with all its messages.
     Delete,
+    /// Creates a private room that is named after the chosen people.
+    CreateGroup,
+    /// Forwards the message with this number, to a conversation or else to a user.
+    Forward(u64, (u64, u64)),
+    /// Stores the status in the form.
+    SetStatus,
+    /// Sets the picture of the room whose settings are shown, or else the user's own.
+    SetPicture(Vec<u8>),
+    /// Removes the picture and status of the user with this id.
+    RemovePicture(u64),
 }
 
 /// Text field of a form.
@@ -119,6 +179,8 @@ pub enum Field {
     Username,
     /// Topic of the room.
     Topic,
+    /// The user's status line.
+    Status,
     /// Search text for the list.
     Filter,
     /// Number of uses of an invitation.
@@ -179,6 +241,10 @@ pub enum Input {
     Copy,
     /// Jumps to the first message from this time on, in Unix milliseconds.
     JumpTo(u64),
+    /// Adds a person to the new group, or removes them.
+    TogglePerson(Person),
+    /// The user has chosen this avatar, or a file that is no picture.
+    Picture(Option<Vec<u8>>),
 }
 
 /// Result of the last action.
@@ -221,6 +287,11 @@ pub(super) struct Edits {
     pub(super) rooms: BTreeSet<u64>,
     /// True once the link on the screen was copied.
     pub(super) is_copied: bool,
+    pub(super) status: Option<String>,
+    /// People of a new group.
+    pub(super) people: Vec<Person>,
+    /// Where the message was forwarded to.
+    pub(super) forwarded: BTreeSet<(u64, u64)>,
 }
 
 impl Edits {
@@ -294,6 +365,11 @@ impl Panel {
         self.pages.last().map(|page| &page.screen)
     }
 
+    /// All screens, from the bottom up.
+    pub fn screens(&self) -> impl Iterator<Item = &Screen> {
+        self.pages.iter().map(|page| &page.screen)
+    }
+
     /// Number of screens in the stack.
     pub fn depth(&self) -> usize {
         self.pages.len()
@@ -311,8 +387,13 @@ impl Panel {
 
     /// The files that the screen on top shows.
     pub(in crate::app) fn attachments(&self) -> Vec<&Attachment> {
-        let Some(Screen::Admin(AdminScreen::Report(report))) = self.screen() else { return Vec::new() };
-        report.files.iter().chain(&report.screenshots).collect()
+        match self.pages.last().map(|page| (&page.screen, &page.listing.hits)) {
+            Some((Screen::Admin(AdminScreen::Report(report)), _)) => {
+                report.files.iter().chain(&report.screenshots).collect()
+            }
+            Some((Screen::Messages(List::Files), hits)) => hits.iter().flat_map(|(_, hit)| hit.files()).collect(),
+            _ => Vec::new(),
+        }
     }
 
     /// Code of an invitation, if it is remembered.
@@ -320,9 +401,11 @@ impl Panel {
         self.codes.iter().find(|code| code.digest() == invitation.digest)
     }
 
-    /// If a search is on top, lets it be shown beside a conversation, and returns true.
+    /// If a search or a list of the open conversation is on top, lets it be shown beside a conversation, and returns true.
     pub(in crate::app) fn move_search_beside(&mut self) -> bool {
-        let Some(Screen::Search(scope)) = self.pages.last_mut().map(|page| &mut page.screen) else { return false };
+        let Some(Screen::Search(scope)) = self.pages.last_mut().map(|page| &mut page.screen) else {
+            return matches!(self.screen(), Some(screen @ Screen::Messages(_)) if screen.is_of_chat());
+        };
         if *scope == Scope::Everywhere {
             *scope = Scope::EverywhereBeside;
         }

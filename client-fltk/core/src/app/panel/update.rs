@@ -3,13 +3,13 @@
 pub(in crate::app) mod admin;
 pub(in crate::app) mod search;
 
-use wire::limits::{NAME_CHARS_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX, TOPIC_BYTES_MAX};
+use wire::limits::{NAME_CHARS_MAX, PEOPLE_PER_REPLY_MAX, SEARCH_HITS_MAX, STATUS_BYTES_MAX, TOPIC_BYTES_MAX};
 use wire::names::found_by;
 use wire::v2::Code;
 use wire::v2::{Request, request};
 
 use super::admin::AdminScreen;
-use super::state::{Change, Field, Input, Listing, Scope, Screen, Status, Switch};
+use super::state::{Change, Field, Input, List, Listing, Scope, Screen, Status, Switch};
 use crate::app::{App, Chat, Cmd, Msg, Purpose, Tab, Top, messages, rooms, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::emoji;
@@ -59,6 +59,7 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
                 Field::Name => page.edits.name = Some(text),
                 Field::Username => page.edits.username = Some(text),
                 Field::Topic => page.edits.topic = Some(text),
+                Field::Status => page.edits.status = Some(text),
                 Field::Uses => page.edits.uses = Some(text),
                 Field::Days => page.edits.days = Some(text),
                 Field::Reason => page.edits.reason = text,
@@ -85,10 +86,16 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
             Some(Screen::Settings) => apply(app, Change::Save),
             Some(Screen::Add) => add_typed(app),
             Some(Screen::Date) => search::jump_to_typed(app),
-            Some(&Screen::React(number, _)) => {
+            Some(Screen::Profile) => apply(app, Change::SetStatus),
+            Some(&Screen::Emoji(number, _)) => {
                 let typed = app.panel.pages.last().map_or("", |page| page.filter.trim());
                 let first = emoji::search(typed).into_iter().next().filter(|_| !typed.is_empty());
-                let Some(react) = first.and_then(|emoji| messages::toggle_reaction(app, number, emoji)) else {
+                let Some(react) = first.and_then(|emoji| {
+                    number.map_or_else(
+                        || Some(Cmd::Insert(emoji.to_owned())),
+                        |number| messages::toggle_reaction(app, number, emoji),
+                    )
+                }) else {
                     return Vec::new();
                 };
                 app.panel.close();
@@ -106,6 +113,22 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
             Vec::new()
         }
         Input::ShowLink(invitation) => admin::show_link(app, &invitation),
+        Input::TogglePerson(person) => {
+            let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
+            if page.edits.people.extract_if(.., |chosen| chosen.user == person.user).count() == 0 {
+                page.edits.people.push(person);
+            }
+            if std::mem::take(&mut page.filter).is_empty() { Vec::new() } else { focus_and_load(app) }
+        }
+        Input::Picture(Some(jpeg)) => apply(app, Change::SetPicture(jpeg)),
+        Input::Picture(None) => {
+            app.panel
+                .pages
+                .last_mut()
+                .into_iter()
+                .for_each(|page| page.status = Some(Status::error(strings::CHOOSE_A_PICTURE, None)));
+            Vec::new()
+        }
         Input::Copy => admin::copy(app),
         Input::JumpTo(time_ms) => search::jump_to(app, time_ms),
     }
@@ -125,6 +148,7 @@ pub(in crate::app) fn guard_unsaved(app: &App, msg: Msg) -> Msg {
     let leaves = match msg {
         Msg::Back | Msg::Escape => is_on_top && app.on_top() == Some(Top::Panel),
         Msg::Panel(Input::Back) => is_on_top,
+        Msg::Navigate(ref route) => !route.screens.contains(&Screen::Settings),
         Msg::Panel(Input::Show(_) | Input::Close | Input::Push(Screen::Confirm(Change::Archive(_))))
         | Msg::Tab(_)
         | Msg::Open(_)
@@ -151,7 +175,10 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
     (app.prompt, app.notice) = (None, None);
     app.chat.iter_mut().for_each(Chat::end_selection);
     // These are a part of the settings, and return there.
-    let is_setting = matches!(screen, Screen::NotificationSettings | Screen::Admin(AdminScreen::Blocked));
+    let is_setting = matches!(
+        screen,
+        Screen::NotificationSettings | Screen::Profile | Screen::Help | Screen::Admin(AdminScreen::Blocked)
+    );
     if app.tab == Tab::Settings && !is_setting && app.panel.screen().is_none() {
         app.tab = Tab::Chats;
     }
@@ -165,9 +192,20 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
 /// Whether a screen can be shown: its conversation is open, and the user is a member if it is about a room.
 fn is_possible(app: &App, screen: &Screen) -> bool {
     let is_direct = app.chat.as_ref().is_some_and(|chat| app.model.room(chat.id).is_none());
-    let fits_direct =
-        matches!(screen, Screen::React(..) | Screen::Reactors(..) | Screen::Search(_) | Screen::Date | Screen::Notify);
-    !screen.is_of_chat() || rooms::open(app).is_some() || (is_direct && fits_direct)
+    let fits_direct = matches!(
+        screen,
+        Screen::Emoji(..)
+            | Screen::Reactors(..)
+            | Screen::Search(_)
+            | Screen::Date
+            | Screen::Notify
+            | Screen::Messages(_)
+            | Screen::Forward(_)
+    );
+    !screen.is_of_chat()
+        || rooms::open(app).is_some()
+        || (is_direct && fits_direct)
+        || (app.chat.is_some() && matches!(screen, Screen::Person(_)))
 }
 
 fn focus_and_load(app: &mut App) -> Vec<Cmd> {
@@ -213,6 +251,10 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
             all: false,
         }))],
         Screen::Members => vec![members(None, 0)],
+        Screen::Messages(ref list) => {
+            vec![search::list_request(list, conversation, if is_next { listing.before } else { 0 })]
+        }
+        Screen::Group | Screen::Forward(_) => vec![users],
         Screen::Banned => vec![members(Some(Role::Banned), 0)],
         Screen::Readers(number) => vec![members(None, number)],
         // The members show who among the people is in the room already.
@@ -225,12 +267,16 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
             vec![Command::read(Request::Members(request::Members { number, emoji, ..page_of_members }))]
         }
         Screen::Search(_) if let Some(search) = search => vec![search],
-        Screen::Create
+        Screen::Person(_)
+        | Screen::Profile
+        | Screen::RemovePicture(_)
+        | Screen::Help
+        | Screen::Create
         | Screen::Member(..)
         | Screen::Settings
         | Screen::Unsaved
         | Screen::Confirm(_)
-        | Screen::React(..)
+        | Screen::Emoji(..)
         | Screen::Reactors(..)
         | Screen::Search(_)
         | Screen::Date
@@ -262,7 +308,8 @@ pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome:
         }
         Ok(Answer::Found { mut hits, before, indexing, .. }) => {
             let (query, listing) = (search::query(&app.model, page), &mut page.listing);
-            hits.iter_mut().for_each(|(_, hit)| hit.text = search::snippet(&query, &hit.text).into());
+            hits.iter_mut().for_each(|(_, hit)| hit.text = search::shown_text(&page.screen, &query, &hit.text).into());
+            hits.retain(|(_, hit)| page.screen != Screen::Messages(List::Files) || !app.model.is_blocked(hit.sender));
             // The node has stopped to let others in, and not because the page is full.
             let goes_on = before != 0 && hits.len() < SEARCH_HITS_MAX / 5;
             store(&mut listing.hits, hits, is_next);
@@ -346,6 +393,28 @@ fn command(app: &App, change: &Change) -> Option<Result<Command, Status>> {
     Some(Ok(match change {
         Change::Create => return Some(entered(app, None)?.map(|new| Command::create_room(&new, Vec::new()))),
         Change::Save => return Some(entered(app, Some(settings()?))?.map(|new| Command::configure_room(id, &new))),
+        Change::CreateGroup => {
+            let people = &app.panel.pages.last()?.edits.people;
+            let names = people.iter().map(|person| &*person.nickname).chain([&*app.model.account.as_ref()?.nickname]);
+            Command::create_room(
+                &RoomSettings { name: strings::group_name(names), ..RoomSettings::default() },
+                people.iter().map(|person| person.user).collect(),
+            )
+        }
+        &Change::Forward(number, (conversation, user)) => Command::forward((id, number), conversation, user),
+        Change::SetStatus => match app.panel.pages.last()?.edits.status.as_ref()?.trim() {
+            status if status.len() > STATUS_BYTES_MAX => {
+                return Some(Err(Status::error(strings::STATUS_TOO_LONG, Some(Field::Status))));
+            }
+            status => Command::set_status(status),
+        },
+        // The user may have left the screen while a picture was read.
+        Change::SetPicture(jpeg) => match app.panel.screen()? {
+            Screen::Settings => Command::set_picture(Some(id), jpeg),
+            Screen::Profile => Command::set_picture(None, jpeg),
+            _ => return None,
+        },
+        &Change::RemovePicture(user) => Command::remove_picture(user),
         Change::Join(room) => Command::set_role(*room, Vec::new(), Role::Member),
         Change::Add(person) => Command::set_role(id, vec![person.user], Role::Member),
         Change::SetRole(person, Role::Member) => Command::demote(id, vec![person.user]),
@@ -365,7 +434,12 @@ fn apply(app: &mut App, change: Change) -> Vec<Cmd> {
     };
     // Adding somebody twice is harmless, and the next name may be typed before the last one is answered.
     let is_add = matches!(change, Change::Add(_));
-    if (page.is_writing && !is_add) || (is_too_soon && matches!(page.screen, Screen::Confirm(_))) {
+    let is_repeated = match change {
+        Change::Forward(_, to) => !page.edits.forwarded.insert(to),
+        Change::Add(_) | Change::SetStatus | Change::SetPicture(_) => false,
+        _ => page.is_writing,
+    };
+    if is_repeated || (is_too_soon && matches!(page.screen, Screen::Confirm(_) | Screen::RemovePicture(_))) {
         return Vec::new();
     }
     page.status = command.as_ref().err().cloned();
@@ -393,10 +467,17 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
     let mut page = app.panel.pages.iter_mut().find(|page| page.id == id);
     page.iter_mut().for_each(|page| page.is_writing = false);
     let answer = match (outcome, page.filter(|_| is_on_top)) {
+        (Ok(_), Some(page)) if matches!(change, Change::SetStatus | Change::SetPicture(_)) => {
+            page.status = Some(Status::info(strings::SAVED));
+            return Outcome::Cmds(Vec::new());
+        }
         (Ok(answer), Some(_)) => answer,
         // The user has moved on, and is not taken back.
         (Ok(_), None) => return Outcome::Cmds(Vec::new()),
         (Err(failure), Some(page)) => {
+            if let Change::Forward(_, to) = change {
+                page.edits.forwarded.remove(&to);
+            }
             let is_name = matches!(&failure, Failure::Refused(refusal) if refusal.code == Code::NameRefused);
             page.status = Some(Status::error(strings::failure(&failure), is_name.then_some(Field::Name)));
             return Outcome::Cmds(Vec::new());
@@ -408,11 +489,15 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
     };
     let text = match (change, answer) {
         (Change::Create, Answer::Stored { conversation, .. }) => return Outcome::Open(conversation, Some(Screen::Add)),
-        (Change::Join(conversation), _) => return Outcome::Open(conversation, None),
-        (Change::Create | Change::Leave | Change::Archive(_) | Change::Delete, _) => {
+        (Change::Forward(..), _) => return Outcome::Cmds(Vec::new()),
+        (Change::RemovePicture(_), _) => return Outcome::Cmds(input(app, Input::Back)),
+        (Change::Join(conversation), _) | (Change::CreateGroup, Answer::Stored { conversation, .. }) => {
+            return Outcome::Open(conversation, None);
+        }
+        (Change::Create | Change::CreateGroup | Change::Leave | Change::Archive(_) | Change::Delete, _) => {
             return Outcome::Cmds(input(app, Input::Close));
         }
-        (Change::Save, _) => strings::SAVED.to_owned(),
+        (Change::Save | Change::SetStatus | Change::SetPicture(_), _) => strings::SAVED.to_owned(),
         (Change::Add(person), _) => strings::member_added(&person.nickname),
         (Change::Unban(person), _) => strings::member_unbanned(&person.nickname),
         (Change::SetRole(person, role), _) => match role {

@@ -9,7 +9,7 @@ pub const CLEAR_PROMPT: &str = "Clear this conversation? Others keep their messa
 pub const CLEAR: &str = "Clear";
 pub const REMOVE_ROOM_PROMPT: &str = "Remove this room from this device?";
 pub const REMOVE_ROOM_AND_TEXT_PROMPT: &str = "Remove this room and your unsent text?";
-pub const LOG_OUT_PROMPT: &str = "Log out and delete all data on this device?";
+pub const LOG_OUT_PROMPT: &str = "Log out? Your messages stay on the servers.";
 pub const LOG_OUT_OFFLINE_PROMPT: &str = "No connection: end this login from another device too. Delete all data here?";
 pub const LOG_OUT: &str = "Log out";
 pub const CONVERSATION_NOUN: &str = "conversation";
@@ -50,6 +50,21 @@ pub const REMOVE_FROM_LIST_ITEM: &str = "Remove from list…";
 pub const BLOCK: &str = "Block";
 pub const SHOW_MESSAGE: &str = "Show message";
 pub const REPORT_ITEM: &str = "Report…";
+pub const SEND_AS_FILE_PROMPT: &str = "This is too long for one message. Send it as a file?";
+pub const SEND_AS_FILE: &str = "Send as a file";
+pub const PASTE_TOO_LONG: &str = "This text is too long to paste. Save it as a file, and attach that.";
+pub const SEARCH_OFFLINE: &str = "Search needs a connection.";
+pub const NOT_JOINED: &str = "Public room, not joined";
+pub const MARK_READ: &str = "Mark as read";
+pub const MARK_UNREAD: &str = "Mark as unread";
+pub const MARK_ALL_READ: &str = "Mark all as read";
+pub const HIDE_CONVERSATION: &str = "Hide conversation";
+pub const FIND_PEOPLE: &str = "Find people";
+pub const BROWSE_ROOMS: &str = "Browse rooms";
+pub const NOTES_TO_SELF: &str = "Notes to self";
+pub const MESSAGE_HIDDEN: &str = "That message is from before you joined, or is no longer available.";
+pub const TARGET_DELETED: &str = "That message was deleted.";
+pub const CONVERSATION_HIDDEN: &str = "You are not in that conversation, or it was deleted.";
 
 pub fn delete_messages_prompt(messages: &dyn Display) -> String {
     format!("Delete {messages} for everybody?")
@@ -132,12 +147,4 @@ pub fn unread_count(count: &dyn Display) -> String {
 
 pub fn sender_action(verb: &dyn Display) -> String {
     format!("{verb} sender")
-}
-
-pub fn long_draft_hint(kib: &dyn Display, kib_max: &dyn Display, parts: &dyn Display) -> String {
-    format!("This text has {kib} KiB, and a message at most {kib_max}. Enter sends it in {parts} parts.")
-}
-
-pub fn paste_too_long(kib: &dyn Display, kib_max: &dyn Display) -> String {
-    format!("That would be {kib} KiB. At most {kib_max} fit here, so nothing was added; it is still on the clipboard.")
 }

@@ -1,6 +1,8 @@
 //! Strings of attachments.
 #![expect(missing_docs, reason = "each text describes itself")]
 
+use crate::files::{media_type, split_extension};
+
 use std::fmt::Display;
 
 pub const ATTACH: &str = "Attach files";
@@ -10,14 +12,14 @@ pub const SENDING_FILE: &str = "Sending";
 pub const SEND_AS_FILES: &str = "Send original files";
 pub const SEND_AS_PICTURES: &str = "Send as pictures";
 pub const REMOVE_LAST_FILE: &str = "Remove last file";
-pub const AS_PICTURES_ABOUT: &str = "Pictures are sent without their location.";
+pub const AS_PICTURES_ABOUT: &str = "Photos are made smaller, and sent without their location.";
 pub const AS_FILES_ABOUT: &str = "Originals may show where a photo was taken.";
 pub const LOCATION_NOT_REMOVED: &str =
     "Not sent yet: this photo may show where it was taken. Send it anyway, or remove it.";
 pub const KEEPS_LOCATION: &str = "Keeps location";
-pub const FILES_OFF: &str = "Files are turned off on this cluster.";
+pub const FILES_OFF: &str = "An administrator has turned files off.";
 pub const FILE_WAITING: &str = "Waiting…";
-pub const FILE_REPLICATING: &str = "Copying to the other servers…";
+pub const FILE_REPLICATING: &str = "Finishing…";
 pub const FILE_OFFLINE: &str = "Waiting for a connection…";
 pub const NO_PREVIEW: &str = "No preview";
 pub const SHOW_FOLDER: &str = "Show";
@@ -27,6 +29,16 @@ pub const FILES_HEADING: &str = "Largest file";
 pub const QUOTA_HEADING: &str = "Files of each account";
 pub const FILES_OFF_CHOICE: &str = "Files are turned off";
 pub const NO_QUOTA: &str = "No limit";
+pub const PLAY: &str = "Play";
+pub const OPEN_FILE: &str = "Open";
+pub const FILES: &str = "Files";
+pub const NO_FILES: &str = "Photos and files that are sent here appear in this list.";
+pub const TEXT_FILE_NAME: &str = "message.txt";
+pub const VOICE_MESSAGE: &str = "Voice message";
+pub const NEXT_PICTURE: &str = "Next picture";
+pub const PREVIOUS_PICTURE: &str = "Previous picture";
+pub const COPY_PICTURE: &str = "Copy picture";
+pub const CANNOT_OPEN: &str = "This file cannot be opened";
 
 pub fn too_many_files(count: &dyn Display) -> String {
     format!("A message can have at most {count} files.")
@@ -58,4 +70,34 @@ pub fn view_file(name: &dyn Display) -> String {
 
 pub fn mebibytes(count: u64) -> String {
     if count.is_multiple_of(1024) { format!("{} GiB", count / 1024) } else { format!("{count} MiB") }
+}
+
+/// Replaces the lines that stand for the attachments of a message: `5 photos · Look at these`.
+pub fn with_files_described(text: &str) -> String {
+    let names = Vec::from_iter(
+        text.lines().map_while(|line| Some(line.strip_prefix("[file: ")?.strip_suffix("B]")?.rsplit_once(", ")?.0)),
+    );
+    let kind = |name: &str| {
+        split_extension(name)
+            .1
+            .chars()
+            .skip(1)
+            .take_while(char::is_ascii_alphanumeric)
+            .collect::<String>()
+            .to_ascii_uppercase()
+    };
+    let are_photos = names.iter().all(|name| ["JPG", "JPEG", "PNG", "GIF", "WEBP"].contains(&&*kind(name)));
+    let files = match names[..] {
+        [] => return text.to_owned(),
+        [_] if are_photos => "Photo".to_owned(),
+        [name] if name.starts_with(VOICE_MESSAGE) && media_type(name).is_some() => VOICE_MESSAGE.to_owned(),
+        // The line may be cut anywhere, so the kind comes first.
+        [name] => format!("{} file: {name}", kind(name)),
+        _ => format!("{} {}", names.len(), if are_photos { "photos" } else { "files" }),
+    };
+    // A preview may end within such a line.
+    match text.splitn(names.len() + 1, '\n').nth(names.len()).filter(|caption| !caption.starts_with("[file")) {
+        Some(caption) => format!("{files} ·\n{caption}"),
+        None => files,
+    }
 }

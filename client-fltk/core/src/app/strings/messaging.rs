@@ -31,7 +31,7 @@ pub const SEARCH_HERE: &str = "Search this conversation";
 pub const SEARCH_HERE_TITLE: &str = "Search here";
 pub const SEARCH_EVERYWHERE: &str = "Search all conversations";
 pub const SEARCH_HINT: &str = "Words to find";
-pub const SEARCH_ABOUT: &str = "Finds words, parts of words and \"exact phrases\". Narrow it down with on:2026-01-31, before:, after:, from:name or in:room.";
+pub const SEARCH_ABOUT: &str = "Finds words, parts of words and \"exact phrases\". Narrow it down with on:2026-01-31, before:, after:, from:name, in:room, has:file or is:pinned.";
 pub const NO_MESSAGES_FOUND: &str = "No messages found.";
 pub const JUMP_TO_DATE: &str = "Jump to date";
 pub const JUMP_TO_DATE_ITEM: &str = "Jump to date…";
@@ -78,6 +78,27 @@ pub const EMOJI_GROUPS: [&str; 9] = [
     "Symbols",
     "Flags",
 ];
+pub const FORWARD_ITEM: &str = "Forward…";
+pub const FORWARD_TITLE: &str = "Forward to";
+pub const FORWARD_HINT: &str = "Search people and rooms";
+pub const SEND: &str = "Send";
+pub const SENT: &str = "Sent";
+pub const FORWARDED: &str = "Forwarded";
+pub const PINNED: &str = "Pinned";
+pub const FORWARDED_AND_PINNED: &str = "Forwarded · Pinned";
+pub const PIN_MESSAGE: &str = "Pin";
+pub const UNPIN_MESSAGE: &str = "Unpin";
+pub const PINNED_MESSAGES: &str = "Pinned messages";
+pub const NO_PINNED_MESSAGES: &str = "Nothing is pinned yet. Choose Pin in the menu of a message.";
+pub const SHOW_REPLIES: &str = "Show replies";
+pub const REPLIES: &str = "Replies";
+pub const NO_REPLIES: &str = "No replies yet.";
+pub const MENTIONS: &str = "Mentions";
+pub const NO_MENTIONS: &str = "Messages that mention you or reply to you appear here.";
+pub const LATEST_MESSAGES: &str = "Latest messages";
+pub const HISTORY_NOT_SHARED: &str = "New members see only what is written after they join.";
+pub const EMOJI: &str = "Emoji";
+pub const HELP: &str = "Formatting and shortcuts";
 
 pub fn replying_to(name: &dyn Display) -> String {
     format!("Replying to {name}")
@@ -104,9 +125,48 @@ pub fn unknown_conversation(name: &dyn Display) -> String {
 }
 
 pub fn indexing(percent: &dyn Display) -> String {
-    format!("The server is building its search index ({percent}% left), so this takes longer.")
+    format!("Search is still being set up ({percent}% left), so this takes longer.")
 }
 
 pub fn muted_until(time: &dyn Display) -> String {
     format!("Muted until {time}.")
 }
+
+pub fn not_in_room(name: &dyn Display) -> String {
+    format!("{name} is not in this room, and will not be notified.")
+}
+
+pub fn reply_count(count: u64) -> String {
+    if count == 1 { "1 reply".to_owned() } else { format!("{count} replies") }
+}
+
+/// What both graphical clients have. The menus of the desktop client show its further shortcuts.
+pub const HELP_SECTIONS: [(&str, &[(&str, &str)]); 4] = [
+    (
+        "Formatting",
+        &[
+            ("Bold", "**text**"),
+            ("Italic", "*text*"),
+            ("Strikethrough", "~~text~~"),
+            ("Code", "`text`"),
+            ("Code block", "``` on its own line"),
+            ("Quote", "> text"),
+            ("List", "- text"),
+            ("Mention", "@name"),
+            ("Emoji", ":smile:"),
+        ],
+    ),
+    ("Writing", &[("New line", "Shift+Enter"), ("Edit your last message", "↑"), ("Go to the messages", "Shift+Tab")]),
+    (
+        "Moving around",
+        &[
+            ("Find a person or room", "Ctrl+K"),
+            ("Previous or next conversation", "Alt+↑ or ↓"),
+            ("Search this conversation", "Ctrl+F"),
+            ("Search everywhere", "Ctrl+Shift+F"),
+            ("Close or cancel", "Esc"),
+            ("This list", "Ctrl+/"),
+        ],
+    ),
+    ("On a message", &[("Reply", "R"), ("React", "A"), ("Edit", "E"), ("Select", "Space"), ("Delete", "Delete")]),
+];

@@ -57,7 +57,7 @@ pub const OWNERS_CHANGE_SETTINGS: &str = "Only owners change the settings.";
 pub const NO_SUCH_MEMBER: &str = "No member has such a name.";
 pub const NO_READERS: &str = "Nobody has read this message yet.";
 pub const STEP_DOWN_ITEM: &str = "Step down…";
-pub const SEND_A_DIRECT_MESSAGE: &str = "Send a direct message";
+pub const MESSAGE_PERSON: &str = "Message";
 pub const LIFT_BAN: &str = "Lift ban";
 pub const DEMOTE_TO_MEMBER: &str = "Demote to member";
 pub const MAKE_MODERATOR: &str = "Make moderator";
@@ -77,6 +77,7 @@ pub const LEAVE_AS_OWNER: &str = " If you are its only owner, the longest-standi
 pub const LIST_OFFLINE: &str = "This list loads when the connection is back.";
 pub const CHOOSE_FROM_LIST: &str = "Press Down to choose from the list.";
 pub const ENTER_A_NAME: &str = "Enter a name.";
+pub const VIEW_ROOM: &str = "View";
 
 pub fn topic_line(topic: &dyn Display) -> String {
     format!("Topic: {topic}")

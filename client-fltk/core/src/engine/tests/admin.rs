@@ -175,7 +175,7 @@ fn only_a_revocation_erases_but_every_logout_holds_what_was_waiting() {
         client.answer("resume", "error", error(code));
         assert_eq!(client.model.link.state, LinkState::LogInNeeded { why: "the reason".into() });
         client.command(send());
-        client.command(Command::Draft { conversation: DIRECT, text: "late".into() });
+        client.command(Command::Draft { conversation: DIRECT, draft: "late".into() });
         let model = &client.model;
         assert_eq!([model.is_revoked(), model.conversations.is_empty(), model.drafts.is_empty()], [is_erased; 3]);
 

@@ -574,7 +574,7 @@ fn room_is_removed_only_after_leaving_and_with_no_message_in_flight() {
     };
     let mut client = Client::in_room(json!({}));
     client.push(json!({"message": message(1, 101)}));
-    client.command(Command::Draft { conversation: ROOM, text: "half".into() });
+    client.command(Command::Draft { conversation: ROOM, draft: "half".into() });
     assert!(!remove(&mut client));
     client.send("late");
     client.update(102, json!({"conversation": ROOM, "role": 2}));

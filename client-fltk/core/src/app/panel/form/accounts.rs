@@ -42,6 +42,7 @@ pub(super) fn one(app: &App, account: &AccountInfo) -> Vec<Row> {
     };
     let facts = strings::account_facts(&strings::calendar_day(account.created_ms), &devices);
     let mut rows = vec![entry(app, account), Row::text(facts)];
+    rows.extend(super::people::moderation(&app.model, person));
     let link = |label, action| Row::confirm_link(&app.model, label, Action::Account(action, person.clone()));
     let rename = Row::link(strings::RENAME_ITEM, Input::Push(AdminScreen::Rename(Some(person.clone())).into()));
     if person.user == app.model.me() {

@@ -1,15 +1,13 @@
-//! The screens for reactions, search and notifications.
+//! The screens for emoji, dates, notifications and help.
 
 use wire::v2::notify::NotifyLevel;
 
 use super::super::state::{Field, Input, Page, Screen};
-use super::super::update::search;
 use super::{FormField, Row, RowKind, with_state};
 use crate::app::chat::RowId;
 use crate::app::{App, Msg, messages, notifications, strings};
 use crate::command::Command;
 use crate::emoji;
-use crate::model::{Conversation, Message};
 
 const HOUR_MS: u64 = 60 * 60 * 1000;
 const DAY_MS: u64 = 24 * HOUR_MS;
@@ -17,10 +15,13 @@ const DAY_MS: u64 = 24 * HOUR_MS;
 /// Emoji that a search shows.
 const FOUND_EMOJI_MAX: usize = 98;
 
-/// Rows of the emoji picker for the message `number`.
-pub(super) fn picker(app: &App, page: &Page, number: u64, group: Option<usize>) -> Vec<Row> {
+/// Rows of the emoji picker for the message `number`, or else for the composer.
+pub(super) fn picker(app: &App, page: &Page, number: Option<u64>, group: Option<usize>) -> Vec<Row> {
     let cell = |emoji: &str, name: &str| Row {
-        msg: Some(Msg::React { number, emoji: emoji.to_owned() }),
+        msg: Some(
+            number
+                .map_or_else(|| Msg::Insert(emoji.to_owned()), |number| Msg::React { number, emoji: emoji.to_owned() }),
+        ),
         ..Row::new(RowKind::Emoji(emoji.to_owned()), name)
     };
     let named = |one| cell(one, emoji::name(one));
@@ -35,7 +36,7 @@ pub(super) fn picker(app: &App, page: &Page, number: u64, group: Option<usize>) 
     rows.extend(emoji::recent(&app.model).into_iter().map(named));
     rows.push(Row::new(RowKind::Heading, strings::ALL_EMOJI));
     let groups = strings::EMOJI_GROUPS.into_iter().enumerate();
-    rows.extend(groups.map(|(group, name)| Row::link(name, Input::Push(Screen::React(number, Some(group))))));
+    rows.extend(groups.map(|(group, name)| Row::link(name, Input::Push(Screen::Emoji(number, Some(group))))));
     rows
 }
 
@@ -59,37 +60,6 @@ pub(super) fn reactors(app: &App, page: &Page, number: u64, emoji: &str) -> Vec<
     let people = people.into_iter().map(|person| Row::person(model, person, "", false)).collect();
     let heading = Row::new(RowKind::Heading, strings::reacted_with(&emoji));
     choices.chain([heading]).chain(with_state(people, &page.listing, strings::NO_REACTIONS)).collect()
-}
-
-/// Rows of the search for messages.
-pub(super) fn hits(app: &App, page: &Page, is_here: bool) -> Vec<Row> {
-    let everywhere = is_here.then(|| Row::msg_link(strings::SEARCH_EVERYWHERE, Msg::SearchMessages(None)));
-    let (model, query, listing) = (&app.model, search::query(&app.model, page), &page.listing);
-    if listing.serial == 0 {
-        return [Row::text(strings::SEARCH_ABOUT)].into_iter().chain(everywhere).collect();
-    }
-    let is_visible = |(id, hit): &&(u64, Message)| {
-        let is_deleted = |found: &Conversation| found.messages.get(&hit.number).is_some_and(|held| held.deleted);
-        model
-            .conversations
-            .get(id)
-            .is_some_and(|found| hit.number > found.cleared && !found.is_left() && !is_deleted(found))
-            && !model.is_collapsed(*id, hit)
-    };
-    let entries = listing.hits.iter().filter(is_visible).map(|&(conversation, ref hit)| {
-        let sender = model.name(hit.sender);
-        let place = Some(model.title(conversation)).filter(|title| !is_here && *title != sender).unwrap_or_default();
-        let time = format!("{}, {}", strings::day(hit.time_ms, app.now_ms), strings::clock(hit.time_ms));
-        let label = strings::dotted([&*sender, &place, &time]);
-        let kind = RowKind::Hit { matches: query.hits(&hit.text), text: hit.text.clone() };
-        Row { msg: Some(Msg::Jump { conversation, number: hit.number }), ..Row::new(kind, label) }
-    });
-    let progress = (listing.indexing > 0).then(|| Row::text(strings::indexing(&listing.indexing)));
-    progress
-        .into_iter()
-        .chain(with_state(entries.collect(), listing, strings::NO_MESSAGES_FOUND))
-        .chain(everywhere)
-        .collect()
 }
 
 pub(super) fn date(app: &App, page: &Page) -> (Vec<FormField>, Vec<Row>) {
@@ -154,5 +124,14 @@ pub(super) fn notification_settings(app: &App) -> Vec<Row> {
         .map(switch)
         .into_iter()
         .chain([Row::text(strings::NOTIFICATIONS_ABOUT)])
+        .collect()
+}
+
+/// Rows about formatting and the keyboard.
+pub(super) fn help() -> Vec<Row> {
+    let item = |&(label, tag): &(&str, &str)| Row::new(RowKind::Item { tag: tag.to_owned(), is_alert: false }, label);
+    strings::HELP_SECTIONS
+        .iter()
+        .flat_map(|(title, items)| [Row::new(RowKind::Heading, *title)].into_iter().chain(items.iter().map(item)))
         .collect()
 }

@@ -46,7 +46,14 @@ pub(super) fn prefetch(app: &App) -> Vec<Cmd> {
             unknown.chunks(PEOPLE_PER_REPLY_MAX).map(ask).collect()
         }
         Screen::Admin(screen) => Vec::from_iter(screen.needs_policy().then(ask_policy)),
-        Screen::React(..)
+        Screen::Emoji(..)
+        | Screen::Messages(_)
+        | Screen::Forward(_)
+        | Screen::Group
+        | Screen::Person(_)
+        | Screen::Profile
+        | Screen::RemovePicture(_)
+        | Screen::Help
         | Screen::Reactors(..)
         | Screen::Search(_)
         | Screen::Date

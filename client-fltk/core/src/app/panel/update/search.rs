@@ -4,18 +4,22 @@ use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::names::{Pattern, collide};
 use wire::search::{QUOTES, Query};
 use wire::v2::event::OwnedEdited;
+use wire::v2::item::is_mentioned;
 use wire::v2::{Request, request};
 
-use super::super::state::{Field, Page, Screen, Status};
+use super::super::state::{Field, List, Page, Screen, Status};
 use crate::app::{App, Cmd, Purpose, conversations, strings};
 use crate::command::{Command, MessageSearch};
 use crate::format::Formatted;
 use crate::model::Text;
-use crate::model::{Delta, Message, Model, Person, Revision};
+use crate::model::{Delta, Message, MessageSource, Model, Person, Revision};
 
 /// Bytes of a hit that are shown before its first match, and in all.
 const LEAD_BYTES: usize = 40;
 const SNIPPET_BYTES: usize = 160;
+
+/// Bytes of a message that a list shows.
+const LISTED_BYTES: usize = 600;
 
 /// Why the text of the search field is no search.
 enum Invalid {
@@ -51,6 +55,8 @@ fn parse(model: &Model, page: &Page) -> Result<MessageSearch, Invalid> {
                 let found = exact.or_else(|| ids.iter().find(|&&id| model.fits(id, &pattern)));
                 search.conversation = *found.ok_or_else(|| Invalid::Filter(strings::unknown_conversation(&value)))?;
             }
+            "has" if ["file", "files"].contains(&value) => search.has_file = true,
+            "is" if value == "pinned" => search.pinned = true,
             "before" => search.until_ms = day(0)?.max(1),
             "after" => search.since_ms = day(1)?,
             "on" => (search.since_ms, search.until_ms) = (day(0)?, day(1)?),
@@ -82,8 +88,49 @@ pub(in crate::app::panel) fn query(model: &Model, page: &Page) -> Query {
     Query::parse(&parse(model, page).unwrap_or_default().pattern)
 }
 
+/// What a screen shows of a message.
+pub(super) fn shown_text(screen: &Screen, query: &Query, source: &str) -> String {
+    if matches!(screen, Screen::Search(_)) && *query != Query::default() {
+        return snippet(query, source);
+    }
+    let text = Formatted::parse(&strings::with_files_described(source)).text;
+    let end = text.floor_char_boundary(LISTED_BYTES);
+    let words = Vec::from_iter(text[..end].split_whitespace()).join(" ").replace(crate::sanitize::is_direction, "");
+    if end < text.len() { words + "…" } else { words }
+}
+
+/// The request for the part of a list below `before`. `open` is the id of the open conversation.
+pub(super) fn list_request(list: &List, open: u64, before: u64) -> Command {
+    let here = request::Search { conversation: open, before, ..Default::default() };
+    Command::read(Request::Search(match *list {
+        List::Pinned => request::Search { pinned: true, ..here },
+        List::Files => request::Search { has_file: true, ..here },
+        List::Replies(reply_to) => request::Search { reply_to, ..here },
+        List::Mentions => request::Search { mentioned: true, conversation: 0, ..here },
+        List::Preview(ref room) => request::Search { unjoined: true, conversation: room.conversation, ..here },
+    }))
+}
+
+/// Whether changes add to the list on top, or unpin one of its messages.
+pub(in crate::app) fn is_list_outdated(app: &App, deltas: &[Delta]) -> bool {
+    let Some(Screen::Messages(list)) = app.panel.screen() else { return false };
+    let is_open = |id: &u64| app.chat.as_ref().is_some_and(|chat| chat.id == *id);
+    deltas.iter().any(|delta| match (list, delta) {
+        (List::Pinned | List::Replies(_), Delta::Revised { conversation, revision: Revision::Annotated(_) }) => {
+            is_open(conversation)
+        }
+        (List::Files, Delta::Message { conversation, message, source: MessageSource::Stream }) => {
+            is_open(conversation) && !message.files().is_empty()
+        }
+        (List::Mentions, Delta::Message { message, source: MessageSource::Stream, .. }) => {
+            is_mentioned(&message.details().references.mentions, app.model.me())
+        }
+        _ => false,
+    })
+}
+
 /// The part of a text around its first match, on one line. It has no marks, unless the match needs them.
-pub(super) fn snippet(query: &Query, source: &str) -> String {
+fn snippet(query: &Query, source: &str) -> String {
     let shown = Formatted::parse(source).text;
     let text = if query.matches(&shown) { &shown } else { source };
     // Finding positions is slower than matching. So a long text is searched in pieces.
@@ -147,7 +194,7 @@ pub(in crate::app) fn changed(app: &mut App, deltas: &[Delta]) {
                     let query = query(&app.model, page);
                     let same =
                         page.listing.hits.iter_mut().filter(|(id, hit)| (id, &hit.number) == (conversation, number));
-                    same.for_each(|(_, hit)| hit.text = snippet(&query, text).into());
+                    same.for_each(|(_, hit)| hit.text = shown_text(&page.screen, &query, text).into());
                 }
                 _ => {}
             }

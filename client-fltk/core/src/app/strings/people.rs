@@ -1,0 +1,30 @@
+//! Strings of profiles and groups.
+
+#![expect(missing_docs, reason = "each text describes itself")]
+
+use wire::limits::NAME_CHARS_MAX;
+
+pub const PROFILE: &str = "Profile";
+pub const VIEW_PROFILE: &str = "View profile";
+pub const PICTURE_AND_STATUS: &str = "Picture and status";
+pub const STATUS: &str = "Status";
+pub const STATUS_HINT: &str = "Such as “In the lab until 3”";
+pub const STATUS_TOO_LONG: &str = "This is too long for a status.";
+pub const CHOOSE_PICTURE_ITEM: &str = "Choose a picture…";
+pub const REMOVE_PICTURE: &str = "Remove picture";
+pub const CHOOSE_A_PICTURE: &str = "That picture cannot be read. Choose a JPEG, PNG, GIF or WebP file.";
+pub const REMOVE_PROFILE_ITEM: &str = "Remove picture and status…";
+pub const REMOVE_PROFILE_TITLE: &str = "Remove picture and status?";
+pub const REMOVE_PROFILE_QUESTION: &str = "They are removed for everybody. The person can set new ones.";
+pub const NEW_GROUP: &str = "New group";
+pub const GROUP_HINT: &str = "Search people";
+pub const GROUP_ABOUT: &str = "Choose who is in it.";
+pub const START_GROUP: &str = "Start conversation";
+pub const ADDED: &str = "Added";
+
+pub fn group_name<'n>(names: impl Iterator<Item = &'n str>) -> String {
+    let mut first_names = Vec::from_iter(names.filter_map(|name| name.split(' ').next()));
+    first_names.sort_unstable();
+    let all = first_names.join(", ");
+    all.char_indices().nth(NAME_CHARS_MAX - 1).map_or_else(|| all.clone(), |(end, _)| format!("{}…", &all[..end]))
+}
