@@ -227,7 +227,8 @@ pub trait Rows: Lookup + Sized {
     /// The oldest `count_max` files that belong to no message and were begun before `before_ms`.
     fn abandoned_files(&self, before_ms: u64, count_max: u32) -> Result<Vec<File>, Self::Error>;
 
-    /// Bytes of all files of `owner`, each counted as at least [`wire::limits::FILE_QUOTA_BYTES_MIN`].
+    /// Bytes of the files that `owner` has uploaded or forwarded, each once and as at least
+    /// [`wire::limits::FILE_QUOTA_BYTES_MIN`].
     fn file_bytes(&self, owner: u64) -> Result<u64, Self::Error>;
 
     /// The sets of voters at this entry, without the nodes whose removal is recorded.

@@ -359,9 +359,12 @@ CREATE TABLE attachments (
     conversation  INTEGER NOT NULL DEFAULT 0,
     number        INTEGER NOT NULL DEFAULT 0,
     report        INTEGER NOT NULL DEFAULT 0,
+    -- Sender of the message, if that did not own the file then. 0 for a report.
+    forwarder     INTEGER,
     PRIMARY KEY (conversation, number, report, file)
 ) WITHOUT ROWID;
 CREATE INDEX attachments_by_file ON attachments (file);
+CREATE INDEX attachments_by_forwarder ON attachments (forwarder) WHERE forwarder IS NOT NULL;
 
 ---- Incoming webhooks (docs/adr/0056) ----
 

@@ -202,12 +202,18 @@ pub(super) fn stored_upload<S: State>(state: &S, user: u64, blob: Blob) -> Resul
     }
 }
 
-/// Checks that the files of a message would fit the quota of `user`. They count once their uploader has deleted them.
-pub(super) fn check_quota<S: State>(state: &S, user: u64, files: &[Attachment]) -> Result<(), Rejection<S::Error>> {
-    let quota_mb = state.setting(Setting::FileQuotaMb)?;
-    let bytes: u64 = files.iter().flat_map(Attachment::blobs).map(|blob| blob.size).sum();
+/// Checks that the policy allows `user` to forward these files, which then count against their quota too.
+pub(super) fn check_forward<S: State>(state: &S, user: u64, files: &[Attachment]) -> Result<(), Rejection<S::Error>> {
+    let (max_mb, quota_mb, mut added) = (state.setting(Setting::FileMaxMb)?, state.setting(Setting::FileQuotaMb)?, 0);
+    for blob in files.iter().flat_map(Attachment::blobs) {
+        require(blob.size <= max_mb << 20, FileRefusal::TooLarge(max_mb))?;
+        added += state
+            .file(blob.file)?
+            .filter(|file| file.owner != user)
+            .map_or(0, |file| file.size.max(FILE_QUOTA_BYTES_MIN));
+    }
     require(
-        bytes == 0 || quota_mb == 0 || state.file_bytes(user)? + bytes <= quota_mb << 20,
+        added == 0 || quota_mb == 0 || state.file_bytes(user)? + added <= quota_mb << 20,
         FileRefusal::OverQuota(quota_mb),
     )
 }

@@ -62,13 +62,11 @@ impl Op for Forward<'_> {
         visible_sender(state, source, number, at.user)?;
         let text = state.text(source, number)?.unwrap_or_default();
         let files = state.details(source, number, at.user)?.references.files;
-        files::check_quota(state, at.user, &files)?;
+        files::check_forward(state, at.user, &files)?;
         // The device has no copy in its outbox for which this message would be the echo.
         let at = Context { writer: Writer { device: 0, epoch: 0 }, seq: 0, ..at };
-        Ok(match to.post(state, at, &text, &mut References { files, forwarded: true, ..References::default() })? {
-            Outcome::Posted { reach, .. } => Outcome::RoomChanged(reach),
-            _ => Outcome::Done,
-        })
+        let sent = to.post(state, at, &text, &mut References { files, forwarded: true, ..References::default() })?;
+        Ok(if let Outcome::Posted { reach, .. } = sent { Outcome::RoomChanged(reach) } else { Outcome::Done })
     }
 
     fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {

@@ -507,7 +507,7 @@ impl Rows for Tx<'_> {
                 *self.texts.entry(sender).or_default() += text.len() as i64;
                 self.message_added(id, conversation, number)?;
                 if !references.is_empty() {
-                    details::add(db, (conversation, number), references)?;
+                    details::add(db, (conversation, number), sender, references)?;
                 }
             }
             Change::MessageEdited { conversation, number, sender, text, mentions, time_ms, changed, added: _ } => {

@@ -149,7 +149,7 @@ pub(crate) fn add_report(connection: &Connection, report: &Report) -> rusqlite::
             screenshots,
         ],
     )?;
-    super::files::attach(connection, [0, 0, connection.last_insert_rowid().cast_unsigned()], report.attachments())
+    super::files::attach(connection, [0, 0, connection.last_insert_rowid().cast_unsigned(), 0], report.attachments())
 }
 
 pub(crate) fn add_audit_row(connection: &Connection, row: AuditRow<'_>) -> rusqlite::Result<()> {

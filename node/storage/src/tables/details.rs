@@ -55,6 +55,7 @@ pub(crate) fn read(connection: &Connection, (conversation, number): Key, user: u
 pub(crate) fn add(
     connection: &Connection,
     (conversation, number): Key,
+    sender: u64,
     references: &References,
 ) -> rusqlite::Result<()> {
     let References { reply_to, mentions, files, forwarded } = references;
@@ -62,7 +63,7 @@ pub(crate) fn add(
         "INSERT INTO details (conversation, number, reply_to, mentions, files, forwarded) VALUES (?, ?, ?, ?, ?, ?)",
         params![sql(conversation), sql(number), sql(*reply_to), encode(mentions), encode(files), forwarded],
     )?;
-    super::files::attach(connection, [conversation, number, 0], files)
+    super::files::attach(connection, [conversation, number, 0, sender], files)
 }
 
 pub(crate) fn edit(

@@ -46,26 +46,29 @@ pub(crate) fn abandoned(connection: &Connection, before_ms: u64, count_max: u32)
 
 pub(crate) fn bytes_of(connection: &Connection, owner: u64) -> rusqlite::Result<u64> {
     // Unlike `sum`, `total` cannot overflow, which would stop every replica.
-    let query = "SELECT CAST(total(max(size, ?2)) AS INTEGER) FROM files WHERE owner = ?1";
+    let query = "SELECT CAST(total(max(size, ?2)) AS INTEGER) FROM (
+                     SELECT size FROM files WHERE owner = ?1 UNION ALL
+                     SELECT size FROM files WHERE owner <> ?1 AND id IN (SELECT file FROM attachments WHERE forwarder = ?1))";
     connection.count(query, [owner, FILE_QUOTA_BYTES_MIN].map(sql))
 }
 
-/// Ties the files of `attachments` to a message, or else to a report.
+/// Ties the files of `attachments` to a message of `sender`, or else to a report.
 pub(crate) fn attach<'a>(
     connection: &Connection,
-    [conversation, number, report]: [u64; 3],
+    [conversation, number, report, sender]: [u64; 4],
     attachments: impl IntoIterator<Item = &'a Attachment>,
 ) -> rusqlite::Result<()> {
     // An operator may have given a file up, which its message still names.
-    let statement = "INSERT OR IGNORE INTO attachments SELECT id, ?2, ?3, ?4 FROM files WHERE id = ?1";
+    let statement =
+        "INSERT OR IGNORE INTO attachments SELECT id, ?2, ?3, ?4, nullif(?5, owner) FROM files WHERE id = ?1";
     attachments.into_iter().flat_map(Attachment::blobs).try_for_each(|blob| {
-        connection.write(statement, [blob.file, conversation, number, report].map(sql))?;
+        connection.write(statement, [blob.file, conversation, number, report, sender].map(sql))?;
         connection.write("UPDATE files SET sent = 1 WHERE id = ?1", [sql(blob.file)])
     })
 }
 
 /// Removes the attachments that an SQL `condition` selects. Deletes the files that have no other, and returns their ids.
-/// Each of the rest passes to the sender of a message that still has it.
+/// A file that only the messages of others have now passes to one of them.
 pub(crate) fn detach(connection: &Connection, condition: &str, params: impl Params) -> rusqlite::Result<Vec<u64>> {
     let (statement, mut deleted) = (format!("DELETE FROM attachments WHERE {condition} RETURNING file"), Vec::new());
     for file in connection.find_all(&statement, params, |row| u64_at(row, 0))? {
@@ -75,8 +78,8 @@ pub(crate) fn detach(connection: &Connection, condition: &str, params: impl Para
         // Otherwise a forward would hold on to the quota of the uploader, who cannot delete it.
         connection.write(
             "UPDATE files SET owner = sender, key = files.id
-             FROM (SELECT sender FROM attachments JOIN messages USING (conversation, number)
-                   WHERE file = ?1 AND deleted = 0 ORDER BY conversation, number LIMIT 1)
+             FROM (SELECT sender FROM attachments JOIN messages USING (conversation, number) WHERE file = ?1 AND deleted = 0
+                   ORDER BY sender <> (SELECT owner FROM files WHERE id = ?1), conversation, number LIMIT 1)
              WHERE files.id = ?1 AND owner <> sender",
             [sql(file)],
         )?;

@@ -190,3 +190,17 @@ fn forwarded_file_outlives_its_original_at_the_expense_of_the_forwarder() {
     uploads.machine.write(bob, ops::delete(Chat::Id(source + 1), vec![1]));
     assert_eq!(uploads.reader.file(file).unwrap(), None);
 }
+
+#[test]
+fn forwards_obey_the_quota_and_the_size_limit() {
+    let mut uploads = Uploads::new();
+    let ([ann, bob, cat], (_, source, first), (.., second)) =
+        (uploads.users, uploads.send(1, MIB), uploads.send(2, MIB));
+    let forward = |number| request::Forward { user: cat, source, number, ..Default::default() }.prepare().unwrap();
+    uploads.set_policy(Setting::FileQuotaMb, 1);
+    assert_eq!(uploads.machine.write(bob, forward(first)), Outcome::Done);
+    assert_eq!(uploads.machine.write(bob, forward(second)), refused(OverQuota(1).into()));
+    assert_eq!(uploads.machine.write(ann, forward(second)), Outcome::Done, "an own file counts once");
+    uploads.set_policy(Setting::FileMaxMb, 0);
+    assert_eq!(uploads.machine.write(ann, forward(second)), refused(TooLarge(0).into()));
+}
