@@ -14,7 +14,10 @@ fn main() -> std::io::Result<()> {
                 && !(group == Group::PeopleAndBody && emoji.as_str().contains('\u{200d}'))
         });
         offered.fold(String::new(), |mut lines, emoji| {
-            _ = writeln!(lines, "{emoji} {}\t{}", emoji.name(), Vec::from_iter(emoji.shortcodes()).join(" "));
+            // Slack names many faces as Unicode does.
+            let face = emoji.name().ends_with(" face").then(|| emoji.name().replace(' ', "_"));
+            let names = Vec::from_iter(emoji.shortcodes().chain(face.as_deref()));
+            _ = writeln!(lines, "{emoji} {}\t{}", emoji.name(), names.join(" "));
             lines
         })
     });

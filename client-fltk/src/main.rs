@@ -250,6 +250,9 @@ impl Program {
                 _ = std::thread::spawn(move || system_theme::watch(|theme| reporter.post(Msg::SystemTheme(theme))))
             });
         }
+        if self.app.borrow().page() != client_core::app::Page::Main {
+            self.transfers.forget();
+        }
         self.posted
             .borrow_mut()
             .extend(look::avatars::take_missing().into_iter().map(|id| files::Input::NeedAvatar(id).into()));

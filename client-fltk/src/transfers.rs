@@ -42,6 +42,9 @@ const RESUME_BACKOFF: Duration = Duration::from_secs(1);
 const VIEWED_SIDE: u32 = 2560;
 const THUMBNAIL_SIDE: f32 = 320.0;
 
+/// Files that stay in the temporary directory, which is often in memory.
+const OPENED_MAX: usize = 4;
+
 /// Held while a picture is decoded for the viewer. That cannot be cancelled, and may take hundreds of megabytes.
 static DECODING: Mutex<()> = Mutex::new(());
 
@@ -91,7 +94,8 @@ impl Reporter {
         // The owner of the clipboard may be this program, whose main thread has to answer.
         thread::spawn(move || {
             let mut clipboard = arboard::Clipboard::new().ok()?;
-            let pasted = clipboard.get_text().is_err().then(|| clipboard.get_image().ok())??;
+            // The picture first: some programs cannot send a long text to this thread and to FLTK at once.
+            let pasted = clipboard.get_image().ok().filter(|_| clipboard.get_text().is_err())?;
             let pixels = image::RgbaImage::from_raw(pasted.width as u32, pasted.height as u32, pasted.bytes.into())?;
             let mut png = Vec::new();
             pixels.write_with_encoder(image::codecs::png::PngEncoder::new(&mut png)).ok()?;
@@ -155,8 +159,8 @@ pub(crate) struct Transfers {
     /// `None` for a profile in memory.
     outbox: Option<Outbox>,
     previews: Option<Previews>,
-    /// Directory of the files that other programs have been given. It goes when the window is closed.
-    opened: Option<TempDir>,
+    /// A directory for each of the last files that other programs were given, the newest first.
+    opened: Vec<TempDir>,
     sources: HashMap<u64, Source>,
     running: HashMap<u64, Running>,
     /// Queue of the one thread that prepares files, because a decoded photo takes 36 MB or more.
@@ -174,7 +178,7 @@ impl Transfers {
         Self {
             outbox,
             previews: profile.map(Previews::of_profile),
-            opened: None,
+            opened: Vec::new(),
             preparations,
             sources: HashMap::new(),
             running: HashMap::new(),
@@ -207,6 +211,12 @@ impl Transfers {
             }
         };
         Some(input.into())
+    }
+
+    /// Drops what belongs to a login.
+    pub(crate) fn forget(&mut self) {
+        self.opened.clear();
+        avatars::clear();
     }
 
     /// Makes an attempt at a download on a thread, and reports how it has ended.
@@ -260,12 +270,14 @@ impl Transfers {
                 });
             }
             Action::Download(job, Some(from)) => {
-                if job.purpose == Use::Open && self.opened.is_none() {
-                    self.opened =
-                        tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o700)).tempdir().ok();
+                if job.purpose == Use::Open && !self.running.contains_key(&job.serial) {
+                    self.opened.truncate(OPENED_MAX - 1);
+                    match tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o700)).tempdir() {
+                        Ok(directory) => self.opened.insert(0, directory),
+                        Err(error) => return reporter.post(Input::Ended(job.serial, not_saved(error))),
+                    }
                 }
-                let directory =
-                    self.opened.as_ref().filter(|_| job.purpose == Use::Open).map(|it| it.path().to_owned());
+                let directory = self.opened.first().filter(|_| job.purpose == Use::Open).map(|it| it.path().to_owned());
                 self.run(job, move |job, running| {
                     let received = receive(&job, &from, directory, running, &reporter)?;
                     let _turn = (job.purpose == Use::View).then(|| DECODING.lock());

@@ -20,10 +20,20 @@ pub fn groups() -> impl Iterator<Item = impl Iterator<Item = (&'static str, &'st
     LIST.split("\n\n").map(|group| group.lines().filter_map(|line| line.split_once('\t')?.0.split_once(' ')))
 }
 
+/// Replaces the words of a line that are short names, such as `:tada:`.
+#[must_use]
+pub fn replace_short_names(line: &str) -> String {
+    let emoji = |word: &str| {
+        let typed = word.strip_prefix(':')?.strip_suffix(':')?;
+        Some(by_short_name(typed).first().filter(|(_, name)| *name == typed && !typed.is_empty())?.0)
+    };
+    Vec::from_iter(line.split(' ').map(|word| emoji(word).unwrap_or(word))).join(" ")
+}
+
 /// The emoji that have a short name with `typed` in it, such as `tada`, each with that name. The best match is first.
 #[must_use]
 pub fn by_short_name(typed: &str) -> Vec<(&'static str, &'static str)> {
-    let rank = |emoji: &str, name: &str| (name != typed, !name.starts_with(typed), !COMMON.contains(emoji), name.len());
+    let rank = |emoji: &str, name: &str| (name != typed, !COMMON.contains(emoji), !name.starts_with(typed), name.len());
     let best = |line: &'static str| {
         let (emoji, names) = (line.split_once(' ')?.0, line.split_once('\t')?.1.split(' '));
         Some((

@@ -22,6 +22,9 @@ const INSET: f64 = 10.0;
 /// Width of a line of a code block, at least.
 const CODE_WIDTH_MIN: f64 = 80.0;
 
+/// Pixels at which code wraps after all. Below that, views scroll it sideways.
+const CODE_WIDTH_MAX: f64 = 2000.0;
+
 /// Space between the columns of a table, at most.
 const COLUMN_GAP: f64 = 20.0;
 
@@ -114,6 +117,8 @@ pub struct Layout {
     pub lines: Vec<TextLine>,
     /// Width of the widest line with its insets, in pixels.
     pub width: f64,
+    /// Pixels by which the longest line of code exceeds the width.
+    pub overflow: f64,
 }
 
 /// Breaks a plain text into lines of at most `max` pixels. `measure` returns the width of a text.
@@ -123,13 +128,22 @@ pub fn lay_out(text: &str, max: f64, measure: impl Fn(&str) -> f64) -> Layout {
 
 /// Like [`lay_out`], for a message with styles. Each byte is measured a bounded number of times.
 pub fn lay_out_formatted(message: &Formatted, max: f64, measure: impl Fn(Style, &str) -> f64) -> Layout {
-    let of_block = |block| Typesetter { message, block, measure: &measure }.lines(max);
+    let of_block = |block| {
+        Typesetter { message, block, measure: &measure }.lines(if block.kind == BlockKind::Code {
+            max.max(CODE_WIDTH_MAX)
+        } else {
+            max
+        })
+    };
     let lines: Vec<_> = message.blocks.iter().flat_map(of_block).collect();
     let outer_width = |line: &TextLine| match line.block.kind {
         BlockKind::Code => (line.width() + 2.0 * INSET).max(CODE_WIDTH_MIN.min(max)),
         _ => line.width() + line.inset,
     };
-    Layout { width: lines.iter().map(outer_width).fold(0.0, f64::max), lines }
+    let widest = |is_code| {
+        lines.iter().filter(|line| (line.block.kind == BlockKind::Code) == is_code).map(outer_width).fold(0.0, f64::max)
+    };
+    Layout { width: widest(false).max(widest(true).min(max)), overflow: (widest(true) - max).max(0.0), lines }
 }
 
 /// Lays out one block of a message. All ranges are bytes of the message.

@@ -61,6 +61,11 @@ pub(crate) fn draw(id: u64, (x, y): (i32, i32), side: i32) -> bool {
     })
 }
 
+/// Drops everything, because the requests were cancelled or the ids are those of another history.
+pub(crate) fn clear() {
+    AVATARS.take();
+}
+
 /// Ids of the pictures that views have lacked since the last call.
 pub(crate) fn take_missing() -> Vec<u64> {
     AVATARS.with_borrow_mut(|all| std::mem::take(&mut all.missing))

@@ -10,8 +10,8 @@ use fltk::prelude::*;
 
 use super::paint::Rect;
 
-/// Previews that are kept unless more are in view: 10 MB at 100 % scale.
-const PREVIEWS_MAX: usize = 24;
+/// Previews that are kept unless more are in view: 3 MB at 100 % scale. The rest are on disk.
+const PREVIEWS_MAX: usize = 8;
 
 /// The previews that were used last, and the picture in the viewer.
 #[derive(Default)]

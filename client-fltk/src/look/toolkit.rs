@@ -114,11 +114,13 @@ pub(crate) fn choose_files(title: &'static str) -> Vec<std::path::PathBuf> {
     chooser.filenames()
 }
 
-/// Adds an item to a menu.
-pub(crate) fn add_to_menu(menu: &mut MenuButton, label: &str, mut chosen: impl FnMut() + 'static) {
+/// Adds an item to a menu, perhaps with a divider below it.
+pub(crate) fn add_to_menu(menu: &mut MenuButton, label: &str, has_divider: bool, mut chosen: impl FnMut() + 'static) {
     // A file name may have the characters with which FLTK marks a symbol or a shortcut.
     let label = sanitize::for_line(label).replace('@', "@@").replace('&', "&&");
-    menu.add(&label, Shortcut::None, MenuFlag::Normal, move |_| chosen());
+    menu.add(&label, Shortcut::None, if has_divider { MenuFlag::MenuDivider } else { MenuFlag::Normal }, move |_| {
+        chosen()
+    });
 }
 
 #[cfg(test)]

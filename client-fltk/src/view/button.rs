@@ -83,6 +83,12 @@ impl Button {
         Self::new(ui, style, label, move || pressed(&state.app()))
     }
 
+    /// Changes the colours.
+    pub(super) fn set_style(&mut self, ui: &Ui, style: Style) {
+        let ui = ui.clone();
+        self.0.draw(move |button| draw(button, style, &ui));
+    }
+
     /// Changes the text, and draws nothing if it is the same.
     pub(super) fn set_text(&mut self, label: &str) {
         if self.0.label() != label {

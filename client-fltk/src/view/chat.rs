@@ -226,7 +226,7 @@ impl Chat {
 
     pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
         self.composer.sync(ui);
-        self.arrange(&ui.app());
+        self.arrange(ui, &ui.app());
         for canvas in [&mut self.head, &mut self.typing, &mut self.above_composer, &mut self.foot] {
             canvas.redraw();
         }
@@ -253,7 +253,7 @@ impl Chat {
     }
 
     /// Places all parts as the state requires.
-    fn arrange(&mut self, app: &App) {
+    fn arrange(&mut self, ui: &Ui, app: &App) {
         let Rect { x, y, w, h } = Rect::of(&self.group);
         let is_open = app.chat.is_some();
         let is_selecting = app.is_selecting();
@@ -282,7 +282,8 @@ impl Chat {
         let top = y + sizes::HEADER;
         let prompt = app.prompt.as_ref().filter(|prompt| prompt.is_of_chat());
         let has_prompt = prompt.is_some() && is_open;
-        if let Some(prompt) = prompt {
+        if let Some(prompt) = prompt.filter(|prompt| self.confirm.label() != prompt.texts().1) {
+            self.confirm.set_style(ui, if prompt.is_destructive() { Style::Danger } else { Style::Primary });
             self.confirm.set_text(prompt.texts().1);
         }
         // Each button has the width it needs, but at most half of the window.
@@ -393,8 +394,9 @@ fn show_menu(ui: &Ui, menu: &MenuButton) {
             msg,
         )
     };
-    let items = conversations::actions(&ui.app()).into_iter().map(item).collect();
-    super::pop_up(menu, ui, items);
+    let groups =
+        conversations::menu(&ui.app()).into_iter().map(|group| group.into_iter().map(item).collect()).collect();
+    super::pop_up(menu, ui, groups);
 }
 
 fn draw_head(head: &Widget, right: i32, ui: &Ui) {

@@ -86,8 +86,8 @@ impl Composer {
             if event == Event::Paste && ui.files.offer_listed(&app::event_text(), std::mem::take(&mut is_dropping)) {
                 return true;
             }
-            // Some programs hand out their picture even when they are asked for text.
-            if event == Event::Paste && app::event_text().contains("\n\u{1a}\n") {
+            // Some programs hand out their picture even when they are asked for text. An empty paste would erase the selection.
+            if event == Event::Paste && (app::event_length() == 0 || app::event_text().contains("\n\u{1a}\n")) {
                 return true;
             }
             if event == Event::KeyDown && super::keys::is_paste() {
@@ -99,9 +99,7 @@ impl Composer {
             if handle(buffer.length() == 0, event) {
                 return true;
             }
-            let bytes = too_much(&buffer, event);
-            bytes.into_iter().for_each(|_| ui.post(Msg::TooLong));
-            bytes.is_some()
+            is_too_much(&buffer, event).then(|| ui.post(Msg::TooLong)).is_some()
         });
     }
 
@@ -267,14 +265,13 @@ impl Accessible for AccessibleComposer {
     }
 }
 
-/// Number of bytes that the field would have after an event, if they are too many. The event is dropped then, and the
-/// present text stays.
-fn too_much(buffer: &TextBuffer, event: Event) -> Option<usize> {
+/// Whether the field would have too many bytes after an event. The event is dropped then, and the present text stays.
+fn is_too_much(buffer: &TextBuffer, event: Event) -> bool {
     if !matches!(event, Event::Paste | Event::KeyDown) {
-        return None;
+        return false;
     }
     let text = app::event_text();
     let is_text = event == Event::Paste || text.chars().next().is_some_and(|c| !c.is_control());
     let length = usize::try_from(buffer.length()).unwrap_or(0);
-    Some(length + text.len()).filter(|&bytes| is_text && bytes > FIELD_BYTES_MAX)
+    is_text && length + text.len() > FIELD_BYTES_MAX
 }

@@ -81,6 +81,8 @@ pub(super) enum InMessages {
     Down,
     /// Scroll by so many short steps.
     Scroll(i32),
+    /// The same for the code in a message.
+    Sideways(i32),
     /// Scroll by so many windows.
     Page(i32),
     First,
@@ -179,6 +181,8 @@ pub(super) fn in_messages() -> Option<InMessages> {
         _ if is_enter() => InMessages::Open,
         Key::Up if app::is_event_shift() => InMessages::Scroll(-1),
         Key::Down if app::is_event_shift() => InMessages::Scroll(1),
+        Key::Left => InMessages::Sideways(-1),
+        Key::Right => InMessages::Sideways(1),
         Key::Up => InMessages::Up,
         Key::Down => InMessages::Down,
         Key::PageUp => InMessages::Page(-1),

@@ -62,7 +62,7 @@ impl List {
             widget.handle(move |widget, event| {
                 if event == Event::Push && app::event_mouse_button() == app::MouseButton::Right {
                     let items = state.borrow().actions(&ui.app(), app::event_y() - widget.y());
-                    super::pop_up(&menu, &ui, items);
+                    super::pop_up(&menu, &ui, vec![items]);
                     return true;
                 }
                 ui.flush_after(event, handle(&state, widget, event, &ui))

@@ -241,7 +241,8 @@ fn draw(page: &Widget, ui: &Ui) {
     label(password, view.password);
     if let Some((field, error)) = &login.error {
         let top = if under(*field) == LoginField::Username { username } else { password };
-        paint::lines(error, (x, top + LABEL + FIELD + 2), w, SMALL, palette.danger_text);
+        let colour = if error == strings::FORGOT_PASSWORD_HELP { palette.text } else { palette.danger_text };
+        paint::lines(error, (x, top + LABEL + FIELD + 2), w, SMALL, colour);
     }
     if !is_held(&app) {
         let prompt = view.switch.0;

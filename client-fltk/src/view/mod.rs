@@ -35,7 +35,7 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 
 pub(crate) use self::ui::Ui;
-use crate::look::{Palette, sizes, toolkit};
+use crate::look::{sizes, toolkit};
 
 /// Shows or hides a widget. If nothing changes, nothing is drawn.
 fn show<W: WidgetExt>(widget: &mut W, shown: bool) {
@@ -109,25 +109,22 @@ fn menu() -> MenuButton {
     menu
 }
 
-/// Adds an item to a menu, with padding around its text. Choosing it posts `msg`.
-fn add_to_menu(menu: &mut MenuButton, ui: &Ui, label: &str, msg: Msg) {
-    let (ui, mut msg) = (ui.clone(), Some(msg));
-    toolkit::add_to_menu(menu, &format!("  {label}    "), move || msg.take().into_iter().for_each(|msg| ui.post(msg)));
-}
-
-/// Shows a menu of labels and messages at the mouse. The state must not be borrowed.
-fn pop_up(menu: &MenuButton, ui: &Ui, items: Vec<(impl AsRef<str>, Msg)>) {
-    let mut menu = menu.clone();
+/// Shows a menu at the mouse, with groups of labels and messages. The state must not be borrowed.
+fn pop_up(menu: &MenuButton, ui: &Ui, groups: Vec<Vec<(impl AsRef<str>, Msg)>>) {
+    let (mut menu, palette, count) = (menu.clone(), ui.palette(), groups.len());
     menu.clear();
-    paint_menu(&mut menu, ui.palette());
-    if !items.is_empty() {
-        items.into_iter().for_each(|(label, msg)| add_to_menu(&mut menu, ui, label.as_ref(), msg));
-        menu.popup();
-    }
-}
-
-fn paint_menu(menu: &mut MenuButton, palette: &Palette) {
     menu.set_color(palette.raised.into());
     menu.set_text_color(palette.text.into());
     menu.set_selection_color(palette.accent_fill.into());
+    for (at, group) in groups.into_iter().enumerate() {
+        let mut items = group.into_iter().peekable();
+        while let Some((label, msg)) = items.next() {
+            let (ui, mut msg, has_divider) = (ui.clone(), Some(msg), items.peek().is_none() && at + 1 < count);
+            let chosen = move || msg.take().into_iter().for_each(|msg| ui.post(msg));
+            toolkit::add_to_menu(&mut menu, &format!("  {}    ", label.as_ref()), has_divider, chosen);
+        }
+    }
+    if menu.size() > 1 {
+        menu.popup();
+    }
 }

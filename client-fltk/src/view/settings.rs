@@ -350,7 +350,7 @@ fn draw(page: &Widget, ui: &Ui) {
 fn leaving(app: &App) -> String {
     match &app.prompt {
         Some(prompt @ Confirmation::LogOut { .. }) => prompt.texts().0,
-        _ => "Deletes local data. The servers keep your messages.".to_owned(),
+        _ => "Your messages stay on the servers.".to_owned(),
     }
 }
 

@@ -63,11 +63,8 @@ impl Sidebar {
         bell.clear_visible_focus();
         let (mut more, menu, state) = (Button::new(ui, Style::Plain, "+", || Msg::Tick), super::menu(), ui.clone());
         more.set_callback(move |_| {
-            let items = [conversations::start_actions, conversations::main_actions]
-                .iter()
-                .flat_map(|of| of(&state.app()))
-                .collect();
-            super::pop_up(&menu, &state, items);
+            let groups = vec![conversations::start_actions(&state.app()), conversations::main_actions(&state.app())];
+            super::pop_up(&menu, &state, groups);
         });
         let panel = |screen: Screen| move || Msg::Panel(Input::Show(screen.clone()));
         // It comes before the search field, so that Tab and the arrow keys move between that field and the list.

@@ -17,7 +17,6 @@ use std::rc::Rc;
 use client_core::app::chat::{Position, RowContent, RowId};
 use client_core::app::{App, Msg, files};
 use client_core::model::LinkState;
-use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -52,11 +51,10 @@ enum Anchor {
     Number(u64, i32),
 }
 
-/// Widget, with its menu and its state.
+/// Widget, with its state.
 #[derive(Clone)]
 pub(super) struct Timeline {
     widget: Widget,
-    menu: MenuButton,
     state: Rc<RefCell<TimelineState>>,
 }
 
@@ -70,6 +68,8 @@ struct TimelineState {
     cursor: Option<RowId>,
     /// Distance from the top of the scroll bar's thumb to the mouse that drags it.
     dragged: Option<i32>,
+    /// The row whose [`Row::code_bar`] is dragged, as it was then, and where the drag began.
+    dragged_code: Option<(Row, i32)>,
     hover: Option<(i32, i32)>,
     /// Selected text in a message.
     text_selection: Option<TextSelection>,
@@ -121,12 +121,12 @@ impl Timeline {
             widget.draw(move |widget| state.borrow_mut().draw(widget, &ui));
         }
         {
-            let (ui, state, menu) = (ui.clone(), Rc::clone(&state), menu.clone());
+            let (ui, state) = (ui.clone(), Rc::clone(&state));
             widget.handle(move |widget, event| ui.flush_after(event, input::handle(&state, widget, event, &ui, &menu)));
         }
         widget.set_visible_focus();
         ui.add_accessible(&widget, AccessibleTimeline { widget: widget.clone(), state: Rc::clone(&state) });
-        Self { widget, menu, state }
+        Self { widget, state }
     }
 
     pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32) {
@@ -194,7 +194,6 @@ impl Timeline {
     /// Lays out the rows in view. Returns requests for what is missing, and a report of what was seen.
     pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
         let app = ui.app();
-        super::paint_menu(&mut self.menu, ui.palette());
         let mut state = self.state.borrow_mut();
         let id = app.chat.as_ref().map_or(0, |chat| chat.id);
         if state.chat != id {

@@ -82,7 +82,7 @@ impl Viewer {
         let (state, clipboard) = (ui.clone(), RefCell::new(None));
         let mut copy = Button::new(ui, Style::Plain, strings::COPY_TEXT, move || {
             // On X11 the picture is gone with its owner.
-            clipboard.replace(copy_picture(&state));
+            clipboard.replace(copy_picture(&state).or(clipboard.take()));
             Msg::Tick
         });
         let save = Button::with_state(ui, Style::Plain, "", |app| files::viewed(app).map_or(Msg::Tick, Card::press));

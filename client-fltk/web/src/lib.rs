@@ -41,7 +41,7 @@ pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker
         let (ui, session) = session::start(&worker_url, worker, certificate);
         browser::window::attach(ui);
         browser::files::attach(ui);
-        browser::history::follow(ui);
+        browser::history::follow(ui, session.is_shared);
         shell::view(
             ui,
             session,

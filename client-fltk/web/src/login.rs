@@ -66,7 +66,13 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
 }
 
 fn error(ui: Ui, field: LoginField) -> Memo<Feedback> {
-    ui.memo(move |app| app.login.error.clone().filter(|(at, _)| *at == field).map(|(_, text)| (false, text)))
+    ui.memo(move |app| {
+        app.login
+            .error
+            .clone()
+            .filter(|(at, _)| *at == field)
+            .map(|(_, text)| (text == strings::FORGOT_PASSWORD_HELP, text))
+    })
 }
 
 fn fields(ui: Ui) -> AnyView {

@@ -45,7 +45,7 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
     let mut app = App::default();
     (app.settings.theme, app.settings.notifications) = (saved_theme(), saved_notifications());
     app.wanted = window().location().host().unwrap_or_default();
-    app.positions.extend(browser::history::kept_position());
+    browser::history::restore(&mut app);
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
     let may_share = certificate == Certificate::Unknown;
     let connection = Connection::start(worker_url, worker, may_share, move |update| session.handle(ui, update));

@@ -70,9 +70,12 @@ enum Pane {
 
 impl Pane {
     fn of(app: &App) -> Self {
+        let is_of_tab = matches!(app.panel.screen(), Some(Screen::Directory | Screen::Admin(_)));
         match app.panel.screen().map(Screen::is_of_chat) {
             Some(true) => Self::Details,
-            Some(false) if app.panel.depth() > 1 || app.tab == Tab::Settings || app.chat.is_some() => Self::NestedPanel,
+            Some(false) if !is_of_tab || app.panel.depth() > 1 || app.tab == Tab::Settings || app.chat.is_some() => {
+                Self::NestedPanel
+            }
             Some(false) => Self::Panel,
             None if app.tab == Tab::Settings => Self::Settings,
             None if app.chat.is_some() => Self::Conversation,

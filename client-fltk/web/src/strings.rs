@@ -24,8 +24,8 @@ pub(crate) const SUSPECT_CERTIFICATE: &str =
     "The servers may be out of reach, or their certificate may have expired or been replaced.";
 pub(crate) const CHECK: &str = "Check certificate";
 pub(crate) const SET_UP: &str = "Set up";
-pub(crate) const MAY_BE_EVICTED: &str = "This browser may delete queued messages if it runs out of space.";
-pub(crate) const QUEUED_IN_MEMORY: &str = "Keep this tab open. On a shared computer, queued messages are lost with it.";
+pub(crate) const MAY_BE_EVICTED: &str = "This browser may delete unsent messages if it runs out of space.";
+pub(crate) const QUEUED_IN_MEMORY: &str = "Keep this tab open. On a shared computer, unsent messages are lost with it.";
 pub(crate) const NOTIFICATIONS_OFFER: &str = "Get notified of new messages?";
 pub(crate) const TURN_ON: &str = "Turn on";
 pub(crate) const NOT_NOW: &str = "Not now";
@@ -71,7 +71,7 @@ pub(crate) const PASSWORD_ABOUT: &str =
     "Other devices have to log in again. If you have forgotten your password, ask an administrator for a reset link.";
 pub(crate) const DEVICES: &str = "Devices";
 pub(crate) const DEVICES_UNKNOWN: &str = "Not available offline.";
-pub(crate) const LOG_OUT_ABOUT: &str = "Deletes local data. The servers keep your messages.";
+pub(crate) const LOG_OUT_ABOUT: &str = "Your messages stay on the servers.";
 pub(crate) const YOUR_PASSWORD: &str = "Your password";
 pub(crate) const DELETE_FOREVER: &str = "Delete forever";
 

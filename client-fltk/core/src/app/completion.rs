@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use wire::limits::{NAME_CHARS_MAX, SMALL_ROOM_MEMBERS_MAX};
+use wire::limits::NAME_CHARS_MAX;
 use wire::names::{Pattern, found_by};
 use wire::v2::item::MENTION_ALL;
 use wire::v2::{Request, request};
@@ -13,7 +13,7 @@ use crate::command::{Answer, Command, Failure, ListedMember};
 use crate::emoji;
 use crate::format::mention_starts;
 use crate::mentions::{self, ALL};
-use crate::model::{Model, Person, Role};
+use crate::model::{Model, Person};
 
 /// People in the list.
 const SHOWN_MAX: usize = 6;
@@ -65,7 +65,7 @@ fn offer_emoji(app: &mut App, before: &str) -> Option<Vec<Cmd>> {
     let is_name =
         typed.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || b"_+-".contains(&byte));
     let begins_word = !lead.ends_with(|c: char| c.is_alphanumeric() || c.is_ascii_punctuation());
-    if !is_name || !begins_word || typed.len() < 2 || lead.matches('`').count() % 2 == 1 {
+    if !is_name || !begins_word || before.len() - lead.len() < 3 || lead.matches('`').count() % 2 == 1 {
         return None;
     }
     let (found, range) = (emoji::by_short_name(typed), lead.len()..before.len());
@@ -106,9 +106,17 @@ fn offer_people(app: &mut App, text: &str, caret: usize) -> Option<Vec<Cmd>> {
             }
         }
     }
-    let may_mention_all =
-        room.is_some_and(|room| room.settings.size <= SMALL_ROOM_MEMBERS_MAX || room.role >= Role::Moderator);
-    if may_mention_all && ALL.starts_with(typed) {
+    let may_mention_all = room.is_some_and(|room| room.may_address_all());
+    if may_mention_all && ["here", "channel", "everyone"].contains(&typed) {
+        // Slack's words for it.
+        let all = Candidate {
+            user: Some(MENTION_ALL),
+            rank: 0,
+            mention: format!("@{ALL}"),
+            detail: strings::EVERYBODY.to_owned(),
+        };
+        list.candidates.insert(list.candidates.partition_point(|known| known.rank == 0), all);
+    } else if may_mention_all && ALL.starts_with(typed) {
         list.candidates.truncate(SHOWN_MAX - 1);
         list.offer(model, MENTION_ALL, ALL, strings::EVERYBODY);
     }

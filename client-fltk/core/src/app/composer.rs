@@ -69,7 +69,7 @@ pub fn context(app: &App) -> Option<(String, String)> {
 pub fn placeholder(app: &App, conversation: u64) -> String {
     match (why_disabled(app, conversation), app.model.title(conversation).as_str()) {
         (Some(why), _) => why.to_owned(),
-        (None, "Notes") => strings::PLACEHOLDER_NOTES.to_owned(),
+        (None, strings::NOTES_TO_SELF) => strings::PLACEHOLDER_NOTES.to_owned(),
         (None, title) => strings::placeholder_for(&title),
     }
 }

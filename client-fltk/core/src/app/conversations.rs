@@ -134,68 +134,71 @@ pub struct Action {
     pub msg: Msg,
 }
 
-/// Actions on the open conversation, in the order of its menu. Empty if none is shown.
-pub fn actions(app: &App) -> Vec<Action> {
+impl Action {
+    fn new((label, msg): (&'static str, Msg)) -> Self {
+        Self { label, shortcut: None, msg }
+    }
+
+    fn show(label: &'static str, screen: impl Into<Screen>) -> Self {
+        Self::new((label, Msg::Panel(Input::Show(screen.into()))))
+    }
+
+    fn key(self, letter: char) -> Self {
+        Self { shortcut: Some(letter), ..self }
+    }
+}
+
+/// Actions on the open conversation, in the groups of its menu. Empty if none is shown.
+pub fn menu(app: &App) -> Vec<Vec<Action>> {
     let is_covered = app.tab == Tab::Settings || app.panel.screen().is_some_and(|screen| !screen.is_of_chat());
-    let Some(chat) = app.chat.as_ref().filter(|_| !is_covered) else { return Vec::new() };
-    let mut actions = vec![
-        Action { label: strings::JUMP_TO_NEWEST, shortcut: None, msg: Msg::Newest },
-        Action { label: strings::SELECT_MESSAGES, shortcut: None, msg: Msg::StartSelection(None) },
-    ];
-    if app.model.room(chat.id).is_none_or(|room| room.role.is_member()) {
-        actions.push(Action { label: strings::CLEAR_CONVERSATION_ITEM, shortcut: None, msg: Msg::Clear });
+    let Some(id) = app.chat.as_ref().filter(|_| !is_covered).map(|chat| chat.id) else { return Vec::new() };
+    let [mut content, mut people, mut list, mut last] = [const { Vec::new() }; 4];
+    list.extend(toggle_pin(&app.model, id).map(|pin| Action::new(pin).key('p')));
+    if app.model.is_removable(id) {
+        last.push(Action::new((strings::REMOVE_FROM_LIST_ITEM, Msg::RemoveRoom)));
+    } else if !is_orphaned(id) {
+        content.extend([
+            Action::show(strings::SEARCH_HERE, Screen::Search(Scope::Here)).key('f'),
+            Action::show(strings::PINNED_MESSAGES, Screen::Messages(List::Pinned)),
+            Action::show(strings::FILES, Screen::Messages(List::Files)),
+            Action::show(strings::JUMP_TO_DATE_ITEM, Screen::Date).key('g'),
+        ]);
+        people.push(Action::show(strings::NOTIFICATIONS_ITEM, Screen::Notify).key('m'));
+        list.extend(list_actions(&app.model, id).into_iter().skip(1).map(Action::new));
     }
-    if let Some((label, msg)) = toggle_pin(&app.model, chat.id) {
-        actions.insert(2, Action { label, shortcut: Some('p'), msg });
-    }
-    if !is_orphaned(chat.id) && !app.model.is_removable(chat.id) {
-        let show = |label, shortcut, screen| Action { label, shortcut, msg: Msg::Panel(Input::Show(screen)) };
-        actions.insert(0, show(strings::SEARCH_HERE, Some('f'), Screen::Search(Scope::Here)));
-        actions.insert(1, show(strings::JUMP_TO_DATE_ITEM, Some('g'), Screen::Date));
-        actions.insert(5, show(strings::NOTIFICATIONS_ITEM, Some('m'), Screen::Notify));
-        let rest = list_actions(&app.model, chat.id).into_iter().skip(1);
-        actions.splice(6..6, rest.map(|(label, msg)| Action { label, shortcut: None, msg }));
-        let lists = [(strings::PINNED_MESSAGES, List::Pinned), (strings::FILES, List::Files)];
-        actions.splice(1..1, lists.map(|(label, list)| show(label, None, Screen::Messages(list))));
-    }
-    if let Some(msg) = super::files::attach(app) {
-        actions.insert(0, Action { label: strings::ATTACH_ITEM, shortcut: Some('o'), msg });
-        actions.splice(
-            1..1,
-            super::files::staged_actions(app).map(|(label, input)| Action { label, shortcut: None, msg: input.into() }),
-        );
-    }
-    if app.model.is_removable(chat.id) {
-        actions.push(Action { label: strings::REMOVE_FROM_LIST_ITEM, shortcut: None, msg: Msg::RemoveRoom });
+    content.push(Action::new((strings::SELECT_MESSAGES, Msg::StartSelection(None))));
+    if app.model.room(id).is_none_or(|room| room.role.is_member()) {
+        last.push(Action::new((strings::CLEAR_CONVERSATION_ITEM, Msg::Clear)));
     }
     if let Some(room) = rooms::open(app) {
-        let show = |label, shortcut, screen| Action { label, shortcut, msg: Msg::Panel(Input::Show(screen)) };
-        actions.push(show(strings::MEMBERS, Some('u'), Screen::Members));
-        actions.extend(rooms::may_add(room).then(|| show(strings::ADD_PEOPLE, Some('d'), Screen::Add)));
-        actions
-            .extend((room.role >= Role::Moderator).then(|| show(strings::ROOM_SETTINGS, Some('e'), Screen::Settings)));
-        actions.push(show(strings::LEAVE_ROOM_ITEM, None, Screen::Confirm(Change::Leave)));
+        people.push(Action::show(strings::MEMBERS, Screen::Members).key('u'));
+        people.extend(rooms::may_add(room).then(|| Action::show(strings::ADD_PEOPLE, Screen::Add).key('d')));
+        people.extend(
+            (room.role >= Role::Moderator).then(|| Action::show(strings::ROOM_SETTINGS, Screen::Settings).key('e')),
+        );
+        last.push(Action::show(strings::LEAVE_ROOM_ITEM, Screen::Confirm(Change::Leave)));
     }
-    if let Some(peer) = app.peer(chat.id) {
-        let report = blocks::report_newest(app, peer.user);
-        let report = report.map(|screen| (strings::REPORT_LAST_MESSAGE_ITEM, Msg::Panel(Input::Show(screen.into()))));
-        let offered = [report, blocks::toggle(&app.model, peer.user)].into_iter().flatten();
-        actions.extend(offered.map(|(label, msg)| Action { label, shortcut: None, msg }));
+    let report = |label, what| (!is_orphaned(id)).then(|| Action::show(label, AdminScreen::NewReport(what)));
+    if let Some(user) = app.peer(id).map(|peer| peer.user).filter(|&user| user != app.model.me()) {
+        last.extend(blocks::toggle(&app.model, user).map(Action::new));
+        last.extend(
+            blocks::report_newest(app, user).map(|screen| Action::show(strings::REPORT_LAST_MESSAGE_ITEM, screen)),
+        );
+        last.extend(report(strings::REPORT_PERSON_ITEM, Reportable::Person(user)));
+    } else if app.model.room(id).is_some_and(|room| !room.is_deleted()) {
+        last.extend(report(strings::REPORT_ROOM_ITEM, Reportable::Room));
     }
-    let report = match app.peer(chat.id) {
-        Some(peer) => {
-            (peer.user != app.model.me()).then_some((strings::REPORT_PERSON_ITEM, Reportable::Person(peer.user)))
-        }
-        None => app
-            .model
-            .room(chat.id)
-            .filter(|room| !room.is_deleted())
-            .map(|_| (strings::REPORT_ROOM_ITEM, Reportable::Room)),
-    };
-    actions.extend(report.filter(|_| !is_orphaned(chat.id)).map(|(label, what)| Action {
-        label,
-        shortcut: None,
-        msg: Msg::Panel(Input::Show(AdminScreen::NewReport(what).into())),
-    }));
-    actions
+    let staged = super::files::staged_actions(app).map(|(label, input)| Action::new((label, input.into()))).collect();
+    [staged, content, people, list, last].into_iter().filter(|group| !group.is_empty()).collect()
+}
+
+/// The actions of [`menu`], and those that have only a button and a shortcut.
+pub fn actions(app: &App) -> Vec<Action> {
+    let mut all = Vec::from_iter(menu(app).into_iter().flatten());
+    all.extend(
+        super::files::attach(app)
+            .filter(|_| !all.is_empty())
+            .map(|msg| Action::new((strings::ATTACH_ITEM, msg)).key('o')),
+    );
+    all
 }

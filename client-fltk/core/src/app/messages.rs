@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use wire::limits::{PEOPLE_PER_REPLY_MAX, SMALL_ROOM_MEMBERS_MAX};
+use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::v2::item::MENTION_ALL;
 
+use super::Chat;
 use super::chat::{Missing, RowContent, RowId};
 use super::panel::{Input, List, Screen};
 use super::{App, Cmd, Msg, Purpose, rooms, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::format::{BlockKind, Formatted};
-use crate::model::{BLOCKED_MESSAGE, Message, Reaction, References, Role, is_orphaned};
+use crate::model::{BLOCKED_MESSAGE, Message, Reaction, References, is_orphaned};
 
 /// Lines of a long message that are shown before "Show more". It has at least twice as many.
 pub const SHORTENED_LINES: usize = 12;
@@ -190,18 +191,20 @@ pub fn sender_name(app: &App, conversation: u64, user: u64) -> String {
     if is_large && !is_bot { app.model.sender_name(conversation, user) } else { app.model.name(user) }
 }
 
-/// Explanation if the message that the user has jumped to is deleted.
-pub(super) fn lost_target(app: &App) -> Option<String> {
-    let (chat, number) = app.chat.as_ref().and_then(|chat| Some((chat, chat.target?)))?;
-    message(app, number)
-        .map_or(chat.loaded.covers(number, number), |message| message.deleted)
-        .then(|| strings::TARGET_DELETED.to_owned())
+/// Says so, once, if the message that the user has jumped to turns out to be deleted.
+pub(super) fn check_target(app: &mut App) {
+    let is_deleted = |chat: &Chat| {
+        chat.target
+            .is_some_and(|number| message(app, number).map_or(chat.loaded.covers(number, number), |it| it.deleted))
+    };
+    if app.chat.as_ref().is_some_and(is_deleted) {
+        app.chat.iter_mut().for_each(|chat| chat.target = None);
+        app.notice = Some(strings::TARGET_DELETED.to_owned());
+    }
 }
 
 fn may_pin(app: &App) -> bool {
-    may_write(app)
-        && rooms::open(app)
-            .is_none_or(|room| room.settings.size <= SMALL_ROOM_MEMBERS_MAX || room.role >= Role::Moderator)
+    may_write(app) && rooms::open(app).is_none_or(|room| room.may_address_all())
 }
 
 /// Reactions to a row, including the user's pending ones.

@@ -203,6 +203,11 @@ pub enum Confirmation {
 }
 
 impl Confirmation {
+    /// Whether confirming deletes something.
+    pub fn is_destructive(&self) -> bool {
+        !matches!(self, Self::Parts(_) | Self::AsFile)
+    }
+
     /// Whether the prompt appears in place of the composer.
     pub fn is_of_chat(&self) -> bool {
         !matches!(self, Self::LogOut { .. })
@@ -434,6 +439,8 @@ impl App {
             if text.is_empty() {
                 return listed;
             }
+            // A person comes before the groups that are named after them.
+            listed.sort_by_key(|row| matches!(row, &Listed::Conversation(id) if self.model.title(id).contains(", ")));
             let is_new = |room: &&ListedRoom| !self.model.conversations.contains_key(&room.conversation);
             listed.extend(self.search.rooms.iter().filter(is_new).map(Listed::Room));
         }
@@ -537,7 +544,7 @@ impl App {
             },
             Some(person) if person.gone => strings::DELETED_THEIR_ACCOUNT_LOWER.to_owned(),
             Some(person) if self.model.is_blocked(person.user) => strings::BLOCKED_LOWER.to_owned(),
-            _ if self.model.link.state != LinkState::Online => strings::STATUS_UNKNOWN_LOWER.to_owned(),
+            _ if self.model.link.state != LinkState::Online => String::new(),
             Some(person) if self.model.is_online(person.user) => strings::ONLINE_LOWER.to_owned(),
             Some(_) => strings::OFFLINE_LOWER.to_owned(),
             None => match self.model.conversations.get(&conversation).map_or(0, |one| one.members.len()) {

@@ -218,7 +218,7 @@ pub fn notice(app: &App) -> Option<String> {
     // A refused message may stay for days, and must not hide who is typing.
     let refusal = || app.refusal().filter(|_| app.chat.as_ref().and_then(|chat| app.typing(chat.id)).is_none());
     let absent = || Some(strings::not_in_room(&isolated(&app.model.name(app.chat.as_ref()?.absent?))));
-    app.notice.clone().or_else(|| messages::lost_target(app)).or_else(absent).or_else(draft).or_else(refusal)
+    app.notice.clone().or_else(absent).or_else(draft).or_else(refusal)
 }
 
 /// Hint about a text in the field that is too long for one message.

@@ -126,12 +126,13 @@ pub fn banner(model: &Model, now_ms: u64) -> Option<String> {
 /// Connection warning, once the problem has lasted long enough to matter.
 pub fn connection_warning(link: &Link, now_ms: u64) -> Option<String> {
     match &link.state {
-        LinkState::Online if link.stale => {
-            Some("Most servers are unreachable. You can read; new messages are queued and sent later.".to_owned())
-        }
+        LinkState::Online if link.stale => Some(
+            "Nobody can send right now: too many servers are down. Your messages are sent when they are back."
+                .to_owned(),
+        ),
         LinkState::Stopped { why } => Some(format!("Not connected: {why}")),
         LinkState::LogInNeeded { why } => {
-            Some(format!("{} You can read and write; messages are queued until you log in.", sentence(why)))
+            Some(format!("{} You can read and write; messages are sent after you log in.", sentence(why)))
         }
         LinkState::Online | LinkState::Idle => None,
         LinkState::Connecting { .. } | LinkState::Offline { .. } => {
@@ -201,7 +202,7 @@ pub fn blocked(model: &Model) -> String {
 /// Explanation of the nickname, with the user name, which never changes.
 pub fn known_as(model: &Model) -> String {
     let username = model.account.as_ref().map_or("", |account| account.username.as_str());
-    format!("Your display name. Your username is @{username}.")
+    format!("Your username is @{username}.")
 }
 
 /// Explanation of what is lost with the account. `unread` is `None` until the servers have counted those messages.
@@ -355,7 +356,7 @@ mod tests {
         let text = connection_warning(&logged_out, 0).unwrap();
         assert!(text.starts_with("Logged out elsewhere: log in again. You can read"), "{text}");
         let stale = Link { stale: true, ..link(LinkState::Online, None) };
-        assert!(connection_warning(&stale, 0).unwrap().contains("You can read"));
+        assert!(connection_warning(&stale, 0).unwrap().contains("are sent when"));
     }
 
     #[test]

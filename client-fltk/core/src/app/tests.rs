@@ -174,7 +174,7 @@ fn people_list_reloads_after_a_search_and_after_an_outage() {
     assert_eq!(asked(&update(&mut app, Msg::Search("sa".into()), NOW)), ["*sa*"]);
     assert_eq!(asked(&update(&mut app, Msg::Back, NOW)), [""]);
     found(&mut app, Err(Failure::Offline("10.0.0.5: no answer".into())));
-    assert!(app.why_empty().unwrap().contains("no answer"));
+    assert!(app.why_empty().unwrap().contains("needs a connection"));
     receive(&mut app, vec![link(LinkState::Offline { retry_ms: 0 })]);
     assert_eq!(asked(&update(&mut app, Msg::Changed(vec![link(LinkState::Online)]), NOW)), [""]);
 }

@@ -52,6 +52,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     }
     cmds.extend(files::release_unused(app));
     composer::record(app);
+    messages::check_target(app);
     cmds.extend(completion::check_members(app));
     if app.chat.as_ref().map(|chat| chat.id) != before {
         cmds.extend(app.drafts.save());
@@ -157,7 +158,12 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
         }
         Msg::SystemTheme(theme) => app.settings.system_theme = theme,
         Msg::Notice(text) => app.notice = Some(text),
-        Msg::Panel(input) => cmds.extend(panel::input(app, input)),
+        Msg::Panel(input) => {
+            if matches!(input, Input::Show(Screen::Messages(_))) && !app.search.text.is_empty() {
+                cmds.extend(super::navigation::end_search(app));
+            }
+            cmds.extend(panel::input(app, input));
+        }
         Msg::Files(input) => cmds.extend(files::update(app, input)),
         Msg::Find => {
             if app.tab == Tab::Settings {
@@ -552,8 +558,7 @@ fn fetch(chat: &mut Chat, before: u64) -> Cmd {
 
 fn confirm(app: &mut App) -> Vec<Cmd> {
     // Parts of a text destroy nothing, so they may be sent as fast as somebody types.
-    let destroys = !matches!(app.prompt, Some(Confirmation::Parts(_) | Confirmation::AsFile));
-    if destroys && app.is_too_soon() {
+    if app.prompt.as_ref().is_some_and(Confirmation::is_destructive) && app.is_too_soon() {
         return Vec::new();
     }
     let Some(prompt) = app.prompt.take() else { return Vec::new() };

@@ -10,7 +10,7 @@ use wire::names::{found_by, looks_like};
 use super::item::Person;
 
 /// Title of the notebook, the user's conversation without other members.
-pub(super) const NOTES: &str = "Notes";
+pub(super) const NOTES: &str = "Notes to self";
 
 /// Search keys of all names. [`super::Model`] keeps them up to date, so that drawing computes none.
 #[derive(Debug, Clone, PartialEq)]

@@ -31,6 +31,12 @@ impl Room {
         Self { settings, role, outdated: false }
     }
 
+    /// Whether the user may pin messages and mention everybody.
+    #[must_use]
+    pub fn may_address_all(&self) -> bool {
+        self.settings.size <= wire::limits::SMALL_ROOM_MEMBERS_MAX || self.role >= Role::Moderator
+    }
+
     /// Placeholder for a deleted room, which has only its name. No server reports such settings, because a room has
     /// members and a change number.
     fn deleted(name: String) -> Self {

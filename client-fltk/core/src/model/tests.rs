@@ -361,7 +361,7 @@ fn formats_display_names_and_conversation_titles() {
     assert_eq!(model.name(ME), "al");
     let notes = Summary { conversation: 8, ..summary(&[ME], 0, 0) };
     model.apply(&Delta::Conversation(notes));
-    assert_eq!((model.title(8), model.direct("al").map(|found| found.id)), ("Notes".into(), Some(8)));
+    assert_eq!((model.title(8), model.direct("al").map(|found| found.id)), ("Notes to self".into(), Some(8)));
 }
 
 #[test]
@@ -382,7 +382,7 @@ fn colliding_nickname_is_shown_with_the_user_name() {
         ("Cy", ["al", "Ann", "Cy"]),
         // No nickname can imitate the brackets or the title that the program itself uses.
         ("Bo (@u2)", ["al", "Ann", "Bo (@u2) (@u3)"]),
-        ("notes", ["al", "Ann", "notes (@u3)"]),
+        ("notes to self", ["al", "Ann", "notes to self (@u3)"]),
     ] {
         model.apply(&called(CY, nickname));
         assert_eq!(names(&model), expected);

@@ -86,14 +86,15 @@ impl Picture {
     /// Crops the middle square, as a JPEG of at most [`AVATAR_BYTES_MAX`]. `None` if it cannot be decoded.
     #[must_use]
     pub fn avatar(&self) -> Option<Vec<u8>> {
-        let whole = self.render(4 * AVATAR_SIDE)?;
+        // Not `render`, whose colour conversion would add 80 KB to the browser client. The profile of a phone is small.
+        let Decoded { pixels: whole, profile, .. } = without_panic(|| self.decode(4 * AVATAR_SIDE))?;
         let side = whole.width().min(whole.height());
         let square = RgbImage::from_fn(side, side, |x, y| {
             whole[(x + (whole.width() - side) / 2, y + (whole.height() - side) / 2)]
         });
         encode(
             &image::imageops::thumbnail(&square, side.min(AVATAR_SIDE), side.min(AVATAR_SIDE)),
-            None,
+            profile.filter(|profile| profile.len() <= AVATAR_BYTES_MAX / 8),
             AVATAR_BYTES_MAX,
         )
     }

@@ -25,6 +25,7 @@ fn places(cards: &[Card], width: i32) -> impl Iterator<Item = Rect> {
     cards.iter().scan((0, 0), move |(column, y), card| {
         let (w, h) = card.picture.map_or(FILE, |picture| (picture.size.0 as i32, picture.size.1 as i32));
         let per_line = card.picture.map_or(1, |picture| picture.per_line as i32);
+        let h = if card.picture.is_some() && per_line == 1 { h * w.min(width) / w.max(1) } else { h };
         let left = |column| ((if per_line == 1 { w } else { FILE.0 }).min(width) + GAP) * column / per_line;
         let place = Rect::new(left(*column), *y, left(*column + 1) - left(*column) - GAP, h);
         *column = (*column + 1) % per_line;

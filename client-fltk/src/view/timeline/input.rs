@@ -15,8 +15,9 @@ use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::super::keys::{self, InMessages};
-use super::super::{Ui, add_to_menu, wheel};
+use super::super::{Ui, pop_up, wheel};
 use super::layout::Cache;
+use super::layout::Row;
 use super::{ARROW, Anchor, BAR_REACH, Pressed, TextSelection, TimelineState, WHEEL};
 use crate::look::toolkit;
 
@@ -40,6 +41,16 @@ pub(super) fn handle(
         // The drop then arrives as a paste.
         Event::DndEnter | Event::DndDrag | Event::DndRelease => return files::attach(&ui.app()).is_some(),
         Event::Paste => return ui.files.offer_listed(&app::event_text(), true),
+        Event::MouseWheel if app::event_dx_value() != 0 => {
+            let row_id = state.borrow().at(x, y).map(|(row, _)| row.id);
+            return shift_code(&mut state.borrow_mut(), ui, row_id, app::event_dx_value());
+        }
+        Event::Push if let Some(row) = code_bar_at(state, x, y) => state.borrow_mut().dragged_code = Some((row, x)),
+        Event::Drag if let Some((row, from)) = { state.borrow().dragged_code } => {
+            let w = row.text_area().w.max(1);
+            state.borrow_mut().cache.shifted = Some((row.id, row.shift + (x - from) * (w + row.overflow) / w));
+            ui.post(Msg::Tick);
+        }
         Event::MouseWheel => {
             let Some(turns) = wheel() else { return false };
             state.borrow_mut().scroll(turns * WHEEL);
@@ -73,6 +84,7 @@ pub(super) fn handle(
         }
         Event::Released => {
             state.borrow_mut().dragged = None;
+            state.borrow_mut().dragged_code = None;
             released(state, ui, x, y);
         }
         Event::Enter => {}
@@ -90,6 +102,19 @@ pub(super) fn handle(
         Event::KeyDown => return key(state, ui, menu, widget),
         _ => return false,
     }
+    true
+}
+
+fn code_bar_at(state: &RefCell<TimelineState>, x: i32, y: i32) -> Option<Row> {
+    state.borrow().rows.iter().copied().find(|row| row.code_bar().is_some_and(|(track, _)| track.contains(x, y)))
+}
+
+/// Scrolls the code of a row sideways. Returns false if it has none that is too wide.
+fn shift_code(state: &mut TimelineState, ui: &Ui, row_id: Option<RowId>, steps: i32) -> bool {
+    let Some(row) = state.rows.iter_mut().find(|row| Some(row.id) == row_id && row.overflow > 0) else { return false };
+    row.shift += steps * ARROW;
+    state.cache.shifted = Some((row.id, row.shift));
+    ui.post(Msg::Tick);
     true
 }
 
@@ -132,7 +157,7 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
                 state.cache.click(&app, row, x, y).filter(|_| app::event_mouse_button() != app::MouseButton::Right);
             return ui.post(toggle.unwrap_or_else(who));
         }
-        if let Some(msg) = row.beside(&app, x, y) {
+        if let Some(msg) = row.beside(&app, x, y).filter(|_| app::event_mouse_button() == app::MouseButton::Left) {
             return ui.post(msg);
         }
         (on.then_some(row.id), state.cache.caret(row, x, y))
@@ -206,24 +231,14 @@ fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
 
 /// Shows the menu of a message.
 fn show_menu(ui: &Ui, menu: &MenuButton, row_id: RowId, text_selection: Option<String>) {
-    let mut menu = menu.clone();
-    menu.clear();
-    let mut add = |label: &str, msg: Msg| add_to_menu(&mut menu, ui, label, msg);
-    if let Some(text_selection) = text_selection {
-        add("Copy selection", Msg::Copy(text_selection));
-    }
-    // The state is not borrowed while the menu is open.
-    let actions = timeline::actions(&ui.app(), row_id);
-    if actions.is_empty() {
-        return;
-    }
-    for (label, msg) in actions {
+    let mut items = Vec::from_iter(text_selection.map(|text| ("Copy selection".to_owned(), Msg::Copy(text))));
+    for (label, msg) in timeline::actions(&ui.app(), row_id) {
         if label == strings::REACT_ITEM {
-            quick_reactions(&ui.app(), row_id).into_iter().for_each(|(label, msg)| add(&label, msg));
+            items.extend(quick_reactions(&ui.app(), row_id));
         }
-        add(&label, msg);
+        items.push((label, msg));
     }
-    menu.popup();
+    pop_up(menu, ui, vec![items]);
 }
 
 /// Menu items for recent emoji. Those that the user has on this row are left out, because they would be taken back.
@@ -253,6 +268,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
     match key {
         InMessages::Scroll(steps) => state.borrow_mut().scroll(steps * ARROW),
         InMessages::Page(pages) => state.borrow_mut().scroll(pages * (h - h / 8)),
+        InMessages::Sideways(steps) => return shift_code(&mut state.borrow_mut(), ui, cursor, steps),
         InMessages::Up => state.borrow_mut().step(&ui.app(), false, h),
         InMessages::Down => {
             let app = ui.app();

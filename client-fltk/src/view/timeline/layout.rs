@@ -80,6 +80,9 @@ pub(super) struct Row {
     pub(super) meta: (i32, i32),
     /// Width of the whole row.
     pub(super) w: i32,
+    /// Pixels by which its code is scrolled sideways, and by which it can be.
+    pub(super) shift: i32,
+    pub(super) overflow: i32,
 }
 
 impl Row {
@@ -108,8 +111,15 @@ impl Row {
         if line.is_rtl {
             left + f64::from(self.bubble.w - 2 * BUBBLE_X) - line.width() - line.inset
         } else {
-            left + line.inset
+            left + line.inset - if line.block.kind == BlockKind::Code { self.shift.into() } else { 0.0 }
         }
+    }
+
+    /// Track and thumb of the scroll bar for its code, which is in the lower margin of the bubble.
+    pub(super) fn code_bar(&self) -> Option<(Rect, Rect)> {
+        let track = Rect { y: self.top + self.bubble.y + self.bubble.h - BUBBLE_Y, h: BUBBLE_Y, ..self.text_area() };
+        let scaled = |pixels| pixels * track.w / (track.w + self.overflow).max(1);
+        (self.overflow > 0).then(|| (track, Rect::new(track.x + scaled(self.shift), track.y + 1, scaled(track.w), 4)))
     }
 
     /// Places of the reactions, in lines below the bubble.
@@ -165,7 +175,10 @@ impl Row {
             Rect { y: self.bubble.y - NAME, h: NAME, ..self.bubble },
             Rect::new(MARGIN, self.bubble.y, sizes::AVATAR, sizes::AVATAR),
         ];
-        let sender = sender.into_iter().filter(|_| self.name).map(|place| (place, messages::show_sender(app, self.id)));
+        let sender = sender
+            .into_iter()
+            .filter(|_| self.name && !self.bubble.contains(x, y - self.top))
+            .map(|place| (place, messages::show_sender(app, self.id)));
         self.buttons(app)
             .into_iter()
             .chain(replies)
@@ -193,6 +206,8 @@ pub(super) struct Cache {
     width: i32,
     /// With a hash of what each was made from.
     blocks: HashMap<RowId, (u64, Formatted, Layout)>,
+    /// The row whose code was last scrolled, with its [`Row::shift`].
+    pub(super) shifted: Option<(RowId, i32)>,
 }
 
 impl Cache {
@@ -235,6 +250,8 @@ impl Cache {
             quote_top: BUBBLE_Y,
             is_own: false,
             w: self.width,
+            shift: 0,
+            overflow: 0,
         };
         let Some(found) = app.shown(row_id) else { return row };
         if found.time_ms().is_none() {
@@ -254,7 +271,8 @@ impl Cache {
         let (own, is_room) = (body.by.is_none(), app.model.room(id).is_some());
         // In a narrow window, long lines are worth more than a wide margin.
         let percent = if self.width < NARROW { 80 } else { 62 };
-        let max = ((self.width - if is_room { AVATARS } else { 0 }) * percent / 100).min(sizes::BUBBLE);
+        let space = self.width - if is_room { AVATARS } else { 0 };
+        let max = (space * percent / 100).min(sizes::BUBBLE).min(space - MARGIN - 2 * BUTTON - 8);
         let inner = max - 2 * BUBBLE_X;
         let mentions = messages::mentions(app, row_id);
         let (is_shortened, is_large) = (messages::show_more(app, row_id).is_some(), emoji::is_lone(body.text));
@@ -267,6 +285,8 @@ impl Cache {
             self.blocks.insert(row_id, (source, formatted, block));
         }
         let block = &self.blocks[&row_id].2;
+        row.overflow = block.overflow.ceil() as i32;
+        row.shift = self.shifted.filter(|&(id, _)| id == row_id).map_or(0, |(_, shift)| shift.clamp(0, row.overflow));
         let meta = meta_width(&found, &time_label(app, row_id, body), body, is_room);
         let quote = messages::quote(app, row_id);
         let last = block

@@ -166,6 +166,9 @@ impl TimelineState {
                         palette.accent,
                     );
                 }
+                let clip =
+                    if line.block.kind == BlockKind::Code { Rect { x: inner.x, w: inner.w, ..window } } else { window };
+                draw::push_clip(clip.x, clip.y, clip.w, clip.h);
                 for run in &line.runs {
                     let ground = match run.style.kind {
                         SpanKind::Code if line.block.kind != BlockKind::Code => palette.surface,
@@ -179,16 +182,21 @@ impl TimelineState {
                     );
                 }
                 text_line(text, line, (left, top + baseline), colour);
-                if selected.is_empty() {
-                    continue;
-                }
-                for (from, width) in line.stripes(text, &selected, paint::run_width) {
+                for (from, width) in (!selected.is_empty())
+                    .then(|| line.stripes(text, &selected, paint::run_width))
+                    .into_iter()
+                    .flatten()
+                {
                     let (from, to) = ((left + from).round() as i32, (left + from + width).round() as i32);
                     draw::push_clip(from, top, to - from, sizes::LINE);
                     paint::fill(Rect::new(from, top, to - from, sizes::LINE), palette.accent_fill);
                     text_line(text, line, (left, top + baseline), |_| palette.on_fill);
                     draw::pop_clip();
                 }
+                draw::pop_clip();
+            }
+            if let Some((_, thumb)) = row.code_bar() {
+                paint::rounded(Rect { x: window.x + thumb.x, y: window.y + thumb.y, ..thumb }, 2, dim);
             }
         }
         meta(

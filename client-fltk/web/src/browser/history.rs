@@ -5,16 +5,20 @@
 use std::collections::BTreeMap;
 
 use client_core::app::chat::{Place, Position};
+use client_core::app::panel::Screen;
 use client_core::app::route::Route;
-use client_core::app::{Msg, Page};
+use client_core::app::{App, Msg, Page};
 
 use super::listen;
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
 use crate::widgets::{self, menu};
 
-/// Key in `sessionStorage` of the query and scroll position with which the page was left.
-const POSITION: &str = "position";
+/// Key in `sessionStorage` of the scroll positions with which the page was left.
+const POSITIONS: &str = "positions";
+
+/// The same for the words of a search, which should not be in the address and so in the history.
+const SEARCH: &str = "search";
 
 #[derive(Default)]
 struct Entries {
@@ -80,7 +84,7 @@ pub(crate) fn set_url(url: &str) {
 }
 
 /// Connects the history with the view model, for the lifetime of the page.
-pub(crate) fn follow(ui: Ui) {
+pub(crate) fn follow(ui: Ui, is_shared: RwSignal<bool>) {
     let entries = StoredValue::new_local(Entries::default());
     entries.write_value().read_index();
     widgets::effect(move || {
@@ -110,16 +114,22 @@ pub(crate) fn follow(ui: Ui) {
     });
     listen(&window(), "pagehide", move |_| {
         let Ok(Some(storage)) = window().session_storage() else { return };
-        _ = match ui.with(|app| app.chat.as_ref()?.position.get()) {
-            Some((number, top)) => storage.set_item(POSITION, &format!("{} {number} {top}", query())),
-            None => storage.remove_item(POSITION),
-        };
+        let searched =
+            ui.with(|app| matches!(app.panel.screen(), Some(Screen::Search(_))).then(|| app.panel.searched.clone()));
+        _ = storage.set_item(SEARCH, &searched.filter(|_| !is_shared.get_untracked()).unwrap_or_default());
+        let positions = ui.with(|app| {
+            let open = app.chat.as_ref().map(|chat| ((chat.id, chat.target), chat.position.get()));
+            Vec::from_iter(app.positions.clone().into_iter().chain(open))
+        });
+        _ = storage.set_item(POSITIONS, &serde_json::to_string(&positions).unwrap_or_default());
     });
 }
 
-/// The scroll position from before a reload.
-pub(crate) fn kept_position() -> Option<(Place, Option<Position>)> {
-    let kept = window().session_storage().ok()??.get_item(POSITION).ok()??;
-    let (number, top) = kept.strip_prefix(&(query() + " "))?.split_once(' ')?;
-    Some((Route::parse(&query()).place?, Some((number.parse().ok()?, top.parse().ok()?))))
+/// Restores the scroll positions and the words of a search from before a reload.
+pub(crate) fn restore(app: &mut App) {
+    let kept = |key| window().session_storage().ok()??.get_item(key).ok()?;
+    let positions: Option<Vec<(Place, Option<Position>)>> =
+        kept(POSITIONS).and_then(|json| serde_json::from_str(&json).ok());
+    app.positions.extend(positions.unwrap_or_default());
+    app.panel.searched = kept(SEARCH).unwrap_or_default();
 }

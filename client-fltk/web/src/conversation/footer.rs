@@ -82,8 +82,7 @@ fn context(ui: Ui) -> AnyView {
 
 fn confirmation(ui: Ui, prompt: &Confirmation) -> AnyView {
     let (question, verb) = prompt.texts();
-    let style =
-        if matches!(prompt, Confirmation::Parts(_) | Confirmation::AsFile) { Style::Primary } else { Style::Danger };
+    let style = if prompt.is_destructive() { Style::Danger } else { Style::Primary };
     let confirm = NodeRef::<html::Button>::new();
     confirm.on_load(|confirm| _ = confirm.focus());
     let confirm = html::button().attr("type", "button").class(style.class()).node_ref(confirm);

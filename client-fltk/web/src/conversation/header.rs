@@ -36,8 +36,9 @@ fn normal(ui: Ui) -> AnyView {
     };
     let members = move || is_member.get().then(|| icon_button(Icon::People, strings::MEMBERS, toggle_members));
     let more = icon_button(Icon::More, strings::CONVERSATION_MENU, move |event| {
-        let actions = ui.with(conversations::actions).into_iter();
-        menu::open(ui, menu::below(&event), actions.map(|action| (action.label, action.msg)).collect());
+        let items =
+            |group: Vec<conversations::Action>| group.into_iter().map(|it| (it.label.to_owned(), it.msg)).collect();
+        menu::open_groups(ui, menu::below(&event), None, ui.with(conversations::menu).into_iter().map(items).collect());
     });
     let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Msg::Uncover));
     let unread = widgets::show_some(ui.memo(notifications::unread_badge), |count| widgets::text("badge", count));

@@ -221,7 +221,7 @@ impl Log {
             }
         });
         let (emoji, items) = self.ui.with(|app| (messages::quick_reactions(app, id), timeline::actions(app, id)));
-        menu::open_with_emoji(self.ui, at, Some(emoji), items);
+        menu::open_groups(self.ui, at, Some(emoji), vec![items]);
     }
 
     fn handle_click(self, event: &MouseEvent) {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client_core::app::{App, Msg, Page, composer, files};
+use client_core::app::{App, Msg, Page, composer, conversations, files};
 use wasm_bindgen_futures::spawn_local;
 
 use crate::browser::files::{end_recording, record, settled};
@@ -15,7 +15,12 @@ use crate::widgets::{self, Icon, Style, block, button, icon_button, text};
 fn destination(app: &App) -> Option<u64> {
     files::attach(app)
         .and(app.chat.as_ref())
-        .filter(|_| app.page() == Page::Main && composer::text(app).is_empty())
+        .filter(|_| {
+            app.page() == Page::Main
+                && !conversations::menu(app).is_empty()
+                && (app.is_wide || app.panel.screen().is_none())
+        })
+        .filter(|_| composer::text(app).is_empty())
         .map(|chat| chat.id)
 }
 

@@ -30,18 +30,18 @@ pub(crate) fn below(event: &MouseEvent) -> (f64, f64) {
 
 /// Opens a menu of labels and inputs at a point of the viewport, or as near to it as fits.
 pub(crate) fn open(ui: Ui, at: (f64, f64), items: Vec<(&str, Msg)>) {
-    open_with_emoji(ui, at, None, items.into_iter().map(|(label, msg)| (label.to_owned(), msg)).collect());
+    open_groups(ui, at, None, vec![items.into_iter().map(|(label, msg)| (label.to_owned(), msg)).collect()]);
 }
 
-/// Like [`open`], with the row of `emoji` that the menu of a message has, even if it is empty.
-pub(crate) fn open_with_emoji(
+/// Like [`open`], for groups of items, and with the row of `emoji` that the menu of a message has, even if it is empty.
+pub(crate) fn open_groups(
     ui: Ui,
     (x, y): (f64, f64),
     emoji: Option<Vec<(String, Msg)>>,
-    items: Vec<(String, Msg)>,
+    groups: Vec<Vec<(String, Msg)>>,
 ) {
-    let Some(body) = document().body().filter(|_| !items.is_empty()) else { return };
-    MOUNTED.set(Some(crate::leptos::mount(move || view(ui, emoji, items))));
+    let Some(body) = document().body().filter(|_| !groups.iter().all(Vec::is_empty)) else { return };
+    MOUNTED.set(Some(crate::leptos::mount(move || view(ui, emoji, groups))));
     let Some(dialog) = body.last_element_child().and_then(|last| last.dyn_into::<HtmlDialogElement>().ok()) else {
         return;
     };
@@ -57,14 +57,14 @@ pub(crate) fn close() {
     MOUNTED.set(None);
 }
 
-fn view(ui: Ui, emoji: Option<Vec<(String, Msg)>>, items: Vec<(String, Msg)>) -> AnyView {
+fn view(ui: Ui, emoji: Option<Vec<(String, Msg)>>, groups: Vec<Vec<(String, Msg)>>) -> AnyView {
     let item = |(label, msg): (String, Msg)| {
         let msg = Cell::new(Some(msg));
         let button = html::button().attr("type", "button").attr("role", "menuitem");
         button.on(ev::click, move |_| msg.take().into_iter().for_each(|msg| ui.post(msg))).child(label).into_any()
     };
     let buttons = |items: Vec<_>| Vec::from_iter(items.into_iter().map(item));
-    let mut items = buttons(items);
+    let mut items = Vec::from_iter(groups.into_iter().map(|group| block("items", buttons(group))));
     items.extend(emoji.map(|emoji| block("quick", buttons(emoji))));
     let close = |event: MouseEvent| {
         event.current_target().into_iter().for_each(|dialog| dialog.unchecked_into::<HtmlDialogElement>().close());

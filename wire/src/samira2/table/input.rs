@@ -1,6 +1,6 @@
 //! Value decoder with a sticky error: the first error empties the input, so callers need no error paths.
 //!
-//! The short paths are always inlined on machines with an operating system. Elsewhere flash is scarcer than time.
+//! The short paths are always inlined on machines with an operating system. In firmware and browsers, size matters more.
 
 use crate::error::{DecodeError, DecodeErrorKind};
 use crate::limits::DEPTH_MAX;
@@ -107,7 +107,7 @@ impl<'a> Input<'a> {
         self.fail(self.rest.len() + 1, Fault::Tag(tag));
     }
 
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn byte(&mut self) -> u8 {
         let Some((&byte, rest)) = self.rest.split_first() else {
             self.fail(0, Fault::Truncated);
@@ -117,7 +117,7 @@ impl<'a> Input<'a> {
         byte
     }
 
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn take(&mut self, len: usize) -> &'a [u8] {
         let Some((taken, rest)) = self.rest.split_at_checked(len) else {
             self.fail(0, Fault::Truncated);
@@ -151,7 +151,7 @@ impl<'a> Input<'a> {
         length
     }
 
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn utf8(&mut self, len: usize) -> &'a str {
         let start = self.rest.len();
         let bytes = self.take(len);
@@ -169,7 +169,7 @@ impl<'a> Input<'a> {
         })
     }
 
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     pub(super) fn text(&mut self) -> &'a str {
         let len = match self.byte() {
             tag @ tag::SHORT_TEXT..=0x7f => usize::from(tag - tag::SHORT_TEXT),
@@ -182,7 +182,7 @@ impl<'a> Input<'a> {
         self.utf8(len)
     }
 
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     pub(super) fn unsigned(&mut self) -> u64 {
         match self.byte() {
             tag @ ..=tag::SMALL_INTEGER_MAX => u64::from(tag),
@@ -257,7 +257,7 @@ impl<'a> Input<'a> {
     }
 
     /// Enters a container with one of these tags, and returns its count.
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn enter(&mut self, short: u8, long: u8) -> usize {
         let (start, tag) = (self.rest.len(), self.byte());
         let mut count = usize::from(tag & 0x0f);
@@ -279,7 +279,7 @@ impl<'a> Input<'a> {
     }
 
     /// Counts off one item or pair. After the last one it leaves the container and returns false.
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     pub(super) fn another(&mut self, left: &mut usize) -> bool {
         if *left == 0 || !self.is_ok() {
             self.depth -= 1;
@@ -290,7 +290,7 @@ impl<'a> Input<'a> {
     }
 
     /// Enters a dictionary, whose pairs [`Input::field`] then finds.
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     pub fn dictionary(&mut self) -> Pairs {
         Pairs { start: self.rest.len(), left: Some(self.enter(tag::SHORT_DICTIONARY, tag::DICTIONARY)), seen: 0 }
     }
@@ -301,7 +301,7 @@ impl<'a> Input<'a> {
         Pairs { start: self.rest.len(), left: None, seen: 0 }
     }
 
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn key(&mut self) -> u16 {
         match self.byte() {
             index @ ..keys::WIDE => index.into(),
@@ -320,7 +320,7 @@ impl<'a> Input<'a> {
 
     /// Finds the next pair with one of `keys`, and returns the place of its key there. The caller then reads the value.
     /// Other pairs are skipped. Returns `None` at the end of the dictionary.
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     pub fn field(&mut self, pairs: &mut Pairs, keys: &[u16]) -> Option<usize> {
         loop {
             let goes_on = match &mut pairs.left {

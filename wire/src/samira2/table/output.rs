@@ -11,7 +11,7 @@ pub trait Output {
     fn bytes(&mut self, bytes: &[u8]);
 
     /// Appends a key, given its index in [`keys::KEYS`].
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn key(&mut self, index: u16) {
         let (first, second) = keys::split(index);
         self.byte(first);

@@ -17,7 +17,7 @@ pub trait Value<'a>: Default {
     fn is_left_out(&self) -> bool;
 
     /// Writes the value under a key, unless it is left out.
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn write_pair(&self, key: u16, out: &mut impl Output) {
         if !self.is_left_out() {
             out.key(key);
@@ -63,7 +63,7 @@ macro_rules! fields {
             }
 
             impl<'a> Value<'a> for $name $(<$lt>)? {
-                #[cfg_attr(not(target_os = "none"), inline(always))]
+                #[cfg_attr(any(unix, windows), inline(always))]
                 fn read(&mut self, input: &mut Input<'a>) {
                     self.read_fields(input.dictionary(), input);
                 }
@@ -145,7 +145,7 @@ pub fn append_frame<'a>(message: &impl Whole<'a>, out: &mut alloc::vec::Vec<u8>)
 }
 
 impl Value<'_> for u64 {
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn read(&mut self, input: &mut Input<'_>) {
         *self = input.unsigned();
     }
@@ -189,12 +189,12 @@ impl Value<'_> for bool {
 }
 
 impl<'a> Value<'a> for &'a str {
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn read(&mut self, input: &mut Input<'a>) {
         *self = input.text();
     }
 
-    #[cfg_attr(not(target_os = "none"), inline(always))]
+    #[cfg_attr(any(unix, windows), inline(always))]
     fn write(&self, out: &mut impl Output) {
         out.head(tag::SHORT_TEXT, tag::TEXT, tag::TEXT_BASE, self.len());
         out.bytes(self.as_bytes());

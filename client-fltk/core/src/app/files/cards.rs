@@ -76,7 +76,7 @@ impl Card {
 
     fn with_progress(self, done: u64, total: u64, press: Input) -> Card {
         let percent = Some((done.saturating_mul(100) / total.max(1)).min(100) as u8);
-        Card { percent, ..self.with_status(strings::bytes_of(&Size(done), &Size(total)), strings::CANCEL, press) }
+        Card { percent, ..self.with_status(strings::part_of(&Size(done), &Size(total)), strings::CANCEL, press) }
     }
 
     fn with_download(self, Download { job, bytes, state, .. }: &Download) -> Card {
@@ -115,9 +115,10 @@ pub(in crate::app) fn card(app: &App, row_id: Option<RowId>, attachment: &Attach
         Some(_) if !is_media => (strings::OPEN_FILE, Input::Open(attachment.clone())),
         Some(_) | None => (strings::SAVE, Input::Save(attachment.clone())),
     };
+    let duration = strings::voice_duration(&attachment.name).filter(|_| is_media);
     let card = Card {
-        name: attachment.name.to_string(),
-        detail: Size(attachment.content.size).to_string(),
+        name: if duration.is_some() { strings::VOICE_MESSAGE } else { &attachment.name }.to_owned(),
+        detail: duration.unwrap_or_else(|| Size(attachment.content.size).to_string()),
         has_status: false,
         percent: None,
         button: Some(button),
@@ -137,9 +138,10 @@ pub(in crate::app) fn card(app: &App, row_id: Option<RowId>, attachment: &Attach
     }
     let preview = picture.and_then(|picture| downloads::find(app, Use::Preview, picture.preview));
     let find = |purpose| downloads::find(app, purpose, attachment.content.file);
-    let saving = find(Use::Save)
-        .filter(|saving| kind.is_none() || !matches!(saving.state, State::Saved(_)) || find(Use::Open).is_none());
-    match (saving.or(find(Use::Open)), preview) {
+    match (find(Use::Save).or(find(Use::Open)), preview) {
+        (Some(saved @ Download { state: State::Saved(_), .. }), _) if kind.is_some() => {
+            Card { button: card.button, press: card.press.clone(), ..card.with_download(saved) }
+        }
         (Some(download), _) => Card { press: Input::Save(attachment.clone()), ..card }.with_download(download),
         (None, Some(preview)) if preview.state != State::Running => {
             Card { detail: strings::dotted([&*card.detail, strings::NO_PREVIEW]), has_status: true, ..card }
@@ -194,7 +196,13 @@ pub(super) fn viewed_attachment(app: &App) -> Option<(Option<RowId>, &Attachment
 /// The picture in the viewer, if that is open. It closes by itself when its message is deleted.
 pub fn viewed(app: &App) -> Option<Card> {
     let (row_id, attachment) = viewed_attachment(app)?;
-    let card = card(app, row_id, attachment);
+    let mut card = card(app, row_id, attachment);
+    let group = Vec::from_iter(
+        row_id.into_iter().flat_map(|row_id| attachments(app, row_id)).filter(|one| preview_of(one).is_some()),
+    );
+    if let Some(at) = group.iter().position(|&one| one == attachment).filter(|_| group.len() > 1) {
+        card.detail = strings::dotted([&*strings::part_of(&(at + 1), &group.len()), &card.detail]);
+    }
     Some(match downloads::find(app, Use::View, id_of(&attachment.content)).filter(|_| !card.has_status) {
         Some(download) => Card { button: card.button, press: card.press.clone(), ..card.with_download(download) },
         None => card,

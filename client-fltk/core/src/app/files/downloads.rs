@@ -138,7 +138,12 @@ pub(super) fn start(app: &mut App, purpose: Use, blob: &Blob, name: &str, cache_
     if find(app, purpose, id).is_some_and(|download| download.state == State::Running) {
         return Vec::new();
     }
+    // A card shows the state of saving or of opening, whichever was asked for last.
+    let kind = |purpose| if purpose == Use::Open { Use::Save } else { purpose };
     let mut cmds = cancel(app, |job| (job.purpose, job.id) == (purpose, id));
+    app.files
+        .downloads
+        .retain(|it| (kind(it.job.purpose), it.job.id) != (kind(purpose), id) || it.state == State::Running);
     app.files.last_serial += 1;
     let job = Job { serial: app.files.last_serial, id, size: blob.size, purpose, name: name.into(), cache_key };
     cmds.push(if blob.file == 0 || job.cache_key.is_some() {
@@ -199,7 +204,10 @@ pub(super) fn cancel(app: &mut App, is_cancelled: impl Fn(&Job) -> bool) -> Vec<
 /// Continues the downloads that wait for a connection. Views ask again for the previews that they still need.
 pub(in crate::app) fn retry_offline(app: &mut App) -> Vec<Cmd> {
     app.files.downloads.retain(|download| download.job.purpose != Use::Preview || download.state == State::Running);
-    let offline = app.files.downloads.iter_mut().filter(|download| download.state == State::Offline);
+    let is_due = |it: &&mut Download| {
+        it.state == State::Offline || (it.job.purpose == Use::Avatar && it.attempts >= ATTEMPTS_MAX)
+    };
+    let offline = app.files.downloads.iter_mut().filter(is_due);
     let resume = |download: &mut Download| {
         download.state = State::Running;
         fetch(&download.job)

@@ -57,14 +57,17 @@ fn detach(app: &App, key: u64, content: u64) -> Option<Cmd> {
 /// Stops what has lost its purpose: the download for a viewer that is closed, and everything after a logout or on the
 /// server page.
 pub(in crate::app) fn release_unused(app: &mut App) -> Vec<Cmd> {
-    // The next driver deletes the bytes that belong to no message.
-    let is_session_over = app.model.account.is_none() || app.model.is_revoked() || app.server.is_some();
+    let is_logged_out = app.model.account.is_none() || app.model.is_revoked();
+    let is_session_over = is_logged_out || app.server.is_some();
     let viewed = cards::viewed_attachment(app).map(|(_, attachment)| id_of(&attachment.content));
     let mut cmds =
         downloads::cancel(app, |job| is_session_over || (job.purpose == Use::View && viewed != Some(job.id)));
     app.files.viewed = viewed;
     let is_unused = |staged: &&staging::Staged| {
-        is_session_over || (staged.conversation == staging::REPORT && !app.panel.is_report_form())
+        // The next driver deletes the bytes that belong to no message or draft.
+        is_logged_out
+            || (is_session_over && staged.prepared.is_none())
+            || (staged.conversation == staging::REPORT && !app.panel.is_report_form())
     };
     for source in Vec::from_iter(app.files.staged.iter().filter(is_unused).map(|staged| staged.source)) {
         cmds.extend(remove(app, source, false));

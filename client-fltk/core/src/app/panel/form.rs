@@ -139,7 +139,8 @@ impl Row {
     }
 
     fn file(app: &App, attachment: &Attachment) -> Self {
-        let card = files::card(app, None, attachment);
+        let mut card = files::card(app, None, attachment);
+        card.picture.iter_mut().for_each(|picture| picture.size = (picture.size.0 / 2, picture.size.1 / 2));
         let msg = card.view().or_else(|| Some(card.clone().press()));
         Self { msg, ..Self::new(RowKind::File(Box::new(card)), &*attachment.name) }
     }
@@ -255,13 +256,19 @@ pub fn form(app: &App) -> Option<Form> {
         room: app
             .chat
             .as_ref()
-            .filter(|_| page.screen.is_of_chat() && page.screen != Screen::Search(Scope::EverywhereBeside))
+            .filter(|_| {
+                page.screen.is_of_chat()
+                    && !matches!(
+                        page.screen,
+                        Screen::Search(Scope::EverywhereBeside) | Screen::Forward(_) | Screen::Person(_)
+                    )
+            })
             .map(|chat| model.title(chat.id)),
         is_nested: app.panel.pages.len() > 1,
         fields,
         submits: matches!(
             page.screen,
-            Screen::Create | Screen::Settings | Screen::Add | Screen::Date | Screen::Profile
+            Screen::Create | Screen::Settings | Screen::Add | Screen::Group | Screen::Date | Screen::Profile
         ) || (matches!(page.screen, Screen::Emoji(..)) && !page.filter.trim().is_empty())
             || page.edits.password.is_some()
             || matches!(&page.screen, Screen::Admin(screen) if admin::submits(screen)),

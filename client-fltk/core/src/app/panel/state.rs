@@ -354,7 +354,7 @@ pub struct Panel {
     /// Codes of the links that were created here since the start, the newest first.
     pub(in crate::app) codes: Vec<Secret>,
     /// Text of the last search for messages, with which the next one opens.
-    pub(in crate::app) searched: String,
+    pub searched: String,
     /// Last number that was given to a page or a request.
     serial: u64,
 }

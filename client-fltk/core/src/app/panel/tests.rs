@@ -156,7 +156,8 @@ fn directory_ignores_old_answers_reloads_after_an_outage_and_joins() {
     answer(&mut app, &cmds, listed());
     let next = Command::read(Request::Rooms(request::Rooms { pattern: "*la*", skip: 1, limit: 50, all: false }));
     assert_eq!(commands(&choose(&mut app, "Show more")), [&next]);
-    let cmds = choose(&mut app, "Lab");
+    choose(&mut app, "Lab");
+    let cmds = choose(&mut app, "Join");
     assert_eq!(commands(&cmds), [&Command::set_role(CHAT, Vec::new(), Role::Member)]);
     set_room(&mut app, Role::Member, lab());
     answer(&mut app, &cmds, Ok(Answer::Done));

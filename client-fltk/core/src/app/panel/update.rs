@@ -84,7 +84,7 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
         Input::Submit => match app.panel.screen() {
             Some(Screen::Create) => apply(app, Change::Create),
             Some(Screen::Settings) => apply(app, Change::Save),
-            Some(Screen::Add) => add_typed(app),
+            Some(Screen::Add | Screen::Group) => add_typed(app),
             Some(Screen::Date) => search::jump_to_typed(app),
             Some(Screen::Profile) => apply(app, Change::SetStatus),
             Some(&Screen::Emoji(number, _)) => {
@@ -352,10 +352,11 @@ pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome:
 }
 
 /// Adds the person whose name is in the field. A part of a name counts only if the user has seen that it matches one
-/// person, because a wrong guess would let a stranger read the room.
+/// person, because a wrong guess would let somebody else read the room.
 fn add_typed(app: &mut App) -> Vec<Cmd> {
     let Some(page) = app.panel.pages.last_mut() else { return Vec::new() };
-    let is_seen = !std::mem::replace(&mut page.is_submitted, page.listing.is_loading);
+    // A new group is shown before it is created.
+    let is_seen = !std::mem::replace(&mut page.is_submitted, page.listing.is_loading) || page.screen == Screen::Group;
     let typed = found_by(page.filter.trim().trim_start_matches('@'));
     if page.listing.is_loading || typed.is_empty() {
         return Vec::new();
@@ -363,6 +364,7 @@ fn add_typed(app: &mut App) -> Vec<Cmd> {
     let people = &page.listing.people;
     let exact = people.iter().find(|person| found_by(&person.username) == typed);
     match exact.or(people.first().filter(|_| is_seen && people.len() == 1)).cloned() {
+        Some(person) if page.screen == Screen::Group => input(app, Input::TogglePerson(person)),
         Some(person) => apply(app, Change::Add(person)),
         None => {
             page.status = (!people.is_empty()).then(|| Status::info(strings::CHOOSE_FROM_LIST));
@@ -379,9 +381,7 @@ fn entered(app: &App, room: Option<&RoomSettings>) -> Option<Result<RoomSettings
     Some(match () {
         () if name.is_empty() => error(strings::ENTER_A_NAME.to_owned(), Field::Name),
         () if name.chars().count() > NAME_CHARS_MAX => error(strings::room_name_too_long(&NAME_CHARS_MAX), Field::Name),
-        () if topic.len() > TOPIC_BYTES_MAX => {
-            error(strings::topic_too_long(&topic.len(), &TOPIC_BYTES_MAX), Field::Topic)
-        }
+        () if topic.len() > TOPIC_BYTES_MAX => error(strings::TOPIC_TOO_LONG.to_owned(), Field::Topic),
         () => Ok(RoomSettings { name, topic: topic.into(), ..settings.clone() }),
     })
 }
@@ -402,7 +402,7 @@ fn command(app: &App, change: &Change) -> Option<Result<Command, Status>> {
             )
         }
         &Change::Forward(number, (conversation, user)) => Command::forward((id, number), conversation, user),
-        Change::SetStatus => match app.panel.pages.last()?.edits.status.as_ref()?.trim() {
+        Change::SetStatus => match emoji::replace_short_names(app.panel.pages.last()?.edits.status.as_ref()?).trim() {
             status if status.len() > STATUS_BYTES_MAX => {
                 return Some(Err(Status::error(strings::STATUS_TOO_LONG, Some(Field::Status))));
             }
@@ -497,7 +497,8 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
         (Change::Create | Change::CreateGroup | Change::Leave | Change::Archive(_) | Change::Delete, _) => {
             return Outcome::Cmds(input(app, Input::Close));
         }
-        (Change::Save | Change::SetStatus | Change::SetPicture(_), _) => strings::SAVED.to_owned(),
+        (Change::Save | Change::SetStatus, _) => strings::SAVED.to_owned(),
+        (Change::SetPicture(_), _) => strings::PICTURE_CHANGED.to_owned(),
         (Change::Add(person), _) => strings::member_added(&person.nickname),
         (Change::Unban(person), _) => strings::member_unbanned(&person.nickname),
         (Change::SetRole(person, role), _) => match role {
@@ -522,7 +523,7 @@ pub(in crate::app) fn changed(app: &mut App, is_outdated: bool) -> Vec<Cmd> {
         Some(screen) if !is_possible(app, screen) => input(app, Input::Close),
         Some(_) if app.panel.is_administration() && !app.model.is_admin() => input(app, Input::Close),
         // A search would lose its later pages.
-        Some(Screen::Search(_)) => Vec::new(),
+        Some(Screen::Search(_)) if app.panel.pages.iter().all(|page| page.listing.failure.is_none()) => Vec::new(),
         Some(_) if is_outdated => load(app, false),
         _ => Vec::new(),
     }

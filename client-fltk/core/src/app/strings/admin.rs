@@ -39,11 +39,11 @@ pub const HEALTH_ABOUT: &str = "State of the servers";
 pub const PUBLIC_LOWER: &str = "public";
 pub const PRIVATE_LOWER: &str = "private";
 pub const NO_ROOMS: &str = "There are no rooms yet.";
-pub const NO_SUCH_ROOM: &str = "No room has such a name.";
+pub const NO_SUCH_ROOM: &str = "No rooms found.";
 pub const OPEN_ROOM: &str = "Open room";
 pub const TAKE_OWNERSHIP_ITEM: &str = "Take ownership…";
 pub const AUDIT_EMPTY: &str = "No administrator has done anything yet.";
-pub const HEALTH_NO_MAJORITY: &str = "No majority of the servers answers. Nothing can be stored.";
+pub const HEALTH_NO_MAJORITY: &str = "Too many servers are down. Nobody can send.";
 pub const HEALTH_SINGLE_NODE: &str = "The server is working. It is the only one, so chat stops if it fails.";
 pub const UNREACHABLE_LOWER: &str = "unreachable";
 pub const TAKE_OWNERSHIP_TITLE: &str = "Take ownership?";
@@ -130,6 +130,7 @@ pub const ACTIONS: &str = "Actions";
 pub const SAVE_FILES_FIRST: &str =
     "The files in the report are deleted too. To keep one, go back, open it and press Save.";
 pub const ADD_SCREENSHOTS_AGAIN: &str = "If you added screenshots, add them again.";
+pub const REASON_TOO_LONG: &str = "This reason is too long.";
 
 pub fn revoke_webhook_question(name: &dyn Display) -> String {
     format!("The URL of {name} will stop working for good. Its messages stay.")
@@ -162,8 +163,7 @@ pub const USE_NOUN: &str = "use";
 pub const AN_OPERATOR_LOWER: &str = "an operator";
 pub const NO_LINKS: &str = "There are none.";
 pub const SHOW_LINK: &str = "Show link and QR code";
-pub const LINK_NOT_STORED: &str =
-    "The servers do not store the link itself, so it cannot be shown again. Create a new one.";
+pub const LINK_NOT_STORED: &str = "This link cannot be shown again. Create a new one.";
 pub const REVOKE_LINK_ITEM: &str = "Revoke link…";
 pub const NUMBER_OF_PEOPLE: &str = "Number of people";
 pub const INVITATION_DAYS: &str = "Days for which the link is valid";
@@ -240,8 +240,7 @@ pub const BLOCKING_ABOUT: &str = "\
     messages in rooms are hidden from you.";
 pub const NOBODY_BLOCKED: &str =
     "You have not blocked anybody. To do so, open the menu of a conversation or a message.";
-pub const NO_MAJORITY: &str =
-    "Nothing was changed: this needs a connection to most servers. Try again when it is back.";
+pub const NO_MAJORITY: &str = "Nothing was changed. Try again when the connection is back.";
 pub const NO_CODE_GENERATED: &str = "No code was generated. This is a bug; please report it.";
 pub const TOKEN_NOT_SHOWN: &str = "The bot's token was not shown. Replace it to get one.";
 pub const DONE_PROMOTED: &str = "is an administrator now";
@@ -275,7 +274,7 @@ pub fn health_all_reachable(all: &dyn Display) -> String {
 }
 
 pub fn take_ownership_question(name: &dyn Display) -> String {
-    format!("You join “{name}” as an owner. Its members are told, and it is audited.")
+    format!("You join “{name}” as an owner. Its members are told, and it appears in the audit log.")
 }
 
 pub fn delete_any_room_question(name: &dyn Display, members: &dyn Display) -> String {
@@ -323,7 +322,7 @@ pub fn demote_question(user: &dyn Display) -> String {
 }
 
 pub fn promote_question(user: &dyn Display) -> String {
-    format!("{user} can then do everything that you can.  You can undo this later.")
+    format!("{user} can then do everything that you can. You can undo this later.")
 }
 
 pub fn suspend_title(name: &dyn Display) -> String {
@@ -464,10 +463,6 @@ pub fn too_many_invitation_rooms(invitation_rooms_max: &dyn Display) -> String {
 
 pub fn random_code_failed(why: &dyn Display) -> String {
     format!("Cannot generate a random code: {why}.")
-}
-
-pub fn reason_too_long(bytes: &dyn Display, report_reason_bytes_max: &dyn Display) -> String {
-    format!("The reason has {bytes} bytes, and at most {report_reason_bytes_max} fit.")
 }
 
 pub fn ownership_taken(name: &dyn Display) -> String {

@@ -23,7 +23,6 @@ pub const DELETED_LOWER: &str = "deleted";
 pub const NOT_A_MEMBER_LOWER: &str = "not a member";
 pub const DELETED_THEIR_ACCOUNT_LOWER: &str = "deleted their account";
 pub const BLOCKED_LOWER: &str = "blocked";
-pub const STATUS_UNKNOWN_LOWER: &str = "status unknown";
 pub const OFFLINE_LOWER: &str = "offline";
 pub const ONLY_YOU_LOWER: &str = "only you";
 pub const AND: &str = " and ";

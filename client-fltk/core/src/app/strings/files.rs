@@ -56,7 +56,7 @@ pub fn remove_file(name: &dyn Display) -> String {
     format!("Remove {name}")
 }
 
-pub fn bytes_of(done: &dyn Display, total: &dyn Display) -> String {
+pub fn part_of(done: &dyn Display, total: &dyn Display) -> String {
     format!("{done} of {total}")
 }
 
@@ -90,7 +90,8 @@ pub fn with_files_described(text: &str) -> String {
     let files = match names[..] {
         [] => return text.to_owned(),
         [_] if are_photos => "Photo".to_owned(),
-        [name] if name.starts_with(VOICE_MESSAGE) && media_type(name).is_some() => VOICE_MESSAGE.to_owned(),
+        [name] if voice_duration(name).and(media_type(name)).is_some() => VOICE_MESSAGE.to_owned(),
+        [name] if media_type(name).is_some_and(|kind| kind.starts_with("video/")) => "Video".to_owned(),
         // The line may be cut anywhere, so the kind comes first.
         [name] => format!("{} file: {name}", kind(name)),
         _ => format!("{} {}", names.len(), if are_photos { "photos" } else { "files" }),
@@ -100,4 +101,11 @@ pub fn with_files_described(text: &str) -> String {
         Some(caption) => format!("{files} ·\n{caption}"),
         None => files,
     }
+}
+
+/// The duration in the name of a recording: `1:05` for `Voice message (65 s).m4a`.
+pub fn voice_duration(name: &str) -> Option<String> {
+    let seconds: u32 =
+        split_extension(name).0.strip_prefix(VOICE_MESSAGE)?.strip_prefix(" (")?.strip_suffix(" s)")?.parse().ok()?;
+    Some(format!("{}:{:02}", seconds / 60, seconds % 60))
 }

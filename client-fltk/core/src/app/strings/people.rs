@@ -12,6 +12,7 @@ pub const STATUS_HINT: &str = "Such as “In the lab until 3”";
 pub const STATUS_TOO_LONG: &str = "This is too long for a status.";
 pub const CHOOSE_PICTURE_ITEM: &str = "Choose a picture…";
 pub const REMOVE_PICTURE: &str = "Remove picture";
+pub const PICTURE_CHANGED: &str = "Picture changed.";
 pub const CHOOSE_A_PICTURE: &str = "That picture cannot be read. Choose a JPEG, PNG, GIF or WebP file.";
 pub const REMOVE_PROFILE_ITEM: &str = "Remove picture and status…";
 pub const REMOVE_PROFILE_TITLE: &str = "Remove picture and status?";
@@ -20,6 +21,7 @@ pub const NEW_GROUP: &str = "New group";
 pub const GROUP_HINT: &str = "Search people";
 pub const GROUP_ABOUT: &str = "Choose who is in it.";
 pub const START_GROUP: &str = "Start conversation";
+pub const OPEN_EXISTING_GROUP: &str = "Open the group that already has these names";
 pub const ADDED: &str = "Added";
 
 pub fn group_name<'n>(names: impl Iterator<Item = &'n str>) -> String {

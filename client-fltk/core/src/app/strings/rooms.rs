@@ -29,11 +29,11 @@ pub const SEARCH_MEMBERS: &str = "Search members";
 pub const ADD_PEOPLE_HINT: &str = "Type a name, then Enter";
 pub const NOBODY_IS_BANNED: &str = "Nobody is banned.";
 pub const CANNOT_CANCEL: &str = "This can no longer be cancelled.";
-pub const MAY_BE_OUTDATED: &str = "No connection to most servers. This may be outdated.";
-pub const WRITE_QUEUED: &str = "Queued. This is sent when the connection is back.";
+pub const MAY_BE_OUTDATED: &str = "No connection. This may be out of date.";
+pub const WRITE_QUEUED: &str = "This is sent when the connection is back.";
 pub const SHOW_MORE: &str = "Show more";
 pub const JOINED: &str = "Joined";
-pub const NO_SUCH_PUBLIC_ROOM: &str = "No public room has such a name.";
+pub const NO_SUCH_PUBLIC_ROOM: &str = "No public rooms found.";
 pub const CREATE_A_ROOM: &str = "Create a room";
 pub const CREATE_FIRST_ROOM: &str = "There are none yet. Create the first one.";
 pub const NO_PUBLIC_ROOMS: &str = "There are none yet.";
@@ -54,7 +54,7 @@ pub const UNSAVED_QUESTION: &str = "Your changes to the room settings are not sa
 pub const KEEP_EDITING: &str = "Keep editing";
 pub const DISCARD_CHANGES: &str = "Discard changes";
 pub const OWNERS_CHANGE_SETTINGS: &str = "Only owners change the settings.";
-pub const NO_SUCH_MEMBER: &str = "No member has such a name.";
+pub const NO_SUCH_MEMBER: &str = "No members found.";
 pub const NO_READERS: &str = "Nobody has read this message yet.";
 pub const STEP_DOWN_ITEM: &str = "Step down…";
 pub const MESSAGE_PERSON: &str = "Message";
@@ -78,6 +78,7 @@ pub const LIST_OFFLINE: &str = "This list loads when the connection is back.";
 pub const CHOOSE_FROM_LIST: &str = "Press Down to choose from the list.";
 pub const ENTER_A_NAME: &str = "Enter a name.";
 pub const VIEW_ROOM: &str = "View";
+pub const TOPIC_TOO_LONG: &str = "This topic is too long.";
 
 pub fn topic_line(topic: &dyn Display) -> String {
     format!("Topic: {topic}")
@@ -111,10 +112,6 @@ pub fn make_owner_title(nickname: &dyn Display) -> String {
 
 pub fn room_name_too_long(name_chars_max: &dyn Display) -> String {
     format!("A name has at most {name_chars_max} characters.")
-}
-
-pub fn topic_too_long(bytes: &dyn Display, topic_bytes_max: &dyn Display) -> String {
-    format!("The topic has {bytes} bytes, and at most {topic_bytes_max} fit.")
 }
 
 pub fn member_added(name: &dyn Display) -> String {

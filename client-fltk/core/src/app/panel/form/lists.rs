@@ -34,8 +34,11 @@ fn entry(app: &App, page: &Page, &(conversation, ref hit): &(u64, Message), is_h
 
 /// Rows of the search for messages.
 pub(super) fn hits(app: &App, page: &Page, is_here: bool) -> Vec<Row> {
-    let (everywhere, listing) =
-        (is_here.then(|| Row::msg_link(strings::SEARCH_EVERYWHERE, Msg::SearchMessages(None))), &page.listing);
+    let (everywhere, listing) = (
+        (is_here && !page.listing.is_loading)
+            .then(|| Row::msg_link(strings::SEARCH_EVERYWHERE, Msg::SearchMessages(None))),
+        &page.listing,
+    );
     if listing.serial == 0 {
         return [Row::text(strings::SEARCH_ABOUT)].into_iter().chain(everywhere).collect();
     }
@@ -83,11 +86,15 @@ pub(super) fn messages(app: &App, page: &Page, list: &List) -> Vec<Row> {
             let shown = listing.hits.iter().filter(|(_, hit)| !app.model.is_blocked(hit.sender));
             let entries = shown.map(|hit| Row { msg: None, ..entry(app, page, hit, true) }).collect();
             top.into_iter()
-                .chain(with_state(
-                    entries,
-                    listing,
-                    if room.settings.history { strings::NO_MESSAGES_YET } else { strings::HISTORY_NOT_SHARED },
-                ))
+                .chain(
+                    with_state(
+                        entries,
+                        listing,
+                        if room.settings.history { strings::NO_MESSAGES_YET } else { strings::HISTORY_NOT_SHARED },
+                    )
+                    .into_iter()
+                    .rev(),
+                )
                 .collect()
         }
     }

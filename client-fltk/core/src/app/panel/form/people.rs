@@ -95,8 +95,16 @@ pub(super) fn group(model: &Model, page: &Page) -> Vec<Row> {
     } else {
         [Row::text(names), start]
     };
+    let name = strings::group_name(
+        chosen.iter().map(|one| &*one.nickname).chain(model.account.as_ref().map(|own| &*own.nickname)),
+    );
+    // Only offered, because the name does not prove who is in it.
+    let existing =
+        model.rooms().find(|(_, room)| room.role.is_member() && !room.settings.public && room.settings.name == name);
+    let existing = existing.map(|(id, _)| Row::msg_link(strings::OPEN_EXISTING_GROUP, Msg::Open(id)));
     let others = page.listing.people.iter().filter(|person| person.user != model.me() && !person.is_webhook());
     top.into_iter()
+        .chain(existing)
         .filter(|_| page.filter.is_empty())
         .chain(with_state(others.map(entry).collect(), &page.listing, strings::NO_SUCH_PERSON))
         .collect()

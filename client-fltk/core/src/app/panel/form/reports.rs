@@ -22,7 +22,7 @@ fn origin(report: &Report) -> String {
 
 pub(super) fn list(app: &App, listing: &Listing) -> Vec<Row> {
     let entry = |report: &Report| {
-        let mut excerpt = strings::one_line(&crate::files::with_extensions_first(&report.text));
+        let mut excerpt = strings::one_line(&strings::with_files_described(&report.text));
         if let Some((end, _)) = excerpt.char_indices().nth(EXCERPT_CHARS) {
             excerpt.replace_range(end.., "…");
         }

@@ -355,7 +355,7 @@ fn command(app: &App, action: &Action, edits: &Edits, secret: Option<&Secret>) -
         &Action::DeleteReported(report) => Command::resolve_report(report, true),
         &Action::Report(what) => match edits.reason.trim() {
             reason if reason.len() > REPORT_REASON_BYTES_MAX => {
-                let text = strings::reason_too_long(&reason.len(), &REPORT_REASON_BYTES_MAX);
+                let text = strings::REASON_TOO_LONG.to_owned();
                 return Err(Status::error(text, Some(Field::Reason)));
             }
             reason => {

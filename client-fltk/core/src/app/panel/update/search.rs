@@ -115,9 +115,14 @@ pub(super) fn list_request(list: &List, open: u64, before: u64) -> Command {
 pub(in crate::app) fn is_list_outdated(app: &App, deltas: &[Delta]) -> bool {
     let Some(Screen::Messages(list)) = app.panel.screen() else { return false };
     let is_open = |id: &u64| app.chat.as_ref().is_some_and(|chat| chat.id == *id);
+    let is_listed =
+        |number| app.panel.pages.iter().flat_map(|page| &page.listing.hits).any(|(_, hit)| hit.number == number);
     deltas.iter().any(|delta| match (list, delta) {
-        (List::Pinned | List::Replies(_), Delta::Revised { conversation, revision: Revision::Annotated(_) }) => {
-            is_open(conversation)
+        (&List::Replies(number), Delta::Revised { conversation, revision: Revision::Annotated(it) }) => {
+            is_open(conversation) && it.number == number
+        }
+        (List::Pinned, Delta::Revised { conversation, revision: Revision::Annotated(it) }) => {
+            is_open(conversation) && it.pinned != is_listed(it.number)
         }
         (List::Files, Delta::Message { conversation, message, source: MessageSource::Stream }) => {
             is_open(conversation) && !message.files().is_empty()
