@@ -150,7 +150,7 @@ for (const [name, launch] of Object.entries(BROWSERS)) {
     await server.kill();
     await server.start();
     await page.reload();
-    await page.getByText(name === "Chromium" ? "refuses its certificate" : "expired or been replaced").waitFor();
+    await page.getByText(name === "Chromium" ? "refuses its certificate" : "Check certificate").waitFor();
     await send(page, "after the change");
     await screenshot(page, `${name}-replaced`);
     const [check] = await Promise.all([name === "Chromium" ? page : browser.context.waitForEvent("page"), link(page, "Check certificate").click()]);

@@ -14,7 +14,7 @@ const STEP_PX = 2000;
 /** Time without an older message after which scrolling counts as stuck. */
 const STUCK_MS = 30_000;
 
-const ROLE_MEMBER = 3;
+export const ROLE_MEMBER = 3;
 
 /** Lines for `node import --from samira`: a room with `count` messages that everybody has read. */
 function* history(count) {

@@ -87,7 +87,7 @@ test("a conversation with a mouse and a keyboard", async (t) => {
   await t.test("selected messages are deleted for everybody, except those of others", async () => {
     const cyd = await meet("cyd");
     for (const text of ["one", "two", "three", "four"]) await send(page, text);
-    await message(page, "four").getByText("stored").waitFor();
+    await message(page, "four").getByText("sent", { exact: true }).waitFor();
     await message(page, "one").getByText("one").click({ button: "right" });
     await menuItem(page, "Select").click();
     await message(page, "three").click();
@@ -168,7 +168,9 @@ test("a conversation with a mouse and a keyboard", async (t) => {
     await message(page, "mine").getByText("read", { exact: true }).waitFor();
   });
 
-  await t.test("a text that is too long for one message is sent in parts, after a question", async () => {
+  await t.test("a text that is too long for one message is sent in parts where files are off", async () => {
+    await cluster.nodes[0].command("policy", "set", "file-max-mb", "0");
+    await page.reload();
     const gus = await meet("gus");
     const parts = ["a", "b"].map((letter) => `${letter.repeat(99)} `.repeat(400).trim());
     await composer(page).fill(parts.join("\n"));

@@ -65,7 +65,7 @@ test("the client leaves a node that is alive but useless", { concurrency: true }
       fail(cluster.nodes[0]);
       await type(page, ["a1", "a2"]);
       // Bob's node may have to elect a leader before it can read.
-      await withStatus(page, "stored").filter({ hasText: "a2" }).waitFor();
+      await withStatus(page, "sent").filter({ hasText: "a2" }).waitFor();
       assert.deepEqual(await bob.waitForText("ann", "a2"), ["hello", "a1", "a2"]);
       await bob.send("ann", "still here");
       await message(page, "still here").waitFor();

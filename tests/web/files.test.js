@@ -97,6 +97,15 @@ async function countStoredFiles() {
   return database.objectStoreNames.length && result(database.transaction("files").objectStore("files").count());
 }
 
+/** Runs in the page. */
+function clearPreviews() {
+  return new Promise((resolve) => {
+    indexedDB.open("samira-files").onsuccess = ({ target }) => {
+      Object.assign(target.result.transaction("previews", "readwrite"), { oncomplete: resolve }).objectStore("previews").clear();
+    };
+  });
+}
+
 test("files and pictures", async (t) => {
   const cluster = await startCluster(t, { nodes: 3 });
   const [ann, bob] = [await cluster.user("ann"), await cluster.user("bob")];
@@ -129,6 +138,7 @@ test("files and pictures", async (t) => {
     await page.keyboard.press("Escape");
     await viewer.waitFor({ state: "hidden" });
     await page.route("**/f/*", () => {});
+    await page.evaluate(clearPreviews);
     await page.reload();
     await waitFor("its box", async () => (await page.locator(".thumbnail:not(:has(img))").boundingBox())?.height === 240);
     await page.unrouteAll();
@@ -171,7 +181,7 @@ test("files and pictures", async (t) => {
       };
       assert.ok(await page.locator(".file-label", { hasText: name }).evaluate(isShown), name);
     }
-    await page.locator(".preview", { hasText: "[EXE file: " }).waitFor();
+    await page.locator(".preview", { hasText: "EXE file: " }).waitFor();
     await screenshot(page, "names");
     await openConversation(page, "lab");
   });

@@ -17,7 +17,7 @@ import {
   waitFor,
 } from "./harness.js";
 import { numbered } from "./support/device.js";
-import { button, panel } from "./support/tour.js";
+import { button, openTab, panel } from "./support/tour.js";
 
 /** Number of the role on the wire. */
 const OWNER = 5;
@@ -111,7 +111,7 @@ test("nothing is sent or dropped against the user's intent", async (t) => {
   });
 
   await t.test("a name is completed at the caret, and an exact match comes first", async () => {
-    await button(page, "Chats").click();
+    await openTab(page, "Chats");
     await joanna.send(room, "hi");
     await openConversation(page, "lab");
     for (const [name, rest] of [["matt", ""], ["ann", ""], ["matt", "tomorrow"]]) {

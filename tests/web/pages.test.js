@@ -33,7 +33,7 @@ test("an invited user writes in a room on a phone, and goes on after the page's 
   await page.reload();
   await page.getByText("You are invited").waitFor();
   await signUp(page, "pupil");
-  assert.equal(page.url(), `${first.url}/`, "the code stays in the address bar");
+  assert.equal(new URL(page.url()).hash, "", "the code stays in the address bar");
   await send(page, "Good morning");
   await teacher.waitForText(room, "Good morning");
 
@@ -60,16 +60,17 @@ test("an invited user writes in a room on a phone, and goes on after the page's 
     await page.goBack();
     await page.getByRole("menu").waitFor({ state: "detached" });
     await conversations(page).waitFor();
+    const entry = await page.evaluate(() => history.state);
     await openConversation(page, "Class 7b");
     await button(page, "Back").click();
-    await waitFor("the page's own button to leave the history entry", () => page.evaluate(() => history.state === 0));
+    await waitFor("the page's own button to leave the history entry", () => page.evaluate((entry) => history.state === entry, entry));
   });
 });
 
 test("no page has a serious accessibility violation", async (t) => {
   const cluster = await startCluster(t);
-  const link = await seed(cluster);
   const page = await (await startBrowser(t)).open("about:blank");
+  const link = await seed(cluster, page);
   // The pages share their widgets, so taking turns covers each theme at a third of the cost.
   const themes = ["dark", "light", "contrast"];
   const violations = [];
@@ -97,7 +98,7 @@ test("a user's session", async (t) => {
     await conversations(page).getByText(`${nickname} added you`, { exact: true }).waitFor();
     await openConversation(page, name);
     await conversations(page).getByText(`${nickname}: ${text}`, { exact: true }).waitFor();
-    await message(page, text).getByText(`${nickname} (@eve)`, { exact: true }).waitFor();
+    await message(page, text).getByText(nickname, { exact: true }).waitFor();
     await button(page, "Members").click();
     const members = await panel(page, "Members");
     await members.getByText(`Topic: ${topic}`, { exact: true }).waitFor();

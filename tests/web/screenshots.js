@@ -12,11 +12,15 @@ import { seed, tour } from "./support/tour.js";
 
 const directory = process.argv[2] ?? join(WEB_FILES, "../screenshots");
 
-for (const [device, options] of Object.entries({ phone: PHONE, desktop: {} })) {
+const DEVICES = { phone: PHONE, desktop: {} };
+/** Further sizes of the phone: the narrowest, and landscape above an open keyboard. */
+const SIZES = { narrow: { width: 320, height: 568 }, landscape: { width: 844, height: 190 } };
+
+for (const [device, options] of Object.entries(DEVICES)) {
   await scoped(async (t) => {
     const cluster = await startCluster(t, { nodes: 3 });
-    const link = await seed(cluster);
     const page = await (await startBrowser(t, { ...options, permissions: ["notifications"] })).open("about:blank");
+    const link = await seed(cluster, page);
     let count = 0;
     await tour(cluster, link, page, async (name) => {
       const number = String(++count).padStart(2, "0");
@@ -24,6 +28,11 @@ for (const [device, options] of Object.entries({ phone: PHONE, desktop: {} })) {
       for (const theme of ["light", "dark"]) {
         await page.evaluate((theme) => (document.documentElement.dataset.theme = theme), theme);
         await page.screenshot({ path: join(directory, `${device}-${theme}-${number}-${name}.png`), animations: "disabled" });
+      }
+      for (const [size, viewport] of Object.entries(options === PHONE ? SIZES : {})) {
+        await page.setViewportSize(viewport);
+        await page.screenshot({ path: join(directory, `${size}-dark-${number}-${name}.png`), animations: "disabled" });
+        await page.setViewportSize(PHONE.viewport);
       }
     });
   });

@@ -70,7 +70,8 @@ test("storage", async (t) => {
     const page = await (await startBrowser(t)).open(cluster.url);
     await page.getByLabel("This is a shared computer").check();
     // The first page has stored which cluster this is.
-    const before = await withRows(page, (rows) => rows.getAll());
+    const stored = async () => (await withRows(page, (rows) => rows.getAll())).map((row) => (typeof row === "number" ? "a counter" : row));
+    const before = await stored();
     await signUp(page, "dan");
     await bob.send("dan", "private");
     await openConversation(page, "bob");
@@ -79,14 +80,14 @@ test("storage", async (t) => {
     const other = await cluster.device("dan");
     const countDevices = async () => (await other.ask("devices")).devices.length;
     assert.equal(await countDevices(), 2);
-    assert.deepEqual(await withRows(page, (rows) => rows.getAll()), before);
+    assert.deepEqual(await stored(), before);
 
     await page.reload();
     await page.getByLabel("Username", { exact: true }).waitFor();
     await waitFor("the logout", async () => (await countDevices()) === 1);
     assert.ok(await page.getByLabel("This is a shared computer").isChecked());
     await logIn(page, "dan");
-    assert.deepEqual(await withRows(page, (rows) => rows.getAll()), before);
+    assert.deepEqual(await stored(), before);
   });
 
   await t.test("a revoked browser erases its history, and sends only what its owner confirms", async (t) => {

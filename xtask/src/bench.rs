@@ -12,6 +12,7 @@ pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
         DESKTOP.require()?;
         SCREEN.require()?;
         build_binary("client-fltk", true)?;
+        build_binary("chat", true)?;
     }
     if includes("web") {
         BROWSERS.require()?;

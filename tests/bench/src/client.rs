@@ -9,7 +9,7 @@ use std::process::Command as Process;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use client_core::command::{Answer, Command};
 use client_core::model::{Target, Text};
 use desktop::long_conversation::{self, SCREEN, TIMELINE, open_first, shifted, wait_screen_idle, words};
@@ -17,13 +17,19 @@ use desktop::screen::{Area, Picture, Screen, Starting, Window, command};
 use harness::cluster::{Cluster, built};
 use harness::device::{Device, link};
 use harness::usage::{milliseconds, process_ticks, resident_bytes, round, status_bytes};
-use harness::{WAIT_TIMEOUT, median, now, pass};
+use harness::v2_client::Client;
+use harness::{WAIT_TIMEOUT, median, now, pass, rooms};
+use image::{Rgb, RgbImage};
 use serde::Serialize;
 use serde_json::Value;
+use wire::codec::Codec;
 
 /// Conversations in the profile of the measured starts, and messages in each.
 const CONVERSATIONS: usize = 10;
 const MESSAGES: usize = 1_000;
+
+/// People who have a picture, and have each sent a photo to one room.
+const PEOPLE: u32 = 200;
 
 /// Most messages of one device without an answer while the profile is made.
 const IN_FLIGHT_MAX: usize = 32;
@@ -50,7 +56,7 @@ pub struct Measured {
     pub start_ms: f64,
     /// Times of all starts.
     pub starts_ms: Vec<f64>,
-    /// Resident memory with one conversation open.
+    /// Resident memory with the room of photos open.
     pub rss_mb: f64,
     /// Part of that memory that belongs to no file.
     pub rss_anonymous_mb: f64,
@@ -68,6 +74,8 @@ pub struct Measured {
     pub frame_p99_ms: f64,
     /// Resident memory after scrolling.
     pub long_rss_mb: f64,
+    /// Resident memory after scrolling through the room of photos.
+    pub photos_rss_mb: f64,
     /// The client's own measurements while it was scrolled, by kind.
     pub frames: Value,
 }
@@ -97,6 +105,11 @@ pub fn run(idle: Duration) -> Result<Measured> {
     let (rss_mb, rss_anonymous_mb) =
         (megabytes(resident_bytes(window.pid())), megabytes(status_bytes(window.pid(), "RssAnon:")));
     let idle_cpu_percent = idle_percent(window.pid(), idle);
+    for _ in 0..PEOPLE {
+        window.press("Prior");
+        pass(Duration::from_millis(100));
+    }
+    let photos_rss_mb = megabytes(resident_bytes(window.pid()));
     window.quit();
 
     let long = directory.path().join("long");
@@ -135,11 +148,12 @@ pub fn run(idle: Duration) -> Result<Measured> {
         longest_frame_ms,
         frame_p99_ms,
         long_rss_mb,
+        photos_rss_mb,
         frames,
     })
 }
 
-/// Makes a profile with an account and ten conversations. Both sides have written messages through the cluster, and all
+/// Makes a profile with an account, the room of photos and ten conversations. Both sides have written messages through the cluster, and all
 /// are read.
 fn make_profile(cluster: &Cluster, directory: &Path, profile: &Path) -> Result<()> {
     let address = || link(&cluster.nodes[0]);
@@ -165,10 +179,40 @@ fn make_profile(cluster: &Cluster, directory: &Path, profile: &Path) -> Result<(
         ann.wait("all messages", |model| model.conversations[&conversation].last_number == upto);
         ann.ask(Command::MarkRead { conversation, upto })?;
     }
+    let (conversation, upto) = post_photos(cluster, directory, ann.model.me())?;
+    ann.wait("the photos", |model| model.conversations.get(&conversation).is_some_and(|room| room.last_number == upto));
+    ann.ask(Command::MarkRead { conversation, upto })?;
     ann.read_back(true);
     ann.wait_written();
     ann.wait_outbox_empty();
     Ok(())
+}
+
+/// Creates a room with `reader`, in which [`PEOPLE`] post a photo each with `chat`. Returns its id and last number.
+fn post_photos(cluster: &Cluster, directory: &Path, reader: u64) -> Result<(u64, u64)> {
+    let mut owner = Client::logged_in(cluster.nodes[0].address(), Codec::Samira2, "owner")?;
+    let room = rooms::create(&mut owner, "photos")?;
+    rooms::add(&mut owner, room, &[reader])?;
+    let [photo, avatar] = ["photo.jpg", "avatar.jpg"].map(|name| directory.join(name));
+    let gradient =
+        |start: u32| move |x: u32, y: u32| Rgb([start + x / 4, y / 4, fastrand::u32(..64)].map(|it| it as u8));
+    RgbImage::from_fn(640, 480, gradient(0)).save(&photo)?;
+    for number in 0..PEOPLE {
+        let name = format!("person{number}");
+        RgbImage::from_fn(160, 160, gradient(number)).save(&avatar)?;
+        let user = Device::signed_up(&directory.join(&name), &cluster.nodes[0], &name).model.me();
+        rooms::add(&mut owner, room, &[user])?;
+        for (args, file) in [(&["profile", "--picture"][..], &avatar), (&["send", "room:photos", "--file"], &photo)] {
+            let output = Process::new(built("chat"))
+                .arg("--data-dir")
+                .arg(directory.join(&name))
+                .args(args)
+                .arg(file)
+                .output()?;
+            ensure!(output.status.success(), "chat fails: {output:?}");
+        }
+    }
+    Ok((room, owner.send_text(room, "That is all.")?))
 }
 
 /// Final pixels of a rectangle of the window, after the program was started and `then` was done.

@@ -36,3 +36,26 @@ fn messages_are_answered_edited_and_found_in_rooms_and_direct_conversations() {
     assert_eq!(column(&bob, "notify room:lab", "notify", "notify"), ["mentions"]);
     cluster.finish();
 }
+
+#[test]
+fn script_pins_forwards_and_lists_messages() {
+    let (_cluster, [ann, bob, cat]) = signed_up(1, ["ann", "bob", "cat"]);
+    let plot = concat!(env!("CARGO_MANIFEST_DIR"), "/fuzz/pictures/interlaced.png");
+    ann.chat(&["send", "bob", "--file", plot, "the plot"]).done();
+    bob.chat(&["send", "ann", "--reply-to", "1", "nice"]).done();
+    bob.chat(&["pin", "ann", "1"]).done();
+    bob.chat(&["forward", "ann", "1", "cat"]).done();
+    let found = |filter| ann.chat(&["search", "--in", "bob", filter]).done();
+    for (filter, is_plot) in [("--pinned", true), ("--has-file", true), ("--mentions", false), ("--reply-to=1", false)]
+    {
+        let found = found(filter);
+        assert_eq!((found.contains("the plot"), found.contains("nice")), (is_plot, !is_plot), "{filter}: {found}");
+    }
+    ann.chat(&["delete", "bob", "1"]).done();
+    assert!(!found("--pinned").contains("the plot"));
+    assert!(cat.chat(&["--json", "history", "bob"]).done().contains(r#""media_type":"image/png""#));
+    assert!(cat.chat(&["link", "bob", "1"]).done().contains("&m=1"));
+
+    ann.chat(&["profile", "--status", "At sea", "--picture", plot]).done();
+    assert!(cat.chat(&["--json", "users", "ann"]).done().contains("At sea"));
+}

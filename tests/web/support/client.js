@@ -82,16 +82,25 @@ export class Client {
     return replies.at(-1);
   }
 
-  /** Sends `bytes` to a user, with these keys of an attachment. Returns the URL of a download from this node. */
-  async sendFile(username, attachment, bytes) {
-    const origin = `http://${this.#socket.remoteAddress}:${this.#socket.remotePort}`;
+  get #origin() {
+    return `http://${this.#socket.remoteAddress}:${this.#socket.remotePort}`;
+  }
+
+  /** Uploads `bytes`. Returns the id of the `file`, and the `content` with which an attachment names it. */
+  async upload(bytes) {
     const content = { key: randomInt(1, 2 ** 40), size: bytes.length, digest: createHash("sha256").update(bytes).digest("hex") };
     const { file, url } = await this.ask("upload", content);
-    const put = await fetch(new URL(`${url}&offset=0`, origin), { method: "PUT", body: bytes });
+    const put = await fetch(new URL(`${url}&offset=0`, this.#origin), { method: "PUT", body: bytes });
     if (!put.ok) throw new Error(await put.text());
     await waitFor("a majority to have the file", async () => (await this.ask("upload", content)).stored);
+    return { file, content };
+  }
+
+  /** Sends `bytes` to a user, with these keys of an attachment. Returns the URL of a download from this node. */
+  async sendFile(username, attachment, bytes) {
+    const { file, content } = await this.upload(bytes);
     await this.write("send", { username, files: [{ ...attachment, content }] });
-    return new URL((await this.ask("fetch", { file })).url, origin).href;
+    return new URL((await this.ask("fetch", { file })).url, this.#origin).href;
   }
 
   /** Creates a public room with readable history, unless `settings` differ. `members` are clients. Returns its id. */

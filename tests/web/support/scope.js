@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 /** Timeout of every wait. It is far longer than a loaded machine needs, so reaching it indicates a bug. */
-export const WAIT_TIMEOUT_MS = 30_000;
+export const WAIT_TIMEOUT_MS = Number(process.env.SAMIRA_TEST_TIMEOUT_MS ?? 30_000);
 
 const POLL_INTERVAL_MS = 25;
 

@@ -1,6 +1,7 @@
 // A believable cluster, and a walk through every page of the client. Screenshots and the accessibility test share both.
 
 import { PASSWORD, composer, conversations, logIn, message, openConversation } from "../harness.js";
+import { landscape, sendPhotos, setPicture, silence } from "./media.js";
 
 const PEOPLE = {
   mira: "Mira Kovac",
@@ -11,8 +12,8 @@ const PEOPLE = {
   mucyo: "Mucyo Habimana",
 };
 
-/** Fills a cluster with a research group, whose administrator is `mira`. Returns an invitation link. */
-export async function seed(cluster) {
+/** Fills a cluster with a research group, whose administrator is `mira`. `page` draws its pictures. Returns an invitation link. */
+export async function seed(cluster, page) {
   const users = {};
   for (const [name, nickname] of Object.entries(PEOPLE)) users[name] = await cluster.user(name, undefined, { nickname });
   const { mira, sam, aya, jonas, priya, mucyo } = users;
@@ -23,7 +24,20 @@ export async function seed(cluster) {
     return sent;
   };
 
-  await jonas.createRoom("Climbing", [sam], { topic: "Thursdays after work" });
+  for (const [seed, user] of [mira, sam, aya].entries()) await setPicture(page, user, 3 * seed);
+  await aya.write("set_status", { status: "In the field until Friday 🏔️" });
+
+  const climbing = await jonas.createRoom("Climbing", [sam], { topic: "Thursdays after work" });
+  await talk(climbing, [jonas, "The new wall opens this week."], [sam, "I will bring the rope."]);
+  const trip = await aya.createRoom("Field trip", [mira, sam, jonas], { topic: "Stations 4 to 9" });
+  await setPicture(page, aya, 4, trip);
+  const readings = Array.from({ length: 30 }, (_, hour) => `station-4 reading=${hour} temperature=-${3 + (hour % 5)}.2 humidity=71 battery=3.9`);
+  await talk(trip, [jonas, ["The log of last night:", "```", ...readings, "```"].join("\n")]);
+  const photos = { conversation: trip, number: (await sendPhotos(page, aya, trip, "All five stations are up.", 5)).number };
+  await sam.write("pin_message", { ...photos, pinned: true });
+  for (const [user, text] of [[sam, "Which one is on the ridge?"], [mira, "Beautiful!"]]) await user.write("send", { conversation: trip, text, reply_to: photos.number });
+  await aya.write("send", { conversation: trip, files: [{ name: "wind.mp3", media_type: "audio/mpeg", content: (await aya.upload(silence(12))).content }] });
+  await talk(trip, [jonas, "🎉"]);
   const news = await sam.createRoom("Announcements", [mira, aya, jonas, priya, mucyo], { announce: true });
   await talk(news, [sam, "The lift is serviced on Friday morning."]);
   await mira.send("jonas", "Thanks, the adapter works!");
@@ -64,6 +78,18 @@ export const openTab = (page, name) =>
 
 /** Chooses the row of the panel whose label is `label`. */
 export const choose = (page, label) => page.getByRole("main").getByText(label, { exact: true }).last().click();
+
+/** Chooses an item in the menu of a message or of a row of the list, or in the menu that the button with a name opens. */
+export async function chooseInMenu(page, of, name) {
+  await (typeof of === "string" ? button(page, of).first().click() : of.click({ button: "right" }));
+  await page.getByRole("menuitem", { name, exact: true }).click();
+}
+
+/** Presses a button that asks for files, and chooses these. */
+export async function chooseFiles(page, name, files) {
+  const [chooser] = await Promise.all([page.waitForEvent("filechooser"), button(page, name).click()]);
+  await chooser.setFiles(Object.entries(files).map(([name, buffer]) => ({ name, buffer, mimeType: "application/octet-stream" })));
+}
 
 /** Waits until the panel has this title, and has loaded its list. */
 export async function panel(page, title) {
@@ -119,7 +145,7 @@ export async function tour(cluster, link, page, visit) {
   await message(page, "I will read it tonight.").focus();
   await page.keyboard.press("r");
   await composer(page).pressSequentially("What do you think, @");
-  await page.getByRole("group", { name: "People to mention" }).getByRole("button", { name: "@sam" }).waitFor();
+  await page.getByRole("group", { name: "People to mention" }).getByRole("button", { name: "@Sam Okafor" }).waitFor();
   await visit("reply");
   await composer(page).fill("");
   await button(page, "Cancel").click();
@@ -140,12 +166,51 @@ export async function tour(cluster, link, page, visit) {
   await back();
   await back();
 
+  /** Visits the screen that `opening` leads to, and returns. */
+  const look = async (opening, title, name) => {
+    await opening;
+    await panel(page, title);
+    await visit(name);
+    await back();
+  };
+  await openConversation(page, "Field trip");
+  const photos = message(page, "All five stations are up.");
+  await button(page, "Show more").scrollIntoViewIfNeeded();
+  await visit("long-message");
+  await photos.scrollIntoViewIfNeeded();
+  await photos.locator(".thumbnail img").nth(4).waitFor();
+  await visit("photos");
+  await photos.locator(".thumbnail").nth(1).click();
+  await button(page, "Next picture").waitFor();
+  await visit("viewer");
+  await back();
+  await look(button(page, "2 replies").click(), "Replies", "replies");
+  await look(photos.getByText("Aya Tanaka").click(), "Profile", "card");
+  await look(chooseInMenu(page, photos, "Forward…"), "Forward to", "forward");
+  await look(chooseInMenu(page, "Conversation menu", "Pinned messages"), "Pinned messages", "pinned");
+  await look(chooseInMenu(page, "Conversation menu", "Files"), "Files", "files");
+  await button(page, "Play").click();
+  await page.locator("audio").waitFor();
+  await visit("audio");
+  await chooseFiles(page, "Attach files", { "ridge.jpg": await landscape(page, 7, 800, 600), "stations.csv": Buffer.from("4,5") });
+  await page.locator(".staged-file img").waitFor();
+  await composer(page).pressSequentially("From the ridge :mou");
+  await page.getByText(":mountain:").waitFor();
+  await visit("composer");
+  await composer(page).fill("");
+  await back();
+  await look(button(page, "Mentions").click(), "Mentions", "mentions");
+  await look(chooseInMenu(page, "Menu", "Picture and status"), "Picture and status", "profile");
+  await look(chooseInMenu(page, "Menu", "Formatting and shortcuts"), "Formatting and shortcuts", "help");
+  await look(chooseInMenu(page, "New conversation", "New group"), "New group", "group");
+
   await openTab(page, "People");
   await page.getByText("@sam").waitFor();
   await visit("people");
   await openTab(page, "Rooms");
   await panel(page, "Rooms");
   await visit("directory");
+  await descend("Climbing", "Climbing", "preview");
   await descend("Create a room", "New room", "new-room");
 
   await openTab(page, "Admin");

@@ -60,7 +60,7 @@ fn teacher_invites_a_pupil_resets_the_password_suspends_the_account_and_reads_th
     let bob = open("bob-at-home", &[&reset], 1120);
     hear("Samira. Choose a new password for bob");
     say(&bob, "well remembered");
-    hear("bob, connected");
+    hear("bob, online");
 
     press("Done");
     press("bob, @bob");

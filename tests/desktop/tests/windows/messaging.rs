@@ -72,8 +72,8 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
     ann.press("Up");
     hear("Editing your message");
     ann.press("ctrl+a");
-    say(&ann, "It is *closed*");
-    wait_message(3, &|it| &*it.text == "It is *closed*");
+    say(&ann, "It is *closed* :lock: now");
+    wait_message(3, &|it| &*it.text == "It is *closed* 🔒 now");
 
     ann.press("shift+Tab");
     ann.press("a");
@@ -122,7 +122,7 @@ fn file_is_announced_and_saved_with_the_keyboard() {
     let (mut bob, upload) =
         (Client::logged_in(node.address(), Codec::Samira2, "bob").unwrap(), Upload::random(1, 70_000));
     upload.send(&mut bob, node.address(), "ann", "..profile", "").unwrap();
-    hear("[PROFILE file: ..profile, 70.0 kB]");
+    hear("PROFILE file: ..profile");
     ann.press("alt+Down");
     hear("File ..profile, 70.0 kB");
     ann.press("shift+Tab");

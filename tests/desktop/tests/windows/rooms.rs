@@ -178,7 +178,11 @@ fn message_queued_for_a_deleted_room_stays_readable_until_the_room_is_removed() 
     hear("Bob, @bob");
     screenshot(&ann, "members-narrow");
     press("Room settings");
-    press("Delete room…");
+    wait_until("the last row", || {
+        ann.press("Tab");
+        ann.press("End");
+        reader.press("Delete room…")
+    });
     wait_shown(&ann, "Delete room? – Sensor lab");
     wait_until("the room to be deleted", || {
         reader.press("Delete room");

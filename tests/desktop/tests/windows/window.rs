@@ -132,7 +132,7 @@ fn part_of_a_message_can_be_selected_and_copied() {
 
 /// The clipboard may hold more than fits into a message. Nothing of it is lost, and it can be sent in parts.
 #[test]
-fn oversized_text_is_kept_and_sent_in_parts() {
+fn oversized_text_is_kept_and_sent_as_a_file() {
     let screen = &Screen::start(ONE);
     let line = format!("{}\n", "a long line of a log ".repeat(20).trim_end());
     // The clipboard gets an old long message. Pasted twice, it is longer than a message may be.
@@ -172,12 +172,11 @@ fn oversized_text_is_kept_and_sent_in_parts() {
     asked();
     window.press("Return");
     let conversation = two.conversation;
-    two.bob.wait("both parts", |model| model.conversations[&conversation].last_number >= 4);
+    two.bob.wait("the file", |model| model.conversations[&conversation].last_number >= 3);
     two.bob.wait_synced();
     two.bob.catch_up();
     let found = &two.bob.model.conversations[&conversation].messages;
-    let parts = [&*found[&3].text, &*found[&4].text];
-    assert_eq!(parts.concat().replace(char::is_whitespace, ""), twice.replace(char::is_whitespace, ""));
+    assert_eq!(found[&3].files()[0].content.size, twice.len() as u64);
     wait_draft(&window, "an empty field", str::is_empty);
     window.quit();
     two.cluster.stop();

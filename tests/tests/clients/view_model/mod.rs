@@ -4,17 +4,20 @@
 //!
 //! 1. what the others receive is what stood in that conversation's composer at Enter;
 //! 2. no draft is lost;
-//! 3. a message that arrives in the open conversation is shown.
+//! 3. a message that arrives in the open conversation is shown;
+//! 4. the others see exactly those messages pinned that the user has pinned.
 //!
 //! The seed decides the actions. The timing of the driver and the node is real, so a rare failure may need several runs.
 
 mod window;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;
 
 use client_core::app::chat::RowId;
 use client_core::app::files::{self, Input, Prepared};
+use client_core::app::panel::{self, Change, Screen};
+use client_core::app::route::Route;
 use client_core::app::{ListEntry, Msg, completion, composer};
 use client_core::command::{Answer, Command};
 use client_core::model::{Attachment, LinkState, Message, Target};
@@ -58,6 +61,8 @@ struct Expected {
     peer: usize,
     composer: Content,
     sent: Vec<Content>,
+    /// Numbers of the pinned messages.
+    pinned: BTreeSet<u64>,
 }
 
 struct Run {
@@ -108,7 +113,7 @@ impl Run {
     }
 
     fn act(mut self) -> Self {
-        let (name, action): (_, fn(&mut Self)) = match self.rng.u8(..100) {
+        let (name, action): (_, fn(&mut Self)) = match self.rng.u8(..120) {
             0..20 => ("type", Self::write),
             20..24 => ("mention", Self::mention),
             24..40 => ("Enter", Self::enter),
@@ -121,6 +126,11 @@ impl Run {
             82..92 => ("receive", Self::receive),
             92..94 => ("disconnect", Self::disconnect),
             94..97 => ("reconnect", Self::reconnect),
+            97..101 => ("emoji", Self::emoji),
+            101..104 => ("pin", Self::pin),
+            104..107 => ("forward", Self::forward),
+            107..111 => ("hide or mark", Self::tidy_list),
+            111..116 => ("follow a link", Self::follow_link),
             _ => return self.restart(),
         };
         eprintln!("{}: {name} in {}", self.step, self.open);
@@ -146,6 +156,67 @@ impl Run {
             self.window.write(" ");
         }
         self.here().composer.text += &(typed + " ");
+    }
+
+    fn emoji(&mut self) {
+        self.write();
+        match self.rng.u8(..3) {
+            0 => self.window.write(":tada: "),
+            1 => {
+                self.window.write(":tad");
+                self.window.post(Msg::Complete(None));
+            }
+            _ => {
+                self.window.post(Msg::Insert("🎉".into()));
+                self.window.write(" ");
+            }
+        }
+        self.here().composer.text += "🎉 ";
+    }
+
+    /// The newest message of somebody else, which no action changes.
+    fn newest_received(&self) -> Option<Message> {
+        let model = &self.window.app.model;
+        model.conversations[&self.open].messages.values().rfind(|it| ![0, model.me()].contains(&it.sender)).cloned()
+    }
+
+    fn pin(&mut self) {
+        let Some(Message { number, .. }) = self.newest_received() else { return };
+        let pinned = self.here().pinned.insert(number) || !self.here().pinned.remove(&number);
+        self.window.post(Msg::Command(Command::pin_message(self.open, number, pinned)));
+    }
+
+    fn forward(&mut self) {
+        let Some(message) = self.newest_received() else { return };
+        let (&to, Expected { sent, .. }) = self.rng.choice(&mut self.expected).unwrap();
+        sent.push(Content::of(&message));
+        for input in [
+            panel::Input::Show(Screen::Forward(message.number)),
+            panel::Input::Apply(Change::Forward(message.number, (to, 0))),
+            panel::Input::Close,
+        ] {
+            self.window.post(Msg::Panel(input));
+        }
+    }
+
+    fn tidy_list(&mut self) {
+        let id = *self.rng.choice(self.expected.keys()).unwrap();
+        self.window.post(self.rng.choice([Msg::Hide(id), Msg::MarkUnread(id), Msg::MarkRead(vec![id])]).unwrap());
+        self.switch();
+    }
+
+    /// Opens a link to a message, which may not exist, and perhaps presses Back.
+    fn follow_link(&mut self) {
+        let (before, id) = (Route::of(&self.window.app), *self.rng.choice(self.expected.keys()).unwrap());
+        let model = &self.window.app.model;
+        // A link beyond the end waits for the sync.
+        let number = self.rng.u64(..=model.conversations[&id].last_number + u64::from(model.synced));
+        self.window.post(Msg::Navigate(Box::new(Route::parse(&model.url(id, Some(number))))));
+        if self.rng.bool() {
+            self.window.post(Msg::Navigate(Box::new(before)));
+        } else {
+            self.open = id;
+        }
     }
 
     fn press_enter(&mut self) {
@@ -269,10 +340,11 @@ impl Run {
         let (is_online, reading) = (self.is_online(), take(&mut self.window.reading));
         self.window.quit();
         let mut newest = Vec::new();
-        for (&id, Expected { peer, composer, sent }) in &mut self.expected {
-            // Only text is stored before it reaches the outbox. That includes the captions of files that were not read.
+        for (&id, Expected { peer, composer, sent, .. }) in &mut self.expected {
+            // Files that were not read are lost. Of a message that waited for one, the caption returns to the draft.
+            composer.files.retain(|file| reading.iter().all(|(_, name)| name != file));
             let unsent = sent.extract_if(.., |sent| reading.iter().any(|(_, name)| sent.files.contains(name)));
-            let texts = unsent.chain([take(composer)]).map(|content| content.text).filter(|text| !text.is_empty());
+            let texts = unsent.chain([composer.clone()]).map(|content| content.text).filter(|text| !text.is_empty());
             composer.text = texts.collect::<Vec<_>>().join("\n");
             let count = if is_online { self.rng.usize(..16) } else { 0 };
             newest.extend(say(&mut self.peers[*peer], id, self.step, count).pop().map(|text| (id, text)));
@@ -297,13 +369,18 @@ impl Run {
         self.reconnect();
         self.finish_all_reading();
         self.wait_sent();
-        for (&conversation, Expected { peer, composer, sent }) in &mut self.expected {
+        for (&conversation, Expected { peer, composer, sent, pinned }) in &mut self.expected {
             assert_eq!(self.window.app.drafts.of(conversation), composer.text, "invariant 2: no draft is lost");
             let mut reader =
                 Device::start(&self.cluster.profile(&conversation.to_string()), link(&self.cluster.nodes[0]));
             reader.log_in(PEERS[*peer]);
-            let own =
-                history(&mut reader, conversation).into_iter().filter(|it| it.sender == self.window.app.model.me());
+            let all = history(&mut reader, conversation);
+            assert_eq!(
+                BTreeSet::from_iter(all.iter().filter(|it| it.details().pinned).map(|it| it.number)),
+                *pinned,
+                "invariant 4"
+            );
+            let own = all.into_iter().filter(|it| it.sender == self.window.app.model.me());
             let mut received: Vec<_> = own.map(|message| Content::of(&message)).collect();
             // Texts keep their order, and overtake files that are still on their way.
             for contents in [&mut received, &mut *sent] {

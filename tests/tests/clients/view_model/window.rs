@@ -52,6 +52,7 @@ impl Window {
             match cmd {
                 Cmd::Ask(command, purpose) => _ = self.purposes.insert(self.driver.send(command).unwrap(), purpose),
                 Cmd::Write { conversation, text } => (self.recipient, self.text) = (conversation, text),
+                Cmd::Insert(text) => self.write(&text),
                 Cmd::Files(Action::Prepare(source, name)) => self.reading.push((source, name)),
                 Cmd::Files(Action::Release(key)) => self.blobs.remove(key),
                 _ => {}
@@ -104,9 +105,14 @@ impl Window {
         rows.into_iter().filter_map(|row| self.app.shown(row)?.text()).collect()
     }
 
-    /// Whether a message or an edit is on its way.
+    /// Whether a write is on its way.
     pub(super) fn is_sending(&self) -> bool {
-        let is_write = |purpose: &Purpose| matches!(purpose, Purpose::Sending { .. } | Purpose::Editing { .. });
+        let is_write = |purpose: &Purpose| {
+            matches!(
+                purpose,
+                Purpose::Sending { .. } | Purpose::Editing { .. } | Purpose::Room { .. } | Purpose::ReportFailure
+            )
+        };
         self.purposes.values().any(is_write) || !self.app.model.outbox.is_empty()
     }
 

@@ -377,6 +377,7 @@ fn client(idle: Duration) -> Result<Value> {
     goal_row("longest frame while scrolling", format!("{:.1} ms", found.longest_frame_ms), "16 ms");
     goal_row("  p99 frame time", format!("{:.1} ms", found.frame_p99_ms), "-");
     goal_row("resident afterwards", format!("{:.1} MB", found.long_rss_mb), "35 MB");
+    goal_row("resident after 200 photos with 200 avatars", format!("{:.1} MB", found.photos_rss_mb), "40 MB");
     println!("starts {:.0?} ms, openings {:.0?} ms", found.starts_ms, found.opens_ms);
     println!("frames {}", found.frames);
     Ok(json!(found))

@@ -49,6 +49,7 @@ fn in_browser(messages: u32) -> Result<Value> {
     for (what, value, unit, goal) in [
         ("all files, with gzip", &found["gzip_kb"], "KB", "1,200 KB"),
         ("from the cache to a drawn list, 10 x 1 000 messages", &found["start_ms"], "ms", "500 ms"),
+        ("  in a room of 200 photos with 200 avatars", &found["photo_start_ms"], "ms", "500 ms"),
         ("  with 4x CPU throttling", &found["throttled_start_ms"], "ms", "1500 ms"),
         (&scrolled, &scroll["task_ms_max"], "ms", "50 ms"),
         ("  most in the DOM", &scroll["dom_rows_max"], "rows", "-"),

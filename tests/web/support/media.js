@@ -1,0 +1,43 @@
+// Pictures and sounds for the tests, the screenshots and the benchmark.
+
+/** A JPEG of hills with grain, which is about as large as a photo. Each `seed` gives another. `page` draws it. */
+export async function landscape(page, seed, width, height) {
+  const draw = ([seed, width, height]) => {
+    const context = Object.assign(document.createElement("canvas"), { width, height }).getContext("2d");
+    for (let hill = 0; hill < 6; hill++) {
+      for (let x = 0; x < width; x++) {
+        const wave = (count) => Math.sin((count * x) / width + seed * count + hill * 2) / count;
+        context.fillStyle = `hsl(${seed * 47 + hill * 9} 45% ${82 - hill * 12}%)`;
+        context.fillRect(x, hill && height * (0.2 + hill * 0.13 + (wave(5) + wave(13) + wave(31)) / 4), 1, height);
+      }
+    }
+    const pixels = context.getImageData(0, 0, width, height);
+    for (let at = 1; at < pixels.data.length; at += 4) pixels.data[at] += Math.random() * 16;
+    context.putImageData(pixels, 0, 0);
+    return context.canvas.toDataURL("image/jpeg", 0.85);
+  };
+  return Buffer.from((await page.evaluate(draw, [seed, width, height])).split(",")[1], "base64");
+}
+
+/** Gives a scripted user, or a room of theirs, a picture. */
+export async function setPicture(page, user, seed, conversation = 0) {
+  await user.write("set_picture", { conversation, jpeg: (await landscape(page, seed, 128, 128)).toString("base64") });
+}
+
+/** Sends `count` photos in one message. */
+export async function sendPhotos(page, user, conversation, text, count, seed = 0) {
+  const files = [];
+  for (let at = 0; at < count; at++) {
+    const [width, height] = at % 3 === 1 ? [480, 640] : [640, 480];
+    const jpeg = await landscape(page, seed + at, width, height);
+    const [{ content }, { content: preview }] = [await user.upload(jpeg), await user.upload(jpeg)];
+    files.push({ name: `IMG_${2040 + at}.jpg`, media_type: "image/jpeg", content, preview, width, height });
+  }
+  return user.write("send", { conversation, text, files });
+}
+
+/** A silent MP3: frames of 24 ms at 320 kbit/s and 48 kHz. */
+export function silence(seconds) {
+  const frame = Buffer.concat([Buffer.from([0xff, 0xfb, 0xe4, 0x00])], 960);
+  return Buffer.alloc(Math.round(seconds / 0.024) * frame.length, frame);
+}
