@@ -17,14 +17,12 @@ pub trait Twin<'a> {
     fn from_twin(owned: &'a Self::Owned) -> Self;
 }
 
-/// Names the twin of a type `T<'a>` where no `'a` is declared: as that of `for<'a> fn(&'a ()) -> T<'a>`.
-pub trait TwinOfResult {
-    /// The twin.
+/// Names the type of a twin's field, by the index of its key. The twin itself cannot, because it declares no `'a`.
+///
+/// A projection through `for<'a> fn(&'a ()) -> T<'a>` is shorter, but crashes rustc 1.95 in release builds.
+pub trait Field<'a, const KEY: u16> {
+    /// The type.
     type Owned;
-}
-
-impl<F: FnOnce(&'static ()) -> T, T: Twin<'static>> TwinOfResult for F {
-    type Owned = T::Owned;
 }
 
 impl<'a> Twin<'a> for u64 {
@@ -85,11 +83,16 @@ macro_rules! twin {
         #[derive(Clone, PartialEq, Eq, Default, serde::Serialize, serde::Deserialize)]
         #[serde(default)]
         pub struct $owned {
-            $($(#[$doc])+ pub $field: <for<'a> fn(&'a ()) -> $type as $crate::v2::owned::TwinOfResult>::Owned,)*
+            $($(#[$doc])+ pub $field:
+                <$owned as $crate::v2::owned::Field<'static, { $crate::samira2::keys::of(stringify!($field)) }>>::Owned,)*
         }
 
         const _: () = {
-            use $crate::v2::owned::Twin;
+            use $crate::v2::owned::{Field, Twin};
+
+            $(impl<'a> Field<'a, { $crate::samira2::keys::of(stringify!($field)) }> for $owned {
+                type Owned = <$type as Twin<'a>>::Owned;
+            })*
 
             impl<'a> Twin<'a> for $name $(<$lt>)? {
                 type Owned = $owned;
