@@ -9,6 +9,7 @@ use std::io::{self, Read as _, Write};
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -47,6 +48,18 @@ const OPENED_MAX: usize = 4;
 
 /// Held while a picture is decoded for the viewer. That cannot be cancelled, and may take hundreds of megabytes.
 static DECODING: Mutex<()> = Mutex::new(());
+
+/// Decodes all previews and avatars, because malloc keeps the freed buffers of each thread.
+static THUMBNAILS: LazyLock<Worker> = LazyLock::new(worker);
+
+/// Queue of a thread that runs one task at a time.
+type Worker = Sender<Box<dyn FnOnce() + Send>>;
+
+fn worker() -> Worker {
+    let (worker, queue): (Worker, _) = channel();
+    thread::spawn(move || queue.into_iter().for_each(|task| task()));
+    worker
+}
 
 /// A file that the user has chosen, dropped or pasted.
 enum Source {
@@ -164,7 +177,7 @@ pub(crate) struct Transfers {
     sources: HashMap<u64, Source>,
     running: HashMap<u64, Running>,
     /// Queue of the one thread that prepares files, because a decoded photo takes 36 MB or more.
-    preparations: Sender<Box<dyn FnOnce() + Send>>,
+    preparations: Worker,
     pub(crate) reporter: Reporter,
     reports: Receiver<Report>,
 }
@@ -173,13 +186,11 @@ impl Transfers {
     /// `wake` makes the main thread call [`Transfers::poll`].
     pub(crate) fn new(profile: Option<&Path>, wake: fn()) -> Self {
         let ((sender, reports), outbox) = (channel(), profile.map(Outbox::of_profile));
-        let (preparations, queue) = channel::<Box<dyn FnOnce() + Send>>();
-        thread::spawn(move || queue.into_iter().for_each(|prepare| prepare()));
         Self {
             outbox,
             previews: profile.map(Previews::of_profile),
             opened: Vec::new(),
-            preparations,
+            preparations: worker(),
             sources: HashMap::new(),
             running: HashMap::new(),
             reporter: Reporter(sender, wake),
@@ -408,7 +419,14 @@ fn decode(job: &Job, bytes: &[u8], scale: f32) -> Result<RgbImage, Ended> {
         Use::Avatar => (Picture::parse_preview(bytes), (avatars::SIDE as f32 * scale) as u32),
         Use::View | Use::Save | Use::Open => (Picture::parse(bytes, PICTURE_PIXELS_MAX), VIEWED_SIDE),
     };
-    picture.and_then(|picture| picture.render(side)).ok_or_else(|| Ended::Failed(strings::NOT_A_PICTURE.to_owned()))
+    let (sender, pixels) = channel();
+    let render = move || _ = sender.send(picture.and_then(|picture| picture.render(side)));
+    if job.purpose == Use::View {
+        render()
+    } else {
+        _ = THUMBNAILS.send(Box::new(render))
+    }
+    pixels.recv().ok().flatten().ok_or_else(|| Ended::Failed(strings::NOT_A_PICTURE.to_owned()))
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use fltk::prelude::*;
 /// Pixels on a side of the largest avatar that is drawn, at 100 % scale.
 pub(crate) const SIDE: i32 = 72;
 
-/// Avatars that are kept: more than fit into a window, and 4 MB at 100 % scale.
+/// Avatars that are kept: more than fit into a window, and 2 MB at 100 % scale.
 const KEPT_MAX: usize = 96;
 
 #[derive(Default)]
@@ -45,8 +45,7 @@ pub(crate) fn insert(id: u64, pixels: &image::RgbImage) {
 /// Draws a picture, and returns whether it is loaded.
 pub(crate) fn draw(id: u64, (x, y): (i32, i32), side: i32) -> bool {
     AVATARS.with_borrow_mut(|all| {
-        let Some((_, mut image)) =
-            all.kept.iter().position(|(known, _)| *known == id).and_then(|at| all.kept.remove(at))
+        let Some((_, image)) = all.kept.iter().position(|(known, _)| *known == id).and_then(|at| all.kept.remove(at))
         else {
             if all.awaited.insert(id) {
                 all.missing.push(id);
@@ -54,8 +53,10 @@ pub(crate) fn draw(id: u64, (x, y): (i32, i32), side: i32) -> bool {
             }
             return false;
         };
-        image.scale(side, side, false, true);
-        image.draw(x, y, side, side);
+        // As in `images::cover`.
+        let mut drawn = image.copy();
+        drawn.scale(side, side, false, true);
+        drawn.draw(x, y, side, side);
         all.kept.push_front((id, image));
         true
     })

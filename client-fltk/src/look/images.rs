@@ -10,8 +10,8 @@ use fltk::prelude::*;
 
 use super::paint::Rect;
 
-/// Previews that are kept unless more are in view: 3 MB at 100 % scale. The rest are on disk.
-const PREVIEWS_MAX: usize = 8;
+/// Previews that are kept unless more are in view: 1 MB at 100 % scale. The rest are on disk.
+const PREVIEWS_MAX: usize = 4;
 
 /// The previews that were used last, and the picture in the viewer.
 #[derive(Default)]
@@ -49,7 +49,8 @@ impl Images {
 /// Draws an image so that it fills `rect`.
 pub(crate) fn cover(image: &mut RgbImage, rect: Rect) {
     let (wide, high) = scales(image, rect);
-    draw(image, rect, wide.max(high), (0, 0));
+    // FLTK would keep a second, larger copy with the image that it has drawn.
+    draw(&mut image.copy(), rect, wide.max(high), (0, 0));
 }
 
 /// Draws an image `offset` pixels from the middle of `rect`, at `scale` times its pixels, and cuts off what does not fit.
