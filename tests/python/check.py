@@ -172,7 +172,7 @@ def rooms(page, alice, bob, address_a, address_b):
     members = bot.request("members", conversation=room)["members"]
     roles = [(member["person"]["user"], member["role"]) for member in members]
     assert roles == [(alice.user, OWNER), (bob.user, MEMBER)], members
-    refused("not_allowed", bot.configure, room, name="mine")
+    refused("not_allowed", bot.configure, room, name="a password of mine")
     bot.close()
     say("a public room is found and joined, with nothing unread")
 
@@ -225,8 +225,8 @@ def refusals(page, address):
     refused("not_logged_in", client.request, "account")
     refused("out_of_place", client.request, "hello", samira=2)
     refused("bad_credentials", client.login, "alice", "not it")
-    refused("name_taken", client.signup, "alice", "mine")
-    refused("name_refused", client.signup, " edge", "mine")
+    refused("name_taken", client.signup, "alice", "a password of mine")
+    refused("name_refused", client.signup, " edge", "a password of mine")
     assert client.request("ping", unheard_of=[{"of": 1.5}], neither=None) == {}
     client.close()
     error = refused("version", Client, page, *split(address), version=1)
