@@ -88,6 +88,8 @@ struct Window {
     min_rtt: MinRtt,
     /// Start of the time in which every packet was late.
     late_since: Option<Instant>,
+    /// Whether the window has shrunk to its minimum, and no packet has been on time since.
+    is_drained: bool,
     /// Shortest round trip among the packets that are acknowledged together, and when its packet was sent.
     batch: Option<(Duration, Instant)>,
 }
@@ -103,6 +105,7 @@ impl Window {
             after: WINDOW_BYTES_START,
             min_rtt: MinRtt { recent: None, before: None, since: now },
             late_since: None,
+            is_drained: false,
             batch: None,
         }
     }
@@ -172,6 +175,7 @@ impl Controller for Window {
         let queue = took.saturating_sub(min_rtt);
         let starting = self.threshold == u64::MAX;
         let bound = if starting { QUEUE_AT_START } else { QUEUE_MAX };
+        self.is_drained &= queue > bound;
         if queue <= bound || self.is_before_the_last_change(sent) {
             self.late_since = None;
             return;
@@ -181,9 +185,15 @@ impl Controller for Window {
             return;
         }
         self.late_since = None;
+        if std::mem::take(&mut self.is_drained) {
+            // So small a window causes no queue, so the route has changed. BBR's ProbeRTT measures in the same way.
+            self.min_rtt = MinRtt { recent: Some(took), before: None, since: now };
+            return;
+        }
         // The link holds this part without a queue. One tenth less lets the queue drain.
         let part = 0.9 * min_rtt.as_secs_f64() / took.as_secs_f64();
         self.shrink(now, part.max(AFTER_QUEUE_MIN));
+        self.is_drained = self.bytes == self.bytes_min();
         // After a long stall that was no queue, half of the old window is soon there again.
         self.threshold = if starting { self.bytes } else { (self.before / 2).max(self.bytes) };
     }
@@ -297,11 +307,13 @@ mod tests {
     }
 
     #[test]
-    fn recovers_from_a_route_change_once_min_rtt_expires() {
+    fn recovers_from_a_route_change() {
         let mut path = SimulatedPath::new(1250.0, Duration::from_millis(5));
         path.run(Duration::from_secs(5));
         path.round_trip = Duration::from_millis(200);
-        path.run(Duration::from_secs(40));
+        path.run(Duration::from_secs(5));
+        assert!(path.window.window() > 2 * path.window.bytes_min(), "{}", path.window.window());
+        path.run(Duration::from_secs(35));
         let arrived = path.run(Duration::from_secs(20));
         assert!(arrived > 0.5 * 1250.0 * 20_000.0, "{arrived}");
     }
