@@ -156,7 +156,7 @@ test("a working day", async (t) => {
     await logIn(other, "ann");
     await other.locator(".selected").getByText("line 21", { exact: true }).waitFor();
     await other.goto(`${cluster.nodes[1].url}/?c=${await bob.createRoom("secret", [], { public: false })}&m=1`);
-    await other.getByText("You are not in that conversation").waitFor();
+    await other.getByText("You are not in that conversation").locator("visible=true").waitFor();
     await other.close();
   });
 

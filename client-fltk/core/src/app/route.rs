@@ -13,6 +13,7 @@ use super::panel::update as panel;
 use super::{App, Chat, Cmd, Msg, Page, Purpose, Tab, Top, composer, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::link::path_of;
+use crate::model::LinkState;
 
 /// Values of `view` in a URL. They name what a reload keeps.
 const TABS: [(&str, Tab); 2] = [("people", Tab::People), ("settings", Tab::Settings)];
@@ -113,7 +114,7 @@ pub(super) fn follow(app: &mut App, place @ (id, number): Place) -> Vec<Cmd> {
 
 /// Input for a link that has waited for the sync, unless the user has opened something else since.
 pub(super) fn poll_link(app: &mut App) -> Option<Msg> {
-    if app.linked.is_some() && app.model.link.outage.is_some() {
+    if app.linked.is_some() && matches!(app.model.link.state, LinkState::Offline { .. } | LinkState::Stopped { .. }) {
         (app.linked, app.notice) = (None, Some(strings::QUOTE_OFFLINE.to_owned()));
     }
     let is_ready = app.model.synced && app.page() == Page::Main;
