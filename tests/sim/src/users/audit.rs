@@ -8,7 +8,7 @@ use client_core::app::conversations::is_pinned;
 use client_core::model::{Message, Model, Summary, is_orphaned};
 use contract::client::Client;
 use wire::v2::item::is_mentioned;
-use wire::v2::request::{History, Login, Page, Pin, Sync};
+use wire::v2::request::{History, Login, Page, Pin, Search, Sync};
 use wire::v2::{Reply, Request};
 
 use super::workload::greet;
@@ -48,8 +48,30 @@ impl Auditor {
                 Reply::Conversations(all) if !all.stale => Ok(all.conversations.iter().map(Summary::from).collect()),
                 other => bail!("to the list: {other:?}"),
             })?;
+        self.check_lists(&summaries)?;
         let read = summaries.into_iter().map(|summary| self.history(&summary).map(|held| (summary, held)));
         Ok(AccountState { conversations: read.collect::<Result<_>>()?, pinned: self.pinned()? })
+    }
+
+    /// Checks that the lists of pins, files and mentions have nothing from below a floor.
+    fn check_lists(&mut self, summaries: &[Summary]) -> Result<()> {
+        for list in 0..3 {
+            let [pinned, has_file, mentioned] = [0, 1, 2].map(|one| one == list);
+            self.client.ask(Request::Search(Search { pinned, has_file, mentioned, ..Search::default() }), |reply| {
+                let Reply::Found(found) = reply else { bail!("to the search: {reply:?}") };
+                for hit in found.messages.iter() {
+                    let direct = summaries.iter().find(|it| it.conversation == hit.conversation).map(|it| it.cleared);
+                    let room = watch::rooms()
+                        .of(self.user)
+                        .find(|(id, _)| *id == hit.conversation)
+                        .map(|(_, it)| it.membership(self.user).floor);
+                    let is_visible = direct.or(room).is_some_and(|floor| hit.number > floor);
+                    ensure!(is_visible, "a list has message {} of {}", hit.number, hit.conversation);
+                }
+                Ok(())
+            })?;
+        }
+        Ok(())
     }
 
     fn pinned(&mut self) -> Result<BTreeSet<u64>> {

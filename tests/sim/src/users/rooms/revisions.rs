@@ -27,6 +27,13 @@ impl Actor {
     ) -> Option<Command> {
         let me = rooms.users[self.account];
         let recent = (1..=last_number).rev().filter_map(|number| Some((number, rooms.versions.current((id, number))?)));
+        let floor = rooms.all.get(&id).map_or(0, |room| room.membership(me).floor);
+        // This must be refused.
+        if let Some((hidden, _)) = recent.clone().find(|(number, version)| *number <= floor && version.sender != 0)
+            && rng.u8(..3) == 0
+        {
+            return Some(Command::forward((id, hidden), 0, me));
+        }
         let candidates = Vec::from_iter(recent.clone().take(pick(rng, &[2, 4, 100])));
         let (number, version) = rng.choice(candidates)?;
         let mention = |rng: &mut Rng| if rng.u8(..4) == 0 { MENTION_ALL } else { rooms.users[pick(rng, &ACCOUNTS)] };
