@@ -1,7 +1,7 @@
 //! Sans-IO dialling and failover: connects an [`Engine`] to a node, and decides when to leave it for another.
 //!
 //! ```text
-//! Idle ── next address ──▶ Resolving ──▶ Connecting (each IP address in turn) ──▶ Connected
+//! Idle ── next address ──▶ Resolving ──▶ Connecting (Happy Eyeballs) ───────────▶ Connected
 //!  ▲                           │               │                                      │
 //!  └───────────────────────────┴───────────────┴──────────────────────────────────────┘
 //!              error, timeout, hang-up by the engine, or a better node
@@ -44,6 +44,12 @@ const CACHED_LOOKUP_MS_MAX: u64 = 500;
 /// Milliseconds without a `welcome` after which the other nodes are probed. The attempt goes on meanwhile, so on a
 /// high-latency link it still finishes first.
 const SLOW_HANDSHAKE_MS: u64 = 1_000;
+
+/// Milliseconds after which the next IP address of a name is tried beside the earlier ones (RFC 8305, section 5).
+pub const ATTEMPT_DELAY_MS: u64 = 250;
+
+/// IP addresses of one name that are tried.
+const ATTEMPTS_MAX: usize = 16;
 
 /// Error text for a DNS server that does not answer in time.
 pub const DNS_TIMEOUT_ERROR: &str = "DNS lookup timed out";
@@ -100,13 +106,12 @@ enum Phase {
         address: Address,
         deadline: Millis,
     },
-    /// `target`, one of the IP addresses of `name`, is being tried.
+    /// Some IP addresses of `name` are being tried, the latest from `since` on. The first to connect wins.
     Connecting {
-        id: Id,
         name: Address,
-        target: Address,
+        attempts: Vec<(Id, Address)>,
         rest: vec::IntoIter<Address>,
-        deadline: Millis,
+        since: Millis,
     },
     /// The node must answer the `hello` by `deadline`.
     Connected {
@@ -179,16 +184,17 @@ impl Dialler {
         now: Now,
     ) {
         self.probe.handle_connected(&mut self.actions, id, certified, now.monotonic);
-        if let Phase::Connecting { id: awaited, name, target, deadline, .. } = &self.phase
-            && *awaited == id
+        if let Phase::Connecting { name, attempts, since, .. } = &self.phase
+            && let Some((_, target)) = attempts.iter().find(|(one, _)| *one == id)
         {
+            attempts.iter().filter(|(other, _)| *other != id).for_each(|&(other, _)| self.actions.close(other));
             if let LinkPin::New(pin) = self.link_pin {
                 engine.renew_pin(pin);
                 self.link_pin = LinkPin::Same;
             }
             self.cache.handle_connected(name, target);
             engine.connected(encrypted, certified, now);
-            self.phase = Phase::Connected { id, deadline: *deadline };
+            self.phase = Phase::Connected { id, deadline: since.after(CONNECT_MS_MAX) };
         }
     }
 
@@ -206,12 +212,14 @@ impl Dialler {
         self.probe.close(&mut self.actions, id);
         if self.connection() == Some(id) {
             self.hang_up(engine, Some(why), now);
-        } else if matches!(self.phase, Phase::Connecting { id: awaited, .. } if awaited == id) {
+        } else if let Phase::Connecting { attempts, .. } = &mut self.phase
+            && let Some(at) = attempts.iter().position(|(one, _)| *one == id)
+        {
+            self.actions.close(attempts.remove(at).0);
             match (kind, self.link_pin) {
                 (ErrorKind::Network, _) => self.connect_failed(engine, why, false, now),
                 (ErrorKind::OtherCluster, LinkPin::New(_)) => {
-                    self.actions.close(id);
-                    self.phase = Phase::Stopped;
+                    self.give_up(Phase::Stopped);
                     engine.stopped(OTHER_CLUSTER, now);
                 }
                 (_, LinkPin::Former) => self.connect_failed(engine, OLD_LINK, true, now),
@@ -236,7 +244,11 @@ impl Dialler {
                 self.connect(engine, lookup.address.clone(), Err(DNS_TIMEOUT_ERROR.to_owned()), now);
             }
             Phase::Probing { address, .. } => self.probe_first(engine, address.clone(), now),
-            Phase::Connecting { .. } => self.connect_failed(engine, NO_ANSWER, false, now),
+            Phase::Connecting { .. } => {
+                if !self.try_next(engine, now) {
+                    self.address_failed(engine, NO_ANSWER, false, now);
+                }
+            }
             Phase::Connected { .. } => self.hang_up(engine, Some(NO_WELCOME), now),
         }
     }
@@ -279,9 +291,10 @@ impl Dialler {
         match self.phase {
             Phase::Idle | Phase::Stopped => None,
             Phase::Backoff(until) => engine.wants_connection().then_some(until),
-            Phase::Resolving { deadline, .. }
-            | Phase::Probing { deadline, .. }
-            | Phase::Connecting { deadline, .. } => Some(deadline),
+            Phase::Resolving { deadline, .. } | Phase::Probing { deadline, .. } => Some(deadline),
+            Phase::Connecting { since, ref rest, .. } => {
+                Some(since.after(if rest.len() > 0 { ATTEMPT_DELAY_MS } else { CONNECT_MS_MAX }))
+            }
             Phase::Connected { deadline, .. } => engine.is_greeting().then_some(deadline),
         }
     }
@@ -360,32 +373,39 @@ impl Dialler {
         };
         // Without a pin only this machine is trusted, whatever the DNS server answers.
         targets.retain(|target| engine.may_use(target));
-        if !self.try_next(engine, name, targets.into_iter(), now) {
+        let rest = interleaved(targets, |target| target.host.contains(':')).into_iter();
+        self.phase = Phase::Connecting { name, attempts: Vec::new(), rest, since: now.monotonic };
+        if !self.try_next(engine, now) {
             self.address_failed(engine, "the host name has no usable address", false, now);
         }
     }
 
-    /// Connects to the first of `rest`. Returns false if there is none.
-    fn try_next(&mut self, engine: &Engine, name: Address, mut rest: vec::IntoIter<Address>, now: Now) -> bool {
+    /// Starts one more connection attempt. Returns false if no IP address is left.
+    fn try_next(&mut self, engine: &Engine, now: Now) -> bool {
+        let Phase::Connecting { attempts, rest, since, .. } = &mut self.phase else { return false };
         let Some(target) = rest.next() else { return false };
         let link_pin = if let LinkPin::New(pin) = self.link_pin { Some(pin) } else { None };
-        let id = self.actions.connect(target.clone(), link_pin, engine.identity());
-        self.phase = Phase::Connecting { id, name, target, rest, deadline: now.monotonic.after(CONNECT_MS_MAX) };
-        self.slow_at = Some(now.monotonic.after(SLOW_HANDSHAKE_MS));
+        attempts.push((self.actions.connect(target.clone(), link_pin, engine.identity()), target));
+        (*since, self.slow_at) = (now.monotonic, Some(now.monotonic.after(SLOW_HANDSHAKE_MS)));
         true
     }
 
     fn connect_failed(&mut self, engine: &mut Engine, why: &str, from_server: bool, now: Now) {
-        if let Phase::Connecting { id, name, rest, .. } = mem::replace(&mut self.phase, Phase::Idle) {
-            self.actions.close(id);
-            if !self.try_next(engine, name, rest, now) {
-                self.address_failed(engine, why, from_server, now);
-            }
+        self.try_next(engine, now);
+        if matches!(&self.phase, Phase::Connecting { attempts, .. } if attempts.is_empty()) {
+            self.address_failed(engine, why, from_server, now);
+        }
+    }
+
+    /// Closes all connection attempts.
+    fn give_up(&mut self, next: Phase) {
+        if let Phase::Connecting { attempts, .. } = mem::replace(&mut self.phase, next) {
+            attempts.into_iter().for_each(|(id, _)| self.actions.close(id));
         }
     }
 
     fn address_failed(&mut self, engine: &mut Engine, why: &str, from_server: bool, now: Now) {
-        self.phase = Phase::Idle;
+        self.give_up(Phase::Idle);
         let address = engine.candidates().current().unwrap_or("the server").to_owned();
         engine.dial_failed(format!("{address}: {why}"), from_server, now);
     }
@@ -421,8 +441,7 @@ impl Dialler {
             return self.probe.cancel(&mut self.actions);
         };
         if let Some(better) = self.probe.better.take() {
-            if let Phase::Connecting { id, .. } = self.phase {
-                self.actions.close(id);
+            if let Phase::Connecting { .. } = self.phase {
                 self.address_failed(engine, why, false, now);
             } else {
                 self.hang_up(engine, Some(why), now);
@@ -434,4 +453,14 @@ impl Dialler {
             self.probe.start_round(engine, &self.cache, &mut self.actions, now.monotonic.after(CONNECT_MS_MAX));
         }
     }
+}
+
+/// The IP addresses to try: the resolver's first, and then the two families in turn (RFC 8305, section 4).
+pub fn interleaved<T>(mut found: Vec<T>, is_ipv6: impl Fn(&T) -> bool) -> Vec<T> {
+    let mut ordered = Vec::new();
+    while !found.is_empty() && ordered.len() < ATTEMPTS_MAX {
+        let last = ordered.last().map(&is_ipv6);
+        ordered.push(found.remove(found.iter().position(|next| Some(is_ipv6(next)) != last).unwrap_or(0)));
+    }
+    ordered
 }

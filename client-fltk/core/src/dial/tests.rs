@@ -153,7 +153,7 @@ fn fails_over_from_nodes_that_refuse_or_never_answer() {
 #[test]
 fn fails_over_to_the_ip_address_that_answered_the_probe() {
     let mut client = Harness::of("one,two");
-    client.dns = |name| Some(if name.host == "one" { "unplugged,a" } else { "unplugged,b" });
+    client.dns = |name| Some(if name.host == "one" { "unplugged" } else { "unplugged,b" });
     assert_eq!(client.run(60_000), "unplugged@0 unplugged@1000 b@1000 b@1000");
     assert!(client.open.values().eq(["b"]));
 }
@@ -283,4 +283,13 @@ fn browser_fails_over_to_a_url_that_it_learned_while_connected() {
     assert_eq!(harness.run(2_000), "first@0");
     harness.frozen = "first";
     assert!(harness.run(20_000).starts_with("joined@"));
+}
+
+#[test]
+fn addresses_of_a_name_are_raced() {
+    let mut client = Harness::of("name");
+    client.dns = |_| Some("unplugged,refusing,a,b");
+    assert_eq!(client.run(60_000), "unplugged@0 refusing@250 a@250");
+    assert!(client.open.values().eq(["a"]));
+    assert_eq!(interleaved(vec![61, 62, 63, 41, 42, 64], |ip| *ip > 60), [61, 41, 62, 42, 63, 64]);
 }

@@ -4,9 +4,12 @@
 //! cannot verify a pin.
 
 use std::io::{self, BufRead as _, BufReader, Read, Write};
-use std::net::{TcpStream, ToSocketAddrs as _};
+use std::net::{SocketAddr, TcpStream, ToSocketAddrs as _};
+use std::sync::mpsc;
+use std::thread;
 use std::time::Duration;
 
+use client_core::dial::{ATTEMPT_DELAY_MS, interleaved};
 use client_core::files::{Location, Put};
 use rustls::StreamOwned;
 
@@ -42,17 +45,13 @@ impl Request {
     }
 
     fn begin(location: &Location, line: &str, header: &str) -> io::Result<Request> {
-        let mut connected = Err(io::ErrorKind::NotFound.into());
-        for address in location.address.to_socket_addrs()? {
-            connected = connected.or_else(|_| TcpStream::connect_timeout(&address, TIMEOUT));
-        }
-        let socket = connected?;
+        let socket = connect(location.address.to_socket_addrs()?.collect())?;
         socket.set_nodelay(true)?;
         socket.set_read_timeout(Some(TIMEOUT))?;
         socket.set_write_timeout(Some(TIMEOUT))?;
         // A node accepts any IP address as its host, but only some names.
         let host = socket.peer_addr()?;
-        let host = std::net::SocketAddr::new(host.ip(), host.port());
+        let host = SocketAddr::new(host.ip(), host.port());
         let mut stream: Box<dyn Stream> = match location.pin {
             Some(pin) => {
                 let (session, _) =
@@ -83,4 +82,27 @@ impl Request {
         reader.set_limit(length.and_then(|header| str::from_utf8(header.value).ok()?.parse().ok()).unwrap_or(0));
         Ok((response.code.unwrap_or(0), reader))
     }
+}
+
+/// Connects to whichever address answers first (Happy Eyeballs, RFC 8305).
+fn connect(addresses: Vec<SocketAddr>) -> io::Result<TcpStream> {
+    if let [only] = &addresses[..] {
+        return TcpStream::connect_timeout(only, TIMEOUT);
+    }
+    let ((ended, outcomes), mut outcome) = (mpsc::channel(), Err(io::ErrorKind::NotFound.into()));
+    for address in interleaved(addresses, SocketAddr::is_ipv6) {
+        let ended = ended.clone();
+        thread::Builder::new().spawn(move || ended.send(TcpStream::connect_timeout(&address, TIMEOUT)))?;
+        outcome = outcomes.recv_timeout(Duration::from_millis(ATTEMPT_DELAY_MS)).unwrap_or(outcome);
+        if outcome.is_ok() {
+            break;
+        }
+    }
+    drop(ended);
+    while outcome.is_err()
+        && let Ok(next) = outcomes.recv()
+    {
+        outcome = next;
+    }
+    outcome
 }
