@@ -363,6 +363,8 @@ pub enum Answer {
         before: u64,
         /// While the node builds its index, the percentage that is missing; otherwise 0.
         indexing: u64,
+        /// True if only the messages on this device were searched, because no node is reachable.
+        is_local: bool,
         /// True if no majority confirmed the answer.
         stale: bool,
     },

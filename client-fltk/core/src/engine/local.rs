@@ -11,7 +11,7 @@ use wire::time::Millis;
 use wire::v2::event::OwnedEdited;
 use wire::v2::reply;
 
-use crate::command::{Answer, Command, Event, Failure, Ticket};
+use crate::command::{Answer, Command, Event, Failure, MessageSearch, Ticket};
 use crate::files::Location;
 use crate::limits::DELTAS_PER_EVENT_MAX;
 use crate::model::delta::of_history;
@@ -51,6 +51,8 @@ pub(super) struct Local {
     pub(super) unnamed: BTreeSet<u64>,
     /// Pages of history that are still to be read from disk.
     pages: Vec<PageRead>,
+    /// Searches that are still to be answered from disk.
+    pub(super) searches: Vec<(Ticket, MessageSearch)>,
     /// Error to show during an outage: the last one in this round over all addresses, preferring one that came from a
     /// server.
     last_error: String,
@@ -284,6 +286,10 @@ impl Local {
 
     /// Reads the queued pages. Returns the commands for those that have a cut text, which a node has to answer.
     pub(super) async fn read_pages<S: Storage>(&mut self, store: &S) -> Result<Vec<(Ticket, Command)>, S::Error> {
+        for (ticket, wanted) in mem::take(&mut self.searches) {
+            let found = super::search::search(store, &self.model, &wanted).await?;
+            self.answer(ticket, Ok(found));
+        }
         let mut incomplete = Vec::new();
         for read in mem::take(&mut self.pages) {
             let PageRead { ticket, conversation, before, limit, .. } = read;

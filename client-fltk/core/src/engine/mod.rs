@@ -23,6 +23,7 @@ mod lookup;
 mod outbox;
 mod pending;
 mod requests;
+mod search;
 mod sync;
 #[cfg(test)]
 mod tests;

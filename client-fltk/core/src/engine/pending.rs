@@ -180,6 +180,11 @@ fn answer_offline(local: &mut Local, ticket: Ticket, command: &Command, failure:
         Command::History { conversation, before, limit } if local.model.conversations.contains_key(&conversation) => {
             local.answer_page(ticket, conversation, before, limit, true);
         }
+        _ if let (Some(Request::Search(search)), Failure::Offline(_)) = (command.as_read(), failure)
+            && !search.unjoined =>
+        {
+            local.searches.push((ticket, (&search).into()))
+        }
         _ => local.answer(ticket, Err(failure.clone())),
     }
 }
@@ -234,7 +239,7 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         Reply::Found(found) => {
             let hits: Vec<(u64, Message)> = found.messages.iter().map(|hit| (hit.conversation, hit.into())).collect();
             local.want_people(hits.iter().map(|(_, message)| message.sender));
-            Answer::Found { hits, before: found.before, indexing: found.indexing, stale: found.stale }
+            Answer::Found { hits, before: found.before, indexing: found.indexing, stale: found.stale, is_local: false }
         }
         Reply::Opened(opened) => {
             local.change(Delta::Opened(Summary::from(opened)));

@@ -306,7 +306,8 @@ pub(in crate::app) fn listed(app: &mut App, serial: u64, is_next: bool, outcome:
         Ok(Answer::People { people, .. }) if matches!(page.screen, Screen::Search(_)) => {
             return if search::looked_up(&app.model, page, people) { load(app, false) } else { Vec::new() };
         }
-        Ok(Answer::Found { mut hits, before, indexing, .. }) => {
+        Ok(Answer::Found { mut hits, before, indexing, is_local, .. }) => {
+            page.status = is_local.then(|| Status::info(strings::FOUND_LOCALLY.to_owned()));
             let (query, listing) = (search::query(&app.model, page), &mut page.listing);
             hits.iter_mut().for_each(|(_, hit)| hit.text = search::shown_text(&page.screen, &query, &hit.text).into());
             hits.retain(|(_, hit)| page.screen != Screen::Messages(List::Files) || !app.model.is_blocked(hit.sender));

@@ -99,6 +99,7 @@ pub const LATEST_MESSAGES: &str = "Latest messages";
 pub const HISTORY_NOT_SHARED: &str = "New members see only what is written after they join.";
 pub const EMOJI: &str = "Emoji";
 pub const HELP: &str = "Formatting and shortcuts";
+pub const FOUND_LOCALLY: &str = "You are offline. This shows only messages on this device.";
 
 pub fn replying_to(name: &dyn Display) -> String {
     format!("Replying to {name}")

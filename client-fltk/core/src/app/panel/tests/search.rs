@@ -40,7 +40,7 @@ fn hit_shows_its_year_and_no_marks() {
     let (mut app, cmds) = search("key");
     let text = format!("{} the **key**", "word ".repeat(300));
     let hits = vec![(CHAT, Message { text: text.into(), time_ms: 1_720_000_000_000, ..message(1, BO) })];
-    answer(&mut app, &cmds, Ok(Answer::Found { hits, before: 0, indexing: 0, stale: false }));
+    answer(&mut app, &cmds, Ok(Answer::Found { hits, before: 0, indexing: 0, stale: false, is_local: false }));
     let row = form(&app).unwrap().rows.remove(0);
     assert!(row.label.contains("July 2024"), "{}", row.label);
     assert!(matches!(row.kind, RowKind::Hit { text, .. } if text.ends_with("word the key")));
