@@ -1,4 +1,4 @@
-//! Answers multicast DNS queries (RFC 6762) for the cluster's `.local` name.
+//! Answers multicast DNS queries (RFC 6762) for the cluster's `.local` name, and for its service (DNS-SD, RFC 6763).
 //!
 //! Every node answers with the addresses of all members, so the name outlives any of them. For the same reason there is
 //! no probing and no goodbye. The responder keeps nothing that it receives, so a flood costs it no memory.
@@ -8,7 +8,7 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6};
 use std::time::Duration;
 
-use simple_dns::rdata::{NSEC, NsecTypeBitMap, RData};
+use simple_dns::rdata::{NSEC, NsecTypeBitMap, RData, SRV, TXT};
 use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, Question, ResourceRecord, TYPE};
 use socket2::{Domain, Socket, Type};
 use tokio::net::UdpSocket;
@@ -16,6 +16,7 @@ use tokio::time::sleep;
 
 use crate::env::Clock;
 
+const SERVICE: &str = "_samira._tcp.local";
 const PORT: u16 = 5353;
 const GROUP_V4: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
 const GROUP_V6: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 0xfb);
@@ -50,6 +51,9 @@ pub(super) struct Announcement {
     pub(super) addresses: Vec<IpAddr>,
     /// Address of this node, on whose interface it listens.
     pub(super) own: IpAddr,
+    pub(super) port: u16,
+    /// `KEY=VALUE` of the service's TXT record (docs/wire.md); empty if this node announces no service.
+    pub(super) attributes: Vec<String>,
 }
 
 impl Announcement {
@@ -87,18 +91,32 @@ impl Announcement {
         }
     }
 
-    /// The response to a datagram; `None` unless it is a query for the addresses of the name.
+    /// The response to a datagram; `None` unless it is a query for the addresses of the name, or for the service.
     fn answer(&self, datagram: &[u8], is_one_shot: bool) -> Option<Vec<u8>> {
         let query = Packet::parse(datagram).ok().filter(|packet| !packet.has_flags(PacketFlag::RESPONSE))?;
         let is_ours = |question: &Question<'_>| {
-            matches!(question.qtype, QTYPE::ANY | QTYPE::TYPE(TYPE::A | TYPE::AAAA))
-                && question.qname.to_string().eq_ignore_ascii_case(&self.name)
+            let is_named = |name| question.qname.to_string().eq_ignore_ascii_case(name);
+            match question.qtype {
+                QTYPE::ANY | QTYPE::TYPE(TYPE::A | TYPE::AAAA) => is_named(&self.name),
+                QTYPE::TYPE(TYPE::PTR) => is_named(SERVICE) && !self.attributes.is_empty(),
+                _ => false,
+            }
         };
+        let instance = format!("{}-{}.{SERVICE}", self.name.trim_end_matches(".local"), self.port);
         let mut response = Packet::new_reply(if is_one_shot { query.id() } else { 0 });
         let question = query.questions.into_iter().find(is_ours)?;
         response.set_flags(PacketFlag::AUTHORITATIVE_ANSWER);
         let (name, ttl) = (Name::new_unchecked(&self.name), if is_one_shot { ONE_SHOT_TTL_S } else { TTL_S });
         let record = |data| ResourceRecord::new(name.clone(), CLASS::IN, ttl, data).with_cache_flush(!is_one_shot);
+        if question.qtype == TYPE::PTR.into() {
+            let shared = |name, data| ResourceRecord::new(Name::new_unchecked(name), CLASS::IN, ttl, data);
+            let text = self.attributes.iter().try_fold(TXT::new(), |text, one| text.with_string(one)).ok()?;
+            let server = SRV { priority: 0, weight: 0, port: self.port, target: name.clone() };
+            response.answers.push(shared(SERVICE, RData::PTR(Name::new_unchecked(&instance).into())));
+            response
+                .additional_records
+                .extend([RData::SRV(server), RData::TXT(text)].map(|data| shared(&instance, data)));
+        }
         // The NSEC record says which types exist, so that no resolver waits for the other family (section 6.1).
         let mut types = [0; 4];
         for &address in &self.addresses {
@@ -158,7 +176,13 @@ mod tests {
 
     fn announcement() -> Announcement {
         let addresses = vec![IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2])];
-        Announcement { name: NAME.into(), own: addresses[0], addresses }
+        Announcement {
+            name: NAME.into(),
+            own: addresses[0],
+            addresses,
+            port: 5555,
+            attributes: vec!["name=lab".into()],
+        }
     }
 
     fn query(name: &str, kind: TYPE) -> Vec<u8> {

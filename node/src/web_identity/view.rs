@@ -121,7 +121,18 @@ impl View {
     /// `None` if nothing is announced, or if this node's own address is a name.
     pub(super) fn announcement(&self) -> Option<Announcement> {
         let (addresses, own) = (self.announced(), literal(self.address())?.ip());
-        addresses.contains(&own).then(|| Announcement { name: self.local_name.clone(), addresses, own })
+        let attributes = self
+            .cluster_ca
+            .iter()
+            .flat_map(|(pin, _)| [format!("name={}", self.cluster_name), format!("pin={pin}")])
+            .collect();
+        addresses.contains(&own).then(|| Announcement {
+            name: self.local_name.clone(),
+            addresses,
+            own,
+            port: self.port(),
+            attributes,
+        })
     }
 
     /// Whether browsers get this node's certificate. A `--web-url` with another port is taken for that of a proxy.
