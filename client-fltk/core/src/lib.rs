@@ -26,6 +26,7 @@ pub mod emoji;
 pub mod engine;
 pub mod files;
 pub mod format;
+pub mod icon;
 #[cfg(not(target_family = "wasm"))]
 pub mod layout;
 pub mod limits;

@@ -177,7 +177,7 @@ export async function tour(cluster, link, page, visit) {
   const photos = message(page, "All five stations are up.");
   await button(page, "Show more").scrollIntoViewIfNeeded();
   await visit("long-message");
-  await photos.scrollIntoViewIfNeeded();
+  await photos.hover();
   await photos.locator(".thumbnail img").nth(4).waitFor();
   await visit("photos");
   await photos.locator(".thumbnail").nth(1).click();
