@@ -61,7 +61,7 @@ fn scale(text: &str) -> Result<f32, String> {
 }
 
 fn main() -> ExitCode {
-    client_native::env::disable_core_dumps();
+    client_native::platform::disable_core_dumps();
     // The default hook prints the panic's message, which can quote the text of a chat message.
     std::panic::set_hook(Box::new(|panic| panic.location().iter().for_each(|at| eprintln!("error: panicked at {at}"))));
     let cli = Cli::parse();

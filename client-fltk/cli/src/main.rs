@@ -335,7 +335,7 @@ impl CliError {
 }
 
 fn main() -> ExitCode {
-    client_native::env::disable_core_dumps();
+    client_native::platform::disable_core_dumps();
     let mut out = output::Output::default();
     let outcome = match Cli::try_parse() {
         Ok(cli) => {

@@ -4,13 +4,11 @@
 //! or `chat history ann | less` would hold the profile while the pipe is full.
 
 use std::fmt::Display;
-use std::fs::File;
 use std::io::{self, Write};
-use std::os::fd::AsFd;
 use std::path::PathBuf;
 
 use client_core::sanitize;
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use client_native::platform;
 use serde_json::Value;
 
 use crate::{CliError, json};
@@ -61,9 +59,7 @@ impl Output {
         if pending.is_empty() {
             return Ok(());
         }
-        // Through a `File`, because `Stdout` reports success on a descriptor that is not open for writing.
-        let out = io::stdout().as_fd().try_clone_to_owned().map(File::from);
-        out.and_then(|mut out| out.write_all(pending.as_bytes())).map_err(|error| match error.kind() {
+        platform::write_stdout(&pending).map_err(|error| match error.kind() {
             io::ErrorKind::BrokenPipe => CliError::OutputClosed,
             _ => CliError::OutputFailed(format!("cannot write to standard output: {error}")),
         })
@@ -77,14 +73,6 @@ impl Output {
             text => warn(text),
         }
     }
-}
-
-/// Whether the reader of standard output is gone, as in `chat tail | head -1`. Does not wait.
-pub(crate) fn is_closed() -> bool {
-    let stdout = io::stdout();
-    let mut watched = [PollFd::new(&stdout, PollFlags::empty())];
-    poll(&mut watched, Some(&Timespec { tv_sec: 0, tv_nsec: 0 })).is_ok()
-        && watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP)
 }
 
 /// Prints a diagnostic on standard error.

@@ -32,9 +32,9 @@ pub(crate) struct Screen {
 
 impl Screen {
     pub(crate) fn new() -> Self {
-        let columns = || match rustix::termios::tcgetwinsize(io::stdout()).map_or(0, |size| size.ws_col) {
-            0 => WIDTH_DEFAULT,
-            columns => usize::from(columns).max(WIDTH_MIN),
+        let columns = || {
+            terminal_size::terminal_size_of(io::stdout())
+                .map_or(WIDTH_DEFAULT, |(width, _)| usize::from(width.0).max(WIDTH_MIN))
         };
         let is_styled = std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
             && std::env::var_os("TERM").is_none_or(|term| term != "dumb");

@@ -9,7 +9,7 @@ use client_core::sanitize::for_line;
 use wire::v2::event::OwnedEdited;
 
 use crate::client::Client;
-use crate::output::{self, Output, warn};
+use crate::output::{Output, warn};
 use crate::show::{Screen, title};
 use crate::{CliError, json, room};
 
@@ -98,7 +98,7 @@ impl Tail<'_> {
 
     /// Waits for the next event, and prints its changes.
     fn wait(&mut self, client: &mut Client) -> Result<(), CliError> {
-        if output::is_closed() {
+        if client_native::platform::is_stdout_closed() {
             return Err(CliError::OutputClosed);
         }
         client.next_changes(CLOSED_CHECK_INTERVAL)?.iter().try_for_each(|delta| self.print_change(client, delta))

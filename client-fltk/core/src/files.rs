@@ -140,7 +140,21 @@ pub fn name_to_save(sent: &str, attempt: u32) -> String {
     let name: String = sent.chars().map(|c| if is_safe(c) { c } else { '_' }).collect();
     let name = name.trim_start_matches(['.', '-', ' ', '_']).trim_end_matches(['.', ' ']);
     let suffix = if attempt > 1 { format!(" ({attempt})") } else { String::new() };
-    with_suffix(if name.is_empty() { "file" } else { name }, &suffix)
+    let prefix = if name.is_empty() {
+        "file"
+    } else if is_device_name(name) {
+        "file-"
+    } else {
+        ""
+    };
+    with_suffix(&[prefix, name].concat(), &suffix)
+}
+
+/// Whether Windows takes a name for a device, as it does with `NUL` and `com1.tar.gz`.
+fn is_device_name(name: &str) -> bool {
+    let stem = name.split('.').next().unwrap_or(name).trim_end().to_ascii_uppercase();
+    ["CON", "CONIN$", "CONOUT$", "PRN", "AUX", "NUL"].contains(&&*stem)
+        || matches!(stem.strip_suffix(|c| "0123456789¹²³".contains(c)), Some("COM" | "LPT"))
 }
 
 /// Splits a name into its stem and its extension, which has the dot and may be empty.
@@ -189,6 +203,8 @@ mod tests {
         let names =
             ["要求.txt", "a\"b;.txt", "../../.profile", "..", "-rf", ".bashrc"].map(|name| name_to_save(name, 1));
         assert_eq!(names, ["要求.txt", "a_b;.txt", "profile", "file", "rf", "bashrc"]);
+        let saved = ["NUL", "com1 .tar.gz", "_Lpt².", "a:b", "console.log"].map(|name| name_to_save(name, 1));
+        assert_eq!(saved, ["file-NUL", "file-com1 .tar.gz", "file-Lpt²", "a_b", "console.log"]);
         assert_eq!(name_to_save("plan.tar.gz", 2), "plan.tar (2).gz");
     }
 

@@ -10,7 +10,7 @@
 //! * [`client_core::engine`], [`client_core::dial`]: the sans-IO state machines that the driver runs.
 //! * [`store`], [`profile`]: a profile's SQLite database and its directory. [`options`]: shared command-line options.
 //! * [`net::files`]: attachments on the local disk, before they are sent and after they are downloaded.
-//! * [`limits`], [`mod@env`]: limits and timeouts; time and randomness.
+//! * [`limits`], [`mod@env`]: limits and timeouts; time and randomness. [`platform`]: what differs between systems.
 //!
 //! # Guarantees
 //!
@@ -55,6 +55,7 @@ pub mod env;
 pub mod limits;
 pub mod net;
 pub mod options;
+pub mod platform;
 pub mod previews;
 pub mod profile;
 pub mod store;

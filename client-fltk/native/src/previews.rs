@@ -1,8 +1,7 @@
 //! The previews and avatars that a profile keeps for use without a connection. What is lost is downloaded again, so
 //! errors are ignored.
 
-use std::fs::{self, DirBuilder, DirEntry};
-use std::os::unix::fs::DirBuilderExt as _;
+use std::fs::{self, DirEntry};
 use std::path::{Path, PathBuf};
 
 use client_core::files::{CACHED_MAX, evicted};
@@ -32,7 +31,7 @@ impl Previews {
             all.sort_by_cached_key(|entry| entry.metadata().and_then(|metadata| metadata.modified()).ok());
             all[..CACHED_MAX / 10].iter().for_each(|old| _ = fs::remove_file(old.path()));
         }
-        _ = DirBuilder::new().mode(0o700).create(&self.0);
+        _ = crate::platform::create_private_directory(&self.0);
         _ = fs::write(self.0.join(key), bytes);
     }
 

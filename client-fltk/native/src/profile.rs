@@ -1,12 +1,16 @@
 //! Directory of a profile, private to its owner and used by one process at a time.
 
-use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
+use std::fs::{self, File, TryLockError};
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+
+use crate::platform;
 
 /// File name of the database in a profile's directory.
 pub const DATABASE: &str = "profile.db";
+
+/// File name of the socket of [`crate::net::sharing`].
+pub(crate) const SOCKET: &str = "driver.sock";
 
 /// Name of the profile if none is chosen.
 pub const DEFAULT: &str = "default";
@@ -14,8 +18,8 @@ pub const DEFAULT: &str = "default";
 /// Why a profile cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum ProfileError {
-    /// Neither `XDG_DATA_HOME` nor `HOME` is set, so the user has no data directory.
-    #[error("neither HOME nor XDG_DATA_HOME is set: specify a directory with --data-dir")]
+    /// The user has no data directory.
+    #[error("this user has no home directory: specify a directory with --data-dir")]
     NoHome,
     /// The profile's name is not usable as the name of a directory.
     #[error("`{0}` cannot be a profile: use letters, digits, `-`, `_` and `.`, and do not begin with `.`")]
@@ -38,18 +42,12 @@ pub enum ProfileError {
 /// # Errors
 /// [`ProfileError::Name`] if the name is invalid, [`ProfileError::NoHome`] if the user has no data directory.
 pub fn directory(profile: &str) -> Result<PathBuf, ProfileError> {
-    let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
-    below(profile, variable("XDG_DATA_HOME"), variable("HOME"))
-}
-
-fn below(profile: &str, data: Option<PathBuf>, home: Option<PathBuf>) -> Result<PathBuf, ProfileError> {
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     if profile.is_empty() || profile.len() > 64 || profile.starts_with('.') || !profile.chars().all(fits) {
         return Err(ProfileError::Name(profile.chars().take(64).collect()));
     }
-    // The XDG specification requires that relative paths are ignored.
-    let data = data.filter(|path| path.is_absolute()).or_else(|| home.map(|home| home.join(".local/share")));
-    Ok(data.ok_or(ProfileError::NoHome)?.join("samira").join(profile))
+    // Not the roaming directory of Windows: a device on two machines would look like a stolen token.
+    Ok(dirs::data_local_dir().ok_or(ProfileError::NoHome)?.join("samira").join(profile))
 }
 
 /// Directory of a profile, locked against other processes until this value is dropped or the process ends in any way.
@@ -70,14 +68,7 @@ impl Profile {
             let path = path.to_owned();
             |source| ProfileError::Io { path, source }
         };
-        if let Some(parent) = directory.parent().filter(|parent| !parent.as_os_str().is_empty()) {
-            fs::create_dir_all(parent).map_err(failed(parent))?;
-        }
-        match DirBuilder::new().mode(0o700).create(directory) {
-            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(failed(directory)(error)),
-            _ => {}
-        }
-        restrict_permissions(directory);
+        create_directory(directory).map_err(failed(directory))?;
         let lock_path = directory.join("lock");
         let lock = open_private(&lock_path).map_err(failed(&lock_path))?;
         match lock.try_lock() {
@@ -85,6 +76,8 @@ impl Profile {
             Err(TryLockError::WouldBlock) => return Err(ProfileError::InUse(directory.to_owned())),
             Err(TryLockError::Error(error)) => return Err(failed(&lock_path)(error)),
         }
+        // One that a killed process has left names a port on Windows, which anybody may have taken since.
+        _ = fs::remove_file(directory.join(SOCKET));
         Ok(Self { directory: directory.to_owned(), lock })
     }
 
@@ -95,9 +88,9 @@ impl Profile {
     pub fn database(&self) -> Result<PathBuf, ProfileError> {
         let path = self.directory.join(DATABASE);
         let failed = |source| ProfileError::Io { path: path.clone(), source };
-        let file = open_private(&path).map_err(failed)?;
+        open_private(&path).map_err(failed)?;
         // SQLite gives its write-ahead log the same permissions as this file.
-        file.set_permissions(fs::Permissions::from_mode(0o600)).map_err(failed)?;
+        platform::make_private(&path).map_err(failed)?;
         Ok(path)
     }
 }
@@ -112,38 +105,37 @@ impl Drop for Profile {
 
 /// Opens a file for writing. A missing one is created, accessible to its owner alone.
 fn open_private(path: &Path) -> io::Result<File> {
-    OpenOptions::new().create(true).truncate(false).write(true).mode(0o600).open(path)
+    platform::private_file().create(true).truncate(false).write(true).open(path)
 }
 
-/// Removes group and other permissions from an existing directory if it is empty or holds a profile. Any other
+/// Creates the directory of a profile, or makes an existing one private if it is empty or holds a profile. Any other
 /// directory may be shared, and the profile's files are private anyway.
-fn restrict_permissions(directory: &Path) {
+///
+/// # Errors
+/// It cannot be created.
+pub fn create_directory(directory: &Path) -> io::Result<()> {
+    directory.parent().map_or(Ok(()), fs::create_dir_all)?;
+    platform::create_private_directory(directory)?;
     let is_ours =
         directory.join(DATABASE).exists() || fs::read_dir(directory).is_ok_and(|mut held| held.next().is_none());
-    if let Ok(found) = fs::metadata(directory)
-        && is_ours
-    {
+    if is_ours {
         // A failure is harmless, since the profile's files are private in any case.
-        let _ = fs::set_permissions(directory, fs::Permissions::from_mode(found.permissions().mode() & 0o7700));
+        _ = platform::make_private(directory);
     }
+    Ok(())
 }
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
     use super::*;
 
     #[test]
-    fn profile_directory_follows_xdg() {
-        let path = |text: &str| Some(PathBuf::from(text));
-        let check = |profile, data, home, expected: &str| {
-            assert_eq!(below(profile, data, home).map_err(|error| error.to_string()), Ok(expected.into()));
-        };
-        check("default", None, path("/home/al"), "/home/al/.local/share/samira/default");
-        check("work-2", path("/data"), path("/home/al"), "/data/samira/work-2");
-        check("x", path("relative"), path("/h"), "/h/.local/share/samira/x");
-        assert!(matches!(below("x", None, None), Err(ProfileError::NoHome)));
+    fn profile_name_is_one_path_component() {
+        assert!(directory("work-2").unwrap().ends_with("samira/work-2"));
         for name in ["", ".", "..", ".x", "a/b", "é", &"x".repeat(65)] {
-            assert!(matches!(below(name, None, path("/h")), Err(ProfileError::Name(_))), "{name}");
+            assert!(matches!(directory(name), Err(ProfileError::Name(_))), "{name}");
         }
     }
 

@@ -42,6 +42,8 @@ pub struct Settings {
     pub directory: Option<PathBuf>,
     /// Client link of the cluster. A profile that has been connected does not need it.
     pub link: Option<Link>,
+    /// Whether `link` may replace the pin of an account. False for one that any web page could have opened.
+    pub may_replace_pin: bool,
     /// Codec of the connection, either [`Codec::Samira2`] or [`Codec::Json2`].
     pub codec: Codec,
     /// Allows connections without TLS to other machines. They are open to eavesdropping, and nodes issue no tokens over
@@ -56,10 +58,11 @@ pub struct Settings {
 
 impl Default for Settings {
     fn default() -> Self {
-        let device_name = rustix::system::uname().nodename().to_string_lossy().chars().take(32).collect();
+        let device_name = gethostname::gethostname().to_string_lossy().chars().take(32).collect();
         Self {
             directory: None,
             link: None,
+            may_replace_pin: true,
             codec: Codec::Samira2,
             plaintext_any: false,
             device_name,
@@ -85,7 +88,7 @@ pub enum StartError {
         "{0} is a remote server and cannot be verified without a pin: paste the whole client link that the server printed (samira://HOST:PORT#PIN)"
     )]
     NoPin(Address),
-    /// The profile has an account, and the link has a code but not the pin of that account's cluster.
+    /// The profile has an account, and an untrusted link does not have the pin of that account's cluster.
     #[error(
         "this link is not from the cluster that this profile belongs to, so it was ignored. If you trust it, use another profile (--profile NAME)"
     )]
@@ -145,7 +148,7 @@ impl Driver {
             }
             None => (None, Store::in_memory()?),
         };
-        let (addresses, link_pin) = take_link(&mut store, settings.link, settings.plaintext_any)?;
+        let (addresses, link_pin) = take_link(&mut store, &settings)?;
         let options = Options {
             codec: settings.codec,
             device_name: settings.device_name,
@@ -233,20 +236,17 @@ impl Drop for Driver {
 
 /// Compares a client link with the profile, and stores its pin unless that would replace the pin of an account.
 /// Returns the addresses of the link, and how its pin relates to the profile's.
-fn take_link(
-    store: &mut Store,
-    link: Option<Link>,
-    plaintext_any: bool,
-) -> Result<(Vec<Address>, LinkPin), StartError> {
+fn take_link(store: &mut Store, settings: &Settings) -> Result<(Vec<Address>, LinkPin), StartError> {
     let identity = store.identity().clone();
-    let Some(link) = link else {
+    let Some(link) = settings.link.clone() else {
         return if store.addresses()?.is_empty() { Err(StartError::NoLink) } else { Ok((Vec::new(), LinkPin::Same)) };
     };
     // An old link may linger in a script or a menu. Its key may be compromised, so it never replaces the newer pin.
     let is_old = link.pin.is_some_and(|pin| identity.former_pins.contains(&pin));
     // Anybody can send an invitation or a reset link. A server with a new pin would get the device's token, and it can
     // claim the cluster's id, which is no secret.
-    if link.code.is_some() && identity.device != 0 && link.pin != identity.pin && !is_old {
+    if (link.code.is_some() || !settings.may_replace_pin) && identity.device != 0 && link.pin != identity.pin && !is_old
+    {
         return Err(StartError::ForeignLink);
     }
     if let Some(pin) = link.pin
@@ -262,7 +262,7 @@ fn take_link(
         store.set_identity(&Identity { pin: Some(pin), cluster, ..identity }, addresses)?;
     } else if link.pin.is_none()
         && identity.pin.is_none()
-        && !plaintext_any
+        && !settings.plaintext_any
         && let Some(address) = link.addresses.iter().find(|address| !address.is_loopback())
     {
         return Err(StartError::NoPin(address.clone()));
@@ -271,7 +271,7 @@ fn take_link(
 }
 
 const WAKE: Token = Token(0);
-/// Token of all connections to nodes. There is more than one only during a failover probe.
+/// Token of all connections to nodes. There is more than one only while several are dialled.
 const SOCKETS: Token = Token(1);
 /// First token of [`Sharing`], which owns all tokens above it too.
 const SHARING: Token = Token(2);

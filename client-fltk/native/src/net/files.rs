@@ -1,9 +1,8 @@
 //! Attachments on the local disk: the copies that wait in the outbox, and downloads.
 
 use std::collections::BTreeSet;
-use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
+use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Write};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use client_core::files::{Location, name_to_save};
@@ -15,6 +14,7 @@ use tempfile::NamedTempFile;
 
 use super::http::{BUFFER_BYTES, Request};
 use crate::env::random;
+use crate::platform;
 
 /// The bytes of a profile's unsent attachments, each in a file whose name is its key.
 ///
@@ -36,17 +36,16 @@ impl Outbox {
     /// # Errors
     /// The source is empty or cannot be read, or the copy cannot be written. Nothing is left of it then.
     pub fn add(&self, source: impl Read, progress: impl FnMut(u64)) -> io::Result<Blob> {
-        DirBuilder::new().recursive(true).mode(0o700).create(&self.0)?;
+        platform::create_private_directory(&self.0)?;
         let key = random().max(1);
         let write = || {
-            let mut copy =
-                Hashed::new(OpenOptions::new().write(true).create_new(true).mode(0o600).open(self.path(key))?);
+            let mut copy = Hashed::new(platform::private_file().write(true).create_new(true).open(self.path(key))?);
             copy.append(source, progress).map_err(|(CopyError::Read(error) | CopyError::Write(error))| error)?;
             if copy.bytes == 0 {
                 return Err(io::Error::other("it is empty"));
             }
             copy.writer.sync_all()?;
-            self.0.ancestors().take(2).try_for_each(|directory| File::open(directory)?.sync_all())?;
+            self.0.ancestors().take(2).try_for_each(platform::sync_directory)?;
             Ok(Blob { file: 0, key, size: copy.bytes, digest: copy.digest() })
         };
         write().inspect_err(|_| self.remove(key))
@@ -178,11 +177,7 @@ impl<W: Write> Download<W> {
 /// # Errors
 /// The directory cannot be written.
 pub fn temporary_in(directory: &Path) -> io::Result<NamedTempFile> {
-    tempfile::Builder::new()
-        .prefix("samira-")
-        .suffix(".part")
-        .permissions(Permissions::from_mode(0o666))
-        .tempfile_in(directory)
+    tempfile::Builder::new().prefix("samira-").suffix(".part").make_in(directory, |path| File::create_new(path))
 }
 
 /// Gives a download a safe form of the `name` that its sender chose, and returns its path. No file is replaced.
@@ -194,7 +189,10 @@ pub fn save(mut download: NamedTempFile, name: &str) -> io::Result<PathBuf> {
     for attempt in 1..=u32::MAX {
         let path = download.path().with_file_name(name_to_save(name, attempt));
         download = match download.persist_noclobber(&path) {
-            Ok(_) => return Ok(path),
+            Ok(_) => {
+                platform::mark_as_download(&path);
+                return Ok(path);
+            }
             Err(failed) if failed.error.kind() == ErrorKind::AlreadyExists => failed.file,
             Err(failed) => return Err(failed.error),
         };

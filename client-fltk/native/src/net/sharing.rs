@@ -1,4 +1,4 @@
-//! Lets several programs share one profile over a Unix socket.
+//! Lets several programs share one profile over a local socket.
 //!
 //! One process owns a profile, because a device has one token and one series of sequence numbers. `chat tail` or the
 //! desktop client may own it all day, so other programs attach to the owner's driver instead. The socket is in the
@@ -10,22 +10,18 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, BufRead, BufReader, Read, Write};
-use std::os::unix::fs::PermissionsExt;
-use std::os::unix::net::UnixStream as BlockingStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use client_core::command::{Command, Event, Ticket};
 use client_core::model::Model;
-use mio::net::{UnixListener, UnixStream};
 use mio::{Interest, Registry, Token};
 
 use super::socket::nonblocking;
 use crate::env::Clock;
 use crate::limits::{ATTACHED_BACKLOG_BYTES_MAX, ATTACHED_COMMAND_BYTES_MAX, ATTACHED_MAX};
-
-/// File name of the socket in the profile's directory.
-const SOCKET: &str = "driver.sock";
+use crate::platform::{self, LocalStream, PolledListener, PolledStream};
+use crate::profile::SOCKET;
 
 /// Lowest ticket under which the engine sees a command of an attached program. The owner's tickets are below.
 const FOREIGN: u64 = 1 << 63;
@@ -36,7 +32,7 @@ const TIMEOUT_MIN: Duration = Duration::from_millis(1);
 /// Connection to the driver of the program that owns a profile.
 #[derive(Debug)]
 pub struct Attached {
-    stream: BufReader<BlockingStream>,
+    stream: BufReader<LocalStream>,
     /// Part of an event that had arrived when a wait timed out.
     line: Vec<u8>,
     last_ticket: u64,
@@ -47,7 +43,7 @@ impl Attached {
     /// profile, serves [`ATTACHED_MAX`] programs already, or does not answer within `timeout`.
     #[must_use]
     pub fn connect(directory: &Path, timeout: Duration) -> Option<(Self, Model)> {
-        let stream = BlockingStream::connect(directory.join(SOCKET)).ok()?;
+        let stream = platform::connect(&directory.join(SOCKET)).ok()?;
         stream.set_write_timeout(Some(timeout.max(TIMEOUT_MIN))).ok()?;
         let mut attached = Self { stream: BufReader::new(stream), line: Vec::new(), last_ticket: 0 };
         let Event::Model(mut model) = attached.wait_event(timeout).ok()?? else { return None };
@@ -91,7 +87,9 @@ impl Attached {
 
 /// The owner's side. No call blocks.
 pub(super) struct Sharing {
-    listener: UnixListener,
+    listener: PolledListener,
+    /// First line of every connection.
+    key: String,
     path: PathBuf,
     /// Poller token of the listener. The programs have those above it.
     first: usize,
@@ -101,7 +99,9 @@ pub(super) struct Sharing {
 }
 
 struct Program {
-    stream: UnixStream,
+    stream: PolledStream,
+    /// Whether the key has arrived. Nothing is sent before.
+    is_authenticated: bool,
     incoming: Vec<u8>,
     outgoing: Vec<u8>,
     /// Bound of `outgoing`; `None` until the model was queued.
@@ -119,14 +119,13 @@ impl Sharing {
     /// bytes.
     pub(super) fn open(directory: &Path, registry: &Registry, token: Token) -> io::Result<Self> {
         let path = directory.join(SOCKET);
-        // Only the process that has locked the profile gets here. So an existing socket is left from a process that was
-        // killed.
-        let _ = fs::remove_file(&path);
-        let mut listener = UnixListener::bind(&path)?;
-        fs::set_permissions(&path, fs::Permissions::from_mode(0o600))?;
+        let (listener, key) = platform::listen(&path)?;
+        listener.set_nonblocking(true)?;
+        let mut listener = PolledListener::from_std(listener);
         registry.register(&mut listener, token, Interest::READABLE)?;
         Ok(Self {
             listener,
+            key,
             path,
             first: token.0,
             programs: BTreeMap::new(),
@@ -148,11 +147,17 @@ impl Sharing {
         while let Ok((mut stream, _)) = self.listener.accept() {
             // Without a free token the connection is closed, and the program tries again.
             let free = (self.first + 1..=self.first + ATTACHED_MAX).find(|token| !self.programs.contains_key(token));
+            let free =
+                free.or_else(|| self.programs.iter().find(|(_, it)| !it.is_authenticated).map(|(token, _)| *token));
             if let Some(free) = free
                 && registry.register(&mut stream, Token(free), Interest::READABLE | Interest::WRITABLE).is_ok()
             {
                 let (incoming, outgoing, tickets) = Default::default();
-                self.programs.insert(free, Program { stream, incoming, outgoing, outgoing_bytes_max: None, tickets });
+                self.programs.insert(
+                    free,
+                    Program { stream, is_authenticated: false, incoming, outgoing, outgoing_bytes_max: None, tickets },
+                );
+                self.ready(registry, Token(free));
             }
         }
     }
@@ -167,7 +172,10 @@ impl Sharing {
             }
             for part in buffer[..count].split_inclusive(|&byte| byte == b'\n') {
                 program.incoming.extend_from_slice(part);
-                if part.ends_with(b"\n") {
+                if part.ends_with(b"\n") && !program.is_authenticated {
+                    program.is_authenticated =
+                        (std::mem::take(&mut program.incoming) == self.key.as_bytes()).then_some(true)?;
+                } else if part.ends_with(b"\n") {
                     let (theirs, command) = serde_json::from_slice(&std::mem::take(&mut program.incoming)).ok()?;
                     self.next_ticket += 1;
                     program.tickets.insert(Ticket(self.next_ticket), theirs);
@@ -183,7 +191,7 @@ impl Sharing {
 
     /// Whether a program has attached since the last [`Sharing::flush`].
     pub(super) fn has_new_program(&self) -> bool {
-        self.programs.values().any(|program| program.outgoing_bytes_max.is_none())
+        self.programs.values().any(|program| program.is_authenticated && program.outgoing_bytes_max.is_none())
     }
 
     /// Takes the commands that have arrived since the last call. The caller passes them to the engine.
@@ -214,6 +222,9 @@ impl Sharing {
     /// Queues the `model` for new programs, and writes as much as the sockets take.
     pub(super) fn flush(&mut self, model: impl Fn() -> Event) {
         self.programs.retain(|_, program| {
+            if !program.is_authenticated {
+                return true;
+            }
             if program.outgoing_bytes_max.is_none() {
                 program.queue(&model());
                 program.outgoing_bytes_max = Some(program.outgoing.len() + ATTACHED_BACKLOG_BYTES_MAX);
@@ -254,15 +265,27 @@ mod tests {
     use client_core::model::Delta;
 
     #[test]
+    fn connection_without_the_key_gets_nothing() {
+        let (directory, poll) = (tempfile::tempdir().unwrap(), Poll::new().unwrap());
+        let mut sharing = Sharing::open(directory.path(), poll.registry(), Token(0)).unwrap();
+        let mut other = LocalStream::connect(directory.path().join(SOCKET)).unwrap();
+        sharing.ready(poll.registry(), Token(0));
+        sharing.flush(|| unreachable!());
+        other.write_all(b"guess\n").unwrap();
+        sharing.ready(poll.registry(), Token(1));
+        assert_eq!(other.read(&mut [0]).unwrap(), 0);
+    }
+
+    #[test]
     fn attached_programs_and_their_backlogs_are_bounded() {
         let directory = tempfile::tempdir().unwrap();
         let poll = Poll::new().unwrap();
         let mut sharing = Sharing::open(directory.path(), poll.registry(), Token(0)).unwrap();
-        let connect = |_| BlockingStream::connect(directory.path().join(SOCKET)).unwrap();
+        let connect = |_| platform::connect(&directory.path().join(SOCKET)).unwrap();
         let mut programs: Vec<_> = (0..=ATTACHED_MAX).map(connect).collect();
         sharing.ready(poll.registry(), Token(0));
         sharing.flush(|| Event::Model(Box::default()));
-        assert_eq!(programs[ATTACHED_MAX].read(&mut [0]).unwrap(), 0, "one too many");
+        assert_eq!(programs[ATTACHED_MAX].read(&mut [0]).unwrap_or(0), 0, "one too many");
 
         programs.truncate(1);
         (1..=ATTACHED_MAX).for_each(|token| sharing.ready(poll.registry(), Token(token)));

@@ -91,7 +91,9 @@ impl Socket {
             if let Some(error) = self.stream.take_error()? {
                 return Err(error.into());
             }
-            match self.stream.peer_addr() {
+            // Windows names the peer while it is still connecting.
+            let probe = |_| if cfg!(windows) { nonblocking(|| self.stream.peek(&mut [0])).map(drop) } else { Ok(()) };
+            match self.stream.peer_addr().and_then(probe) {
                 Ok(_) => self.connected = true,
                 Err(error) if error.kind() == io::ErrorKind::NotConnected => return Ok(false),
                 Err(error) => return Err(error.into()),

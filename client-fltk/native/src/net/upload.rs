@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, Write as _};
-use std::os::unix::fs::FileExt as _;
+use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
@@ -86,12 +85,13 @@ impl Uploads {
 
 /// Sends the file at `path`. An error is one of reading it.
 fn send(put: &Put, path: &Path, reports: &SyncSender<Report>, waker: &Waker) -> io::Result<PutEnded> {
-    let (file, mut buffer) = (File::open(path)?, vec![0; BUFFER_BYTES]);
+    let (mut file, mut buffer) = (File::open(path)?, vec![0; BUFFER_BYTES]);
+    file.seek(SeekFrom::Start(put.offset))?;
     let Ok(mut request) = Request::put(put) else { return Ok(PutEnded::Interrupted) };
     let mut reported = Clock::start();
     for position in (put.offset..put.end).step_by(BUFFER_BYTES) {
         let bytes = &mut buffer[..(put.end - position).min(BUFFER_BYTES as u64) as usize];
-        file.read_exact_at(bytes, position)?;
+        file.read_exact(bytes)?;
         if request.stream.write_all(bytes).is_err() {
             return Ok(PutEnded::Interrupted);
         }
