@@ -4,13 +4,21 @@
 //! widgets. This file parses the command line and runs the event loop: driver events and user actions become messages,
 //! messages update the state and return commands, and then the views are synced. `frames` measures how
 //! long that takes. `transfers` does the slow work for attachments.
-#![forbid(unsafe_code)]
+//!
+//! The rest belongs to the desktop: `instance`, `tray`, `notify`, `discovery` and `preferences`. They reach the loop
+//! through `signal`, and `platform` has what differs between systems.
+#![windows_subsystem = "windows"]
 
+mod discovery;
 mod frames;
+mod instance;
 mod look;
 mod notify;
-mod system_theme;
+mod platform;
+mod preferences;
+mod signal;
 mod transfers;
+mod tray;
 mod view;
 
 use std::cell::{Cell, RefCell};
@@ -20,11 +28,12 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::sync::Once;
+use std::thread;
 use std::time::Duration;
 
 use clap::Parser;
-use client_core::app::notifications::Preferences;
-use client_core::app::{App, Cmd, Msg, Purpose, Theme, files, update};
+use client_core::app::route::Route;
+use client_core::app::{App, Cmd, Msg, Page, Purpose, Theme, files, notifications, strings, update};
 use client_core::command::{Event, Failure, Ticket};
 use client_core::link::Link;
 use client_native::env::Clock;
@@ -33,8 +42,12 @@ use client_native::options::Options;
 use fltk::prelude::*;
 
 use frames::Frames;
+use preferences::Preferences;
+use signal::Signal;
 use transfers::Transfers;
+use tray::Tray;
 use view::Ui;
+use view::file_dialog::FileDialog;
 use view::shell::Shell;
 
 /// Desktop client for a Samira cluster
@@ -45,9 +58,12 @@ struct Cli {
     link: Option<Link>,
     #[command(flatten)]
     options: Options,
-    /// UI scale factor, such as 1.0 or 2.0. Ctrl+plus and Ctrl+minus change it
+    /// Text size for this start, such as 1.5. Settings has it too
     #[arg(long, value_name = "F", value_parser = scale)]
     scale: Option<f32>,
+    /// Start in the tray, if "Keep running when closed" is on
+    #[arg(long)]
+    background: bool,
     /// Measure frame times, and write them to this file on exit
     #[arg(long, hide = true, value_name = "FILE")]
     frames: Option<PathBuf>,
@@ -64,21 +80,30 @@ fn main() -> ExitCode {
     client_native::platform::disable_core_dumps();
     // The default hook prints the panic's message, which can quote the text of a chat message.
     std::panic::set_hook(Box::new(|panic| panic.location().iter().for_each(|at| eprintln!("error: panicked at {at}"))));
+    platform::init_process();
     let cli = Cli::parse();
     let settings = match cli.options.into_settings() {
-        Ok(settings) => Settings { shares_profile: true, link: cli.link.or(settings.link), ..settings },
+        Ok(settings) => Settings {
+            shares_profile: true,
+            may_replace_pin: cli.link.is_none(),
+            link: cli.link.or(settings.link),
+            ..settings
+        },
         Err(error) => {
             eprintln!("error: {error}");
             return ExitCode::from(2);
         }
     };
     let frames = if cli.frames.is_some() { Frames::measured() } else { Frames::default() };
-    let mut program = Program::new(settings, frames.clone());
-    program.connect();
-    if let Some(scale) = cli.scale {
-        program.set_scale(scale);
+    let profile = settings.directory.clone().expect("the options name a directory");
+    // After an error, the driver says what is wrong with the profile.
+    let lock = instance::claim(&profile, settings.link.as_ref());
+    if let Ok(None) = lock {
+        return ExitCode::SUCCESS;
     }
-    program.run();
+    let preferences = Preferences::load(&profile, cli.scale);
+    let is_hidden = cli.background && preferences.keeps_running;
+    Program::new(settings, profile, preferences, frames.clone()).run(is_hidden);
     if let (Some(path), Some(report)) = (cli.frames, frames.report())
         && let Err(error) = std::fs::write(&path, report)
     {
@@ -101,9 +126,23 @@ const EVENTS_PER_TURN: usize = 64;
 /// Rounds in one turn in which views may ask for missing data. Each request is then under way, so few are needed.
 const ROUNDS_MAX: usize = 8;
 
+/// Longest interval between searches of the local network, while the first page is shown.
+const BROWSE_INTERVAL: Duration = Duration::from_secs(3);
+
+/// Seconds from a change of the preferences until they are saved, so that a drag of the window writes them rarely.
+const SAVE_DELAY_S: f64 = 0.5;
+
+/// A file dialog that is open.
+struct Choice {
+    dialog: FileDialog,
+    is_avatar: bool,
+    /// Where the user has asked for it.
+    route: Route,
+}
+
 /// Window, state and driver, with the loop that connects them.
 struct Program {
-    fltk: fltk::app::App,
+    profile: PathBuf,
     app: Rc<RefCell<App>>,
     posted: Rc<RefCell<VecDeque<Msg>>>,
     shell: Shell,
@@ -120,20 +159,27 @@ struct Program {
     frames: Frames,
     notifier: notify::Notifier,
     transfers: Transfers,
+    tray: Option<Tray>,
+    choice: Option<Choice>,
+    /// The preferences on disk; `None` while a timer is going to save newer ones.
+    saved: Rc<RefCell<Option<Preferences>>>,
+    is_browsing: bool,
+    has_quit: bool,
 }
 
 impl Program {
-    fn new(settings: Settings, frames: Frames) -> Self {
-        let fltk = fltk::app::App::default();
+    fn new(settings: Settings, profile: PathBuf, preferences: Preferences, frames: Frames) -> Self {
+        fltk::app::App::default();
+        platform::init_desktop();
         let app = Rc::new(RefCell::new(App::default()));
         let posted = Rc::new(RefCell::new(VecDeque::new()));
         let transfers = Transfers::new(settings.directory.as_deref(), fltk::app::awake);
-        let ui = Ui::new(Rc::clone(&app), Rc::clone(&posted), transfers.reporter.clone());
+        let ui = Ui::new(Rc::clone(&app), Rc::clone(&posted), transfers.reporter.clone(), preferences.clone());
         let shell = Shell::new(&ui, "Samira", frames.clone());
         let (driver, purposes, clock) = (None, HashMap::new(), Clock::start());
         let (for_views, tick_at) = (Vec::new(), Rc::default());
         let program = Self {
-            fltk,
+            profile,
             app,
             posted,
             shell,
@@ -145,12 +191,17 @@ impl Program {
             clock,
             tick_at,
             frames,
-            notifier: notify::Notifier::new(fltk::app::awake),
+            notifier: notify::Notifier::default(),
             transfers,
+            tray: None,
+            choice: None,
+            saved: Rc::new(Some(preferences).into()),
+            is_browsing: false,
+            has_quit: false,
         };
-        let saved = |name| std::fs::read_to_string(program.setting_path(name)?).ok();
+        let saved = |name| std::fs::read_to_string(program.profile.join(name)).ok();
         program.app.borrow_mut().settings.notifications =
-            Preferences::from_words(&saved(NOTIFICATIONS).unwrap_or_default());
+            notifications::Preferences::from_words(&saved(NOTIFICATIONS).unwrap_or_default());
         if let Some(kept) = saved(THEME) {
             program.app.borrow_mut().settings.theme = Theme::named(&kept);
         }
@@ -161,23 +212,14 @@ impl Program {
         program
     }
 
-    fn set_scale(&mut self, scale: f32) {
-        for screen in 0..fltk::app::screen_count() {
-            fltk::app::set_screen_scale(screen, scale);
-        }
-    }
-
-    /// Path of the file in the profile's directory that holds a setting of this device.
-    fn setting_path(&self, name: &str) -> Option<PathBuf> {
-        self.settings.directory.as_ref().map(|directory| directory.join(name))
-    }
-
     /// Starts the driver with the present settings.
     fn connect(&mut self) {
         // Only one driver can use the profile, so the old one ends first.
         let had_driver = self.driver.take().is_some();
         self.purposes.clear();
-        let why = match Driver::start(self.settings.clone(), fltk::app::awake) {
+        let started = Driver::start(self.settings.clone(), fltk::app::awake);
+        let was_typed = std::mem::replace(&mut self.settings.may_replace_pin, true);
+        let why = match started {
             Ok(driver) => {
                 // A window that appeared before the model would show the wrong page, and drop the first keys.
                 let model = driver.wait_event(MODEL_TIMEOUT);
@@ -197,7 +239,7 @@ impl Program {
             Err(error) if self.settings.link.is_some() && (had_driver || matches!(error, StartError::ForeignLink)) => {
                 self.settings.link = self.last_link.take();
                 self.connect();
-                if had_driver {
+                if had_driver && was_typed {
                     self.handle(Msg::ChangeServer);
                 }
                 return self.handle(Msg::LinkRefused(error.to_string()));
@@ -207,22 +249,132 @@ impl Program {
         self.posted.borrow_mut().push_back(Msg::NotStarted(why));
     }
 
-    fn run(mut self) {
+    /// Opens the conversation that was open last, and keeps a notice about a link.
+    fn reopen(&mut self) {
+        let (open, app) = (self.shell.ui.preferences.borrow().open, self.app.borrow());
+        let open = open.filter(|(user, id)| {
+            app.page() == Page::Main && *user == app.model.me() && app.model.conversations.contains_key(id)
+        });
+        let notice = app.notice.clone();
+        drop(app);
+        open.map(|(_, id)| Msg::Open(id)).into_iter().chain(notice.map(Msg::Notice)).for_each(|msg| self.handle(msg));
+    }
+
+    fn run(mut self, is_hidden: bool) {
+        self.connect();
+        self.reopen();
+        self.posted.borrow_mut().push_back(Msg::Tick);
+        if !is_hidden {
+            self.shell.raise();
+        }
         self.turn();
-        let (fltk, ui, frames) = (self.fltk, self.shell.ui.clone(), self.frames.clone());
+        self.tray = Tray::new();
+        fltk::app::awake();
+        let (ui, frames) = (self.shell.ui.clone(), self.frames.clone());
         let program = Rc::new(RefCell::new(self));
         let weak = Rc::downgrade(&program);
-        // A dialog handles events during a turn, which is then not begun again.
+        // FLTK may handle events during a turn, which is then not begun again.
         ui.on_flush(move || _ = weak.upgrade().map(|program| program.try_borrow_mut().map(|mut it| it.turn())));
         // FLTK handles events and drawing itself. Only the turn that follows is measured here.
-        while fltk.wait() {
+        while !program.borrow().has_quit {
+            _ = fltk::app::wait_for(1e20);
             let mut program = program.borrow_mut();
+            std::iter::from_fn(signal::poll).for_each(|signal| program.handle_signal(signal));
+            program.poll_choice();
             frames.measure(frames::TURN, || program.turn());
             program.shell.update_accessibility();
         }
         // Takes actions from the moment before the window was closed.
         program.borrow_mut().take_posted();
         program.borrow_mut().handle(Msg::Left);
+        _ = ui.preferences.borrow().save();
+        program.borrow_mut().shell.close();
+    }
+
+    fn handle_signal(&mut self, signal: Signal) {
+        match signal {
+            Signal::Raise(link) => {
+                if let Some(link) = link {
+                    self.settings.may_replace_pin = false;
+                    self.handle(Msg::Connect(link.to_string()));
+                    self.reopen();
+                }
+                self.shell.raise();
+            }
+            Signal::Open(id) => {
+                // A notification may outlive its conversation.
+                if self.app.borrow().model.conversations.contains_key(&id) {
+                    self.handle(Msg::Open(id));
+                }
+                self.shell.raise();
+            }
+            Signal::Close if self.shell.ui.preferences.borrow().keeps_running => self.shell.close(),
+            Signal::Close | Signal::Quit => self.has_quit = true,
+            Signal::Found(clusters) => {
+                self.shell.ui.clusters.replace(clusters);
+                self.is_browsing = false;
+            }
+        }
+        self.posted.borrow_mut().push_back(Msg::Tick);
+    }
+
+    /// Opens the file dialog, unless it is open.
+    fn choose(&mut self, title: &'static str, is_avatar: bool) {
+        let (route, parent) = (Route::of(&self.app.borrow()), self.shell.window().os_id());
+        self.choice.get_or_insert_with(|| Choice {
+            dialog: FileDialog::open(title, !is_avatar, parent),
+            is_avatar,
+            route,
+        });
+    }
+
+    /// Uses the chosen files where they were asked for, although the user may have moved on.
+    fn poll_choice(&mut self) -> Option<()> {
+        let mut paths = self.choice.as_mut()?.dialog.poll()?;
+        let Choice { is_avatar, route, .. } = self.choice.take().filter(|_| !paths.is_empty())?;
+        self.handle(Msg::Navigate(Box::new(route.clone())));
+        let now = Route::of(&self.app.borrow());
+        ((now.place, now.screens) == (route.place, route.screens)).then(|| match is_avatar {
+            true => self.transfers.prepare_avatar(paths.remove(0)),
+            false => paths.into_iter().for_each(|path| self.transfers.reporter.offer(path)),
+        })
+    }
+
+    /// Updates what is outside the window from the state.
+    fn sync_desktop(&mut self) {
+        let app = self.app.borrow();
+        self.tray.iter_mut().for_each(|tray| tray.set_unread(notifications::unread_total(&app)));
+        if app.settings.theme == Theme::System {
+            static WATCH: Once = Once::new();
+            let reporter = self.transfers.reporter.clone();
+            WATCH.call_once(|| {
+                _ = thread::spawn(move || platform::watch_theme(|theme| reporter.post(Msg::SystemTheme(theme))))
+            });
+        }
+        // A profile with an account must not be led to another pin.
+        if app.page() != Page::Server
+            || app.model.account.is_some()
+            || app.server.as_ref().is_some_and(|error| !error.is_empty())
+        {
+            self.shell.ui.clusters.take();
+        } else if !std::mem::replace(&mut self.is_browsing, true) {
+            let pause = self.clock.elapsed().min(BROWSE_INTERVAL);
+            thread::spawn(move || {
+                thread::sleep(pause);
+                signal::send(Signal::Found(discovery::browse().unwrap_or_default()));
+            });
+        }
+    }
+
+    fn save_preferences(&self) {
+        let (app, preferences) = (self.app.borrow(), Rc::clone(&self.shell.ui.preferences));
+        preferences.borrow_mut().open = app.chat.as_ref().map(|chat| (app.model.me(), chat.id));
+        if self.saved.borrow_mut().take_if(|saved| *saved != *preferences.borrow()).is_some() {
+            let saved = Rc::clone(&self.saved);
+            fltk::app::add_timeout3(SAVE_DELAY_S, move |_| {
+                _ = saved.borrow_mut().insert(preferences.borrow().clone()).save()
+            });
+        }
     }
 
     /// Handles everything that has happened, and updates the window once.
@@ -237,33 +389,32 @@ impl Program {
             // There may be more events than one turn takes.
             fltk::app::awake();
         }
-        // A notification may outlive its conversation.
-        if let Some(id) = self.notifier.poll_click().filter(|id| self.app.borrow().model.conversations.contains_key(id))
-        {
-            self.posted.borrow_mut().push_back(Msg::Open(id));
-            self.shell.window().clone().show();
-        }
-        if self.app.borrow().settings.theme == Theme::System {
-            static WATCH: Once = Once::new();
-            let reporter = self.transfers.reporter.clone();
-            WATCH.call_once(|| {
-                _ = std::thread::spawn(move || system_theme::watch(|theme| reporter.post(Msg::SystemTheme(theme))))
-            });
-        }
-        if self.app.borrow().page() != client_core::app::Page::Main {
+        if self.app.borrow().page() != Page::Main {
             self.transfers.forget();
         }
         self.posted
             .borrow_mut()
             .extend(look::avatars::take_missing().into_iter().map(|id| files::Input::NeedAvatar(id).into()));
         changed |= self.take_posted();
-        if !changed && self.shell.window().shown() {
+        if !changed {
             return;
         }
-        let has_focus = fltk::app::focus().is_some();
+        let has_focus = self.shell.is_open() && fltk::app::focus().is_some_and(|it| it.inside(self.shell.window()));
         if self.app.borrow().has_focus != has_focus {
             self.handle(Msg::Focus(has_focus));
         }
+        self.sync_desktop();
+        if self.shell.is_open() {
+            self.sync_views();
+        } else {
+            // The others wait, because FLTK shows the window of a widget that gets focus.
+            self.for_views.retain(|cmd| !matches!(cmd, Cmd::Attention(_)));
+        }
+        self.save_preferences();
+        self.set_tick();
+    }
+
+    fn sync_views(&mut self) {
         let for_views = std::mem::take(&mut self.for_views);
         if !for_views.is_empty() {
             // The views for these commands must exist first.
@@ -285,7 +436,6 @@ impl Program {
         if !self.posted.borrow().is_empty() {
             fltk::app::awake();
         }
-        self.set_tick();
     }
 
     /// Handles the messages that views and transfers have posted. Returns whether there were any.
@@ -342,11 +492,13 @@ impl Program {
                 }
                 Cmd::Copy(text) => look::toolkit::copy(&text),
                 Cmd::OpenUrl(address) => open_url(address.as_ref()),
+                Cmd::Files(files::Action::Choose) => self.choose(strings::ATTACH, false),
+                Cmd::Files(files::Action::ChooseAvatar) => self.choose(strings::CHOOSE_PICTURE_ITEM, true),
                 Cmd::Files(action) => self.transfers.perform(action, fltk::app::screen_scale(0)),
                 // Losing the choice of colours is no reason for an error. The next start is dark then.
-                Cmd::SaveTheme(theme) => drop(self.setting_path(THEME).map(|path| std::fs::write(path, theme.name()))),
+                Cmd::SaveTheme(theme) => _ = std::fs::write(self.profile.join(THEME), theme.name()),
                 Cmd::SaveNotifications(chosen) => {
-                    drop(self.setting_path(NOTIFICATIONS).map(|path| std::fs::write(path, chosen.to_words())))
+                    _ = std::fs::write(self.profile.join(NOTIFICATIONS), chosen.to_words())
                 }
                 Cmd::Notify(notification) => self.notifier.set(notification.conversation, Some(notification)),
                 Cmd::Withdraw(conversation) => self.notifier.set(conversation, None),
@@ -381,9 +533,5 @@ impl Program {
 /// Opens a URL with the desktop's own program. Callers pass only addresses that were found in a message and begin with
 /// http, the directory of downloads, and files that `transfers` has checked.
 fn open_url(address: &OsStr) {
-    let opened = std::process::Command::new("xdg-open").arg(address).spawn();
-    if let Ok(mut child) = opened {
-        // Waiting for the process keeps it from staying behind as a zombie.
-        std::thread::spawn(move || child.wait());
-    }
+    _ = open::that_detached(address);
 }

@@ -3,11 +3,8 @@
 //! FLTK's own decoders are written in C, and never see a file.
 
 use std::collections::HashMap;
-use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{self, Read as _, Write};
-use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -27,13 +24,14 @@ use client_native::previews::Previews;
 use image::RgbImage;
 use tempfile::{NamedTempFile, TempDir};
 
+use crate::look::avatars;
 use crate::look::images::Images;
-use crate::look::{avatars, toolkit};
+use crate::platform;
 
 /// Interval between two reports of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Longest wait for the owner of the clipboard.
+/// Longest wait for the owner of the clipboard. If that is this program, nobody answers meanwhile.
 const CLIPBOARD_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// See [`Ended::Interrupted`].
@@ -88,16 +86,26 @@ impl Reporter {
         self.send(Report::Msg(Box::new(msg.into())));
     }
 
-    fn offer(&self, path: PathBuf) {
+    pub(crate) fn offer(&self, path: PathBuf) {
         let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         self.send(Report::Offered(name, Source::Path(path)));
     }
 
-    /// Attaches the files in a text that was dropped or pasted, and returns whether it lists any.
-    pub(crate) fn offer_listed(&self, text: &str, is_dropped: bool) -> bool {
-        // A path that was copied as text, perhaps from a message, must not attach that file.
-        let paths = listed_paths(text).filter(|_| is_dropped || clipboard_has_files()).unwrap_or_default();
+    /// Attaches the files in a text that was dropped, and returns whether it lists any.
+    pub(crate) fn offer_dropped(&self, text: &str) -> bool {
+        let paths = listed_paths(text).unwrap_or_default();
         paths.iter().for_each(|path| self.offer(path.clone()));
+        !paths.is_empty()
+    }
+
+    /// Attaches the files that a file manager has copied, and returns whether there are any. A path that was copied as
+    /// text, perhaps from a message, does not count.
+    pub(crate) fn offer_copied_files(&self) -> bool {
+        let (sender, answer) = channel();
+        thread::spawn(move || sender.send(arboard::Clipboard::new().and_then(|mut it| it.get().file_list())));
+        let paths = Vec::from_iter(answer.recv_timeout(CLIPBOARD_TIMEOUT).into_iter().flatten().flatten());
+        // arboard leaves the carriage return of a URI list.
+        paths.iter().for_each(|path| self.offer(path.to_string_lossy().trim_end_matches('\r').into()));
         !paths.is_empty()
     }
 
@@ -106,6 +114,10 @@ impl Reporter {
         let reporter = self.clone();
         // The owner of the clipboard may be this program, whose main thread has to answer.
         thread::spawn(move || {
+            // On Windows, copied files come without a text, and so cause no paste event.
+            if cfg!(windows) && reporter.offer_copied_files() {
+                return None;
+            }
             let mut clipboard = arboard::Clipboard::new().ok()?;
             // The picture first: some programs cannot send a long text to this thread and to FLTK at once.
             let pasted = clipboard.get_image().ok().filter(|_| clipboard.get_text().is_err())?;
@@ -118,21 +130,11 @@ impl Reporter {
     }
 }
 
-/// The files that a text lists, as URIs (RFC 2483) or as paths.
+/// The files that a text lists.
 fn listed_paths(text: &str) -> Option<Vec<PathBuf>> {
-    let path = |line: &str| match line.strip_prefix("file://") {
-        Some(uri) => PathBuf::from(OsStr::from_bytes(&Vec::from_iter(percent_encoding::percent_decode_str(uri)))),
-        None => PathBuf::from(line),
-    };
-    text.lines().map(|line| Some(path(line)).filter(|path| path.is_absolute() && path.exists())).collect()
-}
-
-/// Whether a file manager owns the clipboard. If this program does, nobody answers while it waits.
-fn clipboard_has_files() -> bool {
-    let (sender, answer) = channel();
-    let files = || arboard::Clipboard::new()?.get().file_list();
-    thread::spawn(move || sender.send(files().is_ok_and(|files| !files.is_empty())));
-    answer.recv_timeout(CLIPBOARD_TIMEOUT).unwrap_or(false)
+    text.lines()
+        .map(|line| Some(platform::dropped_path(line)).filter(|path| path.is_absolute() && path.exists()))
+        .collect()
 }
 
 /// Destination of a download. It fails once the download is cancelled.
@@ -240,11 +242,21 @@ impl Transfers {
         });
     }
 
+    /// Crops a file for the picture of a person or a room.
+    pub(crate) fn prepare_avatar(&self, path: PathBuf) {
+        let reporter = self.reporter.clone();
+        let crop = move || {
+            fs::metadata(&path).ok().filter(|it| it.is_file() && it.len() <= PICTURE_BYTES_MAX)?;
+            Picture::parse(&fs::read(path).ok()?, PICTURE_PIXELS_MAX)?.avatar()
+        };
+        _ = self.preparations.send(Box::new(move || reporter.post(Msg::Panel(panel::Input::Picture(crop())))));
+    }
+
     /// Carries out an action. `scale` is that of the screen.
     pub(crate) fn perform(&mut self, action: Action, scale: f32) {
         let (reporter, outbox) = (self.reporter.clone(), self.outbox.clone());
         match action {
-            Action::Choose => toolkit::choose_files(strings::ATTACH).into_iter().for_each(|path| reporter.offer(path)),
+            Action::Choose | Action::ChooseAvatar => unreachable!("the event loop shows the dialog"),
             Action::Prepare(id, name) => {
                 let source = self.sources.remove(&id);
                 let _ = self.preparations.send(Box::new(move || {
@@ -258,15 +270,6 @@ impl Transfers {
                 outbox.inspect(|outbox| outbox.remove(key));
             }
             Action::Keep(source, text) => _ = self.sources.insert(source, Source::Bytes(text.0.into_bytes())),
-            Action::ChooseAvatar => {
-                let Some(path) = toolkit::choose_files(strings::CHOOSE_PICTURE_ITEM).pop() else { return };
-                let crop = move || {
-                    fs::metadata(&path).ok().filter(|it| it.is_file() && it.len() <= PICTURE_BYTES_MAX)?;
-                    Picture::parse(&fs::read(path).ok()?, PICTURE_PIXELS_MAX)?.avatar()
-                };
-                let _ =
-                    self.preparations.send(Box::new(move || reporter.post(Msg::Panel(panel::Input::Picture(crop())))));
-            }
             Action::Decode(job, bytes) => self.run(job, move |job, _| finish(job, Destination::Memory(bytes), scale)),
             Action::Download(job, None) => {
                 let cache = self.previews.clone();
@@ -283,7 +286,9 @@ impl Transfers {
             Action::Download(job, Some(from)) => {
                 if job.purpose == Use::Open && !self.running.contains_key(&job.serial) {
                     self.opened.truncate(OPENED_MAX - 1);
-                    match tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o700)).tempdir() {
+                    match tempfile::tempdir()
+                        .and_then(|it| client_native::platform::make_private(it.path()).map(|()| it))
+                    {
                         Ok(directory) => self.opened.insert(0, directory),
                         Err(error) => return reporter.post(Input::Ended(job.serial, not_saved(error))),
                     }
@@ -337,12 +342,12 @@ fn prepare(outbox: &Outbox, source: Source, name: &str) -> io::Result<Box<Prepar
 
 /// The user's directory for downloads, or else the home directory.
 fn downloads() -> PathBuf {
-    let output = std::process::Command::new("xdg-user-dir").arg("DOWNLOAD").output();
-    let named = output.ok().map(|output| PathBuf::from(OsStr::from_bytes(output.stdout.trim_ascii_end())));
-    let home = std::env::home_dir().unwrap_or_default();
-    // `xdg-user-dir` prints the home directory if none is configured.
-    let named = named.filter(|named| *named != home);
-    named.into_iter().chain([home.join("Downloads")]).find(|directory| directory.is_dir()).unwrap_or(home)
+    let home = dirs::home_dir().unwrap_or_default();
+    dirs::download_dir()
+        .into_iter()
+        .chain([home.join("Downloads")])
+        .find(|directory| directory.is_dir())
+        .unwrap_or(home)
 }
 
 fn not_saved(error: io::Error) -> Ended {

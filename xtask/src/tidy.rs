@@ -21,7 +21,15 @@ struct Owned {
 }
 
 const OWNED: &[Owned] = &[
-    Owned { name: "mio", owners: &["node/src/transport", "node/src/bridge.rs", "client-fltk/native/src/net"] },
+    Owned {
+        name: "mio",
+        owners: &[
+            "node/src/transport",
+            "node/src/bridge.rs",
+            "client-fltk/native/src/net",
+            "client-fltk/native/src/platform",
+        ],
+    },
     Owned { name: "tonic", owners: &["node/src/grpc", "proto/src"] },
     Owned {
         name: "quinn",
@@ -51,10 +59,10 @@ const OWNED: &[Owned] = &[
     Owned { name: "axum", owners: &["node/src/http"] },
     Owned { name: "tokio_tungstenite", owners: &["node/src/http/websocket.rs"] },
     Owned { name: "openraft", owners: &["node/consensus/src/raft"] },
-    Owned { name: "fltk", owners: &["client-fltk/src/view", "client-fltk/src/look", "client-fltk/src/main.rs"] },
-    Owned { name: "accesskit", owners: &["client-fltk/src/view"] },
-    Owned { name: "accesskit_unix", owners: &["client-fltk/src/view/accessibility.rs"] },
-    Owned { name: "notify_rust", owners: &["client-fltk/src/notify.rs"] },
+    Owned { name: "fltk", owners: &["client-fltk/src"] },
+    Owned { name: "accesskit", owners: &["client-fltk/src/view", "client-fltk/src/platform"] },
+    Owned { name: "accesskit_unix", owners: &["client-fltk/src/platform"] },
+    Owned { name: "notify_rust", owners: &["client-fltk/src/platform"] },
     Owned { name: "linkify", owners: &["client-fltk/core/src/format"] },
     Owned { name: "rusqlite", owners: &["node/storage", "client-fltk/native/src/store"] },
 ];

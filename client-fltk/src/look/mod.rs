@@ -3,6 +3,7 @@
 
 pub(crate) mod avatars;
 pub(crate) mod images;
+pub(crate) mod logo;
 pub(crate) mod paint;
 pub(crate) mod palette;
 pub(crate) mod sizes;

@@ -1,14 +1,19 @@
 //! Draws shapes and text on FLTK's current surface.
 
+use std::cell::RefCell;
+use std::collections::HashMap;
+
 use client_core::app::Avatar;
 use client_core::app::strings::{initial, name_and_tag};
 use client_core::format::{SpanKind, Style};
+use client_core::icon::Icon;
 use client_core::layout::{fitted, fitted_name, lay_out};
 use client_core::model::Delivery;
 use client_core::sanitize::{is_rtl, with_ltr_username};
 use fltk::draw;
 use fltk::enums::{Color, Font};
-use fltk::prelude::WidgetExt;
+use fltk::image::SvgImage;
+use fltk::prelude::*;
 
 use super::palette::{QR_DARK, QR_LIGHT};
 use super::{Palette, Rgb, avatars, sizes, toolkit};
@@ -111,9 +116,22 @@ pub(crate) fn rounded_line(rect: Rect, radius: i32, width: i32, rgb: Rgb) {
     draw::set_line_style(draw::LineStyle::Solid, 0);
 }
 
+/// Draws a rounded rectangle with an edge of one pixel.
+pub(crate) fn boxed(rect: Rect, radius: i32, ground: Rgb, edge: Rgb) {
+    rounded(rect, radius, edge);
+    rounded(rect.inset(1), radius - 1, ground);
+}
+
+/// Highlights a part of a line. `letters` draws the whole line in a colour, so that joined letters keep their shapes.
+pub(crate) fn selected(part: Rect, palette: &Palette, letters: impl Fn(Rgb)) {
+    draw::push_clip(part.x, part.y, part.w, part.h);
+    fill(part, palette.accent_fill);
+    letters(palette.on_fill);
+    draw::pop_clip();
+}
+
 pub(crate) fn circle(x: i32, y: i32, diameter: i32, rgb: Rgb) {
-    color(rgb);
-    draw::draw_pie(x, y, diameter, diameter, 0.0, 360.0);
+    svg(None, (x, y), diameter, rgb);
 }
 
 pub(crate) fn horizontal(x: i32, y: i32, w: i32, rgb: Rgb) {
@@ -251,13 +269,7 @@ pub(crate) fn picture(picture: &Avatar, (x, y): (i32, i32), ground: Option<Rgb>,
             let rect = Rect::new(x, y, sizes::AVATAR, sizes::AVATAR);
             let rgb = if *is_inactive { palette.avatar_gone } else { palette.avatar(name) };
             rounded(rect, 10, rgb);
-            if *is_public {
-                return centered("#", rect, Face { bold: true, size: 18 }, palette.on_fill);
-            }
-            // A padlock: the shackle, its hole, and the body.
-            rounded(Rect::new(x + 13, y + 9, 10, 14), 5, palette.on_fill);
-            rounded(Rect::new(x + 15, y + 11, 6, 10), 3, rgb);
-            rounded(Rect::new(x + 11, y + 16, 14, 10), 2, palette.on_fill);
+            icon(if *is_public { Icon::Hash } else { Icon::Lock }, rect, 20, palette.on_fill);
         }
     }
 }
@@ -276,27 +288,6 @@ pub(crate) fn portrait(avatar: &Avatar, (x, y): (i32, i32), palette: &Palette) {
     }
 }
 
-/// Draws a smiling face in the middle of `rect`.
-pub(crate) fn smile(rect: Rect, rgb: Rgb) {
-    let (x, y) = (rect.x + rect.w / 2 - 9, rect.y + rect.h / 2 - 9);
-    color(rgb);
-    draw::set_line_style(draw::LineStyle::Solid | draw::LineStyle::CapRound, 2);
-    draw::draw_arc(x, y, 19, 19, 0.0, 360.0);
-    draw::draw_arc(x + 4, y + 4, 11, 11, 215.0, 325.0);
-    draw::set_line_style(draw::LineStyle::Solid, 0);
-    [5, 11].into_iter().for_each(|left| circle(x + left, y + 6, 3, rgb));
-}
-
-/// Draws an arrow that turns back, in the middle of `rect`.
-pub(crate) fn reply_arrow(rect: Rect, rgb: Rgb) {
-    let (x, y) = (rect.x + rect.w / 2 - 8, rect.y + rect.h / 2 - 1);
-    color(rgb);
-    draw::set_line_style(draw::LineStyle::Solid | draw::LineStyle::CapRound, 2);
-    [(5, -5), (5, 5), (9, 0)].into_iter().for_each(|(dx, dy)| draw::draw_line(x, y, x + dx, y + dy));
-    draw::draw_arc(x + 2, y, 15, 15, 0.0, 90.0);
-    draw::set_line_style(draw::LineStyle::Solid, 0);
-}
-
 /// Draws a count on a badge that ends at `right`, in these colours. Returns the left edge of the badge.
 pub(crate) fn badge((ground, text): (Rgb, Rgb), count: &str, right: i32, y: i32) -> i32 {
     let shown = if count.len() > 4 { "9999+" } else { count };
@@ -310,72 +301,39 @@ pub(crate) fn badge((ground, text): (Rgb, Rgb), count: &str, right: i32, y: i32)
 /// Width of the icon that [`delivery`] draws.
 pub(crate) const DELIVERY_WIDTH: i32 = 16;
 
-/// Draws the delivery status icon: a clock, one check, or two checks.
-pub(crate) fn delivery(delivery: Delivery, x: i32, middle: i32, rgb: Rgb) {
-    color(rgb);
-    match delivery {
-        Delivery::Queued => {
-            draw::set_line_style(draw::LineStyle::Solid, 1);
-            draw::draw_arc(x + 1, middle - 5, 11, 11, 0.0, 360.0);
-            draw::draw_line(x + 6, middle - 3, x + 6, middle);
-            draw::draw_line(x + 6, middle, x + 9, middle);
-        }
-        Delivery::Stored => check(x + 1, middle),
-        Delivery::Delivered | Delivery::Read => {
-            check(x - 1, middle);
-            check(x + 4, middle);
-        }
-    }
-    draw::set_line_style(draw::LineStyle::Solid, 0);
+/// Draws the delivery status: a clock, one check, two checks, or a warning.
+pub(crate) fn delivery(delivery: Delivery, is_refused: bool, (x, middle): (i32, i32), rgb: Rgb) {
+    let symbol = if is_refused { Icon::Warning } else { Icon::of_delivery(delivery) };
+    icon(symbol, Rect::new(x, middle - 7, DELIVERY_WIDTH, 14), 14, rgb);
 }
 
-fn check(x: i32, middle: i32) {
-    let at = |dx: f64, dy: f64| draw::vertex(f64::from(x) + dx, f64::from(middle) + dy);
-    draw::set_line_style(draw::LineStyle::Solid, 1);
-    draw::begin_line();
-    at(0.5, 0.5);
-    at(3.5, 3.5);
-    at(9.5, -3.5);
-    draw::end_line();
+/// Draws an icon of `side` pixels in the middle of `rect`.
+pub(crate) fn icon(symbol: Icon, rect: Rect, side: i32, rgb: Rgb) {
+    svg(Some(symbol), (rect.x + (rect.w - side) / 2, rect.y + (rect.h - side) / 2), side, rgb);
 }
 
-/// Draws a small cross for something that was not done.
-pub(crate) fn cross(x: i32, middle: i32, rgb: Rgb) {
-    color(rgb);
-    draw::set_line_style(draw::LineStyle::Solid, 2);
-    draw::draw_line(x + 3, middle - 3, x + 9, middle + 3);
-    draw::draw_line(x + 3, middle + 3, x + 9, middle - 3);
-    draw::set_line_style(draw::LineStyle::Solid, 0);
+/// Draws an icon, or else a disc. Unlike FLTK's own shapes, these are smooth on every system.
+fn svg(symbol: Option<Icon>, (x, y): (i32, i32), side: i32, rgb: Rgb) {
+    const STROKE: &str = "fill='none' stroke-width='1.8' stroke-linecap='round' stroke-linejoin='round'";
+    type Key = (Option<Icon>, i32, Rgb);
+    thread_local!(static IMAGES: RefCell<HashMap<Key, SvgImage>> = RefCell::default());
+    let parse = || {
+        let colour = format!("rgb({},{},{})", rgb.0, rgb.1, rgb.2);
+        let shape = match symbol {
+            Some(symbol) => format!("path d='{}' stroke='{colour}' {STROKE}", symbol.path()),
+            None => format!("circle cx='12' cy='12' r='12' fill='{colour}'"),
+        };
+        SvgImage::from_data(&format!("<svg width='{side}' height='{side}' viewBox='0 0 24 24'><{shape}/></svg>"))
+            .expect("it is valid SVG")
+    };
+    IMAGES.with_borrow_mut(|all| all.entry((symbol, side, rgb)).or_insert_with(parse).draw(x, y, side, side));
 }
 
-/// Draws a paperclip in the middle of `rect`.
-pub(crate) fn paperclip(rect: Rect, rgb: Rgb) {
-    let (x, y) = (rect.x + rect.w / 2 - 6, rect.y + rect.h / 2 - 11);
-    color(rgb);
-    draw::set_line_style(draw::LineStyle::Solid | draw::LineStyle::CapRound, 2);
-    for (left, top, diameter, from) in [(0, 10, 13, 180.0), (0, 0, 9, 0.0), (4, 11, 5, 180.0)] {
-        draw::draw_arc(x + left, y + top, diameter, diameter, from, from + 180.0);
-    }
-    for (left, top, bottom) in [(12, 6, 16), (0, 4, 16), (8, 4, 13), (4, 6, 13)] {
-        draw::draw_line(x + left, y + top, x + left, y + bottom);
-    }
-    draw::set_line_style(draw::LineStyle::Solid, 0);
-}
-
-/// Width of a [`bell`], in pixels.
-pub(crate) const BELL: i32 = 13;
-
-/// Draws a bell in the sidebar, with a stroke through it if it `is_silent`.
-pub(crate) fn bell((left, top): (i32, i32), is_silent: bool, rgb: Rgb, palette: &Palette) {
-    for (y, w, h) in [(0, 3, 1), (1, 7, 3), (4, 9, 5), (9, BELL, 2), (12, 3, 2)] {
-        fill(Rect::new(left + (BELL - w) / 2, top + y, w, h), rgb);
-    }
-    if is_silent {
-        for step in 0..BELL {
-            fill(Rect::new(left + step + 1, top + step, 2, 1), palette.panel);
-            fill(Rect::new(left + step - 1, top + step, 2, 1), rgb);
-        }
-    }
+/// Draws a switch at the right of `rect`.
+pub(crate) fn switch(rect: Rect, is_on: bool, palette: &Palette) {
+    let track = Rect::new(rect.x + rect.w - sizes::SWITCH, rect.y + rect.h / 2 - 12, sizes::SWITCH, 24);
+    rounded(track, 12, if is_on { palette.accent_fill } else { palette.avatar_gone });
+    circle(track.x + if is_on { track.w - 21 } else { 3 }, track.y + 3, 18, palette.on_fill);
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ pub(crate) const GAP: i32 = 4;
 /// Radius of the corners of fields and buttons.
 pub(crate) const FIELD_RADIUS: i32 = 8;
 /// Radius of the corners of messages.
-pub(crate) const BUBBLE_RADIUS: i32 = 12;
+pub(crate) const BUBBLE_RADIUS: i32 = 16;
 /// Font size of ordinary text.
 pub(crate) const TEXT: i32 = 14;
 /// Font size of times, hints and errors.
@@ -37,6 +37,14 @@ pub(crate) const FORM: i32 = 340;
 /// Width of a message at most.
 pub(crate) const BUBBLE: i32 = 560;
 /// Height of the bar at the bottom of the sidebar.
-pub(crate) const TABS: i32 = 44;
+pub(crate) const TABS: i32 = 56;
+/// Width and height of a button with an icon.
+pub(crate) const ICON_BUTTON: i32 = 36;
+/// Width of a switch.
+pub(crate) const SWITCH: i32 = 42;
+/// Radius of the corners of cards, menus and popovers.
+pub(crate) const CARD_RADIUS: i32 = 12;
+/// Width of the content of a page at most.
+pub(crate) const COLUMN: i32 = 760;
 /// Space above and below the text of a banner.
 pub(crate) const BANNER_EDGE: i32 = 6;

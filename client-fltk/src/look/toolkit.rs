@@ -14,11 +14,9 @@ use std::hash::BuildHasher as _;
 use client_core::sanitize::{self, FSI, LRM, PDI};
 use fltk::app;
 use fltk::draw;
-use fltk::enums::Shortcut;
-use fltk::input::Input;
-use fltk::menu::{MenuButton, MenuFlag};
 use fltk::prelude::*;
-use fltk::text::TextBuffer;
+
+use crate::platform;
 
 /// Mark that makes FLTK read a text from right to left.
 const RTL_MARK: char = '\u{200f}';
@@ -62,7 +60,7 @@ pub(crate) fn drawn(text: &str) -> Cow<'_, str> {
 /// Draws text on `baseline`, in the present font and colour, and in this direction whatever its first letter is.
 pub(crate) fn draw(text: &str, is_rtl: bool, x: i32, baseline: i32) {
     let mark = if is_rtl { Some(RTL_MARK) } else { sanitize::has_rtl(text).then_some(LRM) };
-    draw::draw_text_n(&(String::from_iter(mark) + &drawn(text)), x, baseline);
+    platform::draw_text(&(String::from_iter(mark) + &drawn(text)), x, baseline);
 }
 
 /// Width in pixels that [`draw()`] needs for a text, in the present font.
@@ -74,7 +72,7 @@ pub(crate) fn width(text: &str) -> f64 {
             widths.clear();
         }
         let key = widths.hasher().hash_one((draw::font().bits(), draw::size(), app::screen_scale(0).to_bits(), text));
-        *widths.entry(key).or_insert_with(|| draw::width(&drawn(text)))
+        *widths.entry(key).or_insert_with(|| platform::text_width(&drawn(text)))
     })
 }
 
@@ -86,41 +84,6 @@ pub(crate) fn label<W: WidgetExt>(widget: &mut W, text: &str) {
 /// Sets a widget's tooltip.
 pub(crate) fn tooltip<W: WidgetExt>(widget: &mut W, text: &str) {
     widget.set_tooltip(&sanitize::plain(text));
-}
-
-/// Fills a field, and puts the cursor at its end.
-pub(crate) fn fill_in(input: &mut Input, text: &str) {
-    let text = sanitize::plain(text);
-    input.set_value(&text);
-    // FLTK holds far less text than the largest number, and limits the position itself.
-    let _ = input.set_position(i32::try_from(text.len()).unwrap_or(i32::MAX));
-}
-
-/// Replaces the text of an editor.
-pub(crate) fn fill(buffer: &mut TextBuffer, text: &str) {
-    buffer.set_text(&sanitize::plain(text));
-}
-
-/// Inserts a text at a byte of a buffer.
-pub(crate) fn insert(buffer: &mut TextBuffer, at: i32, text: &str) {
-    buffer.insert(at, &text.replace('\0', ""));
-}
-
-/// Lets the user choose files in the desktop's own dialog, and waits until that is closed.
-pub(crate) fn choose_files(title: &'static str) -> Vec<std::path::PathBuf> {
-    let mut chooser = fltk::dialog::NativeFileChooser::new(fltk::dialog::NativeFileChooserType::BrowseMultiFile);
-    chooser.set_title(title);
-    chooser.show();
-    chooser.filenames()
-}
-
-/// Adds an item to a menu, perhaps with a divider below it.
-pub(crate) fn add_to_menu(menu: &mut MenuButton, label: &str, has_divider: bool, mut chosen: impl FnMut() + 'static) {
-    // A file name may have the characters with which FLTK marks a symbol or a shortcut.
-    let label = sanitize::for_line(label).replace('@', "@@").replace('&', "&&");
-    menu.add(&label, Shortcut::None, if has_divider { MenuFlag::MenuDivider } else { MenuFlag::Normal }, move |_| {
-        chosen()
-    });
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Accessibility tree for screen readers: named widgets, focus, and live regions.
 //!
-//! AccessKit passes the tree to AT-SPI from its own thread. Each readable or interactive part of the window registers
+//! AccessKit passes the tree to AT-SPI or UI Automation. Each readable or interactive part of the window registers
 //! itself on creation, which sets the reading order. The list and the timeline draw their own rows, so they add nodes
 //! for the visible ones. No tree is built unless a screen reader is connected.
 //!
@@ -16,7 +16,6 @@ use accesskit::{
     ActionData, ActionHandler, ActionRequest, ActivationHandler, DeactivationHandler, Live, Node, NodeId, Rect, Role,
     TreeId, TreeInfo, TreeUpdate,
 };
-use accesskit_unix::Adapter;
 use client_core::app::App;
 use fltk::app;
 use fltk::prelude::*;
@@ -24,6 +23,7 @@ use fltk::widget::Widget;
 use fltk::window::Window;
 
 use super::ui::{Accessible, NodeIds, Ui};
+use crate::platform::ScreenReaders;
 
 /// Capacity of the queue of screen reader actions. Nobody presses more buttons at once, so further ones are dropped.
 const REQUESTS_MAX: usize = 64;
@@ -81,18 +81,17 @@ impl<F: Fn(&App) -> Option<String>> Accessible for AccessibleText<F> {
 
 /// Connection to the screen readers.
 pub(super) struct Accessibility {
-    adapter: Adapter,
+    adapter: ScreenReaders,
     requests: Receiver<ActionRequest>,
     /// True if a screen reader has started and has received no description yet.
     is_wanted: Arc<AtomicBool>,
 }
 
 impl Accessibility {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(window: &Window) -> Self {
         let (sender, requests) = sync_channel(REQUESTS_MAX);
         let is_wanted = Arc::new(AtomicBool::new(false));
-        let listeners = Listeners { is_wanted: Arc::clone(&is_wanted) };
-        let adapter = Adapter::new(listeners.clone(), ActionSender(sender), listeners);
+        let adapter = ScreenReaders::new(window, Listeners { is_wanted: Arc::clone(&is_wanted), requests: sender });
         Self { adapter, requests, is_wanted }
     }
 
@@ -104,9 +103,8 @@ impl Accessibility {
             // What the action has posted is handled in the next turn, which nothing else may cause.
             app::awake();
         }
-        self.adapter.update_window_focus_state(ui.app().has_focus);
         let (is_wanted, mut is_described) = (self.is_wanted.load(Relaxed), false);
-        self.adapter.update_if_active(|| {
+        self.adapter.update(ui.app().has_focus, || {
             is_described = true;
             describe(ui, window)
         });
@@ -157,6 +155,7 @@ fn act(ui: &Ui, request: &ActionRequest) {
 
 #[derive(Clone)]
 struct Listeners {
+    requests: SyncSender<ActionRequest>,
     is_wanted: Arc<AtomicBool>,
 }
 
@@ -175,12 +174,10 @@ impl DeactivationHandler for Listeners {
     }
 }
 
-struct ActionSender(SyncSender<ActionRequest>);
-
-impl ActionHandler for ActionSender {
+impl ActionHandler for Listeners {
     fn do_action(&mut self, request: ActionRequest) {
         // A request that does not fit is dropped. Its user notices that nothing happens, and repeats it.
-        let _ = self.0.try_send(request);
+        let _ = self.requests.try_send(request);
         app::awake();
     }
 }

@@ -34,10 +34,8 @@ impl Banner {
         let Some(words) = words else { return 0 };
         let height = paint::height_of_lines(&words, text_width(w), SMALL) + 2 * sizes::BANNER_EDGE;
         self.text.resize(0, 0, w, height);
-        self.text.redraw();
         action.iter().for_each(|(label, _)| self.button.set_text(label));
         self.button.resize(w - 96, 0, 80, height);
-        self.button.redraw();
         height
     }
 }

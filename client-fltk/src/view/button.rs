@@ -1,9 +1,12 @@
 //! Buttons of the window, in several styles.
 
+use std::cell::{Cell, RefCell};
 use std::ops::{Deref, DerefMut};
+use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::{App, Msg};
+use client_core::icon::Icon;
 use fltk::app;
 use fltk::button;
 use fltk::draw;
@@ -11,10 +14,10 @@ use fltk::enums::{Cursor, Event, FrameType};
 use fltk::prelude::*;
 
 use super::accessibility::node_of;
-use super::keys;
-use super::ui::{Accessible, NodeIds};
-use super::{Ui, enable};
-use crate::look::paint::{self, BOLD, PLAIN, Rect};
+use super::keys::{self, InList};
+use super::ui::{Accessible, Item, NodeIds, PopUp};
+use super::{Ui, enable, repaint};
+use crate::look::paint::{self, BOLD, Face, PLAIN, Rect};
 use crate::look::{sizes, toolkit};
 
 /// Style in which a button is drawn.
@@ -26,95 +29,122 @@ pub(super) enum Style {
     Danger,
     /// Any other action, drawn as a box.
     Plain,
-    /// Action in a bar, drawn as text.
-    Quiet,
     /// Text that leads to another page.
     Link,
     /// A tab. The active one is highlighted.
-    Tab,
+    Tab(Icon),
     /// One of several options. The one that is chosen is highlighted.
     Choice,
-    /// Switch for do not disturb, drawn as a bell. Only screen readers get the label.
-    Bell,
-    /// Attaches files, drawn as a paperclip. Only screen readers get the label.
-    Paperclip,
-    /// The same for emoji, drawn as a face.
-    Smile,
+    /// An icon. The label is its tooltip.
+    Icon(Icon),
+    /// The same in a filled circle.
+    Round(Icon),
+    /// Row of a card that leads to another page.
+    Row,
+    /// Row of a card with a switch.
+    Switch,
 }
 
 /// Button that is pressed by the mouse, by Space or by Enter.
 #[derive(Clone)]
-pub(super) struct Button(button::Button);
+pub(super) struct Button {
+    widget: button::Button,
+    style: Rc<Cell<Style>>,
+    badge: Rc<RefCell<Option<String>>>,
+}
 
 impl Button {
     /// Creates a button. `pressed` returns the message to post.
     pub(super) fn new(ui: &Ui, style: Style, label: &str, pressed: impl Fn() -> Msg + 'static) -> Self {
-        let mut button = button::Button::new(0, 0, 0, 0, None);
-        toolkit::label(&mut button, label);
-        button.set_frame(FrameType::NoBox);
-        let drawn = ui.clone();
-        button.super_draw(false);
-        button.draw(move |button| draw(button, style, &drawn));
-        let posted = ui.clone();
-        button.set_callback(move |_| {
-            posted.post(pressed());
-            posted.flush();
-        });
-        button.super_handle_first(false);
-        button.handle(move |button, event| match event {
-            Event::Enter | Event::Leave => {
-                draw::set_cursor(if event == Event::Enter { Cursor::Hand } else { Cursor::Default });
-                button.redraw();
-                true
-            }
-            Event::KeyDown if keys::is_enter() && button.has_focus() => {
-                button.do_callback();
-                true
-            }
-            _ => false,
-        });
-        ui.add_accessible(&button, AccessibleButton { button: button.clone(), style });
-        Self(button)
+        Self::with_action(ui, style, label, move |_, ui| ui.post(pressed()))
     }
 
     /// Creates a button whose message depends on the state at the time it is pressed.
     pub(super) fn with_state(ui: &Ui, style: Style, label: &str, pressed: impl Fn(&App) -> Msg + 'static) -> Self {
-        let state = ui.clone();
-        Self::new(ui, style, label, move || pressed(&state.app()))
+        Self::with_action(ui, style, label, move |_, ui| ui.post(pressed(&ui.app())))
     }
 
-    /// Changes the colours.
-    pub(super) fn set_style(&mut self, ui: &Ui, style: Style) {
-        let ui = ui.clone();
-        self.0.draw(move |button| draw(button, style, &ui));
+    /// Creates a button that opens a menu below itself.
+    pub(super) fn with_menu(ui: &Ui, icon: Icon, label: &str, groups: fn(&App) -> Vec<Vec<Item>>) -> Self {
+        Self::with_action(ui, Style::Icon(icon), label, move |button, ui| {
+            ui.pop_up(PopUp::new((button.x(), button.y() + button.h() + 4), groups(&ui.app())))
+        })
     }
 
-    /// Changes the text, and draws nothing if it is the same.
+    /// Creates a button that calls `pressed`, after which the window is updated.
+    pub(super) fn with_action(
+        ui: &Ui,
+        style: Style,
+        label: &str,
+        pressed: impl Fn(&mut Button, &Ui) + 'static,
+    ) -> Self {
+        let mut button =
+            Self { widget: button::Button::new(0, 0, 0, 0, None), style: Rc::new(style.into()), badge: Rc::default() };
+        button.set_text(label);
+        button.set_frame(FrameType::NoBox);
+        button.super_draw(false);
+        let (drawn, state) = (button.clone(), ui.clone());
+        button.draw(move |_| draw(&drawn, &state));
+        let (mut own, state) = (button.clone(), ui.clone());
+        button.set_callback(move |_| {
+            pressed(&mut own, &state);
+            state.post(Msg::Tick);
+            state.flush();
+        });
+        button.super_handle_first(false);
+        button.handle(move |button, event| {
+            match event {
+                Event::Enter => draw::set_cursor(Cursor::Hand),
+                Event::Leave => draw::set_cursor(Cursor::Default),
+                Event::Released if app::event_inside_widget(button) => button.do_callback(),
+                Event::KeyDown if keys::in_form() == Some(InList::Open) && button.has_focus() => button.do_callback(),
+                // A click leaves the focus where the user types.
+                Event::Push | Event::Drag | Event::Released | Event::Focus | Event::Unfocus => {}
+                _ => return false,
+            }
+            repaint(button);
+            true
+        });
+        ui.add_accessible(&*button, button.clone());
+        button
+    }
+
+    pub(super) fn set_style(&self, style: Style) {
+        self.style.set(style);
+    }
+
     pub(super) fn set_text(&mut self, label: &str) {
-        if self.0.label() != label {
-            toolkit::label(&mut self.0, label);
-            self.0.redraw();
+        if self.label() != label {
+            toolkit::label(&mut self.widget, label);
+            if let Style::Icon(_) | Style::Round(_) = self.style.get() {
+                toolkit::tooltip(&mut self.widget, label);
+            }
         }
     }
 
-    /// Sets whether the button is highlighted, and draws nothing if that stays the same.
+    /// Sets the count at the corner of the icon.
+    pub(super) fn set_badge(&self, count: Option<String>) {
+        self.badge.replace(count);
+    }
+
+    /// Sets whether the button is highlighted, or its switch is on.
     pub(super) fn set_chosen(&mut self, chosen: bool) {
-        // While the mouse button is down, FLTK keeps that fact in the value. Resetting it would lose the click.
-        let is_pressed = app::pushed().is_some_and(|pushed| pushed.is_same(&self.0));
-        if !is_pressed && self.0.value() != chosen {
-            self.0.set_value(chosen);
-            self.0.redraw();
-        }
+        self.set_value(chosen);
+    }
+
+    /// Gives a button with an icon its place in a header.
+    pub(super) fn place_in_header(&mut self, x: i32, top: i32) {
+        self.resize(x, top + (sizes::HEADER - sizes::ICON_BUTTON) / 2, sizes::ICON_BUTTON, sizes::ICON_BUTTON);
     }
 
     /// Sets whether the button can be pressed.
     pub(super) fn enable(&mut self, enabled: bool) {
-        enable(&mut self.0, enabled);
+        enable(&mut self.widget, enabled);
     }
 
     /// Width that the button needs for its text, in pixels.
     pub(super) fn text_width(&self) -> i32 {
-        BOLD.width(&self.0.label()).ceil() as i32 + 36
+        BOLD.width(&self.widget.label()).ceil() as i32 + 36
     }
 }
 
@@ -122,41 +152,32 @@ impl Deref for Button {
     type Target = button::Button;
 
     fn deref(&self) -> &Self::Target {
-        &self.0
+        &self.widget
     }
 }
 
 impl DerefMut for Button {
     fn deref_mut(&mut self) -> &mut Self::Target {
-        &mut self.0
+        &mut self.widget
     }
 }
 
-/// Accessibility node of a button.
-struct AccessibleButton {
-    button: button::Button,
-    style: Style,
-}
-
-impl Accessible for AccessibleButton {
+impl Accessible for Button {
     fn nodes(&self, _: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
-        let button = &self.button;
-        let role = match self.style {
-            Style::Tab => Role::Tab,
+        let button = &self.widget;
+        let role = match self.style.get() {
+            Style::Tab(_) => Role::Tab,
             Style::Choice => Role::RadioButton,
-            Style::Bell => Role::Switch,
+            Style::Switch => Role::Switch,
             _ => Role::Button,
         };
         // Arrows before the text are not read out.
-        let label = match button.label().trim_start_matches(['‹', '↑', '↓', ' ']) {
-            "+" => "New conversation and more".to_owned(),
-            "···" => "More".to_owned(),
-            label => label.to_owned(),
-        };
+        let mut label = button.label().trim_start_matches(['↑', '↓', ' ']).to_owned();
+        label.extend(self.badge.borrow().as_ref().map(|count| format!(" ({count})")));
         let mut node = node_of(button, role, &label);
-        match self.style {
-            Style::Tab => node.set_selected(button.value()),
-            Style::Choice | Style::Bell => node.set_toggled(button.value().into()),
+        match self.style.get() {
+            Style::Tab(_) => node.set_selected(button.value()),
+            Style::Choice | Style::Switch => node.set_toggled(button.value().into()),
             _ => {}
         }
         if !button.active_r() {
@@ -170,7 +191,7 @@ impl Accessible for AccessibleButton {
     }
 
     fn act(&self, _: &Ui, _: Option<u64>, action: Action, _: Option<&str>) {
-        let mut button = self.button.clone();
+        let mut button = self.widget.clone();
         match action {
             Action::Click if button.active_r() && button.visible_r() => button.do_callback(),
             Action::Focus => drop(button.take_focus()),
@@ -179,12 +200,17 @@ impl Accessible for AccessibleButton {
     }
 }
 
-fn draw(button: &mut button::Button, style: Style, ui: &Ui) {
-    let palette = ui.palette();
+fn draw(Button { widget: button, style, badge }: &Button, ui: &Ui) {
+    let (palette, style) = (ui.palette(), style.get());
     let rect = Rect::of(button);
     let hover = app::belowmouse::<button::Button>().is_some_and(|below| below.is_same(button)) && button.active();
     let label = button.label();
     let (active, chosen) = (button.active_r(), button.value());
+    let tint = match () {
+        () if chosen => palette.accent,
+        () if hover => palette.text,
+        () => palette.text_dim,
+    };
     match style {
         Style::Primary | Style::Danger => {
             let (ground, text) = match style {
@@ -208,29 +234,39 @@ fn draw(button: &mut button::Button, style: Style, ui: &Ui) {
             let (face, rgb) = if chosen { (BOLD, palette.text) } else { (PLAIN, palette.text_dim) };
             paint::centered(&label, rect, face, rgb);
         }
-        Style::Bell => {
-            let rgb = match (chosen, hover) {
-                (true, _) => palette.danger_text,
-                (false, true) => palette.text,
-                (false, false) => palette.text_dim,
-            };
-            let at = (rect.x + (rect.w - paint::BELL) / 2, rect.y + (rect.h - paint::BELL) / 2);
-            paint::fill(rect, palette.panel);
-            paint::bell(at, chosen, rgb, palette);
-        }
-        Style::Paperclip | Style::Smile => {
-            paint::fill(rect, palette.surface);
-            let icon = if style == Style::Smile { paint::smile } else { paint::paperclip };
-            icon(rect, if hover { palette.text } else { palette.text_dim });
-        }
-        Style::Quiet => paint::centered(&label, rect, PLAIN, if hover { palette.text } else { palette.text_dim }),
-        Style::Link => paint::centered(&label, rect, if hover { BOLD } else { PLAIN }, palette.accent),
-        Style::Tab => {
-            if chosen {
-                paint::fill(Rect::new(rect.x, rect.y, rect.w, 2), palette.accent);
+        Style::Icon(icon) => {
+            if hover {
+                paint::circle(rect.x, rect.y, rect.h, palette.selected);
             }
-            paint::centered(&label, rect, PLAIN, if chosen || hover { palette.text } else { palette.text_dim });
+            paint::icon(icon, rect, 22, tint);
         }
+        Style::Round(icon) => {
+            paint::circle(rect.x, rect.y, rect.h, if chosen && active { palette.accent_fill } else { palette.raised });
+            paint::icon(icon, rect, 22, if chosen && active { palette.on_fill } else { tint });
+        }
+        Style::Row | Style::Switch => {
+            paint::rounded(rect, sizes::FIELD_RADIUS, if hover { palette.selected } else { palette.panel });
+            let inner = Rect { x: rect.x + 12, w: rect.w - 24, ..rect };
+            paint::line(&label, Rect { w: inner.w - sizes::SWITCH, ..inner }, PLAIN, palette.text);
+            if style == Style::Switch {
+                paint::switch(inner, chosen, palette);
+            } else {
+                paint::icon(Icon::Forward, Rect { x: inner.x + inner.w - 14, w: 18, ..rect }, 18, palette.text_dim);
+            }
+        }
+        Style::Link => paint::centered(&label, rect, if hover { BOLD } else { PLAIN }, palette.accent),
+        Style::Tab(icon) => {
+            paint::icon(icon, Rect { y: rect.y + 8, h: 24, ..rect }, 22, tint);
+            paint::centered(&label, Rect { y: rect.y + 33, h: 16, ..rect }, Face { bold: chosen, size: 11 }, tint);
+        }
+    }
+    if let Some(count) = &*badge.borrow() {
+        paint::badge(
+            (palette.accent_fill, palette.on_fill),
+            count,
+            rect.x + (rect.w / 2 + 28).min(rect.w + 6),
+            rect.y + 2,
+        );
     }
     if button.has_focus() {
         let rgb = if style == Style::Primary { palette.on_fill } else { palette.accent };

@@ -1,20 +1,20 @@
 //! The conversation view: header, timeline and composer. A confirmation prompt replaces the composer, and so
 //! does the reason why the user cannot post in a room.
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::rc::Rc;
 
 use accesskit::Role;
 use client_core::app::composer::{edit_last, placeholder};
 use client_core::app::conversations::{self, Action};
-use client_core::app::panel::{Input, Screen};
+use client_core::app::panel::{Input, List, Scope, Screen};
 use client_core::app::rooms::why_disabled;
 use client_core::app::sending::notice;
 use client_core::app::timeline::{selection_title, subtitle};
 use client_core::app::{App, Avatar, Msg, completion, files, messages, notifications, rooms, strings};
+use client_core::icon::Icon;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
-use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
@@ -23,6 +23,7 @@ use super::button::{Button, Style};
 use super::composer::Composer;
 use super::keys::{self, InComposer};
 use super::timeline::Timeline;
+use super::ui::Item;
 use super::{Ui, above_composer, canvas, head_left, show};
 use crate::frames::Frames;
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
@@ -32,26 +33,20 @@ use crate::look::sizes;
 const FOOT: i32 = 72;
 
 /// Lines up to which the composer grows.
-const LINES_MAX: i32 = 7;
+const LINES_MAX: usize = 7;
 
 /// Height of a prompt that does not fit beside its buttons.
 const PROMPT: i32 = 28;
 
 /// Width for a name beside the buttons of the head, in normal and in very narrow windows.
-const NAME: i32 = 96;
+const NAME: i32 = 180;
 const NAME_MIN: i32 = 48;
 
 /// Distance from the left edge of an avatar to that of the name.
 const BESIDE_AVATAR: i32 = sizes::AVATAR + 12;
 
-/// Width below which the composer takes the place of its button too. Enter still sends.
-const FIELD_MIN: i32 = 120;
-
 /// Height of the line above the composer, which shows who types.
 const TYPING: i32 = 24;
-
-/// Width of the button that attaches files.
-const ATTACH: i32 = 32;
 
 /// Width of the button beside the reason why the user cannot post.
 const INSTEAD: i32 = 104;
@@ -62,7 +57,8 @@ pub(super) struct Chat {
     /// Left edge of the buttons in the head.
     head_right: Rc<Cell<i32>>,
     back: Button,
-    select: Button,
+    search: Button,
+    pinned: Button,
     members: Button,
     copy: Button,
     delete: Button,
@@ -92,28 +88,33 @@ impl Chat {
         let group = super::begin_group(FrameType::NoBox);
         let head_right = Rc::new(Cell::new(0));
         let right = Rc::clone(&head_right);
-        let head = canvas(ui, move |head, ui| draw_head(head, right.get(), ui));
+        let (mut head, state) = (canvas(ui, move |head, ui| draw_head(head, right.get(), ui)), ui.clone());
+        head.handle(move |_, event| {
+            if event == Event::Push
+                && let app = state.app()
+                && let Some(chat) = app.chat.as_ref().filter(|chat| !chat.selecting)
+            {
+                state.post(toggle(&app, app.peer(chat.id).map_or(Screen::Members, |peer| Screen::Person(peer.user))));
+            }
+            event == Event::Push
+        });
         let heading = |app: &App| {
             let id = app.chat.as_ref()?.id;
             Some(format!("{}, {}", app.model.title(id), app.presence(id)))
         };
         AccessibleText::add(ui, &head, Role::Heading, false, heading);
         AccessibleText::add(ui, &head, Role::Status, true, App::newest_message);
-        let back = Button::new(ui, Style::Link, "‹ Back", || Msg::Back);
-        let select = Button::new(ui, Style::Quiet, "Select", || Msg::StartSelection(None));
-        let members = Button::with_state(ui, Style::Quiet, "Members", |app| match app.panel.screen() {
-            Some(Screen::Members) => Msg::Panel(Input::Close),
-            _ => Msg::Panel(Input::Show(Screen::Members)),
-        });
-        let copy = Button::new(ui, Style::Quiet, "Copy", || Msg::CopySelected);
-        let delete = Button::new(ui, Style::Quiet, "Delete…", || Msg::DeleteSelected);
-        let cancel_selection = Button::new(ui, Style::Link, "Cancel", || Msg::Back);
-        let menu = super::menu();
-        let mut more = Button::new(ui, Style::Quiet, "···", || Msg::Tick);
-        {
-            let (ui, menu) = (ui.clone(), menu.clone());
-            more.set_callback(move |_| show_menu(&ui, &menu));
-        }
+        let panel = |icon, label, screen: Screen| {
+            Button::with_state(ui, Style::Icon(icon), label, move |app| toggle(app, screen.clone()))
+        };
+        let back = Button::new(ui, Style::Icon(Icon::Back), "Back", || Msg::Back);
+        let search = panel(Icon::Search, strings::SEARCH_HERE_TITLE, Screen::Search(Scope::Here));
+        let pinned = panel(Icon::Pin, strings::PINNED_MESSAGES, Screen::Messages(List::Pinned));
+        let members = panel(Icon::People, strings::MEMBERS, Screen::Members);
+        let copy = Button::new(ui, Style::Icon(Icon::Copy), "Copy", || Msg::CopySelected);
+        let delete = Button::new(ui, Style::Icon(Icon::Trash), "Delete…", || Msg::DeleteSelected);
+        let cancel_selection = Button::new(ui, Style::Icon(Icon::Close), "Cancel", || Msg::Back);
+        let more = Button::with_menu(ui, Icon::More, "More", menu);
         let timeline = Timeline::new(ui, frames);
         let to_new = Button::new(ui, Style::Plain, "↑ First new", || Msg::FirstNew);
         let to_newest = Button::new(ui, Style::Plain, "↓ Newest", || Msg::Newest);
@@ -133,15 +134,15 @@ impl Chat {
             composer.on_change(move |text, caret| ui.post(Msg::Typed { conversation: recipient.get(), text, caret }));
         }
         let sent = {
-            let (composer, recipient) = (RefCell::new(composer.clone()), Rc::clone(&recipient));
-            move || match composer.borrow_mut().take() {
+            let (composer, recipient) = (composer.clone(), Rc::clone(&recipient));
+            move || match composer.take() {
                 Some(text) => Msg::Send { conversation: recipient.get(), text },
                 None => Msg::SendLong(recipient.get()),
             }
         };
         {
             let (posted, sent, timeline) = (ui.clone(), sent.clone(), timeline.clone());
-            composer.on_event(ui, move |is_empty, event| {
+            composer.on_event(ui, move |field, event| {
                 let ui = &posted;
                 if event == Event::Unfocus {
                     ui.post(Msg::Left);
@@ -155,7 +156,7 @@ impl Chat {
                     return false;
                 }
                 let (is_completing, edit) = (completion::shown(&ui.app()).is_some(), edit_last(&ui.app()));
-                match keys::in_composer(is_empty, is_completing) {
+                match keys::in_composer(field.value().is_empty(), is_completing) {
                     Some(InComposer::Send) => ui.post(sent()),
                     Some(InComposer::Up) => edit.map_or_else(|| timeline.clone().focus(), |edit| ui.post(edit)),
                     Some(InComposer::Leave) => timeline.clone().focus_message(&ui.app()),
@@ -170,22 +171,21 @@ impl Chat {
             });
         }
         let send = {
-            let composer = RefCell::new(composer.clone());
-            Button::new(ui, Style::Primary, "Send", move || {
-                composer.borrow_mut().focus();
+            let composer = composer.clone();
+            Button::new(ui, Style::Round(Icon::Send), "Send", move || {
+                composer.focus();
                 sent()
             })
         };
-        let attach = Button::new(ui, Style::Paperclip, strings::ATTACH, || files::Input::Choose.into());
-        let emoji =
-            Button::new(ui, Style::Smile, strings::EMOJI, || Msg::Panel(Input::Show(Screen::Emoji(None, None))));
+        let attach = Button::new(ui, Style::Icon(Icon::Paperclip), strings::ATTACH, || files::Input::Choose.into());
+        let emoji = panel(Icon::Smile, strings::EMOJI, Screen::Emoji(None, None));
         let action = |app: &App| rooms::read_only_action(app).map_or(Msg::Tick, |(_, msg)| msg);
         let instead = Button::with_state(ui, Style::Plain, "", action);
         let confirm = Button::new(ui, Style::Danger, "", || Msg::Confirm);
         let cancel = {
-            let composer = RefCell::new(composer.clone());
+            let composer = composer.clone();
             Button::new(ui, Style::Plain, "Cancel", move || {
-                composer.borrow_mut().refocus();
+                composer.refocus();
                 Msg::Back
             })
         };
@@ -195,7 +195,8 @@ impl Chat {
             head,
             head_right,
             back,
-            select,
+            search,
+            pinned,
             members,
             copy,
             delete,
@@ -225,16 +226,10 @@ impl Chat {
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) -> Vec<Msg> {
-        self.composer.sync(ui);
-        self.arrange(ui, &ui.app());
-        for canvas in [&mut self.head, &mut self.typing, &mut self.above_composer, &mut self.foot] {
-            canvas.redraw();
-        }
+        self.arrange(&ui.app());
         let msgs = self.timeline.sync(ui);
         let app = ui.app();
-        self.back.set_text(
-            &notifications::unread_badge(&app).map_or_else(|| "‹ Back".to_owned(), |count| format!("‹ {count} new")),
-        );
+        self.back.set_badge(notifications::unread_badge(&app));
         let newest = !self.timeline.is_at_newest() && app.chat.is_some();
         let id = app.chat.as_ref().map_or(0, |chat| chat.id);
         self.to_newest.set_text(&match app.model.unread(id) {
@@ -253,7 +248,7 @@ impl Chat {
     }
 
     /// Places all parts as the state requires.
-    fn arrange(&mut self, ui: &Ui, app: &App) {
+    fn arrange(&mut self, app: &App) {
         let Rect { x, y, w, h } = Rect::of(&self.group);
         let is_open = app.chat.is_some();
         let is_selecting = app.is_selecting();
@@ -261,45 +256,43 @@ impl Chat {
         // Buttons that do not fit beside the name are hidden. Their actions are also in the menu, or on a key.
         let name = head_left(&self.head);
         let least = name + if is_selecting { 0 } else { NAME };
-        self.back.resize(x + 8, y + 12, 64, 36);
-        let mut right = x + w - 16;
-        let mut bar = |button: &mut Button, shown: bool, width: i32, least: i32| {
-            let fits = shown && right - width >= least;
+        self.back.place_in_header(x + 10, y);
+        let mut right = x + w - 12;
+        let mut bar = |button: &mut Button, shown: bool| {
+            let fits = shown && right - sizes::ICON_BUTTON >= least;
             if fits {
-                right -= width;
-                button.resize(right, y + 14, width, 32);
+                right -= sizes::ICON_BUTTON + 4;
+                button.place_in_header(right, y);
             }
             show(&mut **button, fits);
         };
-        bar(&mut self.more, is_open && !is_selecting, 40, name + NAME_MIN);
-        let is_member = rooms::open(app).is_some();
-        bar(&mut self.members, is_member && !is_selecting, 80, least + BESIDE_AVATAR + NAME_MIN);
-        bar(&mut self.select, is_open && !is_member && !is_selecting, 64, least + BESIDE_AVATAR);
-        bar(&mut self.cancel_selection, is_selecting, 70, least);
-        bar(&mut self.delete, is_selecting, 76, least);
-        bar(&mut self.copy, is_selecting, 60, least);
+        bar(&mut self.more, !is_selecting);
+        bar(&mut self.members, !is_selecting && rooms::open(app).is_some());
+        [&mut self.pinned, &mut self.search].into_iter().for_each(|button| bar(button, !is_selecting));
+        [&mut self.cancel_selection, &mut self.delete, &mut self.copy]
+            .into_iter()
+            .for_each(|button| bar(button, is_selecting));
         self.head_right.set(right);
         let top = y + sizes::HEADER;
         let prompt = app.prompt.as_ref().filter(|prompt| prompt.is_of_chat());
         let has_prompt = prompt.is_some() && is_open;
         if let Some(prompt) = prompt.filter(|prompt| self.confirm.label() != prompt.texts().1) {
-            self.confirm.set_style(ui, if prompt.is_destructive() { Style::Danger } else { Style::Primary });
+            self.confirm.set_style(if prompt.is_destructive() { Style::Danger } else { Style::Primary });
             self.confirm.set_text(prompt.texts().1);
         }
         // Each button has the width it needs, but at most half of the window.
         let half = (w - 50) / 2;
         let (confirm, cancel) = (self.confirm.text_width().max(90).min(half), 90.min(half));
-        let send = self.send.text_width().max(70);
-        let beside = w - 50 - send - 2 * ATTACH;
-        let has_send = beside >= FIELD_MIN;
-        let field = if has_send { beside } else { w - 40 };
+        let (field, height) = (w - 120, self.composer.widget.h());
+        // Its height follows from its width.
+        self.composer.place(x, y, field, height);
         let is_read_only = rooms::why_read_only(app).is_some();
-        let lines = if is_read_only { 1 } else { self.composer_lines(field) };
+        let lines = if is_read_only { 1 } else { self.composer.line_count().min(LINES_MAX) as i32 };
         let above = match prompt {
             Some(prompt) if PLAIN.width(&prompt.texts().0) > f64::from(w - 60 - confirm - cancel) => PROMPT,
             _ => 0,
         };
-        let foot = if is_open { FOOT + (lines - 1) * Composer::line() + above } else { 0 };
+        let foot = if is_open { FOOT + (lines - 1) * sizes::LINE + above } else { 0 };
         self.foot.resize(x, y + h - foot, w, foot);
         // An error takes as many lines as it needs.
         let notice = notice(app).map_or(0, |notice| paint::height_of_lines(&notice, w - 40, SMALL) + 4);
@@ -316,10 +309,12 @@ impl Chat {
         self.to_newest.resize(middle, bottom - typing.max(TYPING) - 40, pill, 32);
         self.to_mention.resize(middle, self.to_newest.y() - 40, pill, 32);
         self.to_new.resize(middle, top + 10, pill, 32);
-        self.attach.resize(x + 12, y + h - 13 - 46, ATTACH + 4, 46);
-        self.composer.place(x + 20 + if has_send { ATTACH } else { 0 }, y + h - foot + 13, field, foot - 26);
-        self.emoji.resize(x + w - 25 - send - ATTACH, y + h - 13 - 46, ATTACH, 46);
-        self.send.resize(x + w - 20 - send, y + h - 13 - 46, send, 46);
+        let middle = y + h - FOOT / 2;
+        self.attach.resize(x + 12, middle - 18, 36, 36);
+        self.composer.place(x + 54, y + h - foot + 13, field, foot - 26);
+        self.emoji.resize(x + 13 + field, middle - 18, 36, 36);
+        self.send.resize(x + w - 56, middle - 20, 40, 40);
+        self.send.set_chosen(strip > 0 || !self.composer.value().trim().is_empty());
         let id = app.chat.as_ref().map_or(0, |chat| chat.id);
         let gone = why_disabled(app, id).is_some();
         self.composer.hint(&placeholder(app, id));
@@ -337,11 +332,11 @@ impl Chat {
             self.focus();
         }
         show(&mut *self.instead, action.is_some());
-        self.composer.enable(!gone);
+        super::enable(&mut self.composer.widget, !gone);
         self.send.enable(!gone);
-        show(&mut *self.send, can_write && has_send);
-        show(&mut *self.attach, can_write && has_send);
-        show(&mut *self.emoji, can_write && has_send && !gone);
+        show(&mut *self.send, can_write);
+        show(&mut *self.attach, can_write);
+        show(&mut *self.emoji, can_write && !gone);
         self.attach.enable(files::attach(app).is_some());
         self.confirm.resize(x + w - 20 - confirm, y + h - 13 - 46, confirm, 46);
         self.cancel.resize(x + w - 30 - confirm - cancel, y + h - 13 - 46, cancel, 46);
@@ -354,19 +349,6 @@ impl Chat {
             self.focus();
         }
         show(&mut self.foot, is_open);
-    }
-
-    fn composer_lines(&self, field: i32) -> i32 {
-        /// Bytes that fill more than seven lines in any window.
-        const BYTES: usize = 16 << 10;
-        let text = self.composer.value();
-        if text.is_empty() {
-            return 1;
-        }
-        let width = f64::from((field - 30).max(50));
-        let text = &text[..text.floor_char_boundary(BYTES)];
-        let block = client_core::layout::lay_out(text, width, |text| PLAIN.width(text));
-        i32::try_from(block.lines.len()).unwrap_or(LINES_MAX).clamp(1, LINES_MAX)
     }
 
     /// Fills and focuses the composer.
@@ -385,18 +367,15 @@ impl Chat {
     }
 }
 
-/// Shows the menu of the conversation.
-fn show_menu(ui: &Ui, menu: &MenuButton) {
-    let item = |Action { label, shortcut, msg }| {
-        (
-            shortcut
-                .map_or_else(|| label.to_owned(), |letter| format!("{label}  ·  Ctrl+{}", letter.to_ascii_uppercase())),
-            msg,
-        )
-    };
-    let groups =
-        conversations::menu(&ui.app()).into_iter().map(|group| group.into_iter().map(item).collect()).collect();
-    super::pop_up(menu, ui, groups);
+/// The menu of the conversation.
+fn menu(app: &App) -> Vec<Vec<Item>> {
+    let item = |Action { label, shortcut, msg }| Item { shortcut, ..Item::new(label, |ui| ui.post(msg)) };
+    conversations::menu(app).into_iter().map(|group| group.into_iter().map(item).collect()).collect()
+}
+
+/// Input that shows a screen of the panel, or closes it if it is shown.
+fn toggle(app: &App, screen: Screen) -> Msg {
+    Msg::Panel(if app.panel.screen() == Some(&screen) { Input::Close } else { Input::Show(screen) })
 }
 
 fn draw_head(head: &Widget, right: i32, ui: &Ui) {
@@ -436,7 +415,7 @@ fn draw_typing(line: &Widget, ui: &Ui) {
         let text = Rect::new(rect.x + 20, rect.y, rect.w - 40, rect.h);
         paint::line(&typing, text, SMALL, palette.text_dim);
     } else if !app.drafts.of(chat.id).is_empty() {
-        const HINT: &str = "**bold**  *italic*  `code`  ·  Ctrl+/";
+        const HINT: &str = "**bold**  *italic*  `code`  ·  F1 for more";
         let w = SMALL.width(HINT).ceil() as i32;
         paint::line(HINT, Rect { x: rect.x + rect.w - 20 - w, w, ..rect }, SMALL, palette.text_dim);
     }
@@ -446,7 +425,6 @@ fn draw_foot(foot: &Widget, ui: &Ui) {
     let (app, palette) = (ui.app(), ui.palette());
     let rect = Rect::of(foot);
     paint::fill(rect, palette.surface);
-    paint::horizontal(rect.x, rect.y, rect.w, palette.line);
     if let Some(prompt) = app.prompt.as_ref().filter(|prompt| prompt.is_of_chat()) {
         let words = prompt.texts().0;
         let buttons = 46 + 2 * 13;

@@ -1,81 +1,101 @@
-//! Single-line text and password fields.
+//! Fields for text, the composer among them.
+//!
+//! FLTK's own know only left-to-right text. These lay it out as the timeline does, and leave dead keys, input methods
+//! and the clipboard to FLTK (ADR 62).
 
-use std::cell::{Cell, RefCell};
+mod buffer;
+mod input;
+mod lines;
+
+use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
 
 use accesskit::{Action, Invalid, Node, NodeId, Role};
+use client_core::app::sending::FIELD_BYTES_MAX;
 use client_core::app::{App, Msg};
-use fltk::enums::{Event, FrameType};
-use fltk::group::Group;
-use fltk::input::{Input, InputType};
+use client_core::icon::Icon;
+use client_core::sanitize;
+use fltk::draw;
+use fltk::enums::Event;
 use fltk::prelude::*;
+use fltk::widget::Widget;
+use fltk::window::Window;
 
+use self::buffer::Buffer;
+use self::lines::Lines;
 use super::accessibility::node_of;
 use super::button::{Button, Style};
-use super::keys;
 use super::ui::{Accessible, NodeIds};
-use super::{Ui, show};
+use super::{Ui, keys, repaint, show};
 use crate::look::paint::{self, PLAIN, Rect};
-use crate::look::{sizes, toolkit};
+use crate::look::sizes;
 
 /// Kind of text that a field is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum FieldKind {
     Line,
     Secret,
+    Search,
+    /// Several lines, with space for a button at their right.
+    Message,
 }
 
-/// Distance between the edge of a field and its text.
-const INSET_X: i32 = 10;
-const INSET_Y: i32 = 4;
+impl FieldKind {
+    /// Pixels to the left and to the right of the text.
+    fn padding(self) -> (i32, i32) {
+        match self {
+            Self::Line | Self::Secret => (12, 12),
+            Self::Search => (38, 12),
+            Self::Message => (16, 44),
+        }
+    }
+}
 
-/// Bytes in a field. FLTK's input draws at most 1020 bytes of a line, and could cut a letter in two at that bound.
-const BYTES_MAX: i32 = 1000;
+/// Bytes in a field of one line.
+const LINE_BYTES_MAX: usize = 1000;
 
-/// Input in a box with rounded corners.
+/// Gets the text and the byte of the caret.
+type OnChange = Box<dyn Fn(String, usize)>;
+
 #[derive(Clone)]
 pub(super) struct Field {
-    group: Group,
-    pub(super) input: Input,
-    hint: Rc<RefCell<String>>,
-    is_wrong: Rc<Cell<bool>>,
+    pub(super) widget: Widget,
+    ui: Ui,
+    kind: FieldKind,
+    state: Rc<RefCell<State>>,
+    on_change: Rc<OnceCell<OnChange>>,
+}
+
+#[derive(Default)]
+struct State {
+    buffer: Buffer,
+    lines: Lines,
+    /// First line in view, and the pixels by which a single line is scrolled.
+    top: usize,
+    shift: i32,
+    hint: String,
     /// Name for screen readers, which do not read the text that is painted beside the field.
-    name: Rc<RefCell<String>>,
+    name: String,
+    is_wrong: bool,
+    is_concealed: bool,
 }
 
 impl Field {
     /// Creates a field. `hint` is shown while it is empty.
     pub(super) fn new(ui: &Ui, kind: FieldKind, hint: &str) -> Self {
-        let mut group = super::begin_group(FrameType::NoBox);
-        let mut input = Input::new(0, 0, 0, 0, None);
-        input.set_type(match kind {
-            FieldKind::Line => InputType::Normal,
-            FieldKind::Secret => InputType::Secret,
-        });
-        input.set_tab_nav(true);
-        input.set_frame(FrameType::FlatBox);
-        input.set_text_size(sizes::TEXT);
-        input.set_maximum_size(BYTES_MAX);
-        group.end();
-        let hint = Rc::new(RefCell::new(hint.to_owned()));
-        let is_wrong = Rc::new(Cell::new(false));
-        {
-            let (input, is_wrong) = (input.clone(), Rc::clone(&is_wrong));
-            frame(&mut group, ui, move || input.has_focus(), move || is_wrong.get());
-        }
-        {
-            let (ui, hint) = (ui.clone(), Rc::clone(&hint));
-            input.draw(move |input| {
-                if input.value().is_empty() {
-                    let rect = Rect::new(input.x() + 3, input.y(), input.w() - 6, input.h().min(sizes::FIELD));
-                    paint::line(&hint.borrow(), rect, PLAIN, ui.palette().text_dim);
-                }
-            });
-        }
-        let name = Rc::default();
-        let mut field = Self { group, input, hint, is_wrong, name };
-        ui.add_accessible(&field.input, AccessibleField { field: field.clone(), kind });
+        let state = State { hint: hint.to_owned(), is_concealed: kind == FieldKind::Secret, ..State::default() };
+        let mut field = Self {
+            widget: Widget::new(0, 0, 0, 0, None),
+            ui: ui.clone(),
+            kind,
+            state: Rc::new(state.into()),
+            on_change: Rc::default(),
+        };
+        let drawn = field.clone();
+        field.widget.draw(move |_| drawn.draw());
         field.on_event(|_, _| false);
+        field.update(|_| ());
+        ui.add_accessible(&field.widget, field.clone());
         field
     }
 
@@ -87,19 +107,13 @@ impl Field {
 
     /// Changes the name for screen readers. If it is empty, the hint serves as one.
     pub(super) fn set_name(&self, name: &str) {
-        name.clone_into(&mut self.name.borrow_mut());
+        name.clone_into(&mut self.state.borrow_mut().name);
     }
 
     /// Calls `handle` with each event, before the field itself. If it returns true, nothing else is done.
-    pub(super) fn on_event(&mut self, handle: impl Fn(&mut Input, Event) -> bool + 'static) {
-        let mut group = self.group.clone();
-        self.input.super_handle_first(false);
-        self.input.handle(move |input, event| {
-            if matches!(event, Event::Focus | Event::Unfocus) {
-                group.redraw();
-            }
-            handle(input, event)
-        });
+    pub(super) fn on_event(&mut self, handle: impl Fn(&Field, Event) -> bool + 'static) {
+        let field = self.clone();
+        self.widget.handle(move |_, event| handle(&field, event) || field.handle(event));
     }
 
     /// Posts the message that `pressed` returns when Enter is pressed.
@@ -122,95 +136,176 @@ impl Field {
         Button::new(ui, style, label, pressed)
     }
 
-    /// Calls `changed` with the new text after every change.
-    pub(super) fn on_change(&mut self, changed: impl Fn(String) + 'static) {
-        self.input.set_trigger(fltk::enums::CallbackTrigger::Changed);
-        self.input.set_callback(move |input| changed(input.value()));
+    /// Calls `changed` with the text and the byte of the caret after every change by the user.
+    pub(super) fn on_change(&self, changed: impl Fn(String, usize) + 'static) {
+        self.on_change.get_or_init(|| Box::new(changed));
     }
 
     pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32) {
-        self.group.widget_resize(x, y, w, h);
-        self.input.resize(x + INSET_X, y + INSET_Y, w - 2 * INSET_X, h - 2 * INSET_Y);
-    }
-
-    /// Updates the colours. `is_wrong` marks the field as one with an error.
-    pub(super) fn sync(&mut self, ui: &Ui, is_wrong: bool) {
-        let palette = ui.palette();
-        if self.input.text_color() != palette.text.into() || self.input.color() != palette.raised.into() {
-            self.input.set_color(palette.raised.into());
-            self.input.set_text_color(palette.text.into());
-            self.input.set_cursor_color(palette.text.into());
-            self.input.set_selection_color(palette.accent_fill.into());
-            self.group.redraw();
-        }
-        if self.is_wrong.replace(is_wrong) != is_wrong {
-            self.group.redraw();
+        let is_resized = (self.widget.w(), self.widget.h()) != (w, h);
+        self.widget.resize(x, y, w, h);
+        if is_resized {
+            self.update(|_| ());
         }
     }
 
-    pub(super) fn hint(&mut self, hint: &str) {
-        if *self.hint.borrow() != hint {
-            hint.clone_into(&mut self.hint.borrow_mut());
-            self.input.redraw();
-        }
+    /// Number of lines at the present width, or a lower bound for a very long text.
+    pub(super) fn line_count(&self) -> usize {
+        self.state.borrow().lines.count()
     }
 
-    /// Sets whether a password field shows dots in place of its text.
-    pub(super) fn conceal(&mut self, is_concealed: bool) {
-        let wanted = if is_concealed { InputType::Secret } else { InputType::Normal };
-        if self.input.get_type::<InputType>() != wanted {
-            self.input.set_type(wanted);
-            self.group.redraw();
-        }
+    /// Marks the field as one with an error.
+    pub(super) fn set_wrong(&self, is_wrong: bool) {
+        self.state.borrow_mut().is_wrong = is_wrong;
+    }
+
+    pub(super) fn hint(&self, hint: &str) {
+        hint.clone_into(&mut self.state.borrow_mut().hint);
+    }
+
+    /// Sets whether the field shows dots in place of its text.
+    pub(super) fn conceal(&self, is_concealed: bool) {
+        self.state.borrow_mut().is_concealed = is_concealed;
+        self.update(|_| ());
     }
 
     pub(super) fn value(&self) -> String {
-        self.input.value()
+        self.state.borrow().buffer.text.clone()
     }
 
-    pub(super) fn set_value(&mut self, value: &str) {
-        if self.input.value() != value {
-            toolkit::fill_in(&mut self.input, value);
-            self.group.redraw();
+    /// Replaces the text. That cannot be undone, so a password or another conversation's draft does not come back.
+    pub(super) fn set_value(&self, value: &str) {
+        if value.is_empty() || self.state.borrow().buffer.text != value {
+            self.update(|buffer| *buffer = Buffer::new(&sanitize::plain(value)));
         }
     }
 
-    pub(super) fn focus(&mut self) {
-        let _ = self.input.take_focus();
+    /// Replaces the selection, as if the user had typed a text.
+    pub(super) fn insert(&self, text: &str) {
+        let text = text.replace("\r\n", "\n");
+        let (text, state) = (sanitize::plain(&text), self.state.borrow());
+        let kept = state.buffer.text.len() - state.buffer.selection().len();
+        drop(state);
+        if self.kind != FieldKind::Message {
+            let line = text.trim_end_matches('\n').replace('\n', " ");
+            self.edit(|buffer| buffer.insert(&line[..line.floor_char_boundary(LINE_BYTES_MAX.saturating_sub(kept))]));
+        } else if kept + text.len() > FIELD_BYTES_MAX && !text.is_empty() {
+            self.ui.post(Msg::TooLong);
+        } else {
+            self.edit(|buffer| buffer.insert(&text));
+        }
+    }
+
+    /// Moves the caret to a byte of the text.
+    pub(super) fn move_to(&self, at: usize, selects: bool) {
+        self.update(|buffer| buffer.move_to(at, selects));
     }
 
     /// Selects the whole text, so that typing replaces it.
-    pub(super) fn select_all(&mut self) {
-        let _ = self.input.set_position(i32::try_from(self.input.value().len()).unwrap_or(i32::MAX));
-        let _ = self.input.set_mark(0);
+    pub(super) fn select_all(&self) {
+        self.update(|buffer| buffer.select(0..usize::MAX));
     }
 
-    pub(super) fn shown(&mut self, shown: bool) {
-        show(&mut self.group, shown);
+    pub(super) fn focus(&self) {
+        _ = self.widget.clone().take_focus();
+    }
+
+    pub(super) fn has_focus(&self) -> bool {
+        self.widget.has_focus()
+    }
+
+    pub(super) fn shown(&self, shown: bool) {
+        show(&mut self.widget.clone(), shown);
+    }
+
+    /// Lines in view.
+    fn rows(&self) -> usize {
+        ((self.widget.h() - 12) / sizes::LINE).max(1) as usize
+    }
+
+    /// Where the text is.
+    fn area(&self) -> Rect {
+        let (rect, (left, right), h) = (Rect::of(&self.widget), self.kind.padding(), self.rows() as i32 * sizes::LINE);
+        Rect::new(rect.x + left, rect.y + (rect.h - h) / 2, (rect.w - left - right).max(1), h)
+    }
+
+    /// Like [`Field::update`], and reports the new text.
+    fn edit(&self, change: impl FnOnce(&mut Buffer)) {
+        self.update(change);
+        self.on_change.get().inspect(|changed| changed(self.value(), self.state.borrow().buffer.caret));
+    }
+
+    /// Changes the buffer, lays it out again, and scrolls the caret into view.
+    fn update(&self, change: impl FnOnce(&mut Buffer)) {
+        let (State { buffer, lines, top, shift, is_concealed, .. }, width) =
+            (&mut *self.state.borrow_mut(), self.area().w);
+        change(buffer);
+        let wraps = self.kind == FieldKind::Message;
+        *lines = if wraps {
+            Lines::wrapped(&buffer.text, buffer.caret, width)
+        } else {
+            Lines::single(&buffer.text, *is_concealed, width)
+        };
+        let (line, x) = lines.locate(buffer.caret);
+        *top =
+            (*top).clamp((line + 1).saturating_sub(self.rows()), line).min(lines.count().saturating_sub(self.rows()));
+        *shift = if wraps || (0..=width).contains(&x) { 0 } else { (*shift).clamp(x - width, x) };
+        repaint(&self.widget);
+    }
+
+    fn draw(&self) {
+        let (state, palette, rect, area) =
+            (self.state.borrow(), self.ui.palette(), Rect::of(&self.widget), self.area());
+        let radius = if self.kind == FieldKind::Message { 22 } else { sizes::FIELD_RADIUS };
+        let edge = match () {
+            () if state.is_wrong => palette.danger,
+            () if self.has_focus() => palette.accent,
+            () => palette.line,
+        };
+        paint::boxed(rect, radius, palette.raised, edge);
+        if self.kind == FieldKind::Search {
+            paint::icon(Icon::Search, Rect { w: 40, ..rect }, 18, palette.text_dim);
+        }
+        if state.buffer.text.is_empty() {
+            paint::line(&state.hint, area, PLAIN, palette.text_dim);
+        }
+        let selection = if self.has_focus() || self.ui.has_menu() { state.buffer.selection() } else { 0..0 };
+        draw::push_clip(area.x - 2, area.y, area.w + 4, area.h);
+        state.lines.draw(state.top, Rect { x: area.x - state.shift, ..area }, selection, palette);
+        if self.has_focus() {
+            let (line, x) = state.lines.locate(state.buffer.caret);
+            let (x, y) =
+                (area.x + (x - state.shift).clamp(0, area.w), area.y + (line as i32 - state.top as i32) * sizes::LINE);
+            paint::vertical(x, y + 1, sizes::LINE - 2, palette.text);
+            // An input method shows its candidates there.
+            if let Some(window) = self.widget.window().and_then(|it| Window::from_dyn_widget_ptr(it.as_widget_ptr())) {
+                draw::set_spot(PLAIN.font(), PLAIN.size, x, y + sizes::LINE, area.w, area.h, &window);
+            }
+        }
+        draw::pop_clip();
     }
 }
 
-/// Accessibility node of a field.
-struct AccessibleField {
-    field: Field,
-    kind: FieldKind,
-}
-
-impl Accessible for AccessibleField {
+impl Accessible for Field {
     fn nodes(&self, _: &App, ids: NodeIds, nodes: &mut Vec<(NodeId, Node)>) {
-        let Field { input, hint, is_wrong, name, .. } = &self.field;
-        let is_secret = self.kind == FieldKind::Secret || input.get_type::<InputType>() == InputType::Secret;
-        let role = if is_secret { Role::PasswordInput } else { Role::TextInput };
-        let (name, hint) = (name.borrow(), hint.borrow());
-        let mut node = node_of(input, role, if name.is_empty() { &hint } else { &name });
+        let State { buffer, hint, name, is_wrong, is_concealed, .. } = &*self.state.borrow();
+        let role = match self.kind {
+            FieldKind::Message => Role::MultilineTextInput,
+            FieldKind::Line | FieldKind::Search if !is_concealed => Role::TextInput,
+            _ => Role::PasswordInput,
+        };
+        let mut node = node_of(&self.widget, role, if name.is_empty() { hint } else { name });
         if !name.is_empty() && !hint.is_empty() {
             node.set_placeholder(hint.as_str());
         }
-        if !is_secret {
-            node.set_value(input.value());
+        if role != Role::PasswordInput {
+            node.set_value(buffer.text.as_str());
         }
-        if is_wrong.get() {
+        if *is_wrong {
             node.set_invalid(Invalid::True);
+        }
+        if !self.widget.active_r() {
+            node.set_disabled();
         }
         node.add_action(Action::Focus);
         node.add_action(Action::SetValue);
@@ -218,37 +313,13 @@ impl Accessible for AccessibleField {
     }
 
     fn act(&self, _: &Ui, _: Option<u64>, action: Action, text: Option<&str>) {
-        let mut field = self.field.clone();
         match (action, text) {
-            (Action::Focus, _) => field.focus(),
+            (Action::Focus, _) => self.focus(),
             (Action::SetValue, Some(text)) => {
-                field.set_value(text);
-                // This counts as typed by the user.
-                field.input.do_callback();
+                self.select_all();
+                self.insert(text);
             }
             _ => {}
         }
     }
-}
-
-/// Draws the box around a field, behind its text.
-pub(super) fn frame(
-    group: &mut Group,
-    ui: &Ui,
-    has_focus: impl Fn() -> bool + 'static,
-    is_wrong: impl Fn() -> bool + 'static,
-) {
-    let ui = ui.clone();
-    group.super_draw_first(false);
-    group.draw(move |group| {
-        let palette = ui.palette();
-        let rect = Rect::of(group);
-        let edge = match () {
-            () if is_wrong() => palette.danger,
-            () if has_focus() => palette.accent,
-            () => palette.line,
-        };
-        paint::rounded(rect, sizes::FIELD_RADIUS, palette.raised);
-        paint::rounded_line(rect, sizes::FIELD_RADIUS, 1, edge);
-    });
 }

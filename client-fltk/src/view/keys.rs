@@ -6,6 +6,8 @@ use client_core::app::{App, Msg, Tab, conversations};
 use fltk::app;
 use fltk::enums::Key;
 
+use crate::platform;
+
 const SPACE: Key = Key::from_char(' ');
 const C: Key = Key::from_char('c');
 const D: Key = Key::from_char('d');
@@ -17,6 +19,10 @@ const N: Key = Key::from_char('n');
 const Q: Key = Key::from_char('q');
 const R: Key = Key::from_char('r');
 const V: Key = Key::from_char('v');
+const W: Key = Key::from_char('w');
+const X: Key = Key::from_char('x');
+const Y: Key = Key::from_char('y');
+const Z: Key = Key::from_char('z');
 const ONE: Key = Key::from_char('1');
 const TWO: Key = Key::from_char('2');
 const THREE: Key = Key::from_char('3');
@@ -28,6 +34,10 @@ pub(super) enum InWindow {
     /// Cancel a prompt, selection or search, and return to the composer.
     Leave,
     Quit,
+    /// Close the window.
+    Close,
+    /// Change the text size by so many steps; 0 resets it.
+    Zoom(i32),
     /// Search conversations and people.
     Find,
     Open(Tab),
@@ -99,14 +109,91 @@ pub(super) enum InMessages {
     Menu,
 }
 
+/// Action of a key in any field for text. With Shift, a movement selects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum InField {
+    Step {
+        is_right: bool,
+        by_word: bool,
+    },
+    /// Move down by so many lines.
+    Line(i32),
+    LineStart,
+    LineEnd,
+    Start,
+    End,
+    Delete {
+        is_forward: bool,
+        by_word: bool,
+    },
+    LineFeed,
+    SelectAll,
+    Copy,
+    Cut,
+    Paste,
+    Undo,
+    Redo,
+    Menu,
+}
+
+/// The key that was pressed. In a shortcut, a letter of another script counts as the Latin one in its place.
+fn key() -> Key {
+    let key = app::event_key();
+    if is_command() { platform::latin_letter(key.bits()).map_or(key, Key::from_char) } else { key }
+}
+
+/// Whether Ctrl is held, or Cmd on macOS. Windows reports AltGr as Ctrl with Alt.
+pub(super) fn is_command() -> bool {
+    app::is_event_command() && !app::is_event_alt()
+}
+
+/// Whether the key has or types this sign, which may need Shift.
+fn is_sign(sign: char) -> bool {
+    key() == Key::from_char(sign) || app::event_text().starts_with(sign)
+}
+
+pub(super) fn in_field() -> Option<InField> {
+    let (command, shift, by_word) =
+        (is_command(), app::is_event_shift(), app::event_state().contains(platform::WORD_MODIFIER));
+    Some(match key() {
+        Key::Left if command && !by_word => InField::LineStart,
+        Key::Right if command && !by_word => InField::LineEnd,
+        key @ (Key::Left | Key::Right) => InField::Step { is_right: key == Key::Right, by_word },
+        key @ (Key::Up | Key::Down) if !app::is_event_alt() => InField::Line(if key == Key::Up { -1 } else { 1 }),
+        Key::Home if command => InField::Start,
+        Key::End if command => InField::End,
+        Key::Home => InField::LineStart,
+        Key::End => InField::LineEnd,
+        Key::Delete if shift => InField::Cut,
+        key @ (Key::BackSpace | Key::Delete) => InField::Delete { is_forward: key == Key::Delete, by_word },
+        Key::Enter | Key::KPEnter => InField::LineFeed,
+        Key::Insert if shift => InField::Paste,
+        Key::Menu => InField::Menu,
+        _ if !command => return None,
+        A => InField::SelectAll,
+        C | Key::Insert => InField::Copy,
+        X => InField::Cut,
+        V => InField::Paste,
+        Z if !shift => InField::Undo,
+        Y | Z => InField::Redo,
+        _ => return None,
+    })
+}
+
 pub(super) fn in_window() -> Option<InWindow> {
-    let (ctrl, alt) = (app::is_event_ctrl(), app::is_event_alt());
-    Some(match app::event_key() {
+    let (ctrl, alt) = (is_command(), app::is_event_alt());
+    Some(match key() {
         Key::Escape => InWindow::Leave,
         Key::Up if alt => InWindow::Step(-1),
         Key::Down if alt => InWindow::Step(1),
+        Key::Tab if app::is_event_ctrl() => InWindow::Step(if app::is_event_shift() { -1 } else { 1 }),
+        Key::F1 => InWindow::Show(Screen::Help),
+        _ if ctrl && (is_sign('+') || is_sign('=')) => InWindow::Zoom(1),
+        _ if ctrl && is_sign('-') => InWindow::Zoom(-1),
+        _ if ctrl && is_sign('0') => InWindow::Zoom(0),
+        W if ctrl => InWindow::Close,
         Q if ctrl => InWindow::Quit,
-        _ if ctrl && app::event_key() == Key::from_char('/') => InWindow::Show(Screen::Help),
+        _ if ctrl && is_sign('/') => InWindow::Show(Screen::Help),
         K if ctrl => InWindow::Find,
         D if ctrl && app::is_event_shift() => InWindow::DoNotDisturb,
         F if ctrl => InWindow::Show(Screen::Search(Scope::Everywhere)),
@@ -122,14 +209,13 @@ pub(super) fn in_window() -> Option<InWindow> {
 
 /// Message of the action on the open conversation whose shortcut was pressed.
 pub(super) fn in_conversation(state: &App) -> Option<Msg> {
-    let is_pressed =
-        |letter| app::is_event_ctrl() && !app::is_event_shift() && app::event_key() == Key::from_char(letter);
+    let is_pressed = |letter| is_command() && !app::is_event_shift() && key() == Key::from_char(letter);
     let mut actions = conversations::actions(state).into_iter();
     actions.find(|action| action.shortcut.is_some_and(is_pressed)).map(|action| action.msg)
 }
 
 pub(super) fn in_search() -> Option<InSearch> {
-    match app::event_key() {
+    match key() {
         _ if is_enter() => Some(InSearch::First),
         Key::Down if !app::is_event_alt() => Some(InSearch::List),
         _ => None,
@@ -137,7 +223,7 @@ pub(super) fn in_search() -> Option<InSearch> {
 }
 
 pub(super) fn in_list() -> Option<InList> {
-    match app::event_key() {
+    match key() {
         // Alt with an arrow works in the whole window.
         _ if app::is_event_alt() => None,
         _ if is_enter() => Some(InList::Open),
@@ -151,7 +237,7 @@ pub(super) fn in_list() -> Option<InList> {
 
 /// Action of a key in the rows of the panel, where Tab and Space work as they do between widgets.
 pub(super) fn in_form() -> Option<InList> {
-    match app::event_key() {
+    match key() {
         Key::Tab if app::is_event_shift() => Some(InList::Up),
         Key::Tab => Some(InList::Down),
         SPACE => Some(InList::Open),
@@ -161,13 +247,15 @@ pub(super) fn in_form() -> Option<InList> {
 
 /// `is_empty` tells whether the field has no text, in which the arrow could move.
 pub(super) fn in_composer(is_empty: bool, is_completing: bool) -> Option<InComposer> {
-    match app::event_key() {
-        key if is_completing && (is_enter() || key == Key::Tab) && !app::is_event_shift() => Some(InComposer::Complete),
+    match key() {
+        pressed if is_completing && (is_enter() || pressed == Key::Tab) && !app::is_event_shift() => {
+            Some(InComposer::Complete)
+        }
         Key::Up if is_completing => Some(InComposer::Select(-1)),
         Key::Down if is_completing => Some(InComposer::Select(1)),
         _ if is_enter() && !app::is_event_shift() => Some(InComposer::Send),
         Key::Up if is_empty && !app::is_event_alt() => Some(InComposer::Up),
-        Key::Tab if app::is_event_shift() => Some(InComposer::Leave),
+        Key::Tab if app::is_event_shift() && !app::is_event_ctrl() => Some(InComposer::Leave),
         Key::PageUp => Some(InComposer::Page(-1)),
         Key::PageDown => Some(InComposer::Page(1)),
         _ => None,
@@ -175,7 +263,7 @@ pub(super) fn in_composer(is_empty: bool, is_completing: bool) -> Option<InCompo
 }
 
 pub(super) fn in_messages() -> Option<InMessages> {
-    Some(match app::event_key() {
+    Some(match key() {
         // Alt with an arrow works in the whole window.
         _ if app::is_event_alt() => return None,
         _ if is_enter() => InMessages::Open,
@@ -193,8 +281,8 @@ pub(super) fn in_messages() -> Option<InMessages> {
         Key::Menu => InMessages::Menu,
         Key::F10 if app::is_event_shift() => InMessages::Menu,
         SPACE => InMessages::Select,
-        C if app::is_event_ctrl() => InMessages::Copy,
-        _ if app::is_event_ctrl() => return None,
+        C if is_command() => InMessages::Copy,
+        _ if is_command() => return None,
         R => InMessages::Reply,
         E => InMessages::Edit,
         A => InMessages::React,
@@ -204,17 +292,17 @@ pub(super) fn in_messages() -> Option<InMessages> {
 
 /// Whether the key is Enter, which also presses the button that has focus.
 pub(super) fn is_enter() -> bool {
-    matches!(app::event_key(), Key::Enter | Key::KPEnter)
+    matches!(key(), Key::Enter | Key::KPEnter)
 }
 
 /// Whether the key would change the text of a field.
 pub(super) fn is_text() -> bool {
     let is_printable = app::event_text().chars().next().is_some_and(|first| !first.is_control());
-    is_paste()
-        || ((is_printable || app::event_key() == Key::BackSpace) && !app::is_event_ctrl() && !app::is_event_alt())
+    in_field() == Some(InField::Paste)
+        || ((is_printable || key() == Key::BackSpace) && !is_command() && app::is_event_alt() == app::is_event_ctrl())
 }
 
-/// Whether the key pastes the clipboard.
-pub(super) fn is_paste() -> bool {
-    (app::event_key() == V && app::is_event_ctrl()) || (app::event_key() == Key::Insert && app::is_event_shift())
+/// Whether a key was pressed since the last click. Only then is the focus of a row shown, as in a browser.
+pub(super) fn was_used_last() -> bool {
+    !(Key::Button.bits()..Key::Button.bits() + 8).contains(&app::event_key().bits())
 }

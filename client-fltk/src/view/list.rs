@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use accesskit::{Action, Node, NodeId, Role};
 use client_core::app::{App, Avatar, ListEntry, Listed, Msg, Tab, conversations, strings};
+use client_core::icon::Icon;
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
@@ -14,7 +15,7 @@ use fltk::widget::Widget;
 use super::Ui;
 use super::accessibility::{node_at, node_of};
 use super::keys::{self, InList};
-use super::ui::{Accessible, NodeIds};
+use super::ui::{Accessible, Item, NodeIds, PopUp};
 use crate::look::paint::{self, BOLD, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 
@@ -58,11 +59,10 @@ impl List {
         }
         {
             let (ui, state) = (ui.clone(), Rc::clone(&state));
-            let menu = super::menu();
             widget.handle(move |widget, event| {
                 if event == Event::Push && app::event_mouse_button() == app::MouseButton::Right {
                     let items = state.borrow().actions(&ui.app(), app::event_y() - widget.y());
-                    super::pop_up(&menu, &ui, vec![items]);
+                    ui.pop_up(PopUp::new(app::event_coords(), vec![Item::all(items)]));
                     return true;
                 }
                 ui.flush_after(event, handle(&state, widget, event, &ui))
@@ -267,7 +267,7 @@ fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui:
         }
         _ => return false,
     }
-    widget.redraw();
+    super::repaint(widget);
     true
 }
 
@@ -296,10 +296,11 @@ fn draw(widget: &Widget, ui: &Ui, state: &ListState) {
             && !app.panel.is_administration()
             && matches!(line, Listed::Conversation(id) if id == state.open);
         if is_open || state.hover == Some(at) {
-            paint::fill(rect, palette.selected);
-        }
-        if is_open {
-            paint::fill(Rect::new(rect.x, rect.y, 3, rect.h), palette.accent);
+            paint::rounded(
+                Rect::new(rect.x + 6, rect.y + 1, rect.w - 12, rect.h - 2),
+                sizes::CARD_RADIUS,
+                if is_open { palette.selected } else { palette.raised },
+            );
         }
         match line {
             Listed::Heading(words) => {
@@ -352,12 +353,9 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
     }
     let rgb = if entry.is_inactive { palette.text_dim } else { palette.text };
     paint::name(&entry.title, entry.avatar.is_bot(), Rect::new(left, rect.y + 9, name_right - left, 20), BOLD, rgb);
-    if entry.is_pinned {
-        right = pushpin(right, rect.y + 33, palette) - 8;
-    }
-    if entry.is_muted {
-        paint::bell((right - paint::BELL, rect.y + 33), true, palette.text_dim, palette);
-        right -= paint::BELL + 8;
+    for icon in [entry.is_pinned.then_some(Icon::Pin), entry.is_muted.then_some(Icon::Muted)].into_iter().flatten() {
+        paint::icon(icon, Rect::new(right - 16, rect.y + 31, 16, 16), 16, palette.text_dim);
+        right -= 22;
     }
     if let Some(unread) = &entry.unread {
         let colours =
@@ -368,23 +366,14 @@ fn conversation(app: &App, id: u64, rect: Rect, palette: &Palette) {
         right = paint::badge((palette.danger_fill, palette.on_fill), mentions, right + 4, rect.y + 30) - 8;
     }
     if let Some(delivery) = entry.delivery {
-        if entry.is_refused {
-            paint::cross(left, rect.y + 40, palette.danger_text);
-        } else {
-            paint::delivery(delivery, left, rect.y + 40, palette.text_dim);
-        }
+        paint::delivery(
+            delivery,
+            entry.is_refused,
+            (left, rect.y + 40),
+            if entry.is_refused { palette.danger_text } else { palette.text_dim },
+        );
         left += paint::DELIVERY_WIDTH + 2;
     }
     let rgb = if entry.is_highlighted { palette.accent } else { palette.text_dim };
     paint::line(&entry.preview, Rect::new(left, rect.y + 29, right - left, 20), SMALL, rgb);
-}
-
-/// Draws the mark of a pinned conversation, 9 by 14 pixels, and returns its left edge.
-fn pushpin(right: i32, top: i32, palette: &Palette) -> i32 {
-    let left = right - 9;
-    // Head, body, collar and needle, each centred: distance from the top, width and height.
-    for (y, w, h) in [(0, 7, 2), (2, 5, 5), (7, 9, 2), (9, 1, 5)] {
-        paint::fill(Rect::new(left + (9 - w) / 2, top + y, w, h), palette.text_dim);
-    }
-    left
 }

@@ -168,9 +168,9 @@ impl LoginPage {
         let app = ui.app();
         let login = &app.login;
         let wrong = |field| login.error.as_ref().is_some_and(|(at, _)| *at == field);
-        self.username.sync(ui, wrong(LoginField::Username));
-        self.nickname.sync(ui, false);
-        self.password.sync(ui, wrong(LoginField::Password));
+        self.username.set_wrong(wrong(LoginField::Username));
+        self.nickname.set_wrong(false);
+        self.password.set_wrong(wrong(LoginField::Password));
         let view = app.login_view();
         // What was typed for another purpose would become the unseen beginning of a new password.
         let mode = (login.is_signup, view.has_username);

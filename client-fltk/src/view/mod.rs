@@ -1,22 +1,22 @@
 //! Widgets of the window. Each view is created once, and its `sync` updates it from the state. Callbacks change nothing
 //! themselves, but report what the user has done ([`Ui::post`]).
 //!
-//! [`shell`] has the window, and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`], [`viewer`], [`panel`] and
-//! [`settings`] are its parts, made of [`button`] and [`field`]. [`timeline`] and [`list`] draw their own rows. [`keys`]
+//! [`shell`] has the [`window`], and chooses the page in it. [`server`], [`login`], [`sidebar`], [`chat`], [`viewer`], [`panel`] and
+//! [`settings`] are its parts, made of [`button`], [`field`] and [`menu`]. [`timeline`] and [`list`] draw their own rows. [`keys`]
 //! says what each key does, and [`accessibility`] describes everything to screen readers.
 
 mod above_composer;
 mod accessibility;
-mod attention;
 mod banner;
 mod button;
 mod chat;
 mod composer;
 mod field;
-mod icon;
+pub(crate) mod file_dialog;
 mod keys;
 mod list;
 mod login;
+mod menu;
 mod panel;
 mod server;
 mod settings;
@@ -25,17 +25,16 @@ mod sidebar;
 mod timeline;
 mod ui;
 mod viewer;
+mod window;
 
-use client_core::app::Msg;
 use fltk::app;
-use fltk::enums::FrameType;
+use fltk::enums::{Damage, FrameType};
 use fltk::group::Group;
-use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
 pub(crate) use self::ui::Ui;
-use crate::look::{sizes, toolkit};
+use crate::look::sizes;
 
 /// Shows or hides a widget. If nothing changes, nothing is drawn.
 fn show<W: WidgetExt>(widget: &mut W, shown: bool) {
@@ -53,6 +52,13 @@ fn enable<W: WidgetExt>(widget: &mut W, enabled: bool) {
             widget.deactivate()
         }
         widget.redraw();
+    }
+}
+
+/// Draws a widget again, with whatever is behind and in front of it.
+fn repaint<W: WidgetExt>(widget: &W) {
+    if let Some(mut window) = widget.window() {
+        window.set_damage_area(Damage::All, widget.x(), widget.y(), widget.w(), widget.h());
     }
 }
 
@@ -80,7 +86,7 @@ fn canvas(ui: &Ui, draw: impl Fn(&Widget, &Ui) + 'static) -> Widget {
 /// Left edge of the title in a page's header. A narrow window leaves space for the back button.
 fn head_left(head: &Widget) -> i32 {
     let is_narrow = head.window().is_some_and(|window| is_narrow(window.w()));
-    head.x() + if is_narrow { 76 } else { 20 }
+    head.x() + if is_narrow { 56 } else { 20 }
 }
 
 /// Whether the window is too narrow to show the list and a conversation side by side.
@@ -94,37 +100,5 @@ fn wheel() -> Option<i32> {
         app::MouseWheel::Up => Some(-1),
         app::MouseWheel::Down => Some(1),
         _ => None,
-    }
-}
-
-/// Creates a menu that appears at the mouse.
-fn menu() -> MenuButton {
-    let mut menu = MenuButton::new(0, 0, 0, 0, None);
-    // A menu with a frame would appear below its own place.
-    menu.set_frame(FrameType::NoBox);
-    menu.set_menu_frame(FrameType::BorderBox);
-    menu.set_text_size(sizes::TEXT);
-    fltk::app::set_menu_linespacing(14);
-    menu.hide();
-    menu
-}
-
-/// Shows a menu at the mouse, with groups of labels and messages. The state must not be borrowed.
-fn pop_up(menu: &MenuButton, ui: &Ui, groups: Vec<Vec<(impl AsRef<str>, Msg)>>) {
-    let (mut menu, palette, count) = (menu.clone(), ui.palette(), groups.len());
-    menu.clear();
-    menu.set_color(palette.raised.into());
-    menu.set_text_color(palette.text.into());
-    menu.set_selection_color(palette.accent_fill.into());
-    for (at, group) in groups.into_iter().enumerate() {
-        let mut items = group.into_iter().peekable();
-        while let Some((label, msg)) = items.next() {
-            let (ui, mut msg, has_divider) = (ui.clone(), Some(msg), items.peek().is_none() && at + 1 < count);
-            let chosen = move || msg.take().into_iter().for_each(|msg| ui.post(msg));
-            toolkit::add_to_menu(&mut menu, &format!("  {}    ", label.as_ref()), has_divider, chosen);
-        }
-    }
-    if menu.size() > 1 {
-        menu.popup();
     }
 }

@@ -12,6 +12,7 @@ use client_core::app::files::missing_previews;
 use client_core::app::panel::form::FIELDS_MAX;
 use client_core::app::panel::state::Status;
 use client_core::app::panel::{self, Form, Input, form};
+use client_core::icon::Icon;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -22,15 +23,12 @@ use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::{Ui, canvas, is_narrow, show};
-use crate::look::paint::{BOLD, Face, Rect, SMALL, fill, height_of_lines, horizontal, line, lines};
+use crate::look::paint::{Face, Rect, SMALL, SMALL_BOLD, fill, height_of_lines, horizontal, line, lines};
 use crate::look::sizes;
 use rows::Rows;
 
-/// Width of the content at most.
-const WIDTH: i32 = 560;
-
 /// Distance between the edge of the panel and its content.
-const MARGIN: i32 = 20;
+const MARGIN: i32 = 16;
 
 /// Height of the label above a field.
 const LABEL: i32 = 26;
@@ -71,7 +69,7 @@ impl Panel {
         let rows = Rows::new(ui);
         for at in 0..FIELDS_MAX {
             let (posted, shown) = (ui.clone(), Rc::clone(&layout));
-            fields[at].on_change(move |text| {
+            fields[at].on_change(move |text, _| {
                 if let Some(&(field, ..)) = shown.borrow().fields.get(at) {
                     posted.post(Msg::Panel(Input::Type(field, text)));
                 }
@@ -82,14 +80,14 @@ impl Panel {
                 let (submits, is_last) = (layout.borrow().submits, at + 1 >= layout.borrow().fields.len());
                 match (key, next.clone()) {
                     (InSearch::First, _) if submits => ui.post(Msg::Panel(Input::Submit)),
-                    (InSearch::List, Some(mut next)) if !is_last => next.focus(),
+                    (InSearch::List, Some(next)) if !is_last => next.focus(),
                     _ => rows.clone().focus(),
                 }
                 true
             });
         }
-        let back = Button::new(ui, Style::Link, "‹ Back", || Msg::Panel(Input::Back));
-        let close = Button::new(ui, Style::Quiet, "Close", || Msg::Panel(Input::Close));
+        let back = Button::new(ui, Style::Icon(Icon::Back), "Back", || Msg::Panel(Input::Back));
+        let close = Button::new(ui, Style::Icon(Icon::Close), "Close", || Msg::Panel(Input::Close));
         super::end_group(&group);
         Self { group, top, fields, rows, back, close, layout }
     }
@@ -102,16 +100,17 @@ impl Panel {
         let Rect { x, y, w, h } = Rect::of(&self.group);
         let is_narrow = self.group.window().is_some_and(|window| is_narrow(window.w()));
         let (has_back, has_close) = (is_nested || is_narrow, !is_narrow);
-        self.back.resize(x + 8, y + 12, 64, 36);
-        self.close.resize(x + w - 72, y + 14, 64, 32);
+        self.back.place_in_header(x + 10, y);
+        self.close.place_in_header(x + w - 10 - sizes::ICON_BUTTON, y);
         show(&mut *self.back, has_back);
         show(&mut *self.close, has_close);
-        let (from, to) = (x + if has_back { 76 } else { MARGIN }, x + w - if has_close { 76 } else { MARGIN });
+        let (from, to) = (x + if has_back { 54 } else { MARGIN }, x + w - if has_close { 54 } else { MARGIN });
         let title_rect = Rect::new(from, y, to - from, sizes::HEADER);
         let room = room.filter(|_| self.group.window().is_some_and(|window| window.w() < sizes::WIDE_WITH_PANEL));
         let mut layout = Layout { title, title_rect, room, submits, ..Layout::default() };
 
-        let (left, width) = (x + MARGIN, w.min(WIDTH) - 2 * MARGIN);
+        let width = w.min(sizes::COLUMN) - 2 * MARGIN;
+        let left = x + (w - width) / 2;
         let mut top = y + sizes::HEADER + 12;
         let wrong = status.as_ref().and_then(|status| status.field);
         let mut status = status;
@@ -130,7 +129,7 @@ impl Panel {
             widget.hint(field.hint);
             widget.conceal(field.field == client_core::app::panel::Field::Password);
             widget.set_value(&field.value);
-            widget.sync(ui, wrong == Some(field.field));
+            widget.set_wrong(wrong == Some(field.field));
             layout.fields.push((field.field, field.label, label));
             top += label.h + sizes::FIELD + if label.h > 0 { 12 } else { 8 };
             if wrong == Some(field.field) {
@@ -138,13 +137,13 @@ impl Panel {
             }
         }
         // One line is always kept free, so that a result does not move the rows under the pointer.
-        let reserved = top + sizes::LINE;
+        let reserved =
+            top + if matches!(ui.app().panel.screen(), Some(panel::Screen::Emoji(..))) { 0 } else { sizes::LINE };
         layout.status = layout.status.or_else(|| place_status(&mut top));
         top = top.max(reserved);
         self.top.resize(x, y, w, top - y);
-        self.rows.sync(id, rows, Rect::new(x, top, w.min(WIDTH), (y + h - top).max(0)));
+        self.rows.sync(id, rows, Rect::new(x, top, w, (y + h - top).max(0)));
         *self.layout.borrow_mut() = layout;
-        self.group.redraw();
     }
 
     /// Focuses the first field, or else the rows.
@@ -168,9 +167,9 @@ fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
         title_rect = Rect { y: title_rect.y + 8, h: 24, ..title_rect };
         line(room, Rect { y: title_rect.y + title_rect.h, h: 20, ..title_rect }, SMALL, palette.text_dim);
     }
-    line(&layout.title, title_rect, Face { bold: true, size: 18 }, palette.text);
+    line(&layout.title, title_rect, Face { bold: true, size: 16 }, palette.text);
     for &(_, label, rect) in &layout.fields {
-        line(label, Rect { h: sizes::LINE, ..rect }, BOLD, palette.text);
+        line(label, Rect { h: sizes::LINE, ..rect }, SMALL_BOLD, palette.text_dim);
     }
     if let Some((status, rect)) = &layout.status {
         let rgb = if status.is_error { palette.danger_text } else { palette.text_dim };

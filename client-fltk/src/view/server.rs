@@ -1,7 +1,11 @@
 //! Page for entering a server address. It also shows local storage errors.
 
+use std::cell::Cell;
+use std::rc::Rc;
+
 use accesskit::Role;
 use client_core::app::{App, Msg, Page};
+use client_core::link::{Link, Pin};
 use fltk::enums::FrameType;
 use fltk::group::Group;
 use fltk::prelude::*;
@@ -11,11 +15,18 @@ use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::{Ui, canvas, show};
+use crate::discovery::{CLUSTERS_MAX, Cluster};
 use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::sizes;
 
 /// Distance from the top of the form to the error of its field.
 const UNDER: i32 = 172;
+
+/// Distance from the top of the button to the clusters that were found.
+const FOUND: i32 = 84;
+
+const COMPARE: &str =
+    "Anybody can announce a server. Connect only if your administrator's link has this pin after the #:";
 
 /// Texts of the page: the question for the address, and the report of a failed disk.
 const ASK: &str = "Paste your invitation, your password reset link, or the link that the server printed at startup.";
@@ -28,26 +39,44 @@ pub(super) struct Server {
     link: Field,
     send: Button,
     back: Button,
+    /// One for each cluster on the local network.
+    found: [Button; CLUSTERS_MAX],
+    chosen: Rc<Cell<Option<Pin>>>,
 }
 
 impl Server {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::NoBox);
-        let page = canvas(ui, draw);
+        let chosen = Rc::new(Cell::new(None));
+        let (drawn, spoken, typed) = (chosen.clone(), chosen.clone(), chosen.clone());
+        let page = canvas(ui, move |page, ui| draw(page, ui, drawn.get()));
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
             Some(if app.broken.is_some() { BROKEN } else { ASK }.to_owned())
         });
-        let wrong = |app: &App| app.broken.clone().or_else(|| app.server.clone());
+        let wrong = move |app: &App| app.broken.clone().or_else(|| Some(under(app, spoken.get())));
         AccessibleText::add(ui, &page, Role::Status, true, wrong);
         let mut link = Field::new(ui, FieldKind::Line, "samira://HOST:PORT#PIN").named("Link");
         let send = link.with_button(ui, Style::Primary, "Connect", Msg::Connect);
         let back = Button::new(ui, Style::Link, "Back", || Msg::Back);
+        let state = ui.clone();
+        link.on_change(move |_, _| {
+            typed.take();
+            state.post(Msg::Tick);
+        });
+        let found = std::array::from_fn(|at| {
+            let (link, chosen) = (link.clone(), chosen.clone());
+            Button::with_action(ui, Style::Row, "", move |_, ui| {
+                let Some(Cluster { pin, address, .. }) = ui.clusters.borrow().get(at).cloned() else { return };
+                link.set_value(&Link { addresses: vec![address], pin: Some(pin), code: None }.to_string());
+                chosen.set(Some(pin));
+            })
+        });
         super::end_group(&group);
-        Self { group, page, link, send, back }
+        Self { group, page, link, send, back, found, chosen }
     }
 
     fn form(x: i32, y: i32, w: i32, h: i32) -> Rect {
-        let (width, height) = ((sizes::FORM + 40).min(w - 2 * sizes::PAD), 340);
+        let (width, height) = ((sizes::FORM + 40).min(w - 2 * sizes::PAD), 420);
         Rect::new(x + (w - width) / 2, y + ((h - height) / 2).max(sizes::PAD), width, height)
     }
 
@@ -56,27 +85,32 @@ impl Server {
         self.page.resize(x, y, w, h);
         let form = Self::form(x, y, w, h);
         // The button is below the error, however many lines that takes.
-        let error = ui.app().server.as_ref().map_or(0, |error| paint::height_of_lines(error, form.w, SMALL));
-        let send = form.y + UNDER + error.max(sizes::LINE) + 8;
+        let send = button_top(form, &under(&ui.app(), self.chosen.get()));
         self.link.place(form.x, form.y + 126, form.w, sizes::FIELD + 2);
         self.send.resize(form.x, send, form.w, sizes::FIELD + 2);
         self.back.resize(form.x + (form.w - 80) / 2, send + 52, 80, 30);
+        let clusters = ui.clusters.borrow();
+        for (at, button) in self.found.iter_mut().enumerate() {
+            show(&mut **button, at < clusters.len());
+            clusters.get(at).inspect(|it| button.set_text(&format!("{}  ·  {}", it.name, it.address.host)));
+            button.resize(form.x, send + FOUND + 26 + at as i32 * 48, form.w, 44);
+        }
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
         let app = ui.app();
         let is_broken = app.page() == Page::Broken;
-        self.link.sync(ui, app.server.as_ref().is_some_and(|error| !error.is_empty()));
+        self.link.set_wrong(app.server.as_ref().is_some_and(|error| !error.is_empty()));
         self.link.shown(!is_broken);
         for (button, shown) in [(&mut self.send, !is_broken), (&mut self.back, !is_broken && app.is_started)] {
             show(&mut **button, shown);
         }
-        self.page.redraw();
     }
 
     /// Empties the field, because a link may have a code.
     pub(super) fn forget(&mut self) {
         self.link.set_value("");
+        self.chosen.take();
     }
 
     pub(super) fn focus(&mut self) {
@@ -84,7 +118,16 @@ impl Server {
     }
 }
 
-fn draw(page: &Widget, ui: &Ui) {
+/// Text below the field: the pin to compare for a cluster that was `chosen` from the list, or else an error.
+fn under(app: &App, chosen: Option<Pin>) -> String {
+    chosen.map_or_else(|| app.server.clone().unwrap_or_default(), |pin| format!("{COMPARE}\n{pin}"))
+}
+
+fn button_top(form: Rect, under: &str) -> i32 {
+    form.y + UNDER + paint::height_of_lines(under, form.w, SMALL).max(sizes::LINE) + 8
+}
+
+fn draw(page: &Widget, ui: &Ui, chosen: Option<Pin>) {
     let (app, palette) = (ui.app(), ui.palette());
     let rect = Rect::of(page);
     paint::fill(rect, palette.surface);
@@ -101,7 +144,20 @@ fn draw(page: &Widget, ui: &Ui) {
     if paint::height_of_lines(ASK, form.w, PLAIN) <= label.y - form.y - 38 {
         paint::line("Link, or HOST:PORT on this machine", label, SMALL, palette.text_dim);
     }
-    if let Some(error) = app.server.as_ref().filter(|error| !error.is_empty()) {
-        paint::lines(error, (form.x, form.y + UNDER), form.w, SMALL, palette.danger_text);
+    let under = under(&app, chosen);
+    paint::lines(
+        &under,
+        (form.x, form.y + UNDER),
+        form.w,
+        SMALL,
+        if chosen.is_some() { palette.warning_text } else { palette.danger_text },
+    );
+    if !ui.clusters.borrow().is_empty() {
+        paint::line(
+            "Found on this network",
+            Rect { y: button_top(form, &under) + FOUND, ..label },
+            paint::SMALL_BOLD,
+            palette.text_dim,
+        );
     }
 }

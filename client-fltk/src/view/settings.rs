@@ -1,22 +1,30 @@
 //! Page for the settings.
 
+mod column;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
 use accesskit::Role;
 use client_core::app::panel::{AdminScreen, Input, Screen};
 use client_core::app::{App, Confirmation, Msg, Setting, Theme, strings};
-use fltk::enums::FrameType;
+use client_core::icon::Icon;
+use client_core::layout::fitted;
+use fltk::enums::{Event, FrameType};
 use fltk::group::{Group, Scroll, ScrollType};
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
+use self::column::Column;
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::{Ui, canvas, head_left, show};
-use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL};
+use crate::look::paint::{self, Face, PLAIN, Rect, SMALL};
 use crate::look::{Palette, sizes};
 
 /// Width of the page at most.
-const WIDTH: i32 = 440;
+const WIDTH: i32 = 620;
 
 /// Pixels that one turn of the wheel scrolls.
 const WHEEL: i32 = 60;
@@ -24,18 +32,15 @@ const WHEEL: i32 = 60;
 /// Devices in the list. Nodes never report more.
 const DEVICES_MAX: usize = wire::limits::DEVICES_PER_USER_MAX;
 
-/// Heights in a section: its name with an explanation, a field, the text below that, and the space to the next section.
-const SECTION_HEAD: i32 = 52;
-const FIELD: i32 = sizes::FIELD;
-const UNDER: i32 = 24;
-const SPACE: i32 = 20;
-
 pub(super) struct Settings {
     pub(super) group: Group,
     back: Button,
     head: Widget,
     scroll: Scroll,
     page: Widget,
+    column: Rc<RefCell<Column>>,
+    /// Top of the widget that had focus, from that of `page`.
+    revealed: Option<i32>,
     nickname: Field,
     save_nickname: Button,
     profile: Button,
@@ -50,82 +55,38 @@ pub(super) struct Settings {
     blocked: Button,
     notifications: Button,
     themes: [(Theme, Button); 4],
+    zoom: [Button; 2],
+    keep_running: Button,
+    start_at_login: Button,
     log_out: Button,
     stay: Button,
     delete_password: Field,
     delete: Button,
 }
 
-/// Tops of the sections and some of their parts, from the top of the page.
-#[derive(Default)]
-struct Tops {
-    nickname: i32,
-    nickname_field: i32,
-    profile: i32,
-    limit: i32,
-    password: i32,
-    reset: i32,
-    devices: i32,
-    blocked: i32,
-    notifications: i32,
-    theme: i32,
-    log_out: i32,
-    log_out_button: i32,
-    account: i32,
-    delete_password: i32,
-    delete: i32,
-    end: i32,
-}
-
-impl Tops {
-    /// Computes the tops for a page of this width. Texts that may change take as many lines as they need.
-    fn of(app: &App, width: i32) -> Self {
-        let lines = |text: &str| paint::height_of_lines(text, width, SMALL);
-        let under = |setting| app.settings.under(setting).map_or(0, |(_, text)| lines(text) + 4).max(UNDER);
-        let mut top = Self { nickname: 24, ..Self::default() };
-        top.nickname_field = top.nickname + SECTION_HEAD - sizes::LINE + lines(&strings::known_as(&app.model));
-        top.profile = top.nickname_field + FIELD + under(Setting::Nickname);
-        top.notifications = top.profile + FIELD + SPACE + 8;
-        top.theme = top.notifications + SECTION_HEAD + FIELD + SPACE + 8;
-        top.limit = top.theme + 32 + FIELD + SPACE + 8;
-        top.password = top.limit + SECTION_HEAD + FIELD + under(Setting::ViewLimit) + SPACE;
-        top.reset = top.password + SECTION_HEAD + 4 * (FIELD + 8) + under(Setting::Password) + SPACE;
-        top.devices = top.reset + SECTION_HEAD + FIELD + SPACE + 8;
-        top.blocked = top.devices + SECTION_HEAD + 48 * app.settings.devices.len().clamp(1, DEVICES_MAX) as i32 + SPACE;
-        top.log_out = top.blocked + SECTION_HEAD + FIELD + SPACE + 8;
-        top.log_out_button = top.log_out + SECTION_HEAD - sizes::LINE + lines(&leaving(app));
-        top.account = top.log_out_button + FIELD + SPACE;
-        top.delete_password =
-            top.account + SECTION_HEAD + lines(&strings::account_loss(&app.model, app.settings.loss.as_ref()));
-        top.delete = top.delete_password + FIELD + under(Setting::Account);
-        top.end = top.delete + FIELD + 46;
-        top
-    }
-}
-
 impl Settings {
     pub(super) fn new(ui: &Ui) -> Self {
         let group = super::begin_group(FrameType::FlatBox);
         let head = canvas(ui, draw_head);
-        let back = Button::new(ui, Style::Link, "‹ Back", || Msg::Back);
+        let back = Button::new(ui, Style::Icon(Icon::Back), "Back", || Msg::Back);
         let mut scroll = Scroll::new(0, 0, 0, 0, None);
         scroll.set_type(ScrollType::Vertical);
         scroll.set_frame(FrameType::FlatBox);
         scroll.set_scrollbar_size(10);
         scroll.scrollbar().set_linesize(WHEEL);
-        let page = canvas(ui, draw);
+        let column = Rc::new(RefCell::new(Column::new(Rect::default(), ui.palette())));
+        let drawn = Rc::clone(&column);
+        let page = canvas(ui, move |page, _| drawn.borrow().draw(Rect::of(page)));
         AccessibleText::add(ui, &page, Role::Heading, false, |app| {
             Some(format!("Settings. {}", strings::known_as(&app.model)))
         });
         AccessibleText::add(ui, &page, Role::Status, true, |app| {
             app.settings.result.as_ref().map(|(.., result)| result.clone())
         });
+        let profile =
+            Button::new(ui, Style::Row, strings::PICTURE_AND_STATUS, || Msg::Panel(Input::Show(Screen::Profile)));
         let mut nickname = Field::new(ui, FieldKind::Line, "").named("Display name");
         let save_nickname = nickname.with_button(ui, Style::Plain, "Save", Msg::Nickname);
-        let profile =
-            Button::new(ui, Style::Plain, strings::PICTURE_AND_STATUS, || Msg::Panel(Input::Show(Screen::Profile)));
-        let notifications = || Msg::Panel(Input::Show(Screen::NotificationSettings));
-        let notifications = Button::new(ui, Style::Plain, strings::NOTIFICATIONS_ITEM, notifications);
         let theme = |theme, label| (theme, Button::new(ui, Style::Choice, label, move || Msg::Theme(theme)));
         let themes = [
             theme(Theme::System, "System"),
@@ -133,6 +94,19 @@ impl Settings {
             theme(Theme::Light, "Light"),
             theme(Theme::Contrast, "Contrast"),
         ];
+        let zoom = [("Smaller", -1), ("Larger", 1)].map(|(label, by)| {
+            Button::with_action(ui, Style::Plain, label, move |_, ui| ui.preferences.borrow_mut().step_zoom(by))
+        });
+        let notifications = || Msg::Panel(Input::Show(Screen::NotificationSettings));
+        let notifications = Button::new(ui, Style::Row, strings::NOTIFICATIONS, notifications);
+        let keep_running = Button::with_action(ui, Style::Switch, "Keep running when closed", |_, ui| {
+            ui.preferences.borrow_mut().keeps_running ^= true
+        });
+        let start_at_login = Button::with_action(ui, Style::Switch, "Start at login", |_, ui| {
+            if let Err(error) = ui.preferences.borrow_mut().toggle_start_at_login() {
+                ui.post(Msg::Notice(format!("This could not be changed: {error}")));
+            }
+        });
         let mut limit = Field::new(ui, FieldKind::Line, strings::NO_VIEW_LIMIT).named("Unread messages at a time");
         let save_limit = limit.with_button(ui, Style::Plain, "Save", Msg::ViewLimit);
         let mut old = Field::new(ui, FieldKind::Secret, "Current password");
@@ -146,7 +120,7 @@ impl Settings {
             field.on_enter(ui, saved.clone());
         }
         let save_password = Button::new(ui, Style::Plain, "Change password", saved);
-        let open_link = Button::new(ui, Style::Plain, "Open a link…", || Msg::ChangeServer);
+        let open_link = Button::new(ui, Style::Row, "Open a link…", || Msg::ChangeServer);
         let revoke = |at: usize| {
             let pressed =
                 move |app: &App| app.settings.devices.get(at).map_or(Msg::Tick, |one| Msg::Revoke(one.device));
@@ -154,7 +128,7 @@ impl Settings {
         };
         let revoke = (0..DEVICES_MAX).map(revoke).collect();
         let blocked = || Msg::Panel(Input::Show(AdminScreen::Blocked.into()));
-        let blocked = Button::new(ui, Style::Plain, "Blocked people", blocked);
+        let blocked = Button::new(ui, Style::Row, "Blocked people", blocked);
         let log_out = Button::with_state(ui, Style::Plain, "Log out", |app| match app.prompt {
             Some(Confirmation::LogOut { .. }) => Msg::Confirm,
             _ => Msg::LogOut,
@@ -164,6 +138,14 @@ impl Settings {
         let deleted = |password| Msg::DeleteAccount { password };
         let delete = delete_password.with_button(ui, Style::Danger, "Delete account…", deleted);
         scroll.end();
+        let state = ui.clone();
+        // Tab may have moved focus out of view.
+        scroll.handle(move |_, event| {
+            if event == Event::KeyDown {
+                state.post(Msg::Tick);
+            }
+            false
+        });
         super::end_group(&group);
         Self {
             group,
@@ -171,6 +153,8 @@ impl Settings {
             head,
             scroll,
             page,
+            column,
+            revealed: None,
             nickname,
             save_nickname,
             profile,
@@ -185,6 +169,9 @@ impl Settings {
             blocked,
             notifications,
             themes,
+            zoom,
+            keep_running,
+            start_at_login,
             log_out,
             stay,
             delete_password,
@@ -195,87 +182,132 @@ impl Settings {
     pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, is_narrow: bool) {
         self.group.widget_resize(x, y, w, h);
         self.head.resize(x, y, w, sizes::HEADER);
-        self.back.resize(x + 8, y + 12, 64, 36);
+        self.back.place_in_header(x + 10, y);
         show(&mut *self.back, is_narrow);
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
-        let app = ui.app();
-        let palette = ui.palette();
-        self.group.set_color(palette.surface.into());
+        let (app, palette, Rect { x, y, w, h }) = (ui.app(), ui.palette(), Rect::of(&self.group));
         self.scroll.set_color(palette.surface.into());
         let mut bar = self.scroll.scrollbar();
         bar.set_frame(FrameType::FlatBox);
         bar.set_color(palette.surface.into());
         bar.set_slider_frame(FrameType::RFlatBox);
         bar.set_selection_color(palette.line.into());
-        self.arrange(&app);
-        let wrong = |setting| app.settings.under(setting).is_some_and(|(done, _)| !done);
-        self.nickname.sync(ui, wrong(Setting::Nickname));
-        self.limit.sync(ui, wrong(Setting::ViewLimit));
-        for field in [&mut self.old, &mut self.new, &mut self.again] {
-            field.sync(ui, wrong(Setting::Password));
+        bar.set_label_color(palette.line.into());
+        self.scroll.widget_resize(x, y + sizes::HEADER, w, h - sizes::HEADER);
+        let (top, width) = (y + sizes::HEADER - self.scroll.yposition(), WIDTH.min(w - 2 * sizes::PAD));
+        let mut column = Column::new(Rect::new(x + (w - width) / 2, top, width, 0), palette);
+        column.card("Profile", |card| {
+            card.row(&mut self.profile);
+            card.text("Display name", PLAIN, palette.text);
+            card.field(&mut self.nickname, &mut [&mut self.save_nickname], app.settings.under(Setting::Nickname));
+            card.note(&strings::known_as(&app.model));
+        });
+        self.add_device(&mut column, ui);
+        self.add_account(&mut column, &app, palette);
+        self.page.resize(x, top, w - 12, column.rest.y - top + 24);
+        self.column.replace(column);
+        for (button, setting) in [
+            (&mut self.delete, Setting::Account),
+            (&mut self.save_nickname, Setting::Nickname),
+            (&mut self.save_limit, Setting::ViewLimit),
+            (&mut self.save_password, Setting::Password),
+        ] {
+            button.enable(app.settings.waiting != Some(setting));
         }
-        self.delete_password.sync(ui, wrong(Setting::Account));
-        for (at, button) in self.revoke.iter_mut().enumerate() {
-            let shown = app.settings.devices.get(at).is_some_and(|device| !device.own);
-            show(&mut **button, shown);
+        self.reveal_focus();
+    }
+
+    /// Scrolls to the widget that has just got focus.
+    fn reveal_focus(&mut self) {
+        let Some(focused) = fltk::app::focus().filter(|it| it.inside(&self.scroll)) else { return };
+        let top = focused.y() - self.page.y();
+        if self.revealed.replace(top) != Some(top) {
+            self.scroll.scroll_to(
+                0,
+                self.scroll.yposition().max(top + focused.h() + sizes::PAD - self.scroll.h()).min(top - sizes::PAD),
+            );
         }
-        for (theme, button) in &mut self.themes {
-            button.set_chosen(app.settings.theme == *theme);
-        }
+    }
+
+    fn add_device(&mut self, column: &mut Column, ui: &Ui) {
+        let preferences = ui.preferences.borrow();
+        column.card("Appearance", |card| {
+            let line = card.take(sizes::FIELD);
+            for ((theme, button), at) in self.themes.iter_mut().zip(0..) {
+                button.resize(line.x + at * (line.w + 4) / 4, line.y, (line.w + 4) / 4 - 4, line.h);
+                button.set_chosen(ui.app().settings.theme == *theme);
+            }
+            let rest = card.buttons(&mut self.zoom.each_mut());
+            card.put(
+                &format!("Text size {}%", preferences.zoom()),
+                Rect { y: rest.y + 10, ..rest },
+                PLAIN,
+                ui.palette().text,
+            );
+        });
+        self.keep_running.set_chosen(preferences.keeps_running);
+        self.start_at_login.set_chosen(preferences.starts_at_login);
+        column.card("This computer", |card| {
+            [&mut self.notifications, &mut self.keep_running, &mut self.start_at_login]
+                .into_iter()
+                .for_each(|button| card.row(button));
+            card.result(ui.app().notice.as_deref().map(|error| (false, error)));
+        });
+    }
+
+    fn add_account(&mut self, column: &mut Column, app: &App, palette: &Palette) {
+        let settings = &app.settings;
+        column.card("Messages", |card| {
+            card.text("Unread messages at a time", PLAIN, palette.text);
+            card.field(&mut self.limit, &mut [&mut self.save_limit], settings.under(Setting::ViewLimit));
+            card.note("How many to load at once when you return.");
+        });
+        column.card("Password", |card| {
+            card.field(&mut self.old, &mut [], None);
+            card.field(&mut self.new, &mut [], None);
+            card.field(&mut self.again, &mut [], None);
+            card.result(settings.under(Setting::Password));
+            card.note("Other devices have to log in again. If you forgot it, ask an administrator for a reset link.");
+            card.buttons(&mut [&mut self.save_password]);
+            card.row(&mut self.open_link);
+        });
+        column.card("Devices", |card| {
+            if settings.devices.is_empty() {
+                card.note("Not available offline.");
+            }
+            for (at, button) in self.revoke.iter_mut().enumerate() {
+                show(&mut **button, settings.devices.get(at).is_some_and(|device| !device.own));
+                let Some((name, seen)) = settings.devices.get(at).map(|device| strings::device(device, app.now_ms))
+                else {
+                    continue;
+                };
+                let rest = card.buttons(&mut [button]);
+                for (text, y, face, rgb) in
+                    [(name, rest.y, PLAIN, palette.text), (seen, rest.y + sizes::LINE, SMALL, palette.text_dim)]
+                {
+                    card.put(&fitted(&text, rest.w.into(), |text| face.width(text)), Rect { y, ..rest }, face, rgb);
+                }
+            }
+        });
         let is_leaving = matches!(app.prompt, Some(Confirmation::LogOut { .. }));
         self.log_out.set_text(if is_leaving { "Yes, log out" } else { "Log out" });
         show(&mut *self.stay, is_leaving);
-        self.delete.set_text(if app.settings.loss.is_some() { "Delete forever" } else { "Delete account…" });
-        self.delete.enable(app.settings.waiting != Some(Setting::Account));
-        self.save_nickname.enable(app.settings.waiting != Some(Setting::Nickname));
-        self.save_limit.enable(app.settings.waiting != Some(Setting::ViewLimit));
-        self.save_password.enable(app.settings.waiting != Some(Setting::Password));
-        self.page.redraw();
-        self.head.redraw();
-    }
-
-    fn arrange(&mut self, app: &App) {
-        let Rect { x, y, w, h } = Rect::of(&self.group);
-        let top = y + sizes::HEADER;
-        if Rect::of(&self.scroll) != Rect::new(x, top, w, h - sizes::HEADER) {
-            self.scroll.widget_resize(x, top, w, h - sizes::HEADER);
-        }
-        let origin = top - self.scroll.yposition();
-        let width = WIDTH.min(w - 40);
-        let tops = Tops::of(app, width);
-        let left = x + 20;
-        self.page.resize(x, origin, w - 12, tops.end);
-        let field = |top: i32| origin + top + SECTION_HEAD;
-        // In a very narrow window, the button takes half of the width.
-        let half = (width - 10) / 2;
-        let button = 90.min(half);
-        let short = width - button - 10;
-        let log_out = 150.min(width - 80);
-        self.nickname.place(left, origin + tops.nickname_field, short, FIELD);
-        self.save_nickname.resize(left + short + 10, origin + tops.nickname_field, button, FIELD);
-        self.limit.place(left, field(tops.limit), short, FIELD);
-        self.save_limit.resize(left + short + 10, field(tops.limit), button, FIELD);
-        for (at, one) in [&mut self.old, &mut self.new, &mut self.again].into_iter().enumerate() {
-            one.place(left, field(tops.password) + at as i32 * (FIELD + 8), width, FIELD);
-        }
-        self.save_password.resize(left, field(tops.password) + 3 * (FIELD + 8), 170.min(width), FIELD);
-        self.open_link.resize(left, field(tops.reset), 170.min(width), FIELD);
-        for (at, one) in self.revoke.iter_mut().enumerate() {
-            one.resize(left + width - 80, field(tops.devices) + 48 * at as i32 + 4, 80, 32);
-        }
-        self.blocked.resize(left, field(tops.blocked), 170.min(width), FIELD);
-        self.notifications.resize(left, field(tops.notifications), 170.min(width), FIELD);
-        self.profile.resize(left, origin + tops.profile, 170.min(width), FIELD);
-        let quarter = 90.min((width - 30) / 4);
-        for (at, (_, theme)) in self.themes.iter_mut().enumerate() {
-            theme.resize(left + at as i32 * (quarter + 10), origin + tops.theme + 32, quarter, FIELD);
-        }
-        self.log_out.resize(left, origin + tops.log_out_button, log_out, FIELD);
-        self.stay.resize(left + log_out + 10, origin + tops.log_out_button, 70, FIELD);
-        self.delete_password.place(left, origin + tops.delete_password, width, FIELD);
-        self.delete.resize(left, origin + tops.delete, 170.min(width), FIELD);
+        column.card("Privacy", |card| {
+            card.row(&mut self.blocked);
+            card.note(&strings::blocked(&app.model));
+        });
+        column.card("Log out", |card| {
+            card.note(&leaving(app));
+            card.buttons(&mut [&mut self.stay, &mut self.log_out]);
+        });
+        self.delete.set_text(if settings.loss.is_some() { "Delete forever" } else { "Delete account…" });
+        column.card("Delete account", |card| {
+            let rgb = if settings.loss.is_some() { palette.danger_text } else { palette.text_dim };
+            card.text(&strings::account_loss(&app.model, settings.loss.as_ref()), SMALL, rgb);
+            card.field(&mut self.delete_password, &mut [&mut self.delete], settings.under(Setting::Account));
+        });
     }
 
     /// Fills the fields with the present settings, and empties those for passwords.
@@ -296,54 +328,8 @@ fn draw_head(head: &Widget, ui: &Ui) {
     paint::fill(rect, palette.surface);
     paint::horizontal(rect.x, rect.y + rect.h - 1, rect.w, palette.line);
     let left = head_left(head);
-    let title = Face { bold: true, size: 18 };
+    let title = Face { bold: true, size: 16 };
     paint::line("Settings", Rect::new(left, rect.y, rect.x + rect.w - left, rect.h), title, palette.text);
-}
-
-fn draw(page: &Widget, ui: &Ui) {
-    let (app, palette) = (ui.app(), ui.palette());
-    let rect = Rect::of(page);
-    paint::fill(rect, palette.surface);
-    let (left, width) = (rect.x + 20, WIDTH.min(rect.w - 28));
-    let tops = Tops::of(&app, width);
-    let section = |top: i32, name: &str, about: &str| {
-        paint::line(name, Rect::new(left, rect.y + top, width, 22), BOLD, palette.text);
-        paint::lines(about, (left, rect.y + top + 22), width, SMALL, palette.text_dim);
-    };
-    let under = |top: i32, setting: Setting| {
-        if let Some((done, text)) = app.settings.under(setting) {
-            let rgb = if done { palette.good_text } else { palette.danger_text };
-            paint::lines(text, (left, rect.y + top + 2), width, SMALL, rgb);
-        }
-    };
-    section(tops.nickname, "Display name", &strings::known_as(&app.model));
-    under(tops.nickname_field + FIELD, Setting::Nickname);
-    section(tops.limit, "Unread messages at a time", "How many to load at once when you return.");
-    under(tops.limit + SECTION_HEAD + FIELD, Setting::ViewLimit);
-    section(tops.password, "Password", "Other devices have to log in again.");
-    under(tops.password + SECTION_HEAD + 4 * (FIELD + 8) - 2, Setting::Password);
-    section(tops.reset, "Forgotten password", "Ask an administrator for a reset link.");
-    section(tops.devices, "Devices", "Where this account is logged in.");
-    devices(&app, Rect::new(left, rect.y + tops.devices + SECTION_HEAD, width, 0), palette);
-    section(tops.blocked, "Blocking", &strings::blocked(&app.model));
-    let state = if app.settings.notifications.do_not_disturb {
-        "Do not disturb is on."
-    } else {
-        "Sound, text and do not disturb."
-    };
-    section(tops.notifications, strings::NOTIFICATIONS, state);
-    paint::line("Appearance", Rect::new(left, rect.y + tops.theme, width, 22), BOLD, palette.text);
-    section(tops.log_out, "Log out", &leaving(&app));
-    section(tops.account, "Delete account", "Enter your password to confirm.");
-    let rgb = if app.settings.loss.is_some() { palette.danger_text } else { palette.text_dim };
-    paint::lines(
-        &strings::account_loss(&app.model, app.settings.loss.as_ref()),
-        (left, rect.y + tops.account + 44),
-        width,
-        SMALL,
-        rgb,
-    );
-    under(tops.delete_password + FIELD, Setting::Account);
 }
 
 /// Explanation of a logout, or the prompt that confirms it.
@@ -351,17 +337,5 @@ fn leaving(app: &App) -> String {
     match &app.prompt {
         Some(prompt @ Confirmation::LogOut { .. }) => prompt.texts().0,
         _ => "Your messages stay on the servers.".to_owned(),
-    }
-}
-
-fn devices(app: &App, at: Rect, palette: &Palette) {
-    if app.settings.devices.is_empty() {
-        paint::line("Not available offline.", Rect { h: 40, ..at }, PLAIN, palette.text_dim);
-    }
-    for (row, device) in app.settings.devices.iter().take(DEVICES_MAX).enumerate() {
-        let y = at.y + 48 * row as i32;
-        let (name, seen) = strings::device(device, app.now_ms);
-        paint::line(&name, Rect::new(at.x, y, at.w - 90, 20), PLAIN, palette.text);
-        paint::line(&seen, Rect::new(at.x, y + 20, at.w - 90, 18), SMALL, palette.text_dim);
     }
 }

@@ -10,33 +10,31 @@ use fltk::widget::Widget;
 use fltk::window::Window;
 
 use super::accessibility::{Accessibility, AccessibleText};
-use super::attention::Attention;
 use super::banner::Banner;
 use super::chat::Chat;
 use super::composer::Composer;
 use super::keys::{self, InWindow};
 use super::login::LoginPage;
+use super::menu::Menu;
 use super::panel::Panel;
 use super::server::Server;
 use super::settings::Settings;
 use super::sidebar::Sidebar;
 use super::viewer::Viewer;
+use super::window::Placement;
 use super::{Ui, canvas, is_narrow, show};
 use crate::frames::Frames;
+use crate::look::logo::logo;
+use crate::look::paint::Rect;
 use crate::look::{Rgb, paint, sizes, toolkit};
-
-/// Smallest size in which nothing overlaps, in pixels. It is as narrow as a telephone, and lower than the smallest
-/// desktop screens.
-const MIN: (i32, i32) = (360, 400);
-
-/// Initial size in pixels, if it fits on the screen.
-const BEGIN: (i32, i32) = (1100, 720);
-
-/// Pixels that a window manager adds to the width and height of a window.
-const FRAME: (i32, i32) = (8, 40);
+use crate::platform;
+use crate::signal::{self, Signal};
 
 /// Pixels around the text that is shown while no conversation is open.
 const BLANK_MARGIN: i32 = 20;
+
+/// Size of the emoji picker.
+const POPOVER: (i32, i32) = (350, 420);
 
 /// Window with all its parts.
 pub(crate) struct Shell {
@@ -51,33 +49,38 @@ pub(crate) struct Shell {
     blank: Widget,
     banner: Banner,
     viewer: Viewer,
-    /// The panel with the line at its left edge. They are created when it is first opened.
-    panel: Option<(Panel, Widget)>,
+    panel: Panel,
+    /// Line at the left edge of the panel.
+    panel_edge: Widget,
+    /// Covers the window while the panel is a popover, and the lower right corner of that.
+    backdrop: Widget,
+    popover_at: Option<(i32, i32)>,
+    menu: Menu,
+    placement: Placement,
     page: Option<Page>,
     theme: Option<Theme>,
-    attention: Attention,
-    accessibility: Accessibility,
+    /// `None` while the window is closed.
+    accessibility: Option<Accessibility>,
 }
 
 impl Shell {
-    /// Creates the window, which appears at the first [`Shell::sync`].
+    /// Creates the window, which appears with [`Shell::raise`].
     pub(crate) fn new(ui: &Ui, title: &str, frames: Frames) -> Self {
-        let (_, _, w, h) = app::screen_work_area(0);
-        let size = ((w - FRAME.0).clamp(MIN.0, BEGIN.0), (h - FRAME.1).clamp(MIN.1, BEGIN.1));
-        let mut window = Window::new(0, 0, size.0, size.1, None);
+        let mut window = Window::new(0, 0, 1, 1, None);
+        let mut placement = Placement::new(&window);
+        placement.restore(&ui.preferences.borrow());
         toolkit::label(&mut window, title);
         window.set_xclass("samira");
-        window.set_icon(super::icon::icon());
+        window.set_icon(Some(logo(false)));
         window.set_frame(FrameType::FlatBox);
-        window.size_range(MIN.0, MIN.1, 0, 0);
         let server = Server::new(ui);
         let login = LoginPage::new(ui);
         let sidebar = Sidebar::new(ui);
-        let divider = divider(ui);
+        let [divider, panel_edge] = [divider(ui), divider(ui)];
         let chat = Chat::new(ui, frames);
         let settings = Settings::new(ui);
         let blank = canvas(ui, |blank, ui| {
-            let (rect, palette) = (paint::Rect::of(blank), ui.palette());
+            let (rect, palette) = (Rect::of(blank), ui.palette());
             paint::fill(rect, palette.surface);
             let app = ui.app();
             let problem = app.notice.clone().or_else(|| app.why_login());
@@ -87,6 +90,11 @@ impl Shell {
         AccessibleText::add(ui, &blank, Role::Status, true, |app| app.notice.clone().or_else(|| app.why_login()));
         let banner = Banner::new(ui);
         let viewer = Viewer::new(ui);
+        let panel = Panel::new(ui);
+        let backdrop = backdrop(ui, &panel);
+        let below_panel = window.find(&panel.group);
+        window.insert(&backdrop, below_panel);
+        let menu = Menu::new(ui);
         window.end();
         window.make_resizable(true);
         window.resizable(&Widget::default());
@@ -97,12 +105,12 @@ impl Shell {
         window.set_callback(|_| {
             // FLTK also calls this for Escape, which must not close the window.
             if app::event() == Event::Close {
-                app::quit();
+                signal::send(Signal::Close);
             }
         });
         {
             let ui = ui.clone();
-            let (mut composer, conversation, list) = (chat.composer.clone(), chat.group.clone(), sidebar.list.clone());
+            let (composer, conversation, list) = (chat.composer.clone(), chat.group.clone(), sidebar.list.clone());
             window.super_handle_first(false);
             window.handle(move |window, event| match event {
                 // Focus may also move between two widgets. So the next turn checks whether the window still has it.
@@ -116,7 +124,7 @@ impl Shell {
                     let is_message = is_inside || (!list.has_focus() && ui.app().panel.screen().is_none());
                     is_message && composer.take_key()
                 }
-                Event::KeyDown | Event::Shortcut => key(&ui, is_narrow(window.w()), &mut composer),
+                Event::KeyDown | Event::Shortcut => key(&ui, is_narrow(window.w()), &composer),
                 _ => false,
             });
         }
@@ -132,11 +140,15 @@ impl Shell {
             blank,
             banner,
             viewer,
-            panel: None,
+            panel,
+            panel_edge,
+            backdrop,
+            popover_at: None,
+            menu,
+            placement,
             page: None,
             theme: None,
-            attention: Attention::default(),
-            accessibility: Accessibility::new(),
+            accessibility: None,
         }
     }
 
@@ -145,6 +157,7 @@ impl Shell {
         let page = self.ui.app().page();
         self.ui.images().in_view.clear();
         let was_typing = self.chat.composer.has_focus();
+        self.placement.sync(&self.ui.preferences);
         self.paint();
         self.arrange(page);
         let mut msgs = Vec::new();
@@ -161,9 +174,7 @@ impl Shell {
                 if self.settings.group.visible() {
                     self.settings.sync(&self.ui);
                 }
-                if let Some((panel, _)) = &mut self.panel {
-                    panel.sync(&self.ui);
-                }
+                self.panel.sync(&self.ui);
             }
         }
         // The room was deleted, or the user may no longer write there. FLTK has passed the focus on, and in the search
@@ -188,10 +199,38 @@ impl Shell {
             self.server.forget();
         }
         self.page = Some(page);
-        if !self.window.shown() {
-            self.window.show();
-        }
+        self.menu.sync(Rect::of(&self.window));
+        self.window.redraw();
         msgs
+    }
+
+    /// Shows the window, or brings it to the front.
+    pub(crate) fn raise(&mut self) {
+        if self.is_open() {
+            self.window.show();
+            return platform::activate(&self.window);
+        }
+        let preferences = self.ui.preferences.borrow().clone();
+        self.placement.restore(&preferences);
+        self.window.show();
+        (self.accessibility, self.theme) = (Some(Accessibility::new(&self.window)), None);
+        if preferences.is_maximized {
+            self.window.wait_for_expose();
+            self.window.maximize();
+        }
+        self.sync();
+        self.focus();
+    }
+
+    /// Takes the window off the screen and the task bar.
+    pub(crate) fn close(&mut self) {
+        self.accessibility = None;
+        self.window.hide();
+        self.ui.post(Msg::Left);
+    }
+
+    pub(crate) fn is_open(&self) -> bool {
+        self.window.shown()
     }
 
     /// Carries out an action that needs the widgets.
@@ -201,14 +240,17 @@ impl Shell {
             Cmd::FocusFirst => self.focus(),
             Cmd::FocusSearch | Cmd::OfferSearch => self.sidebar.search.focus(),
             Cmd::ClearSettings => self.settings.clear(&self.ui),
-            Cmd::Attention(wanted) => self.attention.want(self.window.os_id(), *wanted),
+            Cmd::Attention(wanted) => platform::request_attention(&self.window, *wanted),
             Cmd::ShowChat | Cmd::ShowNew => self.chat.timeline.show_first_new(&self.ui.app()),
             Cmd::ShowNewest => self.chat.timeline.show_newest(),
             Cmd::ShowMessage(number) => self.chat.timeline.show_message(*number),
             Cmd::Reveal(number) => self.chat.timeline.reveal(*number),
             Cmd::ShowAt(position) => self.chat.timeline.show_at(*position),
-            Cmd::Insert(text) => self.chat.composer.insert(text),
-            Cmd::Caret(at) => self.chat.composer.set_caret(*at),
+            Cmd::Insert(text) => {
+                self.chat.composer.insert(text);
+                self.chat.focus();
+            }
+            Cmd::Caret(at) => self.chat.composer.move_to(*at, false),
             Cmd::Ask(..)
             | Cmd::Files(_)
             | Cmd::Connect(_)
@@ -224,7 +266,7 @@ impl Shell {
 
     /// Carries out the requests of screen readers, and describes the window to them.
     pub(crate) fn update_accessibility(&mut self) {
-        self.accessibility.turn(&self.ui, &self.window);
+        self.accessibility.iter_mut().for_each(|it| it.turn(&self.ui, &self.window));
     }
 
     /// Returns the window itself.
@@ -238,15 +280,13 @@ impl Shell {
         match page {
             Page::Server | Page::Broken => self.server.focus(),
             Page::Login => self.login.focus(&self.ui),
-            Page::Main if let Some((panel, _)) = self.panel.as_mut().filter(|(panel, _)| panel.group.visible()) => {
-                panel.focus()
-            }
+            Page::Main if self.panel.group.visible() => self.panel.focus(),
             Page::Main if is_open => self.chat.focus(),
             Page::Main => self.sidebar.search.focus(),
         }
     }
 
-    /// Sets the colours of everything that FLTK draws itself, such as tooltips, menus and selections.
+    /// Sets the colours of everything that FLTK draws itself, such as tooltips and its file dialog.
     fn paint(&mut self) {
         let theme = self.ui.app().settings.shown_theme();
         if self.theme.replace(theme) == Some(theme) {
@@ -255,6 +295,7 @@ impl Shell {
         let palette = self.ui.palette();
         let Rgb(red, green, blue) = palette.raised;
         app::background(red, green, blue);
+        let Rgb(red, green, blue) = palette.surface;
         app::background2(red, green, blue);
         let Rgb(red, green, blue) = palette.text;
         app::foreground(red, green, blue);
@@ -265,7 +306,10 @@ impl Shell {
         fltk::misc::Tooltip::set_text_color(palette.text.into());
         fltk::misc::Tooltip::set_font_size(sizes::SMALL);
         self.window.set_color(palette.surface.into());
-        self.window.redraw();
+        for frame in [FrameType::UpBox, FrameType::DownBox, FrameType::ThinUpBox, FrameType::ThinDownBox] {
+            app::set_frame_type2(frame, FrameType::BorderBox);
+        }
+        platform::set_dark_frame(&self.window, theme != Theme::Light);
     }
 
     fn arrange(&mut self, page: Page) {
@@ -279,8 +323,16 @@ impl Shell {
         let is_of_chat = self.ui.app().panel.screen().map(Screen::is_of_chat);
         let has_panel = is_main && is_of_chat.is_some();
         let settings = is_main && tab == Tab::Settings && !has_panel;
-        let is_beside = is_of_chat == Some(true) && w >= sizes::WIDE_WITH_PANEL;
-        let is_covered = settings || (has_panel && !is_beside);
+        self.popover_at = match self.ui.app().panel.screen() {
+            Some(Screen::Emoji(Some(_), _)) if !keys::was_used_last() => {
+                self.popover_at.or(Some((app::event_x() + POPOVER.0 / 2, app::event_y() - 16)))
+            }
+            Some(Screen::Emoji(..)) => self.popover_at.or(Some((w - 40, self.chat.composer.widget.y() - 6))),
+            _ => None,
+        };
+        let is_popover = has_panel && self.popover_at.is_some();
+        let is_beside = !is_popover && is_of_chat == Some(true) && w >= sizes::WIDE_WITH_PANEL;
+        let is_covered = settings || (has_panel && !is_beside && !is_popover);
         let sidebar = is_main && (!is_narrow || !(is_open || is_covered));
         let chat = is_main && is_open && !is_covered;
         // A narrow window has no blank area, so a notice appears above the sidebar.
@@ -291,15 +343,10 @@ impl Shell {
             Some(_) | None => 0,
         };
         let blank = is_main && (!is_narrow || notice_height > 0) && !is_open && !is_covered;
-        if has_panel && self.panel.is_none() {
-            self.window.begin();
-            self.panel = Some((Panel::new(&self.ui), divider(&self.ui)));
-            self.window.end();
-        }
-        if let Some((panel, divider)) = &mut self.panel {
-            show(&mut panel.group, has_panel);
-            show(divider, has_panel && is_beside);
-        }
+        show(&mut self.panel.group, has_panel);
+        show(&mut self.panel_edge, has_panel && is_beside);
+        show(&mut self.backdrop, is_popover);
+        self.backdrop.resize(0, 0, w, h);
         show(&mut self.server.group, matches!(page, Page::Server | Page::Broken));
         show(&mut self.login.group, page == Page::Login);
         show(&mut self.sidebar.group, sidebar);
@@ -310,11 +357,8 @@ impl Shell {
         let y = self.banner.sync(&self.ui.app(), w, is_main);
         match page {
             Page::Server | Page::Broken => self.server.place(&self.ui, 0, 0, w, h),
-            Page::Login => self.login.place(&self.ui, paint::Rect::new(0, 0, w, h)),
+            Page::Login => self.login.place(&self.ui, Rect::new(0, 0, w, h)),
             Page::Main => {
-                if self.divider.y() != y {
-                    self.window.redraw();
-                }
                 let h = h - y;
                 let left = if is_narrow { w } else { sizes::SIDEBAR };
                 self.sidebar.place(0, y + notice_height, left, h - notice_height, &self.ui.app());
@@ -322,19 +366,19 @@ impl Shell {
                 let x = if is_narrow { 0 } else { left + 1 };
                 let right = if is_beside { w - sizes::PANEL - 1 } else { w };
                 self.chat.place(x, y, right - x, h, is_narrow);
-                if let Some((panel, divider)) = &mut self.panel {
-                    let from = if is_beside { right + 1 } else { x };
-                    divider.resize(right, y, 1, h);
-                    panel.group.widget_resize(from, y, w - from, h);
-                }
+                let from = if is_beside { right + 1 } else { x };
+                let panel = self.popover_at.map_or(Rect::new(from, y, w - from, h), |(right, bottom)| {
+                    let (wide, high) = (POPOVER.0.min(w), POPOVER.1.min(h));
+                    Rect::new((right.min(w) - wide).max(0), (bottom.min(y + h) - high).max(y), wide, high).inset(5)
+                });
+                self.panel_edge.resize(right, y, 1, h);
+                self.panel.group.widget_resize(panel.x, panel.y, panel.w, panel.h);
                 self.settings.place(x, y, w - x, h, is_narrow);
                 self.blank.resize(x, y, w - x, if is_narrow { notice_height } else { h });
-                self.blank.redraw();
             }
         }
         if has_closed {
             self.ui.images().viewed = None;
-            self.window.redraw();
             self.focus();
         }
     }
@@ -345,8 +389,24 @@ fn divider(ui: &Ui) -> Widget {
     canvas(ui, |line, ui| paint::vertical(line.x(), line.y(), line.h(), ui.palette().line))
 }
 
+/// Creates the widget that frames the panel as a popover, and closes it at a click beside it.
+fn backdrop(ui: &Ui, panel: &Panel) -> Widget {
+    let (framed, popover) = (panel.group.clone(), panel.group.clone());
+    let mut backdrop = canvas(ui, move |_, ui| {
+        paint::boxed(Rect::of(&framed).inset(-5), sizes::CARD_RADIUS, ui.palette().surface, ui.palette().avatar_gone)
+    });
+    let ui = ui.clone();
+    backdrop.handle(move |_, event| {
+        if event == Event::Push && !app::event_inside_widget(&popover) {
+            ui.post(Msg::Panel(Input::Close));
+        }
+        matches!(event, Event::Push | Event::Enter | Event::Move | Event::MouseWheel)
+    });
+    backdrop
+}
+
 /// Handles a key that works in the whole window. Returns whether there was one.
-fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
+fn key(ui: &Ui, is_narrow: bool, composer: &Composer) -> bool {
     let is_main = ui.app().page() == Page::Main && ui.app().on_top() != Some(Top::Viewer);
     let action = keys::in_conversation(&ui.app());
     if let Some(msg) = action.filter(|_| is_main) {
@@ -369,9 +429,11 @@ fn key(ui: &Ui, is_narrow: bool, composer: &mut Composer) -> bool {
             // The state decides what to leave, because the screen may not show it yet.
             ui.post(Msg::Escape);
         }
-        InWindow::Quit => {
-            app::quit();
-            return true;
+        InWindow::Quit => signal::send(Signal::Quit),
+        InWindow::Close => signal::send(Signal::Close),
+        InWindow::Zoom(by) => {
+            ui.preferences.borrow_mut().step_zoom(by);
+            ui.post(Msg::Tick);
         }
         _ if !is_main => return false,
         InWindow::Step(by) => ui.post(Msg::Step(by)),

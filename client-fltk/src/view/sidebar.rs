@@ -1,8 +1,9 @@
 //! Sidebar with the user's name, the search field, the list, and the tabs.
 
 use accesskit::Role;
-use client_core::app::panel::{AdminScreen, Input, Screen};
+use client_core::app::panel::{self, AdminScreen, Input, Screen};
 use client_core::app::{App, Avatar, Msg, Tab, conversations, notifications, rooms, strings};
+use client_core::icon::Icon;
 use client_core::model::LinkState;
 use fltk::enums::{Event, FrameType};
 use fltk::group::Group;
@@ -14,18 +15,17 @@ use super::button::{Button, Style};
 use super::field::{Field, FieldKind};
 use super::keys::{self, InSearch};
 use super::list::List;
+use super::ui::Item;
 use super::{Ui, canvas, show};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
-use crate::look::{sizes, toolkit};
+use crate::look::sizes;
+use crate::platform;
+use crate::signal::{self, Signal};
+
+const END_DO_NOT_DISTURB: &str = "Turn off do not disturb";
 
 /// Width of the button for a user who is logged out.
 const LOG_IN: i32 = 84;
-
-/// Width and height of the switch for do not disturb.
-const SWITCH: i32 = 36;
-
-/// Width of the button for the directory.
-const ROOMS: i32 = 72;
 
 /// Height of the empty list, above the buttons for a new user.
 const EMPTY: i32 = 104;
@@ -34,16 +34,14 @@ pub(super) struct Sidebar {
     pub(super) group: Group,
     head: Widget,
     log_in: Button,
-    bell: Button,
-    more: Button,
-    rooms: Button,
+    /// From left to right. The first is shown only during do not disturb.
+    actions: [Button; 4],
     pub(super) search: Field,
     pub(super) list: List,
     first_steps: [Button; 3],
     foot: Widget,
-    tabs: [(Tab, Button); 3],
-    /// Further tab that only administrators have.
-    admin: Button,
+    /// Chats, People, Rooms, Admin and Settings.
+    tabs: [Button; 5],
 }
 
 impl Sidebar {
@@ -55,25 +53,22 @@ impl Sidebar {
             Some(format!("{nickname}, {}", strings::status(&app.model)))
         });
         let log_in = Button::new(ui, Style::Primary, "Log in", || Msg::LogIn);
-        let mut bell = Button::with_state(ui, Style::Bell, strings::DO_NOT_DISTURB, |app| {
-            app.settings.notifications.toggle_do_not_disturb()
-        });
-        toolkit::tooltip(&mut *bell, "Do not disturb  ·  Ctrl+Shift+D");
-        // A click leaves the focus in the composer. The keyboard has the shortcut.
-        bell.clear_visible_focus();
-        let (mut more, menu, state) = (Button::new(ui, Style::Plain, "+", || Msg::Tick), super::menu(), ui.clone());
-        more.set_callback(move |_| {
-            let groups = vec![conversations::start_actions(&state.app()), conversations::main_actions(&state.app())];
-            super::pop_up(&menu, &state, groups);
-        });
         let panel = |screen: Screen| move || Msg::Panel(Input::Show(screen.clone()));
-        // It comes before the search field, so that Tab and the arrow keys move between that field and the list.
-        let rooms = Button::new(ui, Style::Plain, "Rooms", panel(Screen::Directory));
-        let mut search = Field::new(ui, FieldKind::Line, "Search  ·  Ctrl+K");
+        let actions = [
+            Button::with_state(ui, Style::Icon(Icon::Muted), END_DO_NOT_DISTURB, |app| {
+                app.settings.notifications.toggle_do_not_disturb()
+            }),
+            Button::new(ui, Style::Icon(Icon::At), strings::MENTIONS, panel(Screen::Messages(panel::List::Mentions))),
+            Button::with_menu(ui, Icon::Plus, "New conversation", |app| {
+                vec![Item::all(conversations::start_actions(app))]
+            }),
+            Button::with_menu(ui, Icon::More, "Menu", main_menu),
+        ];
+        let mut search = Field::new(ui, FieldKind::Search, "");
         let list = List::new(ui);
         {
             let ui = ui.clone();
-            search.on_change(move |text| ui.post(Msg::Search(text)));
+            search.on_change(move |text, _| ui.post(Msg::Search(text)));
         }
         {
             let (ui, list) = (ui.clone(), list.clone());
@@ -96,11 +91,15 @@ impl Sidebar {
             paint::fill(Rect::of(foot), ui.palette().panel);
             paint::horizontal(foot.x(), foot.y(), foot.w(), ui.palette().line);
         });
-        let tab = |tab, label| (tab, Button::new(ui, Style::Tab, label, move || Msg::Tab(tab)));
-        let tabs = [tab(Tab::Chats, "Chats"), tab(Tab::People, "People"), tab(Tab::Settings, "Settings")];
-        let admin = Button::new(ui, Style::Tab, "Admin", panel(AdminScreen::Home.into()));
+        let tabs = [
+            Button::new(ui, Style::Tab(Icon::Chat), "Chats", || Msg::Tab(Tab::Chats)),
+            Button::new(ui, Style::Tab(Icon::People), "People", || Msg::Tab(Tab::People)),
+            Button::new(ui, Style::Tab(Icon::Hash), strings::ROOMS, panel(Screen::Directory)),
+            Button::new(ui, Style::Tab(Icon::Shield), strings::ADMIN, panel(AdminScreen::Home.into())),
+            Button::new(ui, Style::Tab(Icon::Settings), "Settings", || Msg::Tab(Tab::Settings)),
+        ];
         super::end_group(&group);
-        Self { group, head, log_in, bell, more, rooms, search, list, first_steps, foot, tabs, admin }
+        Self { group, head, log_in, actions, search, list, first_steps, foot, tabs }
     }
 
     pub(super) fn place(&mut self, x: i32, y: i32, w: i32, h: i32, app: &App) {
@@ -108,10 +107,11 @@ impl Sidebar {
         self.group.widget_resize(x, y, w, h);
         self.head.resize(x, y, w, 64);
         self.log_in.resize(x + w - sizes::PAD - LOG_IN, y + 14, LOG_IN, 36);
-        self.bell.resize(x + w - 12 - SWITCH, y + 14, SWITCH, SWITCH);
-        self.more.resize(x + w - 16 - 2 * SWITCH, y + 14, SWITCH, SWITCH);
-        self.search.place(x + 12, y + 64, w - 32 - ROOMS, 38);
-        self.rooms.resize(x + w - 12 - ROOMS, y + 64, ROOMS, 38);
+        for (button, at) in self.actions.iter_mut().rev().zip(1..) {
+            button.place_in_header(x + w - 8 - at * sizes::ICON_BUTTON, y + 2);
+            show(&mut **button, at <= action_count(app));
+        }
+        self.search.place(x + 12, y + 64, w - 24, 38);
         let list = y + 112;
         self.list.place(x, list, w, if is_new_user { EMPTY } else { h - 112 - sizes::TABS });
         let offered = [true, true, rooms::may_create(app)];
@@ -121,41 +121,52 @@ impl Sidebar {
         }
         let foot = y + h - sizes::TABS;
         self.foot.resize(x, foot, w, sizes::TABS);
-        let each = w / if app.model.is_admin() { 4 } else { 3 };
-        for (at, (_, tab)) in self.tabs.iter_mut().enumerate() {
-            tab.resize(x + at as i32 * each, foot, each, sizes::TABS);
+        let [.., admin, _] = &mut self.tabs;
+        show(&mut **admin, app.model.is_admin());
+        let each = w / if app.model.is_admin() { 5 } else { 4 };
+        for (tab, at) in self.tabs.iter_mut().filter(|tab| tab.visible()).zip(0..) {
+            tab.resize(x + at * each, foot, each, sizes::TABS);
         }
-        self.admin.resize(x + w - each, foot, each, sizes::TABS);
-        show(&mut *self.admin, app.model.is_admin());
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
-        let palette = ui.palette();
-        self.group.set_color(palette.panel.into());
-        self.search.sync(ui, false);
-        {
-            let app = ui.app();
-            self.search.set_value(&app.search.text);
-            self.search.hint(if app.tab == Tab::People { "Search people" } else { "Search  ·  Ctrl+K" });
-            self.tabs[0].1.set_text(
-                &notifications::unread_badge(&app)
-                    .filter(|_| app.tab != Tab::Chats)
-                    .map_or_else(|| "Chats".to_owned(), |count| format!("Chats ({count})")),
-            );
-            self.admin.set_text(&app.report_count.tab_label());
-            let is_admin = app.panel.is_administration();
-            let tabs = self.tabs.iter_mut().map(|(tab, button)| (app.tab == *tab && !is_admin, button));
-            for (chosen, button) in tabs.chain([(is_admin, &mut self.admin)]) {
-                button.set_chosen(chosen);
-            }
-            self.bell.set_chosen(app.settings.notifications.do_not_disturb);
-        }
+        let app = ui.app();
+        self.group.set_color(ui.palette().panel.into());
+        self.search.set_value(&app.search.text);
+        self.search.hint(&if app.tab == Tab::People {
+            "Search people".to_owned()
+        } else {
+            format!("Search  ·  {}+K", platform::COMMAND_KEY)
+        });
+        self.tabs.iter_mut().for_each(|tab| tab.set_chosen(false));
+        let [chats, people, rooms, admin, settings] = &mut self.tabs;
+        chats.set_badge(notifications::unread_badge(&app));
+        admin.set_badge(app.report_count.badge());
+        let active = match app.tab {
+            _ if app.panel.is_administration() => admin,
+            _ if app.panel.screen() == Some(&Screen::Directory) => rooms,
+            Tab::Chats => chats,
+            Tab::People => people,
+            Tab::Settings => settings,
+        };
+        active.set_chosen(true);
         self.list.sync(ui);
-        show(&mut *self.log_in, ui.app().is_logged_out());
-        show(&mut *self.more, !ui.app().is_logged_out());
-        show(&mut *self.bell, !ui.app().is_logged_out());
-        self.group.redraw();
+        show(&mut *self.log_in, app.is_logged_out());
     }
+}
+
+fn action_count(app: &App) -> i32 {
+    if app.is_logged_out() { 0 } else { 3 + i32::from(app.settings.notifications.do_not_disturb) }
+}
+
+fn main_menu(app: &App) -> Vec<Vec<Item>> {
+    let chosen = &app.settings.notifications;
+    let quiet = (
+        if chosen.do_not_disturb { END_DO_NOT_DISTURB } else { strings::DO_NOT_DISTURB },
+        chosen.toggle_do_not_disturb(),
+    );
+    let quit = Item { shortcut: Some('q'), ..Item::new("Quit", |_| signal::send(Signal::Quit)) };
+    vec![Item::all(conversations::main_actions(app).into_iter().chain([quiet])), vec![quit]]
 }
 
 fn draw_head(head: &Widget, ui: &Ui) {
@@ -165,7 +176,7 @@ fn draw_head(head: &Widget, ui: &Ui) {
     let Some(account) = &app.model.account else { return };
     let at = (rect.x + sizes::PAD, rect.y + 14);
     paint::picture(&Avatar::of_user(&app.model, account.user), at, None, palette);
-    let beside = if app.is_logged_out() { LOG_IN + 8 } else { 2 * SWITCH + 4 };
+    let beside = if app.is_logged_out() { LOG_IN + 8 } else { action_count(&app) * sizes::ICON_BUTTON - 8 };
     let text = Rect::new(rect.x + 62, rect.y + 13, rect.w - 62 - sizes::PAD - beside, 20);
     paint::line(&account.nickname, text, BOLD, palette.text);
     let is_online = app.model.link.state == LinkState::Online;

@@ -11,11 +11,13 @@ mod layout;
 mod paint;
 
 use std::cell::RefCell;
+use std::cmp::Ordering;
 use std::ops::Range;
 use std::rc::Rc;
 
 use client_core::app::chat::{Position, RowContent, RowId};
-use client_core::app::{App, Msg, files};
+use client_core::app::{App, Msg, files, messages, strings};
+use client_core::mentions;
 use client_core::model::LinkState;
 use fltk::prelude::*;
 use fltk::widget::Widget;
@@ -71,10 +73,9 @@ struct TimelineState {
     /// The row whose [`Row::code_bar`] is dragged, as it was then, and where the drag began.
     dragged_code: Option<(Row, i32)>,
     hover: Option<(i32, i32)>,
-    /// Selected text in a message.
     text_selection: Option<TextSelection>,
     /// Position in a message where the mouse button went down.
-    pressed: Option<Pressed>,
+    pressed: Option<Point>,
     /// Code that a click has copied. Its button says so until the next click.
     copied: Option<(RowId, String)>,
     /// True if the whole conversation is visible.
@@ -84,30 +85,48 @@ struct TimelineState {
     frames: Frames,
 }
 
-/// Text selection between two positions in a message. `from` is where it started.
+/// Selected text, which may span several messages. `from` is where it started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct TextSelection {
-    row_id: RowId,
-    from: usize,
-    to: usize,
+    from: Point,
+    to: Point,
 }
 
-/// Position in the text of a message.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Pressed {
+/// Position in the text of a message, in bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Point {
     row_id: RowId,
     at: usize,
 }
 
 impl TextSelection {
-    fn range(&self) -> Range<usize> {
-        self.from.min(self.to)..self.from.max(self.to)
+    /// The selected bytes of a row. The end may be beyond its text.
+    fn range(&self, row_id: RowId) -> Range<usize> {
+        let bound = |point: Point| match point.row_id.cmp(&row_id) {
+            Ordering::Less => 0,
+            Ordering::Equal => point.at,
+            Ordering::Greater => usize::MAX,
+        };
+        bound(self.from.min(self.to))..bound(self.from.max(self.to))
     }
 
-    /// The selected text, as it is shown.
-    fn text(&self, cache: &Cache) -> Option<String> {
-        let text = cache.laid_out(self.row_id)?.0.get(self.range())?;
-        (!text.is_empty()).then(|| text.to_owned())
+    /// The selected text, as it is shown. Of several messages, each gets its sender and its time.
+    fn text(&self, app: &App) -> Option<String> {
+        let (chat, first, last) = (app.chat.as_ref()?, self.from.min(self.to).row_id, self.from.max(self.to).row_id);
+        let rows = std::iter::successors(Some(first), |&id| chat.below(&app.model, id).filter(|_| id != last));
+        let parts = Vec::from_iter(rows.filter_map(|id| {
+            let (found, range) = (app.shown(id)?, self.range(id));
+            let body = found.body()?;
+            let text = mentions::formatted(&app.model, body.text, &messages::mentions(app, id)).text;
+            let part = &text[text.floor_char_boundary(range.start)..text.floor_char_boundary(range.end)];
+            let sender = app.model.name(body.by.unwrap_or(app.model.me()));
+            (!part.is_empty()).then(|| (format!("[{}] {sender}: ", strings::clock(body.time_ms)), part.to_owned()))
+        }));
+        match &parts[..] {
+            [] => None,
+            [(_, only)] => Some(only.clone()),
+            _ => Some(Vec::from_iter(parts.into_iter().map(|(heading, part)| heading + &part)).join("\n")),
+        }
     }
 }
 
@@ -115,14 +134,13 @@ impl Timeline {
     pub(super) fn new(ui: &Ui, frames: Frames) -> Self {
         let state = Rc::new(RefCell::new(TimelineState { fits: true, frames, ..TimelineState::default() }));
         let mut widget = Widget::new(0, 0, 0, 0, None);
-        let menu = super::menu();
         {
             let (ui, state) = (ui.clone(), Rc::clone(&state));
             widget.draw(move |widget| state.borrow_mut().draw(widget, &ui));
         }
         {
             let (ui, state) = (ui.clone(), Rc::clone(&state));
-            widget.handle(move |widget, event| ui.flush_after(event, input::handle(&state, widget, event, &ui, &menu)));
+            widget.handle(move |widget, event| ui.flush_after(event, input::handle(&state, widget, event, &ui)));
         }
         widget.set_visible_focus();
         ui.add_accessible(&widget, AccessibleTimeline { widget: widget.clone(), state: Rc::clone(&state) });
@@ -204,7 +222,9 @@ impl Timeline {
             state.text_selection = None;
             state.pressed = None;
         }
-        state.text_selection.take_if(|selection| app.shown(selection.row_id).is_none());
+        state
+            .text_selection
+            .take_if(|selection| [selection.from, selection.to].iter().any(|end| app.shown(end.row_id).is_none()));
         let frames = state.frames.clone();
         frames.measure("layout", || state.lay_out(&app, self.widget.w(), self.widget.h()));
         self.widget.redraw();
@@ -313,7 +333,7 @@ impl TimelineState {
         } else {
             None
         });
-        self.cache.trim(&rows, self.text_selection.map(|selection| selection.row_id));
+        self.cache.trim(&rows);
         self.rows = rows;
     }
 

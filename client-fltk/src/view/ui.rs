@@ -10,9 +10,11 @@ use fltk::enums::Event;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
+use crate::discovery::Cluster;
 use crate::look::Palette;
 use crate::look::images::Images;
 use crate::look::palette::{CONTRAST, DARK, LIGHT};
+use crate::preferences::Preferences;
 use crate::transfers::Reporter;
 
 /// Runs a turn of the event loop.
@@ -28,11 +30,76 @@ pub(crate) struct Ui {
     images: Rc<RefCell<Images>>,
     /// Takes the files that are dropped or pasted.
     pub(super) files: Reporter,
+    /// The menu that is open.
+    pub(super) menu: Rc<RefCell<Option<PopUp>>>,
+    pub(crate) preferences: Rc<RefCell<Preferences>>,
+    /// Clusters that were found on the local network.
+    pub(crate) clusters: Rc<RefCell<Vec<Cluster>>>,
+}
+
+/// Contents of a menu.
+pub(super) struct PopUp {
+    /// Its upper left corner, if it fits there.
+    pub(super) at: (i32, i32),
+    /// Items in one row on top.
+    pub(super) emoji: Vec<Item>,
+    pub(super) groups: Vec<Vec<Item>>,
+}
+
+impl PopUp {
+    pub(super) fn new(at: (i32, i32), groups: Vec<Vec<Item>>) -> Self {
+        Self { at, emoji: Vec::new(), groups }
+    }
+}
+
+pub(super) struct Item {
+    pub(super) label: String,
+    /// Letter that does the same together with Ctrl.
+    pub(super) shortcut: Option<char>,
+    pub(super) action: Box<dyn FnOnce(&Ui)>,
+}
+
+impl Item {
+    pub(super) fn new(label: impl Into<String>, action: impl FnOnce(&Ui) + 'static) -> Self {
+        Self { label: label.into(), shortcut: None, action: Box::new(action) }
+    }
+
+    /// Items that post a message each.
+    pub(super) fn all(items: impl IntoIterator<Item = (impl Into<String>, Msg)>) -> Vec<Self> {
+        items.into_iter().map(|(label, msg)| Self::new(label, |ui| ui.post(msg))).collect()
+    }
 }
 
 impl Ui {
-    pub(crate) fn new(app: Rc<RefCell<App>>, posted: Rc<RefCell<VecDeque<Msg>>>, files: Reporter) -> Self {
-        Self { app, posted, turn: Rc::default(), accessible_parts: Parts::default(), images: Rc::default(), files }
+    pub(crate) fn new(
+        app: Rc<RefCell<App>>,
+        posted: Rc<RefCell<VecDeque<Msg>>>,
+        files: Reporter,
+        preferences: Preferences,
+    ) -> Self {
+        let (turn, accessible_parts, images, menu, clusters) = Default::default();
+        Self {
+            app,
+            posted,
+            turn,
+            accessible_parts,
+            images,
+            files,
+            menu,
+            preferences: Rc::new(preferences.into()),
+            clusters,
+        }
+    }
+
+    /// Opens a menu in the next turn, unless it is empty.
+    pub(super) fn pop_up(&self, mut menu: PopUp) {
+        menu.groups.retain(|group| !group.is_empty());
+        self.menu.replace((!menu.groups.is_empty()).then_some(menu));
+        self.post(Msg::Tick);
+    }
+
+    pub(super) fn has_menu(&self) -> bool {
+        self.menu.borrow().is_some()
     }
 
     pub(crate) fn images(&self) -> RefMut<'_, Images> {

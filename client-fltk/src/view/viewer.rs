@@ -6,6 +6,7 @@ use std::rc::Rc;
 use accesskit::Role;
 use client_core::app::files::{self, Card};
 use client_core::app::{App, Msg, strings};
+use client_core::icon::Icon;
 use fltk::app;
 use fltk::enums::{Event, FrameType, Key};
 use fltk::group::Group;
@@ -14,6 +15,7 @@ use fltk::widget::Widget;
 
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
+use super::keys::{self, InField};
 use super::{Ui, canvas, show};
 use crate::look::paint::{self, BOLD, Rect, SMALL};
 use crate::look::{images, sizes};
@@ -76,14 +78,18 @@ impl Viewer {
         });
         let describe = |app: &App| files::viewed(app).map(|card| format!("{}, {}", card.name, card.detail));
         AccessibleText::add(ui, &picture, Role::Image, false, describe);
-        let steps = [("Previous", false), ("Next", true)].map(|(label, is_next)| {
-            Button::with_state(ui, Style::Plain, label, move |app| files::neighbour(app, is_next).unwrap_or(Msg::Tick))
+        let steps = [("Previous", Icon::Back, false), ("Next", Icon::Forward, true)].map(|(label, icon, is_next)| {
+            Button::with_state(ui, Style::Round(icon), label, move |app| {
+                files::neighbour(app, is_next).unwrap_or(Msg::Tick)
+            })
         });
-        let (state, clipboard) = (ui.clone(), RefCell::new(None));
-        let mut copy = Button::new(ui, Style::Plain, strings::COPY_TEXT, move || {
+        let clipboard = RefCell::new(None);
+        let mut copy = Button::with_action(ui, Style::Plain, strings::COPY_TEXT, move |button, ui| {
             // On X11 the picture is gone with its owner.
-            clipboard.replace(copy_picture(&state).or(clipboard.take()));
-            Msg::Tick
+            if let Some(owner) = copy_picture(ui) {
+                clipboard.replace(Some(owner));
+                button.set_text(strings::CODE_COPIED);
+            }
         });
         let save = Button::with_state(ui, Style::Plain, "", |app| files::viewed(app).map_or(Msg::Tick, Card::press));
         let buttons = [Button::new(ui, Style::Plain, strings::CLOSE_PICTURE, || Msg::Back), save, copy.clone()];
@@ -99,7 +105,7 @@ impl Viewer {
                     files::neighbour(&ui.app(), key == Key::Right).into_iter().for_each(|msg| ui.post(msg))
                 }
                 (_, sign @ ("+" | "-")) => zoomed.set(zoomed.get().by(if sign == "+" { 1 } else { -1 }, (0, 0))),
-                (key, _) if key == Key::from_char('c') && app::is_event_ctrl() => copy.do_callback(),
+                _ if keys::in_field() == Some(InField::Copy) => copy.do_callback(),
                 _ => return false,
             }
             ui.post(Msg::Tick);
@@ -119,17 +125,17 @@ impl Viewer {
         for (button, at) in self.buttons.iter_mut().zip(1..) {
             button.resize(w - 8 - at * (BUTTON + 8), 14, BUTTON, 32);
         }
-        for (button, (x, is_next)) in self.steps.iter_mut().zip([(sizes::PAD, false), (w - sizes::PAD - BUTTON, true)])
-        {
-            button.resize(x, h / 2, BUTTON, 32);
+        for (button, (x, is_next)) in self.steps.iter_mut().zip([(sizes::PAD, false), (w - sizes::PAD - 40, true)]) {
+            button.resize(x, h / 2, 40, 40);
             show(&mut **button, files::neighbour(app, is_next).is_some());
         }
-        let [close, save, _] = &mut self.buttons;
+        let [close, save, copy] = &mut self.buttons;
         save.set_text(card.button.unwrap_or_default());
         show(&mut **save, card.button.is_some());
         self.group.redraw();
         if is_new {
             self.zoom.set(Zoom::NONE);
+            copy.set_text(strings::COPY_TEXT);
             let _ = close.take_focus();
         }
     }

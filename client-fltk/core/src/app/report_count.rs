@@ -3,7 +3,7 @@
 use wire::v2::{Request, request};
 
 use super::alerts::is_due;
-use super::{Cmd, Purpose, strings};
+use super::{Cmd, Purpose};
 use crate::admin::{Page, Report};
 use crate::command::Command;
 use crate::model::Model;
@@ -30,11 +30,6 @@ impl ReportCount {
             count @ ..=COUNT_MAX => Some(count.to_string()),
             _ => Some(format!("{COUNT_MAX}+")),
         }
-    }
-
-    /// Label of the tab: `Admin`, `Admin (2)` or `Admin (9+)`.
-    pub fn tab_label(&self) -> String {
-        self.badge().map_or_else(|| strings::ADMIN.to_owned(), |badge| strings::admin_tab(&badge))
     }
 
     /// Takes the number from the first page of the reports.

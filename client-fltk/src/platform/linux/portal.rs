@@ -1,23 +1,48 @@
-//! The colour scheme of the desktop, from the settings of its portal (`org.freedesktop.portal.Settings`).
+//! The desktop portal (`org.freedesktop.portal`): the colour scheme, and the file dialog in a process of its own.
+
+use std::collections::HashMap;
+use std::path::PathBuf;
 
 use client_core::app::Theme;
-use zbus::blocking::{Connection, Proxy};
-use zbus::zvariant::OwnedValue;
+use zbus::blocking::{Connection, MessageIterator, Proxy};
+use zbus::zvariant::{OwnedObjectPath, OwnedValue, Value};
 
 /// Value of `color-scheme` for a dark theme. Desktops report a light one as "no preference" too.
 const PREFERS_DARK: u32 = 1;
 
-/// Reports the theme now and after each change, until the session bus goes away.
-pub(crate) fn watch(report: impl Fn(Theme)) -> zbus::Result<()> {
-    let portal = Proxy::new(
-        &Connection::session()?,
+fn portal(interface: &'static str) -> Option<Proxy<'static>> {
+    Proxy::new(
+        &Connection::session().ok()?,
         "org.freedesktop.portal.Desktop",
         "/org/freedesktop/portal/desktop",
-        "org.freedesktop.portal.Settings",
-    )?;
-    for () in std::iter::once(()).chain(portal.receive_signal("SettingChanged")?.map(drop)) {
-        let scheme: OwnedValue = portal.call("Read", &("org.freedesktop.appearance", "color-scheme"))?;
-        report(if scheme.downcast_ref::<u32>()? == PREFERS_DARK { Theme::Dark } else { Theme::Light });
+        interface,
+    )
+    .ok()
+}
+
+/// Reports the system's theme now and after each change. Returns when that is no longer possible.
+pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
+    let portal = portal("org.freedesktop.portal.Settings")?;
+    for () in std::iter::once(()).chain(portal.receive_signal("SettingChanged").ok()?.map(drop)) {
+        let scheme: OwnedValue = portal.call("Read", &("org.freedesktop.appearance", "color-scheme")).ok()?;
+        report(if scheme.downcast_ref() == Ok(PREFERS_DARK) { Theme::Dark } else { Theme::Light });
     }
-    Ok(())
+    None
+}
+
+/// Shows the system's file dialog above the window `parent`, and blocks until it ends. `None` if there is none.
+pub(crate) fn choose_files(title: &str, is_multiple: bool, parent: usize) -> Option<Vec<PathBuf>> {
+    let portal = portal("org.freedesktop.portal.FileChooser")?;
+    let responses = MessageIterator::for_match_rule(
+        "type='signal',interface='org.freedesktop.portal.Request'",
+        portal.connection(),
+        None,
+    )
+    .ok()?;
+    let options = HashMap::from([("multiple", Value::from(is_multiple))]);
+    let request: OwnedObjectPath = portal.call("OpenFile", &(format!("x11:{parent:x}"), title, options)).ok()?;
+    let response = responses.map_while(Result::ok).find(|signal| signal.header().path() == Some(&request))?;
+    let (code, mut results): (u32, HashMap<String, OwnedValue>) = response.body().deserialize().ok()?;
+    let uris = results.remove("uris").filter(|_| code == 0).and_then(|uris| Vec::<String>::try_from(uris).ok());
+    Some(uris.iter().flatten().map(|uri| super::dropped_path(uri)).collect())
 }

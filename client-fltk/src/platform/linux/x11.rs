@@ -1,33 +1,69 @@
-//! Sets the window's urgency hint (ICCCM 4.1.2.4) through X11, because FLTK has no function for it.
+//! What FLTK has no function for, over a second connection to the display. All of it is optional, so errors are ignored.
 
-use x11rb::connection::Connection;
+use std::sync::LazyLock;
+
+use fltk::prelude::WindowExt;
+use fltk::window::Window;
 use x11rb::errors::ReplyError;
 use x11rb::properties::WmHints;
+use x11rb::protocol::xproto::{Atom, ClientMessageEvent, ConnectionExt as _, EventMask, PropMode};
 use x11rb::rust_connection::RustConnection;
+use x11rb::wrapper::ConnectionExt as _;
 
-/// Separate connection to the display, made when it is first needed.
-#[derive(Default)]
-pub(super) struct Attention {
-    display: Option<RustConnection>,
+fn with_display<T>(call: impl FnOnce(&RustConnection) -> Result<T, ReplyError>) -> Option<T> {
+    static DISPLAY: LazyLock<Option<(RustConnection, usize)>> = LazyLock::new(|| x11rb::connect(None).ok());
+    call(&DISPLAY.as_ref()?.0).ok()
 }
 
-impl Attention {
-    /// Sets or clears the request. If the display does not answer, nothing happens, because this is only a hint.
-    pub(super) fn want(&mut self, window: usize, wanted: bool) {
-        if self.display.is_none() {
-            self.display = x11rb::connect(None).ok().map(|(display, _)| display);
-        }
-        let Some(display) = &self.display else { return };
-        if u32::try_from(window).is_ok_and(|window| set(display, window, wanted).is_err()) {
-            // The next call tries a new connection.
-            self.display = None;
-        }
-    }
+fn atom(display: &RustConnection, name: &str) -> Result<Atom, ReplyError> {
+    Ok(display.intern_atom(false, name.as_bytes())?.reply()?.atom)
 }
 
-fn set(display: &RustConnection, window: u32, wanted: bool) -> Result<(), ReplyError> {
-    let known = WmHints::get(display, window)?.reply()?;
-    WmHints { urgent: wanted, ..known.unwrap_or_default() }.set(display, window)?;
-    display.flush()?;
-    Ok(())
+/// Highlights a window in the task bar, or ends that (ICCCM 4.1.2.4).
+pub(crate) fn request_attention(window: &Window, urgent: bool) {
+    let id = window.os_id() as u32;
+    with_display(|display| {
+        WmHints { urgent, ..WmHints::get(display, id)?.reply()?.unwrap_or_default() }.set(display, id)?.check()
+    });
+}
+
+/// Brings a window to the front, and gives it the keyboard (EWMH).
+pub(crate) fn activate(window: &Window) {
+    /// The source for which window managers do not prevent focus stealing.
+    const BY_THE_USER: u32 = 2;
+    let id = window.os_id() as u32;
+    with_display(|display| {
+        let request = ClientMessageEvent::new(32, id, atom(display, "_NET_ACTIVE_WINDOW")?, [BY_THE_USER, 0, 0, 0, 0]);
+        let root = display.get_geometry(id)?.reply()?.root;
+        display
+            .send_event(false, root, EventMask::SUBSTRUCTURE_REDIRECT | EventMask::SUBSTRUCTURE_NOTIFY, request)?
+            .check()
+    });
+}
+
+/// Asks for a title bar that suits the theme.
+pub(crate) fn set_dark_frame(window: &Window, is_dark: bool) {
+    let variant = if is_dark { "dark" } else { "light" };
+    with_display(|display| {
+        display
+            .change_property8(
+                PropMode::REPLACE,
+                window.os_id() as u32,
+                atom(display, "_GTK_THEME_VARIANT")?,
+                atom(display, "UTF8_STRING")?,
+                variant.as_bytes(),
+            )?
+            .check()
+    });
+}
+
+/// What a US keyboard has in the place of a key, if that is a digit or the key is not Latin. FLTK names keys by the
+/// first layout.
+pub(crate) fn latin_letter(key: i32) -> Option<char> {
+    /// The keys from the evdev keycode 10 on.
+    const US: &[u8] = b"1234567890    qwertyuiop    asdfghjkl     zxcvbnm";
+    let map = with_display(|display| display.get_keyboard_mapping(10, US.len() as u8)?.reply())?;
+    let at =
+        map.keysyms.iter().step_by(map.keysyms_per_keycode.max(1).into()).position(|&keysym| keysym == key as u32)?;
+    Some(char::from(US[at])).filter(|us| us.is_ascii_digit() || (us.is_ascii_lowercase() && key > 0xff))
 }

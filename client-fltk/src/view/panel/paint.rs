@@ -1,6 +1,7 @@
 //! Height and look of each kind of row in the panel.
 
 use client_core::app::panel::{Row, RowKind};
+use client_core::icon::Icon;
 use client_core::layout::lay_out;
 
 use crate::look::paint::{self, BOLD, Face, PLAIN, Rect, SMALL, SMALL_BOLD};
@@ -9,10 +10,7 @@ use crate::view::timeline::cards;
 use crate::view::ui::Ui;
 
 /// Distance between the edge of a row and its content.
-const MARGIN: i32 = 20;
-
-/// Width and height of a switch.
-const SWITCH: (i32, i32) = (36, 20);
+pub(super) const MARGIN: i32 = 16;
 
 /// Distance between the edge of a box and its text.
 const BOX_PAD: i32 = 12;
@@ -31,11 +29,11 @@ fn qr_scale(modules: usize, width: i32) -> i32 {
     ((width - 2 * MARGIN).min(QR_SIDE_MAX) / (modules as i32).max(1)).max(1)
 }
 
-/// Font of an item's label, and the widths of its texts and of its tag, in a row of this width.
-fn item_layout(row: &Row, tag: &str, width: i32) -> (Face, i32, i32) {
+/// Widths of an item's texts and of its tag, in a row of this width.
+fn item_layout(row: &Row, tag: &str, width: i32) -> (i32, i32) {
     let inner = width - 2 * MARGIN - if row.msg.is_some() { ARROW } else { 0 };
     let tag = if tag.is_empty() { 0 } else { (SMALL_BOLD.width(tag).ceil() as i32 + 2).min(inner / 3) };
-    (if row.detail.is_empty() { PLAIN } else { BOLD }, inner - tag - 12, tag)
+    (inner - tag - 12, tag)
 }
 
 /// Height of a label above its detail, which both wrap at this width.
@@ -52,7 +50,7 @@ fn texts(row: &Row, face: Face, (x, y): (i32, i32), width: i32, palette: &Palett
 
 /// Width of the texts beside a switch, in a row of this width.
 fn beside_switch(width: i32) -> i32 {
-    width - 2 * MARGIN - SWITCH.0 - 12
+    width - 2 * MARGIN - sizes::SWITCH - 12
 }
 
 /// Width and height of an emoji in the picker.
@@ -62,16 +60,17 @@ pub(super) const CELL: i32 = 44;
 pub(super) fn height(row: &Row, width: i32) -> i32 {
     let boxed = |text: &str| paint::height_of_lines(text, width - 2 * (MARGIN + BOX_PAD), PLAIN) + 2 * BOX_PAD + 8;
     match &row.kind {
-        RowKind::Heading | RowKind::Link { .. } => 36,
+        RowKind::Heading => 32,
+        RowKind::Link { .. } => 44,
         RowKind::Text { .. } => paint::height_of_lines(&row.label, width - 2 * MARGIN, PLAIN) + 16,
         RowKind::Switch(_) => sizes::LINE + paint::height_of_lines(&row.detail, beside_switch(width), SMALL) + 16,
         RowKind::Button { .. } | RowKind::Cancel => sizes::FIELD + 16,
         RowKind::Entry { .. } => 52,
         RowKind::Item { tag, .. } => {
-            let (face, width, _) = item_layout(row, tag, width);
-            height_of_texts(row, face, width) + 16
+            let (width, _) = item_layout(row, tag, width);
+            height_of_texts(row, PLAIN, width) + 16
         }
-        RowKind::Choice(_) => height_of_texts(row, BOLD, width - 2 * MARGIN - RADIO.1) + 16,
+        RowKind::Choice(_) => height_of_texts(row, PLAIN, width - 2 * MARGIN - RADIO.1) + 16,
         RowKind::Emoji(_) => CELL,
         RowKind::Portrait(_) => avatars::SIDE + height_of_texts(row, BOLD, width - 2 * MARGIN) + 28,
         RowKind::File(card) => cards::size(std::slice::from_ref(card), width).1 + 10,
@@ -82,20 +81,52 @@ pub(super) fn height(row: &Row, width: i32) -> i32 {
     }
 }
 
+/// Whether a row forms one card with its neighbours of such kinds.
+pub(super) fn is_in_card(row: &Row) -> bool {
+    matches!(
+        row.kind,
+        RowKind::Switch(_)
+            | RowKind::Link { .. }
+            | RowKind::Entry { .. }
+            | RowKind::Item { .. }
+            | RowKind::Choice(_)
+            | RowKind::Hit { .. }
+    )
+}
+
+/// Draws a row's part of a card, which may go on above and below it.
+pub(super) fn card(rect: Rect, [joins_above, joins_below]: [bool; 2], is_hovered: bool, palette: &Palette) {
+    let (ground, edge) =
+        (if is_hovered { palette.selected } else { palette.panel }, Rect { h: sizes::CARD_RADIUS, ..rect });
+    paint::rounded(rect, sizes::CARD_RADIUS, ground);
+    if joins_above {
+        paint::fill(edge, ground);
+        paint::horizontal(rect.x, rect.y, rect.w, palette.line);
+    }
+    if joins_below {
+        paint::fill(Rect { y: rect.y + rect.h - edge.h, ..edge }, ground);
+    }
+}
+
 /// Draws a row. `is_hovered`: the mouse is over it; `has_cursor`: it has keyboard focus.
 pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui: &Ui) {
     let palette = ui.palette();
     let inner = Rect::new(rect.x + MARGIN, rect.y + 8, rect.w - 2 * MARGIN, rect.h - 16);
-    let outline =
-        if let RowKind::Emoji(_) = row.kind { rect } else { Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h) };
+    let outline = if is_in_card(row) || matches!(row.kind, RowKind::Emoji(_)) {
+        rect
+    } else {
+        Rect::new(rect.x + 8, rect.y, rect.w - 16, rect.h)
+    };
     let boxed = |text: &str, fill, rgb| {
         let frame = Rect { y: rect.y + 4, h: rect.h - 8, ..inner };
         paint::rounded(frame, sizes::FIELD_RADIUS, fill);
         paint::lines(text, (frame.x + BOX_PAD, frame.y + BOX_PAD), frame.w - 2 * BOX_PAD, PLAIN, rgb);
     };
     let is_button = matches!(row.kind, RowKind::Button { .. } | RowKind::Cancel);
-    let ground = if is_hovered && !is_button { palette.selected } else { palette.surface };
-    paint::rounded(outline, sizes::FIELD_RADIUS, ground);
+    let ground = if is_hovered { palette.selected } else { palette.panel };
+    if is_hovered && !is_button && !is_in_card(row) {
+        paint::rounded(outline, sizes::FIELD_RADIUS, ground);
+    }
     if has_cursor && !is_button {
         paint::rounded_line(outline.inset(1), sizes::FIELD_RADIUS, 1, palette.accent);
     }
@@ -107,9 +138,9 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
         }
         &RowKind::Switch(on) => {
             let width = beside_switch(rect.w);
-            paint::line(&row.label, Rect { w: width, h: sizes::LINE, ..inner }, BOLD, palette.text);
+            paint::line(&row.label, Rect { w: width, h: sizes::LINE, ..inner }, PLAIN, palette.text);
             paint::lines(&row.detail, (inner.x, inner.y + sizes::LINE), width, SMALL, palette.text_dim);
-            switch(Rect::new(inner.x + inner.w - SWITCH.0, inner.y + 10, SWITCH.0, SWITCH.1), on, palette);
+            paint::switch(inner, on, palette);
         }
         &RowKind::Link { is_danger } => {
             paint::line(&row.label, inner, PLAIN, if is_danger { palette.danger_text } else { palette.accent });
@@ -143,16 +174,20 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             paint::line(&row.detail, Rect { y: text.y + sizes::LINE, ..text }, SMALL, palette.text_dim);
         }
         RowKind::Item { tag, is_alert } => {
-            let (face, width, tag_width) = item_layout(row, tag, rect.w);
-            texts(row, face, (inner.x, inner.y), width, palette);
+            let (width, tag_width) = item_layout(row, tag, rect.w);
+            texts(row, PLAIN, (inner.x, inner.y), width, palette);
             let place = if row.detail.is_empty() { Rect { h: sizes::LINE, ..inner } } else { inner };
             let (face, rgb) = if *is_alert { (SMALL_BOLD, palette.danger_text) } else { (SMALL, palette.text_dim) };
             let right = inner.x + width + 12 + tag_width;
             let tag_width = tag_width.min(face.width(tag).ceil() as i32 + 1);
             paint::line(tag, Rect { x: right - tag_width, w: tag_width, ..place }, face, rgb);
             if row.msg.is_some() {
-                let arrow = Rect { x: inner.x + inner.w - 8, y: place.y - 2, w: 12, ..place };
-                paint::line("›", arrow, Face { bold: false, size: 20 }, palette.text_dim);
+                paint::icon(
+                    Icon::Forward,
+                    Rect { x: inner.x + inner.w - 14, w: ARROW, ..place },
+                    ARROW,
+                    palette.text_dim,
+                );
             }
         }
         &RowKind::Choice(is_chosen) => {
@@ -162,7 +197,7 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             if is_chosen {
                 paint::circle(x + 5, y + 5, side - 10, palette.accent);
             }
-            texts(row, BOLD, (inner.x + RADIO.1, inner.y), inner.w - RADIO.1, palette);
+            texts(row, PLAIN, (inner.x + RADIO.1, inner.y), inner.w - RADIO.1, palette);
         }
         RowKind::File(card) => {
             let w = cards::size(std::slice::from_ref(card), inner.w).0;
@@ -199,17 +234,5 @@ pub(super) fn row(row: &Row, rect: Rect, is_hovered: bool, has_cursor: bool, ui:
             let scale = qr_scale(code.0.len(), rect.w);
             paint::qr_code(&code.0, (inner.x + (inner.w - code.0.len() as i32 * scale) / 2, inner.y), scale);
         }
-    }
-}
-
-fn switch(track: Rect, on: bool, palette: &Palette) {
-    let (radius, knob) = (track.h / 2, track.h - 8);
-    if on {
-        paint::rounded(track, radius, palette.accent_fill);
-        paint::circle(track.x + track.w - knob - 4, track.y + 4, knob, palette.on_fill);
-    } else {
-        paint::rounded(track, radius, palette.raised);
-        paint::rounded_line(track, radius, 1, palette.text_dim);
-        paint::circle(track.x + 4, track.y + 4, knob, palette.text_dim);
     }
 }

@@ -14,6 +14,7 @@ use fltk::widget::Widget;
 
 use super::paint;
 use crate::look::paint::{Rect, fill, rounded};
+use crate::look::sizes;
 use crate::view::accessibility::{node_at, node_of};
 use crate::view::keys::{self, InList};
 use crate::view::ui::{Accessible, NodeIds, Ui};
@@ -98,18 +99,24 @@ impl Rows {
     }
 }
 
-/// Puts rows below each other, and consecutive emoji beside each other.
-fn places(rows: &[Row], width: i32) -> Vec<Rect> {
-    const LEFT: i32 = 14;
-    let (mut last, mut was_cell) = (Rect::default(), false);
+/// Puts rows below each other in a centred column, and consecutive emoji beside each other.
+fn places(rows: &[Row], space: i32) -> Vec<Rect> {
+    let width = space.min(sizes::COLUMN);
+    let column = Rect::new((space - width) / 2, 0, width, 0);
+    let inner = column.inset(paint::MARGIN);
+    let (mut last, mut was_cell, mut was_in_card) = (Rect::default(), false, false);
     let place = |row: &Row| {
-        let (is_cell, below) = (matches!(row.kind, RowKind::Emoji(_)), last.y + last.h);
+        let (is_cell, is_in_card) = (matches!(row.kind, RowKind::Emoji(_)), paint::is_in_card(row));
+        let y = last.y + last.h + if is_in_card == was_in_card { 0 } else { 6 };
+        let span = if is_in_card { inner } else { column };
         last = match is_cell {
-            true if was_cell && last.x + 2 * paint::CELL <= width - LEFT => Rect { x: last.x + paint::CELL, ..last },
-            true => Rect::new(LEFT, below, paint::CELL, paint::CELL),
-            false => Rect::new(0, below, width, paint::height(row, width)),
+            true if was_cell && last.x + 2 * paint::CELL <= inner.x + inner.w => {
+                Rect { x: last.x + paint::CELL, ..last }
+            }
+            true => Rect::new(inner.x, y, paint::CELL, paint::CELL),
+            false => Rect { y, h: paint::height(row, span.w), ..span },
         };
-        was_cell = is_cell;
+        (was_cell, was_in_card) = (is_cell, is_in_card);
         last
     };
     rows.iter().map(place).collect()
@@ -131,7 +138,7 @@ impl State {
     }
 
     fn total(&self) -> i32 {
-        self.places.last().map_or(0, |last| last.y + last.h)
+        self.places.last().map_or(0, |last| last.y + last.h + paint::MARGIN)
     }
 
     fn scroll(&mut self, by: i32, h: i32) {
@@ -242,8 +249,14 @@ impl State {
         let (palette, window) = (ui.palette(), Rect::of(widget));
         draw::push_clip(window.x, window.y, window.w, window.h);
         fill(window, palette.surface);
+        let shows_cursor = widget.has_focus() && keys::was_used_last();
         for (at, row, rect) in self.shown(window) {
-            paint::row(row, rect, self.hover == Some(at), widget.has_focus() && self.cursor == Some(at), ui);
+            if paint::is_in_card(row) {
+                let joins =
+                    [at.wrapping_sub(1), at + 1].map(|other| self.rows.get(other).is_some_and(paint::is_in_card));
+                paint::card(rect, joins, self.hover == Some(at), palette);
+            }
+            paint::row(row, rect, self.hover == Some(at), shows_cursor && self.cursor == Some(at), ui);
         }
         let hidden = self.total() - window.h;
         if hidden > 0 {

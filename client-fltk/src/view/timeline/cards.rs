@@ -3,6 +3,7 @@
 use client_core::app::chat::RowId;
 use client_core::app::files::{self, Card};
 use client_core::app::{App, Msg};
+use client_core::icon::Icon;
 
 use crate::look::images::{self, Images};
 use crate::look::paint::{self, BOLD, Rect, SMALL, SMALL_BOLD};
@@ -85,7 +86,7 @@ pub(in crate::view) fn draw_card(card: &Card, place: Rect, palette: &Palette, im
     if card.picture.is_some() {
         paint::fill(bar, palette.surface);
     } else {
-        paint::paperclip(Rect { w: 40, ..bar }, palette.text_dim);
+        paint::icon(Icon::Paperclip, Rect { w: 40, ..bar }, 22, palette.text_dim);
         text = Rect::new(text.x + 32, bar.y + 26, text.w - 32, 18);
         paint::file_name(&card.name, Rect { y: bar.y + 7, ..text }, BOLD, palette.text);
     }

@@ -10,37 +10,28 @@ use client_core::layout::word_at;
 use fltk::app;
 use fltk::draw;
 use fltk::enums::{Cursor, Event};
-use fltk::menu::MenuButton;
 use fltk::prelude::*;
 use fltk::widget::Widget;
 
 use super::super::keys::{self, InMessages};
-use super::super::{Ui, pop_up, wheel};
+use super::super::ui::{Item, PopUp};
+use super::super::{Ui, repaint, wheel};
 use super::layout::Cache;
 use super::layout::Row;
-use super::{ARROW, Anchor, BAR_REACH, Pressed, TextSelection, TimelineState, WHEEL};
+use super::{ARROW, Anchor, BAR_REACH, Point, TextSelection, TimelineState, WHEEL};
 use crate::look::toolkit;
-
-/// Recent emoji in the menu of a message. Each takes a line of it.
-const MENU_REACTIONS: usize = 3;
 
 /// Pixels scrolled per mouse movement beyond the edge while selecting text.
 const DRAG: i32 = 20;
 
 /// Handles an event of FLTK. Returns whether it was for this widget.
-pub(super) fn handle(
-    state: &Rc<RefCell<TimelineState>>,
-    widget: &mut Widget,
-    event: Event,
-    ui: &Ui,
-    menu: &MenuButton,
-) -> bool {
+pub(super) fn handle(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, event: Event, ui: &Ui) -> bool {
     let (x, y) = (app::event_x() - widget.x(), app::event_y() - widget.y());
     let h = widget.h();
     match event {
         // The drop then arrives as a paste.
         Event::DndEnter | Event::DndDrag | Event::DndRelease => return files::attach(&ui.app()).is_some(),
-        Event::Paste => return ui.files.offer_listed(&app::event_text(), true),
+        Event::Paste => return ui.files.offer_dropped(&app::event_text()),
         Event::MouseWheel if app::event_dx_value() != 0 => {
             let row_id = state.borrow().at(x, y).map(|(row, _)| row.id);
             return shift_code(&mut state.borrow_mut(), ui, row_id, app::event_dx_value());
@@ -66,11 +57,11 @@ pub(super) fn handle(
                 state.drag_to(&ui.app(), y - grip, h);
                 ui.post(Msg::Tick);
             } else {
-                pushed(state, ui, menu, x, y);
+                pushed(state, ui, x, y);
             }
             // Only the keyboard selects a row. Otherwise a letter that is typed after a click would be its shortcut.
             state.borrow_mut().cursor = None;
-            widget.redraw();
+            repaint(widget);
         }
         Event::Drag => {
             let (grip, pressed) = (state.borrow().dragged, state.borrow().pressed);
@@ -87,19 +78,18 @@ pub(super) fn handle(
             state.borrow_mut().dragged_code = None;
             released(state, ui, x, y);
         }
-        Event::Enter => {}
         Event::Leave => {
             state.borrow_mut().hover = None;
             draw::set_cursor(Cursor::Default);
-            widget.redraw();
+            repaint(widget);
         }
-        Event::Move => hovered(state, widget, ui, x, y),
-        Event::Focus => widget.redraw(),
-        Event::Unfocus => {
+        Event::Enter | Event::Move => hovered(state, widget, ui, x, y),
+        Event::Focus => repaint(widget),
+        Event::Unfocus if !ui.has_menu() => {
             state.borrow_mut().cursor = None;
-            widget.redraw();
+            repaint(widget);
         }
-        Event::KeyDown => return key(state, ui, menu, widget),
+        Event::KeyDown => return key(state, ui, widget),
         _ => return false,
     }
     true
@@ -139,15 +129,20 @@ fn hovered(state: &Rc<RefCell<TimelineState>>, widget: &mut Widget, ui: &Ui, x: 
     toolkit::tooltip(widget, exact.as_deref().unwrap_or(""));
     let is_near_bar = x >= widget.w() - BAR_REACH;
     let was_near_bar = state.hover.is_some_and(|(x, _)| x >= widget.w() - BAR_REACH);
-    let was_over = state.hovered();
+    let button = |state: &TimelineState| {
+        state.hover.and_then(|(x, y)| {
+            state.at(x, y).and_then(|(row, _)| row.buttons(&app).position(|(place, ..)| place.contains(x, y - row.top)))
+        })
+    };
+    let was_over = (state.hovered(), button(&state));
     state.hover = Some((x, y));
-    if is_near_bar != was_near_bar || was_over != state.hovered() {
-        widget.redraw();
+    if is_near_bar != was_near_bar || was_over != (state.hovered(), button(&state)) {
+        repaint(widget);
     }
 }
 
-fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32, y: i32) {
-    let (row_id, caret) = {
+fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
+    let (row_id, is_on_bubble, is_on_button, caret) = {
         let state = state.borrow();
         let app = ui.app();
         let Some((row, on)) = state.at(x, y) else { return };
@@ -160,36 +155,30 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
         if let Some(msg) = row.beside(&app, x, y).filter(|_| app::event_mouse_button() == app::MouseButton::Left) {
             return ui.post(msg);
         }
-        (on.then_some(row.id), state.cache.caret(row, x, y))
+        (row.id, on, row.buttons(&app).any(|(place, ..)| place.contains(x, y - row.top)), state.cache.caret(row, x, y))
     };
-    let text_selection = state.borrow().text_selection;
-    if app::event_mouse_button() != app::MouseButton::Right {
-        state.borrow_mut().text_selection = None;
-        ui.post(Msg::Tick);
-    }
-    let Some(row_id) = row_id else { return };
     let is_selecting = ui.app().is_selecting();
-    if app::event_mouse_button() == app::MouseButton::Right {
-        state.borrow_mut().cursor = Some(row_id);
-        let text_selection = text_selection.filter(|selection| selection.row_id == row_id);
-        let text = text_selection.and_then(|selection| selection.text(&state.borrow().cache));
-        return show_menu(ui, menu, row_id, text);
+    if app::event_mouse_button() == app::MouseButton::Right || (is_on_button && !is_selecting) {
+        return show_menu(state, ui, row_id, app::event_coords());
     }
+    state.borrow_mut().text_selection = None;
+    ui.post(Msg::Tick);
     match row_id {
         RowId::Message(number) if is_selecting => ui.post(Msg::Toggle(number)),
+        _ if !is_on_bubble => state.borrow_mut().pressed = caret.map(|at| Point { row_id, at }),
         _ if let Some(msg) = blocks::expand(&ui.app(), row_id) => ui.post(msg),
         RowId::Outgoing(_) if ui.app().shown(row_id).is_some_and(|found| found.is_refused()) => {
-            show_menu(ui, menu, row_id, None)
+            show_menu(state, ui, row_id, app::event_coords())
         }
         _ => {
             let mut state = state.borrow_mut();
             let Some(at) = caret else { return };
             if !app::event_clicks() {
-                state.pressed = Some(Pressed { row_id, at });
+                state.pressed = Some(Point { row_id, at });
                 return;
             }
             state.text_selection = word(&state.cache, row_id, at);
-            if let Some(text) = state.text_selection.and_then(|selection| selection.text(&state.cache)) {
+            if let Some(text) = state.text_selection.and_then(|selection| selection.text(&ui.app())) {
                 toolkit::select(&text);
             }
         }
@@ -199,19 +188,22 @@ fn pushed(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, x: i32
 /// Finds the word at a position of a message.
 fn word(cache: &Cache, row_id: RowId, at: usize) -> Option<TextSelection> {
     let word = word_at(cache.laid_out(row_id)?.0, at);
-    Some(TextSelection { row_id, from: word.start, to: word.end })
+    Some(TextSelection { from: Point { row_id, at: word.start }, to: Point { row_id, at: word.end } })
 }
 
-/// Selects the text between the mouse-down position and the current one, within one message.
-fn extend_selection(state: &mut TimelineState, Pressed { row_id, at }: Pressed, (x, y): (i32, i32), h: i32) {
+/// Selects the text between the mouse-down position and the current one.
+fn extend_selection(state: &mut TimelineState, from: Point, (x, y): (i32, i32), h: i32) {
     if !(0..h).contains(&y) {
         state.scroll(if y < 0 { -DRAG } else { DRAG });
     }
-    let row = state.rows.iter().find(|row| row.id == row_id);
-    if let Some(to) = row.and_then(|row| state.cache.caret(row, x, y)) {
+    let mut points = state
+        .rows
+        .iter()
+        .filter_map(|row| Some((row.top, Point { row_id: row.id, at: state.cache.caret(row, x, y)? })));
+    if let Some((_, to)) = points.clone().rfind(|&(top, _)| top <= y).or_else(|| points.next()) {
         // Ignore small mouse jitter.
-        let is_begun = state.text_selection.is_some() || to != at;
-        state.text_selection = is_begun.then_some(TextSelection { row_id, from: at, to });
+        let is_begun = state.text_selection.is_some() || to != from;
+        state.text_selection = is_begun.then_some(TextSelection { from, to });
     }
 }
 
@@ -219,7 +211,7 @@ fn extend_selection(state: &mut TimelineState, Pressed { row_id, at }: Pressed, 
 fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
     let Some(pressed) = state.borrow_mut().pressed.take() else { return };
     let text_selection = state.borrow().text_selection;
-    if let Some(text) = text_selection.and_then(|selection| selection.text(&state.borrow().cache)) {
+    if let Some(text) = text_selection.and_then(|selection| selection.text(&ui.app())) {
         return toolkit::select(&text);
     }
     let mut state = state.borrow_mut();
@@ -229,24 +221,18 @@ fn released(state: &Rc<RefCell<TimelineState>>, ui: &Ui, x: i32, y: i32) {
     ui.post(msg.unwrap_or(Msg::Tick));
 }
 
-/// Shows the menu of a message.
-fn show_menu(ui: &Ui, menu: &MenuButton, row_id: RowId, text_selection: Option<String>) {
-    let mut items = Vec::from_iter(text_selection.map(|text| ("Copy selection".to_owned(), Msg::Copy(text))));
-    for (label, msg) in timeline::actions(&ui.app(), row_id) {
-        if label == strings::REACT_ITEM {
-            items.extend(quick_reactions(&ui.app(), row_id));
-        }
-        items.push((label, msg));
-    }
-    pop_up(menu, ui, vec![items]);
-}
-
-/// Menu items for recent emoji. Those that the user has on this row are left out, because they would be taken back.
-fn quick_reactions(app: &App, row_id: RowId) -> Vec<(String, Msg)> {
-    let present = messages::reactions(app, row_id);
-    let is_new = |(emoji, _): &(String, Msg)| !present.iter().any(|one| one.own && *one.emoji == **emoji);
-    let offered = messages::quick_reactions(app, row_id).into_iter().filter(is_new).take(MENU_REACTIONS);
-    offered.map(|(emoji, msg)| (format!("React with {emoji}"), msg)).collect()
+/// Shows the menu of a message at a point of the window.
+fn show_menu(state: &RefCell<TimelineState>, ui: &Ui, row_id: RowId, at: (i32, i32)) {
+    let (app, selection) =
+        (ui.app(), state.borrow().text_selection.filter(|selection| !selection.range(row_id).is_empty()));
+    let copy = selection.and_then(|selection| selection.text(&app)).map(|text| ("Copy selection", Msg::Copy(text)));
+    let mut actions = Item::all(timeline::actions(&app, row_id));
+    let rare = actions.split_off(actions.iter().position(|item| item.label == strings::SELECT_MESSAGE).unwrap_or(0));
+    ui.pop_up(PopUp {
+        at,
+        emoji: Item::all(messages::quick_reactions(&app, row_id)),
+        groups: vec![Item::all(copy), actions, rare],
+    });
 }
 
 /// Input that views or saves the first attachment of a message. Its menu has the others.
@@ -255,7 +241,7 @@ fn open_attachment(app: &App, row_id: RowId) -> Option<Msg> {
     card.view().or_else(|| Some(card.press()))
 }
 
-fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &mut Widget) -> bool {
+fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, widget: &mut Widget) -> bool {
     let h = widget.h();
     let cursor = state.borrow().cursor;
     let number = cursor.and_then(RowId::number);
@@ -285,7 +271,15 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
             _ => ui.post(Msg::DeleteSelected),
         },
         InMessages::Menu => match cursor {
-            Some(row_id) => show_menu(ui, menu, row_id, None),
+            Some(row_id) => {
+                let (x, y) = state
+                    .borrow()
+                    .rows
+                    .iter()
+                    .find(|row| row.id == row_id)
+                    .map_or((0, 0), |row| (row.bubble.x, row.top + row.h));
+                show_menu(state, ui, row_id, (widget.x() + x, widget.y() + y));
+            }
             None => return false,
         },
         InMessages::Open => {
@@ -320,8 +314,7 @@ fn key(state: &Rc<RefCell<TimelineState>>, ui: &Ui, menu: &MenuButton, widget: &
         InMessages::Copy => {
             let app = ui.app();
             let text = cursor.and_then(|row_id| app.shown(row_id)?.text());
-            let text_selection =
-                state.borrow().text_selection.and_then(|selection| selection.text(&state.borrow().cache));
+            let text_selection = state.borrow().text_selection.and_then(|selection| selection.text(&ui.app()));
             match text_selection.or(text) {
                 _ if is_selecting => ui.post(Msg::CopySelected),
                 Some(text) => ui.post(Msg::Copy(text)),

@@ -8,6 +8,7 @@ use client_core::app::chat::{MessageBody, RowContent, RowId};
 use client_core::app::timeline::{Heading, delivery_label};
 use client_core::app::{App, Msg, files, messages, strings};
 use client_core::format::{BlockKind, Formatted, SpanKind, Style, link_target};
+use client_core::icon::Icon;
 use client_core::layout::{Layout, TextLine, lay_out_formatted};
 use client_core::model::Reaction;
 use client_core::{emoji, mentions};
@@ -50,7 +51,7 @@ const AVATARS: i32 = sizes::AVATAR + 8;
 pub(super) const LARGE: Face = Face { bold: false, size: 32 };
 
 /// Side of a button beside a bubble.
-const BUTTON: i32 = 30;
+const BUTTON: i32 = 28;
 
 /// Width below which the narrow layout is used.
 const NARROW: i32 = 560;
@@ -154,18 +155,28 @@ impl Row {
         )
     }
 
-    /// Places and inputs of the buttons that react and reply, which appear under the mouse.
-    pub(super) fn buttons(&self, app: &App) -> [(Rect, Option<Msg>); 2] {
-        let Rect { x, y, w, .. } = self.bubble;
-        let place = |at: i32| {
-            Rect::new(
-                if self.is_own { x - 4 - (at + 1) * BUTTON } else { x + w + 4 + at * BUTTON },
-                y + 3,
-                BUTTON,
-                BUTTON,
-            )
-        };
-        [(place(0), messages::react(app, self.id)), (place(1), messages::reply(app, self.id))]
+    /// The buttons that appear under the mouse, with their inputs. The last has none, and opens the menu.
+    pub(super) fn buttons(&self, app: &App) -> impl Iterator<Item = (Rect, Icon, Option<Msg>)> + use<> {
+        let offered = [
+            (Icon::Smile, messages::react(app, self.id)),
+            (Icon::Reply, messages::reply(app, self.id)),
+            (Icon::More, None),
+        ];
+        let (Rect { x, y, w, .. }, is_own) = (self.bubble, self.is_own);
+        offered.into_iter().filter(|(icon, msg)| msg.is_some() || *icon == Icon::More).zip(0..).map(
+            move |((icon, msg), at)| {
+                (
+                    Rect::new(
+                        if is_own { x - 4 - (at + 1) * BUTTON } else { x + w + 4 + at * BUTTON },
+                        y + 4,
+                        BUTTON,
+                        BUTTON,
+                    ),
+                    icon,
+                    msg,
+                )
+            },
+        )
     }
 
     /// Input for a click on those buttons, on the link to the replies, or on the sender.
@@ -180,7 +191,7 @@ impl Row {
             .filter(|_| self.name && !self.bubble.contains(x, y - self.top))
             .map(|place| (place, messages::show_sender(app, self.id)));
         self.buttons(app)
-            .into_iter()
+            .map(|(place, _, msg)| (place, msg))
             .chain(replies)
             .chain(sender)
             .find(|(place, _)| place.contains(x, y - self.top) && !app.is_selecting())?
@@ -222,10 +233,10 @@ impl Cache {
         }
     }
 
-    /// Bounds the cache. The layouts of `rows` stay for drawing, and that of the `selected` row for copying.
-    pub(super) fn trim(&mut self, rows: &[Row], selected: Option<RowId>) {
+    /// Bounds the cache. The layouts of `rows` stay for drawing.
+    pub(super) fn trim(&mut self, rows: &[Row]) {
         if self.blocks.len() >= CACHED_MAX {
-            self.blocks.retain(|&id, _| Some(id) == selected || rows.iter().any(|row| row.id == id));
+            self.blocks.retain(|&id, _| rows.iter().any(|row| row.id == id));
         }
     }
 
@@ -272,7 +283,7 @@ impl Cache {
         // In a narrow window, long lines are worth more than a wide margin.
         let percent = if self.width < NARROW { 80 } else { 62 };
         let space = self.width - if is_room { AVATARS } else { 0 };
-        let max = (space * percent / 100).min(sizes::BUBBLE).min(space - MARGIN - 2 * BUTTON - 8);
+        let max = (space * percent / 100).min(sizes::BUBBLE).min(space - MARGIN - 3 * BUTTON - 4);
         let inner = max - 2 * BUBBLE_X;
         let mentions = messages::mentions(app, row_id);
         let (is_shortened, is_large) = (messages::show_more(app, row_id).is_some(), emoji::is_lone(body.text));

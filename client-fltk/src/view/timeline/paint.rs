@@ -25,7 +25,7 @@ impl TimelineState {
                 self.empty(&app, window, palette);
             }
             for row in self.rows.iter().filter(|row| row.top + row.h > 0 && row.top < window.h) {
-                self.row(row, &app, window, palette, widget.has_focus());
+                self.row(row, &app, window, palette, widget.has_focus() || ui.has_menu());
                 cards::draw(&app, row.id, row.text_area(), window, palette, &mut ui.images());
             }
             if let Some((top, height)) = self.thumb(&app, window.h) {
@@ -58,7 +58,7 @@ impl TimelineState {
         let Some(time_ms) = found.time_ms() else { return };
         if row.day {
             let day = Rect::new(window.x, y + 6, window.w, DAY - 12);
-            paint::centered(&strings::day(time_ms, app.now_ms), day, SMALL, palette.text_dim);
+            paint::centered(&strings::day(time_ms, app.now_ms), day, SMALL_BOLD, palette.text_dim);
             y += DAY;
         }
         if row.new {
@@ -105,7 +105,7 @@ impl TimelineState {
         messages::label(app, row.id).inspect(|label| _ = paint::line(label, line_at(BUBBLE_Y), SMALL, dim));
         messages::show_more(app, row.id)
             .inspect(|_| _ = paint::line(strings::SHOW_MORE, line_at(row.meta.1), SMALL_BOLD, link));
-        beside(row, app, window, palette, self.hovered() == Some(row.id) && !chat.selecting);
+        beside(row, app, window, palette, self.hover.filter(|_| self.hovered() == Some(row.id) && !chat.selecting));
         if let Some(messages::Quote { sender, text, .. }) = messages::quote(app, row.id) {
             paint::fill(Rect { w: 3, ..inner }, link);
             let line = Rect { x: inner.x + 10, w: inner.w - 10, ..inner };
@@ -124,8 +124,7 @@ impl TimelineState {
             );
         } else if let Some((text, block)) = self.cache.laid_out(row.id) {
             let baseline = PLAIN.baseline(sizes::LINE);
-            let selection = self.text_selection.filter(|selection| selection.row_id == row.id);
-            let selected = selection.map_or(0..0, |selection| selection.range());
+            let selected = self.text_selection.map_or(0..0, |selection| selection.range(row.id));
             let lines = block.lines.iter().zip((0..).map(|at| bubble.y + row.text_top + at * sizes::LINE));
             let is_for_me = |user| body.by.is_some() && is_mentioned(&[user], app.model.me());
             let colour = |kind| match kind {
@@ -188,10 +187,9 @@ impl TimelineState {
                     .flatten()
                 {
                     let (from, to) = ((left + from).round() as i32, (left + from + width).round() as i32);
-                    draw::push_clip(from, top, to - from, sizes::LINE);
-                    paint::fill(Rect::new(from, top, to - from, sizes::LINE), palette.accent_fill);
-                    text_line(text, line, (left, top + baseline), |_| palette.on_fill);
-                    draw::pop_clip();
+                    paint::selected(Rect::new(from, top, to - from, sizes::LINE), palette, |rgb| {
+                        text_line(text, line, (left, top + baseline), |_| rgb)
+                    });
                 }
                 draw::pop_clip();
             }
@@ -225,15 +223,18 @@ fn text_line(text: &str, line: &TextLine, (left, baseline): (f64, i32), colour: 
 }
 
 /// Draws the link to the replies, and the buttons of the row under the mouse.
-fn beside(row: &Row, app: &App, window: Rect, palette: &Palette, is_hovered: bool) {
+fn beside(row: &Row, app: &App, window: Rect, palette: &Palette, mouse: Option<(i32, i32)>) {
     let placed = |place: Rect| Rect { x: window.x + place.x, y: window.y + row.top + place.y, ..place };
     if let Some((label, _)) = messages::replies(app, row.id) {
         paint::line(&label, placed(row.replies(&label)), SMALL_BOLD, palette.accent);
     }
-    if is_hovered {
-        for ((place, msg), icon) in row.buttons(app).into_iter().zip([paint::smile, paint::reply_arrow]) {
-            msg.inspect(|_| icon(placed(place), palette.text_dim));
+    let Some((x, y)) = mouse else { return };
+    for (place, icon, _) in row.buttons(app) {
+        let is_hovered = place.contains(x, y - row.top);
+        if is_hovered {
+            paint::rounded(placed(place), place.h, palette.selected);
         }
+        paint::icon(icon, placed(place), 18, if is_hovered { palette.text } else { palette.text_dim });
     }
 }
 
@@ -262,11 +263,7 @@ fn meta(row: &Row, found: &RowContent<'_>, (clock, word): (&str, &str), bubble: 
     let Some(delivery) = body.delivery else { return };
     let middle = y + sizes::LINE / 2;
     let rgb = if found.is_refused() { palette.danger_text_out } else { dim };
-    if found.is_refused() {
-        paint::cross(x, middle, rgb);
-    } else {
-        paint::delivery(delivery, x, middle, rgb);
-    }
+    paint::delivery(delivery, found.is_refused(), (x, middle), rgb);
     if !word.is_empty() {
         paint::text(word, x + paint::DELIVERY_WIDTH + 2, baseline, SMALL, rgb);
     }

@@ -257,10 +257,6 @@ pub const THE_REPORT_WAS_DISMISSED: &str = "The report was dismissed.";
 pub const THE_MESSAGE_WAS_DELETED: &str = "The message was deleted.";
 pub const SIGNUP_RESTRICTED: &str = "Sign-up needs an invitation now.";
 
-pub fn admin_tab(badge: &dyn Display) -> String {
-    format!("Admin ({badge})")
-}
-
 pub fn open_reports(count: &dyn Display, more: &dyn Display) -> String {
     format!("{count}{more} open")
 }

@@ -439,10 +439,10 @@ fn open_reports_are_polled_only_for_administrators() {
     app.model.account.as_mut().unwrap().admin = true;
     assert!(asks(&mut app, NOW) && !asks(&mut app, LATER));
     assert!(asks(&mut app, NOW + 3 * 60_000));
-    for (count, label) in [(2, "Admin (2)"), (10, "Admin (9+)"), (0, "Admin")] {
+    for (count, label) in [(2, Some("2")), (10, Some("9+")), (0, None)] {
         let reports = Answer::Reports(page(vec![Report::default(); count], false));
         update(&mut app, Msg::Answered(Purpose::ReportCount, Ok(reports)), NOW);
-        assert_eq!(app.report_count.tab_label(), label);
+        assert_eq!(app.report_count.badge().as_deref(), label);
     }
 }
 

@@ -1,0 +1,92 @@
+//! X11, and the services of freedesktop.org.
+
+mod portal;
+mod x11;
+
+use std::ffi::OsString;
+use std::os::unix::ffi::OsStringExt as _;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::thread;
+
+use accesskit::{ActionHandler, ActivationHandler, DeactivationHandler, TreeUpdate};
+pub(crate) use fltk::draw::{draw_text_n as draw_text, width as text_width};
+use fltk::enums::Shortcut;
+use fltk::window::Window;
+use futures_lite::future::block_on;
+use notify_rust::{Hint, NotificationHandle};
+
+pub(crate) use self::portal::{choose_files, watch_theme};
+pub(crate) use self::x11::{activate, latin_letter, request_attention, set_dark_frame};
+
+/// Name of the key for shortcuts, and the key with which the arrows move by words.
+pub(crate) const COMMAND_KEY: &str = "Ctrl";
+pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Ctrl;
+
+/// Prepares the process, before the command line is parsed.
+pub(crate) fn init_process() {}
+
+/// Chooses fonts and registers `samira://` links. Here fontconfig and the package do that.
+pub(crate) fn init_desktop() {}
+
+/// An argument as an autostart entry needs it (Desktop Entry Specification, "The Exec key").
+pub(crate) fn quoted(argument: &str) -> String {
+    let escaped =
+        ['"', '`', '$'].iter().fold(argument.replace('\\', r"\\"), |text, c| text.replace(*c, &format!("\\{c}")));
+    format!("\"{}\"", escaped.replace('\\', r"\\").replace('%', "%%"))
+}
+
+/// The file that a line of a drop names, as a URI (RFC 2483) or as a path.
+pub(crate) fn dropped_path(line: &str) -> PathBuf {
+    line.strip_prefix("file://").map_or_else(
+        || line.into(),
+        |uri| OsString::from_vec(percent_encoding::percent_decode_str(uri).collect()).into(),
+    )
+}
+
+/// A notification on the screen (Desktop Notifications Specification 1.2). It holds a connection and a thread.
+pub(crate) struct Notification(Arc<NotificationHandle>);
+
+impl Notification {
+    /// Blocks, perhaps for seconds. `None` if there is no notification service.
+    pub(crate) fn show(
+        title: &str,
+        body: &str,
+        has_sound: bool,
+        on_click: impl FnOnce() + Send + 'static,
+    ) -> Option<Self> {
+        // A server may read the body as markup, and would then load images.
+        let body = body.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
+        let sound = if has_sound { Hint::SoundName("message-new-instant".into()) } else { Hint::SuppressSound(true) };
+        let mut notification = notify_rust::Notification::new();
+        notification.appname("Samira").summary(title).body(&body).action("default", "Open");
+        let handle = Arc::new(notification.hint(Hint::Category("im.received".into())).hint(sound).show().ok()?);
+        let waiting = Arc::clone(&handle);
+        let wait =
+            move || block_on(waiting.wait_for_action_async(|response| _ = response.is_default_action().then(on_click)));
+        _ = thread::Builder::new().name("notification".into()).spawn(wait);
+        Some(Self(handle))
+    }
+
+    pub(crate) fn close(self) {
+        block_on(self.0.close_async());
+    }
+}
+
+/// Connects a window that is shown with screen readers.
+pub(crate) struct ScreenReaders(accesskit_unix::Adapter);
+
+impl ScreenReaders {
+    pub(crate) fn new(
+        _: &Window,
+        handler: impl ActivationHandler + ActionHandler + DeactivationHandler + Clone + Send + 'static,
+    ) -> Self {
+        Self(accesskit_unix::Adapter::new(handler.clone(), handler.clone(), handler))
+    }
+
+    /// Calls `tree` only if there is a screen reader.
+    pub(crate) fn update(&mut self, has_focus: bool, tree: impl FnOnce() -> TreeUpdate) {
+        self.0.update_window_focus_state(has_focus);
+        self.0.update_if_active(tree);
+    }
+}

@@ -1,0 +1,70 @@
+//! macOS. This is type-checked, and has never run. It lacks the Dock's bounce, VoiceOver, and links, which need a bundle.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+use accesskit::TreeUpdate;
+use client_core::app::Theme;
+pub(crate) use fltk::draw::{draw_text_n as draw_text, width as text_width};
+use fltk::enums::Shortcut;
+use fltk::window::Window;
+
+pub(crate) const COMMAND_KEY: &str = "Cmd";
+pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Alt;
+
+pub(crate) fn init_process() {}
+
+pub(crate) fn init_desktop() {}
+
+pub(crate) fn request_attention(_: &Window, _: bool) {}
+
+pub(crate) fn activate(window: &Window) {
+    window.platform_show();
+}
+
+pub(crate) fn set_dark_frame(_: &Window, _: bool) {}
+
+/// With Cmd, every layout is Latin.
+pub(crate) fn latin_letter(_: i32) -> Option<char> {
+    None
+}
+
+/// A launch agent lists its arguments in XML.
+pub(crate) fn quoted(argument: &str) -> String {
+    argument.replace('&', "&amp;").replace('<', "&lt;")
+}
+
+pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
+    let style = Command::new("defaults").args(["read", "-g", "AppleInterfaceStyle"]).output().ok()?.stdout;
+    report(if style.starts_with(b"Dark") { Theme::Dark } else { Theme::Light });
+    None
+}
+
+pub(crate) fn choose_files(title: &str, is_multiple: bool, _: usize) -> Option<Vec<PathBuf>> {
+    let dialog = rfd::FileDialog::new().set_title(title);
+    Some(if is_multiple { dialog.pick_files().unwrap_or_default() } else { Vec::from_iter(dialog.pick_file()) })
+}
+
+pub(crate) fn dropped_path(line: &str) -> PathBuf {
+    line.into()
+}
+
+pub(crate) struct Notification;
+
+impl Notification {
+    pub(crate) fn show(title: &str, body: &str, _: bool, _: impl FnOnce()) -> Option<Self> {
+        notify_rust::Notification::new().summary(title).body(body).show().ok().map(|_| Self)
+    }
+
+    pub(crate) fn close(self) {}
+}
+
+pub(crate) struct ScreenReaders;
+
+impl ScreenReaders {
+    pub(crate) fn new(_: &Window, _: impl Sized) -> Self {
+        Self
+    }
+
+    pub(crate) fn update(&mut self, _: bool, _: impl FnOnce() -> TreeUpdate) {}
+}

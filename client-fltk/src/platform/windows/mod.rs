@@ -1,0 +1,154 @@
+//! Windows 10 and later.
+#![expect(unsafe_code, reason = "calls of Win32 that no dependency wraps")]
+
+mod text;
+
+use std::path::PathBuf;
+use std::time::Duration;
+use std::{env, io, thread};
+
+use accesskit::{ActionHandler, ActivationHandler, TreeUpdate};
+use accesskit_windows::{HWND, SubclassingAdapter};
+use client_core::app::Theme;
+use fltk::enums::Shortcut;
+use fltk::prelude::*;
+use fltk::window::Window;
+use notify_rust::NotificationResponse;
+use windows_registry::CURRENT_USER;
+use windows_sys::Win32::Graphics::Dwm::{DWMWA_USE_IMMERSIVE_DARK_MODE, DwmSetWindowAttribute};
+use windows_sys::Win32::System::Console::{ATTACH_PARENT_PROCESS, AttachConsole};
+use windows_sys::Win32::UI::WindowsAndMessaging::{
+    ASFW_ANY, AllowSetForegroundWindow, FlashWindow, SetForegroundWindow,
+};
+
+pub(crate) use self::text::{draw_text, text_width};
+
+pub(crate) const COMMAND_KEY: &str = "Ctrl";
+pub(crate) const WORD_MODIFIER: Shortcut = Shortcut::Ctrl;
+
+/// AppUserModelID, under which notifications appear.
+const APP_ID: &str = "Samira.Desktop";
+
+const THEME_POLL_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Lets `--help` reach a terminal, and lets a window that is running already come to the front.
+pub(crate) fn init_process() {
+    // SAFETY: neither call takes a pointer.
+    unsafe {
+        AttachConsole(ATTACH_PARENT_PROCESS);
+        AllowSetForegroundWindow(ASFW_ANY);
+    }
+}
+
+pub(crate) fn init_desktop() {
+    text::set_fonts();
+    // A policy may forbid this. Links can still be pasted.
+    _ = register();
+}
+
+/// There is no installer, and the program may have been moved since its last start.
+fn register() -> io::Result<()> {
+    // After `--`, a quotation mark in a link cannot add options.
+    let command = format!(r#""{}" -- "%1""#, env::current_exe()?.display());
+    for (key, name, value) in [
+        ("samira", "URL Protocol", ""),
+        (r"samira\shell\open\command", "", &command),
+        (&format!(r"AppUserModelId\{APP_ID}"), "DisplayName", "Samira"),
+    ] {
+        CURRENT_USER.create(format!(r"Software\Classes\{key}"))?.set_string(name, value)?;
+    }
+    Ok(())
+}
+
+pub(crate) fn request_attention(window: &Window, is_wanted: bool) {
+    // SAFETY: Windows checks the handle.
+    unsafe { FlashWindow(window.raw_handle(), is_wanted.into()) };
+}
+
+pub(crate) fn activate(window: &Window) {
+    // SAFETY: Windows checks the handle.
+    unsafe { SetForegroundWindow(window.raw_handle()) };
+}
+
+pub(crate) fn set_dark_frame(window: &Window, is_dark: bool) {
+    let value = i32::from(is_dark);
+    // SAFETY: the call reads the four bytes of `value`.
+    unsafe {
+        DwmSetWindowAttribute(window.raw_handle(), DWMWA_USE_IMMERSIVE_DARK_MODE as u32, (&raw const value).cast(), 4)
+    };
+}
+
+/// Virtual-key codes are Latin in every layout.
+pub(crate) fn latin_letter(_: i32) -> Option<char> {
+    None
+}
+
+pub(crate) fn quoted(argument: &str) -> String {
+    format!(r#""{argument}""#)
+}
+
+pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
+    let (key, mut known) =
+        (CURRENT_USER.open(r"Software\Microsoft\Windows\CurrentVersion\Themes\Personalize").ok()?, None);
+    loop {
+        let theme = if key.get_u32("AppsUseLightTheme") == Ok(0) { Theme::Dark } else { Theme::Light };
+        if known.replace(theme) != Some(theme) {
+            report(theme);
+        }
+        thread::sleep(THEME_POLL_INTERVAL);
+    }
+}
+
+pub(crate) fn choose_files(title: &str, is_multiple: bool, _: usize) -> Option<Vec<PathBuf>> {
+    let dialog = rfd::FileDialog::new().set_title(title);
+    Some(if is_multiple { dialog.pick_files().unwrap_or_default() } else { Vec::from_iter(dialog.pick_file()) })
+}
+
+pub(crate) fn dropped_path(line: &str) -> PathBuf {
+    line.into()
+}
+
+/// A toast, which Windows hides after some seconds.
+pub(crate) struct Notification;
+
+impl Notification {
+    pub(crate) fn show(
+        title: &str,
+        body: &str,
+        has_sound: bool,
+        on_click: impl FnOnce() + Send + 'static,
+    ) -> Option<Self> {
+        let mut toast = notify_rust::Notification::new();
+        if has_sound {
+            toast.sound_name("IM");
+        }
+        let shown = toast.app_id(APP_ID).summary(title).body(body).show().ok()?;
+        let wait = || {
+            shown.wait_for_response(|response: &NotificationResponse| _ = response.is_default_action().then(on_click))
+        };
+        thread::Builder::new().name("notification".into()).spawn(wait).ok().map(|_| Self)
+    }
+
+    pub(crate) fn close(self) {}
+}
+
+pub(crate) struct ScreenReaders(SubclassingAdapter);
+
+impl ScreenReaders {
+    pub(crate) fn new(
+        window: &Window,
+        handler: impl ActivationHandler + ActionHandler + Clone + Send + 'static,
+    ) -> Self {
+        // AccessKit takes only a hidden window, and FLTK creates only visible ones.
+        window.platform_hide();
+        let adapter = SubclassingAdapter::new(HWND(window.raw_handle()), handler.clone(), handler);
+        window.platform_show();
+        Self(adapter)
+    }
+
+    pub(crate) fn update(&mut self, _: bool, tree: impl FnOnce() -> TreeUpdate) {
+        if let Some(events) = self.0.update_if_active(tree) {
+            events.raise();
+        }
+    }
+}

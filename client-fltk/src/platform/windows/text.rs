@@ -1,0 +1,206 @@
+//! Text without Pango. GDI shapes it, but has no colour emoji, and FLTK measures it letter by letter.
+
+use std::cell::RefCell;
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::ptr::{null, null_mut};
+use std::sync::LazyLock;
+use std::{env, fs};
+
+use client_core::emoji;
+use client_core::sanitize::{FSI, PDI, has_rtl, is_direction};
+use fltk::enums::{ColorDepth, Font};
+use fltk::image::RgbImage;
+use fltk::prelude::*;
+use fltk::{app, draw};
+use swash::FontRef;
+use swash::scale::{Render, ScaleContext, Source, StrikeWith};
+use swash::shape::ShapeContext;
+use unicode_segmentation::UnicodeSegmentation as _;
+use windows_sys::Win32::Foundation::SIZE;
+use windows_sys::Win32::Globalization::{
+    SSA_FALLBACK, SSA_GLYPHS, ScriptString_pSize, ScriptStringAnalyse, ScriptStringFree,
+};
+use windows_sys::Win32::Graphics::Gdi::{
+    CreateCompatibleDC, CreateFontIndirectW, DEFAULT_CHARSET, DeleteDC, DeleteObject, GetTextExtentPoint32W, LOGFONTW,
+    SelectObject,
+};
+
+/// Families of FLTK's first eight fonts: of each the plain, the bold, the italic and the bold italic.
+static FAMILIES: LazyLock<[&str; 2]> =
+    LazyLock::new(|| ["Segoe UI", if is_wine() { "DejaVu Sans Mono" } else { "Consolas" }]);
+
+/// Width and height of an emoji, in font sizes.
+const EMOJI_SIDE: f32 = 1.35;
+
+/// Emoji that stay rendered.
+const RENDERED_MAX: usize = 512;
+
+/// The emoji font of Windows, or that of the host under Wine.
+static EMOJI_FONT: LazyLock<Option<Vec<u8>>> = LazyLock::new(|| {
+    let own = PathBuf::from(env::var_os("WINDIR")?).join(r"Fonts\seguiemj.ttf");
+    fs::read(if is_wine() && !own.exists() {
+        r"Z:\usr\share\fonts\truetype\noto\NotoColorEmoji.ttf".into()
+    } else {
+        own
+    })
+    .ok()
+});
+
+fn is_wine() -> bool {
+    env::var_os("WINEHOMEDIR").is_some()
+}
+
+pub(super) fn set_fonts() {
+    for index in 0..8 {
+        Font::set_font(Font::by_index(index), &format!("{}{}", [' ', 'B', 'I', 'P'][index % 4], FAMILIES[index / 4]));
+    }
+}
+
+enum Piece {
+    Text(String),
+    Emoji(RgbImage),
+}
+
+impl Piece {
+    fn width(&self) -> f64 {
+        match self {
+            Self::Text(text) => shaped_width(&text.replace(is_direction, "")),
+            Self::Emoji(image) => image.w().into(),
+        }
+    }
+}
+
+/// Splits a text at its emoji. GDI would draw isolates as boxes.
+fn pieces(text: &str) -> Vec<Piece> {
+    let mut pieces = Vec::new();
+    for grapheme in text.replace([FSI, PDI], "").graphemes(true) {
+        // Signs such as © are text unless a variation selector follows.
+        match (
+            (grapheme.len() > 2 && emoji::is_lone(grapheme)).then(|| rendered(grapheme)).flatten(),
+            pieces.last_mut(),
+        ) {
+            (Some(image), _) => pieces.push(Piece::Emoji(image)),
+            (None, Some(Piece::Text(last))) => last.push_str(grapheme),
+            (None, _) => pieces.push(Piece::Text(grapheme.to_owned())),
+        }
+    }
+    pieces
+}
+
+pub(crate) fn text_width(text: &str) -> f64 {
+    pieces(text).iter().map(Piece::width).sum()
+}
+
+#[expect(clippy::disallowed_methods, reason = "only `look::toolkit` calls this")]
+pub(crate) fn draw_text(text: &str, x: i32, baseline: i32) {
+    let (mut pieces, mut x, is_rtl) = (pieces(text), f64::from(x), text.starts_with('\u{200f}'));
+    if is_rtl {
+        pieces.reverse();
+    }
+    while !pieces.is_empty() {
+        let mut piece = pieces.remove(0);
+        match &mut piece {
+            // Marks at both ends, because GDI's paragraphs are left-to-right.
+            Piece::Text(text) if is_rtl => {
+                draw::draw_text_n(&format!("\u{200f}{text}\u{200f}"), x.round() as i32, baseline)
+            }
+            Piece::Text(text) => draw::draw_text_n(text, x.round() as i32, baseline),
+            Piece::Emoji(image) => image.draw(x.round() as i32, baseline - image.h() * 3 / 4, image.w(), image.h()),
+        }
+        x += if pieces.is_empty() { 0.0 } else { piece.width() };
+    }
+}
+
+/// Pixels of the window's screen for one of FLTK's.
+fn scale() -> f32 {
+    app::screen_scale(app::first_window().map_or(0, |window| window.screen_num()))
+}
+
+fn shaped_width(text: &str) -> f64 {
+    let is_joined = has_rtl(text);
+    let (index, text, mut size) =
+        (draw::font().bits() as usize % 8, Vec::from_iter(text.encode_utf16()), SIZE::default());
+    let mut face = LOGFONTW {
+        lfHeight: -((draw::size() as f32 * scale()) as i32),
+        lfWeight: [400, 700][index % 2],
+        lfItalic: (index & 2 != 0).into(),
+        lfCharSet: DEFAULT_CHARSET,
+        ..LOGFONTW::default()
+    };
+    face.lfFaceName.iter_mut().zip(FAMILIES[index / 4].encode_utf16()).for_each(|(to, unit)| *to = unit);
+    // SAFETY: the pointers are valid for the lengths given, and the font is deleted after the context that uses it.
+    unsafe {
+        let (context, font) = (CreateCompatibleDC(null_mut()), CreateFontIndirectW(&face));
+        SelectObject(context, font);
+        let (count, mut shaped) = (text.len() as i32, null_mut());
+        // Wine's GDI measures joined letters apart.
+        if is_joined
+            && ScriptStringAnalyse(
+                context,
+                text.as_ptr().cast(),
+                count,
+                2 * count + 16,
+                -1,
+                SSA_GLYPHS | SSA_FALLBACK,
+                0,
+                null(),
+                null(),
+                null(),
+                null(),
+                null(),
+                &mut shaped,
+            ) == 0
+        {
+            size = ScriptString_pSize(shaped).as_ref().copied().unwrap_or_default();
+            ScriptStringFree(&mut shaped);
+        } else {
+            GetTextExtentPoint32W(context, text.as_ptr(), count, &mut size);
+        }
+        DeleteDC(context);
+        DeleteObject(font);
+    }
+    f64::from(size.cx as f32 / scale())
+}
+
+/// An emoji in the present font size; `None` if the font has no coloured one.
+fn rendered(emoji: &str) -> Option<RgbImage> {
+    thread_local!(static RENDERED: RefCell<HashMap<(String, u32), Option<RgbImage>>> = RefCell::default());
+    let (size, side) = (draw::size() as f32 * scale(), (draw::size() as f32 * EMOJI_SIDE) as i32);
+    let mut image = RENDERED.with_borrow_mut(|all| {
+        if all.len() >= RENDERED_MAX {
+            all.clear();
+        }
+        all.entry((emoji.to_owned(), size.to_bits())).or_insert_with(|| render(emoji, size)).clone()
+    })?;
+    image.scale(side, side, false, true);
+    Some(image)
+}
+
+fn render(emoji: &str, size: f32) -> Option<RgbImage> {
+    let (font, mut shaping, mut scaling) =
+        (FontRef::from_index(EMOJI_FONT.as_ref()?, 0)?, ShapeContext::new(), ScaleContext::new());
+    let (mut shaper, mut scaler, mut glyphs) =
+        (shaping.builder(font).size(size).build(), scaling.builder(font).size(size).build(), Vec::new());
+    shaper.add_str(emoji);
+    shaper.shape_with(|cluster| glyphs.extend_from_slice(cluster.glyphs));
+    let side = (size * EMOJI_SIDE) as i32;
+    let (mut canvas, mut pen) = (image::RgbaImage::new(side as u32, side as u32), 0.0);
+    // Segoe composes a family of several glyphs.
+    for glyph in glyphs {
+        if let Some(part) = Render::new(&[Source::ColorOutline(0), Source::ColorBitmap(StrikeWith::BestFit)])
+            .render(&mut scaler, glyph.id)
+        {
+            let (x, y) =
+                ((pen + glyph.x) as i32 + part.placement.left, side * 3 / 4 - glyph.y as i32 - part.placement.top);
+            image::imageops::overlay(
+                &mut canvas,
+                &image::RgbaImage::from_raw(part.placement.width, part.placement.height, part.data)?,
+                x.into(),
+                y.into(),
+            );
+        }
+        pen += glyph.advance;
+    }
+    RgbImage::new(&canvas, side, side, ColorDepth::Rgba8).ok().filter(|_| canvas.iter().any(|&byte| byte != 0))
+}

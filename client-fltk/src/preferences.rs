@@ -1,0 +1,88 @@
+//! Settings of the window, in `window.json` in the profile. If that is damaged, the defaults apply.
+
+use std::path::{Path, PathBuf};
+use std::{env, fs, io};
+
+use auto_launch::{AutoLaunch, AutoLaunchBuilder, WindowsEnableMode};
+use serde::{Deserialize, Serialize};
+
+use crate::platform;
+
+const FILE: &str = "window.json";
+
+/// Text sizes in percent.
+const ZOOMS: [u32; 10] = [70, 80, 90, 100, 110, 125, 150, 175, 200, 250];
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Preferences {
+    /// Left, top, width and height in pixels of the screen, when not maximized.
+    pub(crate) frame: Option<[i16; 4]>,
+    pub(crate) is_maximized: bool,
+    zoom: Option<u32>,
+    /// The user and the open conversation.
+    pub(crate) open: Option<(u64, u64)>,
+    /// Whether closing the window leaves the program in the tray.
+    pub(crate) keeps_running: bool,
+    /// The system stores this.
+    #[serde(skip)]
+    pub(crate) starts_at_login: bool,
+    /// `--scale` in percent, until the user chooses another size.
+    #[serde(skip)]
+    zoom_flag: Option<u32>,
+    #[serde(skip)]
+    profile: PathBuf,
+}
+
+impl Preferences {
+    pub(crate) fn load(profile: &Path, scale: Option<f32>) -> Self {
+        let saved = serde_json::from_slice(&fs::read(profile.join(FILE)).unwrap_or_default()).unwrap_or_default();
+        let starts_at_login = autostart(profile).and_then(|entry| entry.is_enabled()).unwrap_or(false);
+        Self {
+            starts_at_login,
+            zoom_flag: scale.map(|scale| (scale * 100.0).round() as u32),
+            profile: profile.to_owned(),
+            ..saved
+        }
+    }
+
+    pub(crate) fn save(&self) -> io::Result<()> {
+        fs::write(self.profile.join(FILE), serde_json::to_vec(self)?)
+    }
+
+    /// Text size in percent of the system's.
+    pub(crate) fn zoom(&self) -> u32 {
+        self.zoom_flag.or(self.zoom.filter(|zoom| ZOOMS.contains(zoom))).unwrap_or(100)
+    }
+
+    /// Chooses the next larger or smaller text size, or the system's for 0.
+    pub(crate) fn step_zoom(&mut self, by: i32) {
+        let next = match by {
+            0 => Some(100),
+            1.. => ZOOMS.into_iter().find(|&zoom| zoom > self.zoom()),
+            _ => ZOOMS.into_iter().rfind(|&zoom| zoom < self.zoom()),
+        };
+        if next.is_some() {
+            (self.zoom, self.zoom_flag) = (next, None);
+        }
+    }
+
+    pub(crate) fn toggle_start_at_login(&mut self) -> auto_launch::Result<()> {
+        let entry = autostart(&self.profile)?;
+        if self.starts_at_login { entry.disable() } else { entry.enable() }?;
+        self.starts_at_login ^= true;
+        Ok(())
+    }
+}
+
+/// The system's entry that starts this profile at login.
+fn autostart(profile: &Path) -> auto_launch::Result<AutoLaunch> {
+    let [program, directory] = [env::current_exe()?, std::path::absolute(profile)?.components().collect()]
+        .map(|path| platform::quoted(&path.to_string_lossy()));
+    AutoLaunchBuilder::new()
+        .set_app_name(&format!("Samira-{}", profile.file_name().unwrap_or_default().display()))
+        .set_app_path(&program)
+        .set_args(&["--background", "--data-dir", &directory])
+        .set_windows_enable_mode(WindowsEnableMode::CurrentUser)
+        .build()
+}

@@ -1,0 +1,31 @@
+//! What other threads, and the parts outside the view model, tell the event loop.
+
+use std::collections::VecDeque;
+use std::sync::{Mutex, PoisonError};
+
+use client_core::link::Link;
+
+use crate::discovery::Cluster;
+
+pub(crate) enum Signal {
+    /// Show the window, and open this link in it.
+    Raise(Option<Link>),
+    /// The notification of this conversation was clicked.
+    Open(u64),
+    Close,
+    Quit,
+    /// A search of the local network has ended.
+    Found(Vec<Cluster>),
+}
+
+static QUEUE: Mutex<VecDeque<Signal>> = Mutex::new(VecDeque::new());
+
+/// Queues a signal from any thread, and wakes the event loop.
+pub(crate) fn send(signal: Signal) {
+    QUEUE.lock().unwrap_or_else(PoisonError::into_inner).push_back(signal);
+    fltk::app::awake();
+}
+
+pub(crate) fn poll() -> Option<Signal> {
+    QUEUE.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
+}

@@ -1,0 +1,163 @@
+//! Mouse and keyboard input of a field.
+
+use client_core::layout::word_at;
+use fltk::app::{self, MouseButton};
+use fltk::draw;
+use fltk::enums::{Cursor, Event, Key};
+use fltk::prelude::*;
+
+use super::buffer::Buffer;
+use super::{Field, FieldKind};
+use crate::look::{sizes, toolkit};
+use crate::view::keys::{self, InField};
+use crate::view::ui::{Item, PopUp};
+use crate::view::{repaint, wheel};
+
+impl Field {
+    /// Returns whether the event was for this field.
+    pub(super) fn handle(&self, event: Event) -> bool {
+        match event {
+            Event::Enter | Event::Move => {
+                draw::set_cursor(Cursor::Insert);
+                return true;
+            }
+            Event::Leave => draw::set_cursor(Cursor::Default),
+            Event::Focus if app::event_key() == Key::Tab && self.kind != FieldKind::Message => self.select_all(),
+            Event::Focus | Event::Unfocus | Event::DndEnter | Event::DndDrag => {}
+            Event::DndRelease => self.focus(),
+            Event::Paste if app::event_length() > 0 => self.insert(&app::event_text()),
+            Event::Push => self.pushed(),
+            Event::Drag if app::event_mouse_button() == MouseButton::Left && !app::event_is_click() => {
+                self.move_to(self.under_mouse(), true)
+            }
+            Event::Released => self.selected().into_iter().for_each(|text| toolkit::select(&text)),
+            Event::MouseWheel if self.kind == FieldKind::Message && app::event_inside_widget(&self.widget) => {
+                let mut state = self.state.borrow_mut();
+                let last = state.lines.count().saturating_sub(self.rows());
+                state.top = state.top.saturating_add_signed(wheel().unwrap_or(0) as isize).min(last);
+            }
+            Event::KeyDown => return self.key(),
+            _ => return false,
+        }
+        repaint(&self.widget);
+        true
+    }
+
+    fn under_mouse(&self) -> usize {
+        let (area, state) = (self.area(), self.state.borrow());
+        // The padding belongs to the nearest line.
+        let y = if app::event_inside_widget(&self.widget) {
+            app::event_y().min(area.y + area.h - 1).max(area.y)
+        } else {
+            app::event_y()
+        };
+        state
+            .lines
+            .position(state.top as i32 + (y - area.y).div_euclid(sizes::LINE), app::event_x() - area.x + state.shift)
+    }
+
+    fn pushed(&self) {
+        self.focus();
+        let at = self.under_mouse();
+        match (app::event_mouse_button(), app::event_clicks_num()) {
+            (MouseButton::Right, _) => self.show_menu(app::event_coords()),
+            (MouseButton::Middle, _) => {
+                self.move_to(at, false);
+                app::paste_text2(&self.widget);
+            }
+            (_, 0) => self.move_to(at, app::is_event_shift()),
+            (_, 1) if self.kind != FieldKind::Secret => self.update(|buffer| buffer.select(word_at(&buffer.text, at))),
+            _ => self.select_all(),
+        }
+    }
+
+    fn show_menu(&self, at: (i32, i32)) {
+        let actions = [
+            ("Cut", 'x', InField::Cut),
+            ("Copy", 'c', InField::Copy),
+            ("Paste", 'v', InField::Paste),
+            ("Select all", 'a', InField::SelectAll),
+        ];
+        let items =
+            actions.into_iter().skip(if self.selected().is_some() { 0 } else { 2 }).map(|(label, letter, action)| {
+                let field = self.clone();
+                Item { shortcut: Some(letter), ..Item::new(label, move |_| _ = field.perform(action)) }
+            });
+        self.ui.pop_up(PopUp::new(at, vec![items.collect()]));
+    }
+
+    /// The selected text, unless it is concealed.
+    fn selected(&self) -> Option<String> {
+        let state = self.state.borrow();
+        Some(state.buffer.text[state.buffer.selection()].to_owned())
+            .filter(|text| !text.is_empty() && !state.is_concealed)
+    }
+
+    fn key(&self) -> bool {
+        // FLTK takes a shortcut with a letter outside ASCII for text.
+        let Some(replaced) = app::compose().filter(|_| !keys::is_command()) else {
+            return keys::in_field().is_some_and(|action| self.perform(action));
+        };
+        // An input method replaces the bytes that it has shown so far.
+        if replaced > 0 {
+            self.update(|buffer| buffer.select(buffer.caret.saturating_sub(replaced as usize)..buffer.caret));
+        }
+        if replaced > 0 || app::event_length() > 0 {
+            self.insert(&app::event_text());
+        }
+        true
+    }
+
+    /// Returns false if the action means nothing in this field.
+    fn perform(&self, action: InField) -> bool {
+        let (selects, state) = (app::is_event_shift(), self.state.borrow());
+        let ((line, x), selection) = (state.lines.locate(state.buffer.caret), state.buffer.selection());
+        let to = match action {
+            InField::Line(_) | InField::LineFeed if self.kind != FieldKind::Message => return false,
+            InField::Line(by) => state.lines.position(line as i32 + by, x),
+            InField::Step { is_right, by_word } => match is_right != state.lines.is_rtl(line) {
+                is_forward if selects || by_word || selection.is_empty() => state.buffer.neighbour(is_forward, by_word),
+                true => selection.end,
+                false => selection.start,
+            },
+            InField::LineStart => state.lines.ends(line).0,
+            InField::LineEnd => state.lines.ends(line).1,
+            InField::Start => 0,
+            InField::End => usize::MAX,
+            InField::Delete { is_forward, by_word } if selection.is_empty() => {
+                state.buffer.neighbour(is_forward, by_word)
+            }
+            _ => state.buffer.caret,
+        };
+        drop(state);
+        match action {
+            InField::Line(_)
+            | InField::Step { .. }
+            | InField::LineStart
+            | InField::LineEnd
+            | InField::Start
+            | InField::End => self.move_to(to, selects),
+            InField::Delete { .. } => {
+                self.move_to(to, true);
+                self.insert("");
+            }
+            InField::LineFeed => self.insert("\n"),
+            InField::SelectAll => self.select_all(),
+            InField::Copy | InField::Cut => {
+                if self.selected().inspect(|text| toolkit::copy(text)).is_some() && action == InField::Cut {
+                    self.insert("");
+                }
+            }
+            InField::Paste => {
+                if self.kind == FieldKind::Message {
+                    self.ui.files.offer_clipboard();
+                }
+                app::paste_text(&self.widget);
+            }
+            InField::Undo => self.edit(Buffer::undo),
+            InField::Redo => self.edit(Buffer::redo),
+            InField::Menu => self.show_menu((self.widget.x(), self.widget.y())),
+        }
+        true
+    }
+}

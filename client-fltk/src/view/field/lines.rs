@@ -1,0 +1,130 @@
+//! Where the text of a field is drawn. Positions are bytes of the text, and pixels count from its left edge.
+
+use std::ops::Range;
+
+use client_core::layout::{TextLine, lay_out};
+
+use crate::look::paint::{self, PLAIN, Rect, run_width};
+use crate::look::{Palette, sizes};
+
+/// A draft may have a megabyte, so only the block with the caret and its two neighbours are laid out.
+const BLOCK_BYTES: usize = 2048;
+
+/// Stands for each character of a password.
+const BULLET: &str = "•";
+
+#[derive(Default)]
+pub(super) struct Lines {
+    /// The part that is laid out, and the position at which it begins.
+    shown: String,
+    start: usize,
+    /// For a password, the position of each bullet and of the end.
+    bullets: Option<Vec<usize>>,
+    lines: Vec<TextLine>,
+    width: f64,
+}
+
+impl Lines {
+    pub(super) fn wrapped(text: &str, caret: usize, width: i32) -> Self {
+        let block = caret / BLOCK_BYTES;
+        let [start, end] = [block.saturating_sub(1), block + 2].map(|at| text.floor_char_boundary(at * BLOCK_BYTES));
+        Self { start, ..Self::new(text[start..end].to_owned(), width, width.max(1).into()) }
+    }
+
+    pub(super) fn single(text: &str, is_concealed: bool, width: i32) -> Self {
+        let bullets = is_concealed.then(|| text.char_indices().map(|(at, _)| at).chain([text.len()]).collect());
+        let shown = if is_concealed { BULLET.repeat(text.chars().count()) } else { text.to_owned() };
+        Self { bullets, ..Self::new(shown, width, f64::MAX) }
+    }
+
+    fn new(shown: String, width: i32, wrap_at: f64) -> Self {
+        Self {
+            lines: lay_out(&shown, wrap_at, |text| PLAIN.width(text)).lines,
+            shown,
+            width: width.into(),
+            ..Self::default()
+        }
+    }
+
+    /// Number of lines, at least one.
+    pub(super) fn count(&self) -> usize {
+        self.lines.len()
+    }
+
+    fn to_shown(&self, at: usize) -> usize {
+        match &self.bullets {
+            Some(bullets) => bullets.partition_point(|&one| one < at) * BULLET.len(),
+            None => at.saturating_sub(self.start).min(self.shown.len()),
+        }
+    }
+
+    fn to_text(&self, at: usize) -> usize {
+        self.bullets.as_ref().map_or(self.start + at, |bullets| bullets[at / BULLET.len()])
+    }
+
+    fn left(&self, line: &TextLine) -> f64 {
+        if line.is_rtl { self.width - line.width() } else { 0.0 }
+    }
+
+    pub(super) fn is_rtl(&self, index: usize) -> bool {
+        self.lines[index].is_rtl
+    }
+
+    /// The first and the last position on a line.
+    pub(super) fn ends(&self, index: usize) -> (usize, usize) {
+        let end = self
+            .lines
+            .get(index + 1)
+            .map_or(self.shown.len(), |next| self.shown.floor_char_boundary(next.bytes.start - 1));
+        (self.to_text(self.lines[index].bytes.start), self.to_text(end))
+    }
+
+    /// Line and pixel of a caret. Where the direction changes, it stays with the letter before it.
+    pub(super) fn locate(&self, at: usize) -> (usize, i32) {
+        let at = self.to_shown(at);
+        let index = self.lines.partition_point(|line| line.bytes.start <= at).saturating_sub(1);
+        let (line, upto) = (&self.lines[index], |from: usize| PLAIN.width(&self.shown[from.min(at)..at]));
+        let runs = line.runs.iter().filter(|run| (run.bytes.start..=run.bytes.end).contains(&at));
+        let x = match runs.min_by_key(|run| run.bytes.start) {
+            Some(run) if run.is_rtl => run.left + run.width - upto(run.bytes.start),
+            Some(run) => run.left + upto(run.bytes.start),
+            // In the spaces at the end of the line.
+            None if line.is_rtl => -upto(line.bytes.end),
+            None => line.width() + upto(line.bytes.end),
+        };
+        (index, (self.left(line) + x).round() as i32)
+    }
+
+    /// Position that is nearest to a pixel of a line, which may be above or below the text.
+    pub(super) fn position(&self, index: i32, x: i32) -> usize {
+        let Ok(index) = usize::try_from(index) else { return self.start };
+        let Some(line) = self.lines.get(index) else { return self.to_text(self.shown.len()) };
+        let x = f64::from(x) - self.left(line);
+        let is_beyond = if line.is_rtl { x < 0.0 } else { x > line.width() };
+        if is_beyond { self.ends(index).1 } else { self.to_text(line.caret(&self.shown, x, run_width)) }
+    }
+
+    /// Draws the lines from `first` on that fit into `area`.
+    pub(super) fn draw(&self, first: usize, area: Rect, selection: Range<usize>, palette: &Palette) {
+        let selection = self.to_shown(selection.start)..self.to_shown(selection.end);
+        for (line, top) in self.lines.iter().skip(first).zip((area.y..area.y + area.h).step_by(sizes::LINE as usize)) {
+            let x = |along: f64| area.x + (self.left(line) + along).round() as i32;
+            let letters = |rgb| {
+                for run in &line.runs {
+                    paint::run(
+                        &self.shown[run.bytes.clone()],
+                        run.style,
+                        run.is_rtl,
+                        x(run.left),
+                        top + PLAIN.baseline(sizes::LINE),
+                        rgb,
+                    );
+                }
+            };
+            letters(palette.text);
+            for (from, width) in line.stripes(&self.shown, &selection, run_width) {
+                paint::selected(Rect::new(x(from), top, x(from + width) - x(from), sizes::LINE), palette, letters);
+            }
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! Lays out a page from top to bottom, as cards with headings.
+
+use fltk::prelude::*;
+
+use crate::look::paint::{self, Face, Rect, SMALL, SMALL_BOLD};
+use crate::look::{Palette, Rgb, sizes};
+use crate::view::button::Button;
+use crate::view::field::Field;
+
+/// Space around the parts of a card.
+const EDGE: i32 = 4;
+
+/// Places widgets, and keeps what is painted around them.
+pub(super) struct Column {
+    top: i32,
+    /// The space below what was added so far.
+    pub(super) rest: Rect,
+    palette: &'static Palette,
+    cards: Vec<Rect>,
+    texts: Vec<(String, Rect, Face, Rgb)>,
+}
+
+impl Column {
+    pub(super) fn new(rest: Rect, palette: &'static Palette) -> Self {
+        Self { top: rest.y, rest, palette, cards: Vec::new(), texts: Vec::new() }
+    }
+
+    /// Adds a card with what `fill` adds.
+    pub(super) fn card(&mut self, heading: &str, fill: impl FnOnce(&mut Self)) {
+        self.put(heading, Rect { y: self.rest.y + 20, ..self.rest }, SMALL_BOLD, self.palette.text_dim);
+        let card = Rect { y: self.rest.y + 46, ..self.rest };
+        self.rest.y = card.y + 2 * EDGE;
+        fill(self);
+        self.rest.y += 2 * EDGE;
+        self.cards.push(Rect { h: self.rest.y - card.y, ..card });
+    }
+
+    /// Takes a line of this height.
+    pub(super) fn take(&mut self, h: i32) -> Rect {
+        self.rest.y += h + 2 * EDGE;
+        Rect::new(self.rest.x + sizes::PAD, self.rest.y - h - EDGE, self.rest.w - 2 * sizes::PAD, h)
+    }
+
+    /// Paints a text from the top of a place on.
+    pub(super) fn put(&mut self, text: &str, place: Rect, face: Face, rgb: Rgb) {
+        self.texts.push((text.to_owned(), place, face, rgb));
+    }
+
+    pub(super) fn text(&mut self, text: &str, face: Face, rgb: Rgb) {
+        let place = self.take(paint::height_of_lines(text, self.rest.w - 2 * sizes::PAD, face) - 2);
+        self.put(text, place, face, rgb);
+    }
+
+    pub(super) fn note(&mut self, text: &str) {
+        self.text(text, SMALL, self.palette.text_dim);
+    }
+
+    /// Adds the result of a change, if there is one.
+    pub(super) fn result(&mut self, result: Option<(bool, &str)>) {
+        if let Some((is_done, text)) = result {
+            self.text(text, SMALL, if is_done { self.palette.good_text } else { self.palette.danger_text });
+        }
+    }
+
+    /// Adds a button across the card.
+    pub(super) fn row(&mut self, button: &mut Button) {
+        button.resize(self.rest.x + EDGE, self.rest.y, self.rest.w - 2 * EDGE, sizes::FIELD);
+        self.rest.y += sizes::FIELD;
+    }
+
+    /// Adds buttons at the right of a line, and returns the rest of it.
+    pub(super) fn buttons(&mut self, buttons: &mut [&mut Button]) -> Rect {
+        let mut line = self.take(sizes::FIELD);
+        for button in buttons.iter_mut().rev() {
+            let w = button.text_width();
+            line.w -= w + 2 * EDGE;
+            button.resize(line.x + line.w + 2 * EDGE, line.y, w, line.h);
+        }
+        line
+    }
+
+    pub(super) fn field(&mut self, field: &mut Field, buttons: &mut [&mut Button], result: Option<(bool, &str)>) {
+        let Rect { x, y, w, h } = self.buttons(buttons);
+        field.place(x, y, w, h);
+        field.set_wrong(result.is_some_and(|(is_done, _)| !is_done));
+        self.result(result);
+    }
+
+    /// Draws the cards and texts on the page, which may have been scrolled since they were added.
+    pub(super) fn draw(&self, page: Rect) {
+        let by = page.y - self.top;
+        paint::fill(page, self.palette.surface);
+        for &card in &self.cards {
+            paint::rounded(Rect { y: card.y + by, ..card }, sizes::CARD_RADIUS, self.palette.panel);
+        }
+        for (text, place, face, rgb) in &self.texts {
+            paint::lines(text, (place.x, place.y + by), place.w, *face, *rgb);
+        }
+    }
+}
