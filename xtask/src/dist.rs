@@ -1,5 +1,5 @@
 //! `cargo xtask dist`: Debian packages of the server and the desktop client, an archive of the server, and the SBOMs of the
-//! server and the browser client that it embeds.
+//! server and the browser client that it embeds. For x86-64, also an archive of the clients for Windows.
 //!
 //! cargo-deb makes the packages from `[package.metadata.deb]` in the manifests of `node` and `client-fltk`.
 
@@ -15,7 +15,7 @@ use crate::processor::Processor;
 use crate::set_up::tool;
 use crate::steps::{heading, output, run, step};
 use crate::system::{BROWSERS, CONTAINERS, DESKTOP, PACKAGING};
-use crate::web;
+use crate::{web, windows};
 
 const CARGO_DEB: &str = "3.8.0";
 const CARGO_CYCLONEDX: &str = "0.5.10";
@@ -40,6 +40,9 @@ pub(crate) struct Args {
     /// packaged only for that
     #[arg(long, value_name = "ARCH")]
     arch: Option<Processor>,
+    /// Leave out the archive for Windows, which needs MinGW
+    #[arg(long)]
+    no_windows: bool,
     /// Then set up, upgrade and purge the server's package in three containers with systemd. This needs root
     #[arg(long, conflicts_with = "arch")]
     test: bool,
@@ -74,6 +77,9 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
         ensure!(depends.contains("libx11-6"), "dpkg-shlibdeps has not found the desktop client's libraries");
     }
 
+    if processor.name() == "x86_64" && args.programs.is_none() && !args.no_windows {
+        windows::package(&stage, &out)?;
+    }
     let name = format!("samira-{}-linux-{}", env!("CARGO_PKG_VERSION"), processor.name());
     write_sbom("node", &format!("{}-unknown-linux-musl", processor.name()), &out.join(format!("{name}.cdx.json")))?;
     write_sbom("client-fltk/web", web::WASM, &out.join(format!("{name}-web.cdx.json")))?;

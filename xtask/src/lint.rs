@@ -37,6 +37,11 @@ pub(crate) fn run() -> Result<()> {
     step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
     microcontrollers()?;
     macos()?;
+    step(
+        "Windows",
+        without_fltk(&mut crate::windows::cargo_for("clippy")?, crate::windows::TARGET)
+            .args(["--", "--deny", "warnings"]),
+    )?;
     web::lint()?;
     dependencies()
 }
@@ -49,16 +54,24 @@ fn microcontrollers() -> Result<()> {
     firmware::lint()
 }
 
-/// Checks that what `cargo xtask cluster` builds, and `chat`, compile for macOS.
+/// Checks that what `cargo xtask cluster` builds, and the clients, compile for macOS.
 fn macos() -> Result<()> {
     const TARGET: &str = "aarch64-apple-darwin";
     add_target(TARGET)?;
     let zig = format!("{} -m ziglang", python(&[ZIG])?.display());
     let mut check = cargo();
     check.args(["check", "--locked", "--workspace", "--bin=node", "--bin=chat", "--bin=xtask", "--target", TARGET]);
+    without_fltk(check.arg("--bin=client-fltk"), TARGET);
+    // With this, mac-notification-sys skips its Objective-C, which needs Apple's headers.
+    check.env("DOCS_RS", "1");
     // The last target on the command line counts, and zig does not know the spelling of the `cc` crate.
     check.env(format!("CC_{TARGET}"), format!("{zig} cc")).env(format!("AR_{TARGET}"), format!("{zig} ar"));
     step("macOS", check.env(format!("CFLAGS_{TARGET}"), "--target=aarch64-macos -O0 -g0 -fno-sanitize=undefined"))
+}
+
+/// Skips the build of FLTK's C++, which a type check does not need.
+fn without_fltk<'c>(cargo: &'c mut Command, target: &str) -> &'c mut Command {
+    cargo.arg(format!("--config=target.{target}.cfltk.rustc-link-lib=[]"))
 }
 
 /// Checks the dependencies of both workspaces against `deny.toml`.

@@ -24,6 +24,7 @@ mod system;
 mod test;
 mod tidy;
 mod web;
+mod windows;
 
 use std::process::ExitCode;
 

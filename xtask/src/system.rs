@@ -61,12 +61,26 @@ pub(crate) const SCREEN: Needs = Needs {
     parts: &[
         (Probe::Program("Xvfb"), "xvfb"),
         (Probe::Program("xdotool"), "xdotool"),
+        (Probe::Program("setxkbmap"), "x11-xkb-utils"),
         (Probe::Program("fc-list"), "fontconfig"),
         (Probe::Letter("645"), "fonts-dejavu-core"),
         (Probe::Letter("4e2d"), "fonts-wqy-microhei"),
         (Probe::Letter("1f389"), "fonts-noto-color-emoji"),
     ],
 };
+
+/// A cross-compiler for Windows.
+pub(crate) const MINGW: Needs = Needs {
+    who: "the programs for Windows need",
+    parts: &[
+        (Probe::Program("x86_64-w64-mingw32-g++"), "g++-mingw-w64-x86-64-win32"),
+        (Probe::Program("cmake"), "cmake"),
+        (Probe::Program("zip"), "zip"),
+    ],
+};
+
+pub(crate) const WINE: Needs =
+    Needs { who: "the test of the programs for Windows needs", parts: &[(Probe::Program("wine"), "wine")] };
 
 /// The AT-SPI accessibility bus. The file is the D-Bus service that starts it.
 pub(crate) const ACCESSIBILITY: Needs = Needs {

@@ -108,6 +108,7 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
             Suite::Simulator => tally.add(timed("simulator", sim::test)),
             Suite::Exhaustive
             | Suite::Desktop
+            | Suite::Wine
             | Suite::Firmware
             | Suite::Namespaces
             | Suite::ThirdParty
@@ -122,7 +123,8 @@ pub(crate) fn run(args: &Args, env: Env<'_>) -> Result<()> {
 fn cargo_for(subcommand: &str, suites: &[Suite], env: Env<'_>) -> Command {
     let mut command = cargo();
     command.args([subcommand, "--workspace", "--locked"]).envs(env.iter().copied());
-    let others = Suite::value_variants().iter().filter(|suite| !suites.contains(suite));
+    let others =
+        Suite::value_variants().iter().filter(|other| suites.iter().all(|suite| suite.crates() != other.crates()));
     command.args(others.flat_map(|suite| suite.crates()).map(|name| format!("--exclude={name}")));
     command
 }

@@ -13,7 +13,7 @@ use anyhow::{Context, Result, bail, ensure};
 use client_core::command::{Answer, Command};
 use client_core::model::{Target, Text};
 use desktop::long_conversation::{self, SCREEN, TIMELINE, open_first, shifted, wait_screen_idle, words};
-use desktop::screen::{Area, Picture, Screen, Starting, Window, command};
+use desktop::screen::{Area, Picture, Screen, Starting, Window, command, staged};
 use harness::cluster::{Cluster, built};
 use harness::device::{Device, link};
 use harness::usage::{milliseconds, process_ticks, resident_bytes, round, status_bytes};
@@ -76,6 +76,10 @@ pub struct Measured {
     pub long_rss_mb: f64,
     /// Resident memory after scrolling through the room of photos.
     pub photos_rss_mb: f64,
+    /// Resident memory at most while ten photos of 12 megapixels are attached, and afterwards.
+    pub attaching_peak_mb: f64,
+    /// See `attaching_peak_mb`.
+    pub attached_rss_mb: f64,
     /// The client's own measurements while it was scrolled, by kind.
     pub frames: Value,
 }
@@ -110,6 +114,13 @@ pub fn run(idle: Duration) -> Result<Measured> {
         pass(Duration::from_millis(100));
     }
     let photos_rss_mb = megabytes(resident_bytes(window.pid()));
+    let photo = directory.path().join("large.jpg");
+    RgbImage::from_fn(4000, 3000, |x, y| Rgb([x / 16, y / 12, fastrand::u32(..128)].map(|it| it as u8)))
+        .save(&photo)?;
+    (0..10).for_each(|_| window.attach(&photo.to_string_lossy(), || ()));
+    harness::wait_until("ten photos", || staged(&profile) == 10);
+    let [attaching_peak_mb, attached_rss_mb] =
+        ["VmHWM:", "VmRSS:"].map(|key| megabytes(status_bytes(window.pid(), key)));
     window.quit();
 
     let long = directory.path().join("long");
@@ -117,6 +128,7 @@ pub fn run(idle: Duration) -> Result<Measured> {
     let newest = settled(&screen, &long, TIMELINE, open_first)?;
     let mut opens_ms = Vec::new();
     for _ in 0..OPENINGS {
+        forget_open_conversation(&long)?;
         let window = Window::open(&screen, &long, &[]);
         window.focus();
         wait_screen_idle(&screen)?;
@@ -126,6 +138,7 @@ pub fn run(idle: Duration) -> Result<Measured> {
         window.quit();
     }
     let report = directory.path().join("frames.json");
+    forget_open_conversation(&long)?;
     let window = Window::open(&screen, &long, &["--frames", report.to_str().context("a path in UTF-8")?]);
     long_conversation::scroll_through(&window, &screen, PAGES)?;
     let long_rss_mb = megabytes(resident_bytes(window.pid()));
@@ -149,6 +162,8 @@ pub fn run(idle: Duration) -> Result<Measured> {
         frame_p99_ms,
         long_rss_mb,
         photos_rss_mb,
+        attaching_peak_mb,
+        attached_rss_mb,
         frames,
     })
 }
@@ -213,6 +228,10 @@ fn post_photos(cluster: &Cluster, directory: &Path, reader: u64) -> Result<(u64,
         }
     }
     Ok((room, owner.send_text(room, "That is all.")?))
+}
+
+fn forget_open_conversation(profile: &Path) -> Result<()> {
+    Ok(fs::remove_file(profile.join("window.json"))?)
 }
 
 /// Final pixels of a rectangle of the window, after the program was started and `then` was done.

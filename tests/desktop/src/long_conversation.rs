@@ -166,7 +166,8 @@ fn settled(screen: &Screen, is_expected: impl Fn(&Picture) -> bool) -> Result<Pi
 
 /// Converts a rectangle of the window to one of the screen.
 pub fn shifted((x, y, w, h): Area) -> Area {
-    let (left, top) = Window::ORIGIN;
+    // A new window of 1100 by 720 pixels is in the middle.
+    let (left, top) = ((SCREEN.0 as usize - 1100) / 2, (SCREEN.1 as usize - 720) / 2);
     (x + left, y + top, w, h)
 }
 

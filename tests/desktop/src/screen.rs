@@ -27,7 +27,8 @@ const REPEAT_MS: &str = "25";
 /// A virtual display, provided by Xvfb.
 pub struct Screen {
     server: Running,
-    display: String,
+    /// Value of `DISPLAY`.
+    pub display: String,
     directory: TempDir,
 }
 
@@ -68,6 +69,14 @@ impl Screen {
     fn xdotool(&self, args: &[&str]) -> Option<String> {
         let output = run_to_end(Command::new("xdotool").args(args).env("DISPLAY", &self.display).stdin(Stdio::null()));
         output.status.success().then(|| String::from_utf8_lossy(&output.stdout).trim().to_owned())
+    }
+
+    /// Sets the keyboard layouts, such as `ru,us`.
+    ///
+    /// # Panics
+    /// When there is no such layout.
+    pub fn set_layout(&self, layouts: &str) {
+        assert!(run_to_end(Command::new("setxkbmap").args(["-display", &self.display, layouts])).status.success());
     }
 
     /// The pixels of a rectangle on the screen.
@@ -172,7 +181,8 @@ impl<'s> Starting<'s> {
         let pid = window.pid().to_string();
         window.id = wait_for("a window", || {
             window.assert_runs();
-            let found = window.screen.xdotool(&["search", "--onlyvisible", "--pid", &pid])?;
+            let found =
+                window.screen.xdotool(&["search", "--onlyvisible", "--all", "--pid", &pid, "--name", "Samira"])?;
             found.lines().next().map(str::to_owned)
         });
         window
@@ -195,9 +205,6 @@ impl<'s> Window<'s> {
     pub fn open(screen: &'s Screen, profile: &Path, args: &[&str]) -> Self {
         Starting::new(screen, profile, &mut command(screen, profile, args)).window()
     }
-
-    /// Left and top of a new window on the screen, in pixels.
-    pub const ORIGIN: (usize, usize) = (1, 20);
 
     /// Process id of the client.
     pub fn pid(&self) -> u32 {
@@ -312,6 +319,23 @@ impl<'s> Window<'s> {
         self.xdotool(&["mousemove", "--window", &self.id, &x, &y, "click", "--repeat", "2", "--delay", "20", "1"]);
     }
 
+    /// Opens the file dialog, runs `meanwhile`, and chooses a file.
+    pub fn attach(&self, path: &str, meanwhile: impl FnOnce()) {
+        let dialog = || self.screen.xdotool(&["search", "--onlyvisible", "--name", "^Attach"]);
+        self.press("ctrl+o");
+        self.xdotool(&["windowfocus", "--sync", &wait_for("the file dialog", dialog)]);
+        meanwhile();
+        self.press("ctrl+a");
+        self.write_lines(&[path, ""]);
+        wait_until("the file dialog to close", || dialog().is_none());
+        self.focus();
+    }
+
+    /// Whether the client shows a window. That may be a new one.
+    pub fn is_shown(&self) -> bool {
+        self.screen.xdotool(&["search", "--onlyvisible", "--pid", &self.pid().to_string()]).is_some()
+    }
+
     /// Text of the window's title bar.
     pub fn title(&self) -> String {
         self.xdotool(&["getwindowname", &self.id])
@@ -422,4 +446,9 @@ pub fn held(profile: &Path) -> Model {
 /// Draft on disk in the only conversation of a profile.
 pub fn draft(profile: &Path) -> String {
     held(profile).drafts.into_values().next().map(|draft| draft.text.0).unwrap_or_default()
+}
+
+/// Number of files that are ready in the drafts of a profile.
+pub fn staged(profile: &Path) -> usize {
+    held(profile).drafts.values().map(|draft| draft.state.files.len()).sum()
 }

@@ -8,7 +8,7 @@ use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
 use crate::set_up::{GRPC_PACKAGES, boards, python};
-use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, SCREEN, THIRD_PARTY};
+use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, SCREEN, THIRD_PARTY, WINE};
 use crate::web;
 
 /// A test is in the suite that it names with `#[ignore = "SUITE"]`, or else in that of its crate.
@@ -20,6 +20,8 @@ pub(super) enum Suite {
     Exhaustive,
     /// The desktop client on a virtual display
     Desktop,
+    /// The clients for Windows, under Wine
+    Wine,
     /// Microcontrollers in QEMU
     Firmware,
     /// Servers on separate networks and on small disks
@@ -38,7 +40,7 @@ impl Suite {
     /// Crates that are built only for this suite. All others belong to [`Suite::Core`].
     pub(super) fn crates(self) -> &'static [&'static str] {
         match self {
-            Self::Desktop => &["client-fltk", "desktop"],
+            Self::Desktop | Self::Wine => &["client-fltk", "desktop"],
             Self::ThirdParty => &["proto-generate"],
             Self::Load => &["bench", "chaos", "dos"],
             Self::Simulator => &["sim"],
@@ -57,7 +59,10 @@ impl Suite {
     pub(super) fn prepare(self) -> Result<()> {
         match self {
             Self::Core | Self::Exhaustive | Self::Simulator => Ok(()),
-            Self::Desktop => [DESKTOP, SCREEN, ACCESSIBILITY].iter().try_for_each(|needs| needs.require()),
+            Self::Desktop => [DESKTOP, SCREEN, ACCESSIBILITY, MACHINES].iter().try_for_each(|needs| needs.require()),
+            Self::Wine => {
+                Self::Desktop.prepare().and_then(|()| WINE.require()).and_then(|()| crate::windows::build_for_wine())
+            }
             Self::Firmware => boards().and_then(|()| rig::firmware::build_examples()),
             Self::Namespaces | Self::Load => MACHINES.require(),
             Self::ThirdParty => THIRD_PARTY.require().and_then(|()| python(&GRPC_PACKAGES).map(drop)),

@@ -351,6 +351,7 @@ fn complex_scripts_render_at_any_scale_and_window_width() {
         drop(device);
 
         let ann = Window::open(screen, &profile, &arguments);
+        ann.place(0, 0);
         ann.resize(size.0, size.1);
         send_draft(&ann, &title);
         last += 1;

@@ -5,6 +5,8 @@
 mod accessibility;
 mod admin;
 mod conversations;
+mod integration;
 mod messaging;
 mod rooms;
 mod window;
+mod wine;

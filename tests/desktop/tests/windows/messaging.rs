@@ -82,12 +82,12 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
     say(&ann, "rocket");
     let has_rocket = |it: Message| it.details().reactions.iter().any(|one| one.emoji == "🚀");
     wait_message(4, &has_rocket);
-    // The menu of another message begins with Reply and the emoji just used.
+    // The menu of another message begins with the emoji just used.
     wait_shown(&ann, "bob");
     ann.press("shift+Tab");
     ann.press("Up");
     ann.press("Menu");
-    ann.press_often("Down", 2);
+    ann.press("Down");
     ann.press("Return");
     wait_message(3, &has_rocket);
     ann.press("ctrl+f");
@@ -99,7 +99,7 @@ fn notification_opens_a_conversation_in_which_the_user_replies_edits_reacts_and_
     let is_quiet = || fs::read_to_string(profile.join("notifications")).is_ok_and(|words| words == "do-not-disturb");
     ann.press("ctrl+shift+d");
     wait_until("do not disturb", is_quiet);
-    wait_until("the bell", || reader.press("Do not disturb"));
+    wait_until("the bell", || reader.press("Turn off do not disturb"));
     wait_until("its end", || !is_quiet());
     ann.quit();
     cluster.finish();

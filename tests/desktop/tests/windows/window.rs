@@ -14,22 +14,22 @@ use crate::conversations::say;
 use crate::rooms::screenshot;
 
 /// Screen size that fits one window.
-const ONE: (u32, u32) = (1280, 800);
+pub(crate) const ONE: (u32, u32) = (1280, 800);
 
 /// Position of a pixel on the lower edge of the text field. A confirmation dialog covers it.
 const FIELD: (usize, usize) = (600, 706);
 
 /// Ann's profile with a conversation, and the device of Bob, the other member.
-struct Two {
-    profile: PathBuf,
-    bob: Device,
-    conversation: u64,
-    cluster: Cluster,
+pub(crate) struct Two {
+    pub(crate) profile: PathBuf,
+    pub(crate) bob: Device,
+    pub(crate) conversation: u64,
+    pub(crate) cluster: Cluster,
 }
 
 impl Two {
     /// Makes both accounts, and lets Bob send these texts to Ann.
-    fn with(texts: &[&str]) -> Self {
+    pub(crate) fn with(texts: &[&str]) -> Self {
         let cluster = Cluster::start(1);
         let profile = cluster.profile("ann");
         let mut ann = Device::signed_up(&profile, &cluster.nodes[0], "ann");
@@ -47,7 +47,7 @@ impl Two {
     }
 
     /// Opens Ann's window with the conversation.
-    fn open<'s>(&self, screen: &'s Screen, args: &[&str]) -> Window<'s> {
+    pub(crate) fn open<'s>(&self, screen: &'s Screen, args: &[&str]) -> Window<'s> {
         let window = Window::open(screen, &self.profile, args);
         window.focus();
         window.press("alt+Down");
@@ -56,7 +56,7 @@ impl Two {
     }
 
     /// Waits until Bob has the message with this number, and returns its text.
-    fn received(&mut self, number: u64) -> String {
+    pub(crate) fn received(&mut self, number: u64) -> String {
         let id = self.conversation;
         self.bob.wait("a message", |model| model.conversations[&id].messages.contains_key(&number));
         self.bob.model.conversations[&id].messages[&number].text.to_string()
@@ -265,4 +265,43 @@ fn backlog_loads_while_scrolling_and_stays_live() {
     window.wait_title("bob – Samira");
     send(&mut two, "live".into()).unwrap();
     wait_until("the live message to be seen", || found().read_here == 151);
+}
+
+#[test]
+fn selection_spans_messages() {
+    let screen = &Screen::start(ONE);
+    let two = Two::with(&["zero", "one", "**two**"]);
+    let window = two.open(screen, &[]);
+    let (x, y) = only_message(&window);
+    window.drag([(x, y - 40), (x + 20, y - 20), (x + 300, y)]);
+    ["ctrl+c", "Escape", "ctrl+v"].into_iter().for_each(|key| window.press(key));
+    wait_draft(&window, "both messages", |draft| {
+        draft.lines().filter_map(|line| line.split("] ").nth(1)).eq(["bob: one", "bob: two"])
+    });
+}
+
+/// Numbers are keycodes, so that the layout decides what they mean: 38 is A on a US keyboard, 53 to 55 are X, C and V.
+#[test]
+fn keys_work_in_other_layouts() {
+    let screen = &Screen::start(ONE);
+    let mut two = Two::with(&["hello"]);
+    let window = two.open(screen, &[]);
+    let cases = [
+        ("ru,us", "46 41 ctrl+38 ctrl+54 End ctrl+55", "дада"),
+        ("gr", "38 56 ctrl+38 ctrl+53 ctrl+55 ctrl+55 ctrl+52", "αβ"),
+        // A dead key, and AltGr with Q.
+        ("de", "21 26 108+24", "é@"),
+        // Right moves towards the beginning.
+        ("ara", "39 42 46 Right 43", "سلام"),
+    ];
+    for ((layout, keys, expected), number) in cases.into_iter().zip(2..) {
+        screen.set_layout(layout);
+        keys.split(' ').chain(["Return"]).for_each(|key| window.press(key));
+        assert_eq!(two.received(number), expected);
+    }
+    // A click at the right end of Arabic text is before its first letter.
+    ["42", "43"].into_iter().for_each(|key| window.press(key));
+    window.click(FIELD.0 as i32 + 390, FIELD.1 as i32 - 22);
+    window.press("59");
+    wait_draft(&window, "a letter in front", |draft| draft == "ولا");
 }

@@ -378,6 +378,8 @@ fn client(idle: Duration) -> Result<Value> {
     goal_row("  p99 frame time", format!("{:.1} ms", found.frame_p99_ms), "-");
     goal_row("resident afterwards", format!("{:.1} MB", found.long_rss_mb), "35 MB");
     goal_row("resident after 200 photos with 200 avatars", format!("{:.1} MB", found.photos_rss_mb), "40 MB");
+    goal_row("peak while attaching ten 12-megapixel photos", format!("{:.1} MB", found.attaching_peak_mb), "200 MB");
+    goal_row("  afterwards", format!("{:.1} MB", found.attached_rss_mb), "80 MB");
     println!("starts {:.0?} ms, openings {:.0?} ms", found.starts_ms, found.opens_ms);
     println!("frames {}", found.frames);
     Ok(json!(found))
