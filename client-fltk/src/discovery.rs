@@ -44,7 +44,9 @@ pub(crate) fn browse() -> io::Result<Vec<Cluster>> {
     let (mut found, mut datagram, begun) = (Vec::<Cluster>::new(), [0; 1500], Clock::start());
     while begun.elapsed() < TIMEOUT && found.len() < CLUSTERS_MAX {
         let cluster = socket.recv_from(&mut datagram).ok().and_then(|(len, from)| parse(&datagram[..len], from.ip()));
-        found.extend(cluster.filter(|new| found.iter().all(|known| known.pin != new.pin)));
+        found.extend(
+            cluster.filter(|new| found.iter().all(|known| known.pin != new.pin && known.address != new.address)),
+        );
     }
     found.sort_by_key(|cluster| cluster.pin.0);
     Ok(found)
@@ -61,5 +63,9 @@ fn parse(datagram: &[u8], from: IpAddr) -> Option<Cluster> {
     }
     let mut value = |key| attributes.as_mut()?.remove(key)?;
     let address = SocketAddr::new(from, port?).to_string().parse().ok()?;
-    Some(Cluster { name: sanitize::for_line(&value("name")?), pin: value("pin")?.parse().ok()?, address })
+    Some(Cluster {
+        name: sanitize::for_line(&value("name")?).chars().take(20).collect(),
+        pin: value("pin")?.parse().ok()?,
+        address,
+    })
 }

@@ -1,13 +1,14 @@
 //! One window for each profile. A second start hands its link to the first, which comes to the front.
 
 use std::fs::{File, TryLockError};
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, BufReader, Read as _, Write as _};
 use std::net::Shutdown;
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
 use client_core::link::Link;
+use client_native::env::Clock;
 use client_native::platform::{self, LocalStream};
 use client_native::profile;
 
@@ -57,6 +58,10 @@ fn hand_over(socket: &Path, link: Option<&Link>) -> io::Result<()> {
 
 fn receive(stream: &LocalStream, key: &str) -> Option<Signal> {
     stream.set_read_timeout(Some(REQUEST_TIMEOUT)).ok()?;
-    let request = io::read_to_string(stream.take(REQUEST_BYTES_MAX)).ok()?;
+    let (begun, bytes) = (Clock::start(), BufReader::new(stream.take(REQUEST_BYTES_MAX)).bytes());
+    let request = String::from_utf8(
+        bytes.map(|byte| byte.ok().filter(|_| begun.elapsed() < REQUEST_TIMEOUT)).collect::<Option<_>>()?,
+    )
+    .ok()?;
     Some(Signal::Raise(request.strip_prefix(key)?.parse().ok()))
 }

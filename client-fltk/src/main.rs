@@ -36,6 +36,7 @@ use client_core::app::route::Route;
 use client_core::app::{App, Cmd, Msg, Page, Purpose, Theme, files, notifications, strings, update};
 use client_core::command::{Event, Failure, Ticket};
 use client_core::link::Link;
+use client_core::model::LinkState;
 use client_native::env::Clock;
 use client_native::net::driver::{Driver, SendError, Settings, StartError};
 use client_native::options::Options;
@@ -173,7 +174,7 @@ impl Program {
         platform::init_desktop();
         let app = Rc::new(RefCell::new(App::default()));
         let posted = Rc::new(RefCell::new(VecDeque::new()));
-        let transfers = Transfers::new(settings.directory.as_deref(), fltk::app::awake);
+        let transfers = Transfers::new(&profile, fltk::app::awake);
         let ui = Ui::new(Rc::clone(&app), Rc::clone(&posted), transfers.reporter.clone(), preferences.clone());
         let shell = Shell::new(&ui, "Samira", frames.clone());
         let (driver, purposes, clock) = (None, HashMap::new(), Clock::start());
@@ -294,11 +295,7 @@ impl Program {
     fn handle_signal(&mut self, signal: Signal) {
         match signal {
             Signal::Raise(link) => {
-                if let Some(link) = link {
-                    self.settings.may_replace_pin = false;
-                    self.handle(Msg::Connect(link.to_string()));
-                    self.reopen();
-                }
+                link.into_iter().for_each(|link| self.open_link(link));
                 self.shell.raise();
             }
             Signal::Open(id) => {
@@ -308,6 +305,7 @@ impl Program {
                 }
                 self.shell.raise();
             }
+            Signal::OpenFile(path) => open_url(path.as_os_str()),
             Signal::Close if self.shell.ui.preferences.borrow().keeps_running => self.shell.close(),
             Signal::Close | Signal::Quit => self.has_quit = true,
             Signal::Found(clusters) => {
@@ -316,6 +314,22 @@ impl Program {
             }
         }
         self.posted.borrow_mut().push_back(Msg::Tick);
+    }
+
+    /// Opens a link that a second start has handed over. A working login is not interrupted for it.
+    fn open_link(&mut self, link: Link) {
+        let own = self.app.borrow().model.link.clone();
+        if own.pin.is_some() && link.pin.is_none() {
+            self.handle(Msg::LinkRefused("this link has no pin, so it was ignored. Open it in a browser".to_owned()));
+        } else if own.pin.is_some() && link.pin != own.pin {
+            self.handle(Msg::LinkRefused(StartError::ForeignLink.to_string()));
+        } else if own.state != LinkState::Online {
+            self.settings.may_replace_pin = false;
+            self.handle(Msg::Connect(link.to_string()));
+            self.reopen();
+        } else if let Some(code) = link.code {
+            self.handle(Msg::Code(code));
+        }
     }
 
     /// Opens the file dialog, unless it is open.
@@ -396,12 +410,14 @@ impl Program {
             .borrow_mut()
             .extend(look::avatars::take_missing().into_iter().map(|id| files::Input::NeedAvatar(id).into()));
         changed |= self.take_posted();
-        if !changed {
-            return;
-        }
-        let has_focus = self.shell.is_open() && fltk::app::focus().is_some_and(|it| it.inside(self.shell.window()));
-        if self.app.borrow().has_focus != has_focus {
+        let (had_focus, window) = (self.app.borrow().has_focus, self.shell.window());
+        let has_focus = window.shown()
+            && fltk::app::focus().is_some_and(|it| it.inside(window))
+            && (had_focus || platform::is_active(window));
+        if has_focus != had_focus {
             self.handle(Msg::Focus(has_focus));
+        } else if !changed {
+            return;
         }
         self.sync_desktop();
         if self.shell.is_open() {
@@ -494,7 +510,7 @@ impl Program {
                 Cmd::OpenUrl(address) => open_url(address.as_ref()),
                 Cmd::Files(files::Action::Choose) => self.choose(strings::ATTACH, false),
                 Cmd::Files(files::Action::ChooseAvatar) => self.choose(strings::CHOOSE_PICTURE_ITEM, true),
-                Cmd::Files(action) => self.transfers.perform(action, fltk::app::screen_scale(0)),
+                Cmd::Files(action) => self.transfers.perform(action, platform::scale()),
                 // Losing the choice of colours is no reason for an error. The next start is dark then.
                 Cmd::SaveTheme(theme) => _ = std::fs::write(self.profile.join(THEME), theme.name()),
                 Cmd::SaveNotifications(chosen) => {

@@ -1,6 +1,7 @@
 //! What other threads, and the parts outside the view model, tell the event loop.
 
 use std::collections::VecDeque;
+use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
 use client_core::link::Link;
@@ -12,6 +13,8 @@ pub(crate) enum Signal {
     Raise(Option<Link>),
     /// The notification of this conversation was clicked.
     Open(u64),
+    /// Open a download in the system's program, which on Windows needs the main thread.
+    OpenFile(PathBuf),
     Close,
     Quit,
     /// A search of the local network has ended.

@@ -27,6 +27,7 @@ use tempfile::{NamedTempFile, TempDir};
 use crate::look::avatars;
 use crate::look::images::Images;
 use crate::platform;
+use crate::signal::{self, Signal};
 
 /// Interval between two reports of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
@@ -171,9 +172,8 @@ struct Running {
 
 /// The sources and downloads of the window.
 pub(crate) struct Transfers {
-    /// `None` for a profile in memory.
-    outbox: Option<Outbox>,
-    previews: Option<Previews>,
+    outbox: Outbox,
+    previews: Previews,
     /// A directory for each of the last files that other programs were given, the newest first.
     opened: Vec<TempDir>,
     sources: HashMap<u64, Source>,
@@ -186,11 +186,11 @@ pub(crate) struct Transfers {
 
 impl Transfers {
     /// `wake` makes the main thread call [`Transfers::poll`].
-    pub(crate) fn new(profile: Option<&Path>, wake: fn()) -> Self {
-        let ((sender, reports), outbox) = (channel(), profile.map(Outbox::of_profile));
+    pub(crate) fn new(profile: &Path, wake: fn()) -> Self {
+        let ((sender, reports), outbox) = (channel(), Outbox::of_profile(profile));
         Self {
             outbox,
-            previews: profile.map(Previews::of_profile),
+            previews: Previews::of_profile(profile),
             opened: Vec::new(),
             preparations: worker(),
             sources: HashMap::new(),
@@ -216,8 +216,8 @@ impl Transfers {
             Report::Decoded(job, pixels, bytes) => {
                 if self.running.remove(&job.serial).is_some() {
                     images.insert(job.id, job.purpose, &pixels);
-                    if let (Some(cache), Some(key), Some(bytes)) = (&self.previews, &job.cache_key, bytes) {
-                        cache.write(key, &bytes);
+                    if let (Some(key), Some(bytes)) = (&job.cache_key, bytes) {
+                        self.previews.write(key, &bytes);
                     }
                 }
                 Input::Ended(job.serial, Ended::Done(None))
@@ -260,14 +260,14 @@ impl Transfers {
             Action::Prepare(id, name) => {
                 let source = self.sources.remove(&id);
                 let _ = self.preparations.send(Box::new(move || {
-                    let prepared = outbox.zip(source).ok_or_else(|| io::Error::other("this profile is not on disk"));
-                    let prepared = prepared.and_then(|(outbox, source)| prepare(&outbox, source, &name));
+                    let prepared =
+                        source.ok_or(io::ErrorKind::NotFound.into()).and_then(|source| prepare(&outbox, source, &name));
                     reporter.post(Input::Prepared(id, prepared.map_err(|error| error.to_string())));
                 }));
             }
             Action::Release(key) => {
                 self.sources.remove(&key);
-                outbox.inspect(|outbox| outbox.remove(key));
+                outbox.remove(key);
             }
             Action::Keep(source, text) => _ = self.sources.insert(source, Source::Bytes(text.0.into_bytes())),
             Action::Decode(job, bytes) => self.run(job, move |job, _| finish(job, Destination::Memory(bytes), scale)),
@@ -276,9 +276,9 @@ impl Transfers {
                 self.run(job, move |job, _| {
                     let pixels = match &job.cache_key {
                         Some(key) => {
-                            cache.and_then(|cache| decode(&job, &cache.read(key)?, scale).ok()).ok_or(Ended::NotCached)
+                            cache.read(key).and_then(|bytes| decode(&job, &bytes, scale).ok()).ok_or(Ended::NotCached)
                         }
-                        None => decode(&job, &outbox.and_then(|it| it.read(job.id).ok()).unwrap_or_default(), scale),
+                        None => decode(&job, &outbox.read(job.id).unwrap_or_default(), scale),
                     }?;
                     Ok(Report::Decoded(job, pixels, None))
                 });
@@ -406,7 +406,7 @@ fn finish(job: Job, received: Destination, scale: f32) -> Result<Report, Ended> 
         if File::open(&path).and_then(|mut file| file.read(&mut start)).is_err() || !is_openable(&start) {
             return Err(Ended::Failed(strings::CANNOT_OPEN.to_owned()));
         }
-        crate::open_url(path.as_os_str());
+        signal::send(Signal::OpenFile(path.clone()));
     }
     let saved = (job.purpose == Use::Save).then(|| path.to_string_lossy().into_owned());
     Ok(Report::Msg(Box::new(Input::Ended(job.serial, Ended::Done(saved)).into())))

@@ -6,6 +6,7 @@
 //! Each paragraph has the direction of its first letter. A line with mixed directions has several runs, in visual order
 //! (UAX 9). Code, links and mentions are isolated: they neither take nor give a direction.
 
+use std::borrow::Cow;
 use std::iter::once;
 use std::ops::Range;
 
@@ -92,9 +93,10 @@ impl TextLine {
         let (piece, along) =
             (&text[run.bytes.clone()], if run.is_rtl { run.left + run.width - x } else { x - run.left });
         let ends: Vec<_> = piece.grapheme_indices(true).map(|(at, _)| at).chain([piece.len()]).collect();
-        let before = ends.partition_point(|&end| measure(run.style, &piece[..end]) <= along);
+        let upto = |end| measure(run.style, &prefix(piece, end));
+        let before = ends.partition_point(|&end| upto(end) <= along);
         let (before, after) = (ends[before.saturating_sub(1)], ends[before.min(ends.len() - 1)]);
-        let is_after = along - measure(run.style, &piece[..before]) > measure(run.style, &piece[..after]) - along;
+        let is_after = along - upto(before) > upto(after) - along;
         run.bytes.start + if is_after { after } else { before }
     }
 
@@ -102,7 +104,7 @@ impl TextLine {
     pub fn stripes(&self, text: &str, part: &Range<usize>, measure: impl Fn(Style, &str) -> f64) -> Vec<(f64, f64)> {
         let stripe = |run: &Run| {
             let (start, end) = (part.start.max(run.bytes.start), part.end.min(run.bytes.end));
-            let upto = |end: usize| measure(run.style, &text[run.bytes.start..text.floor_char_boundary(end)]);
+            let upto = |end: usize| measure(run.style, &prefix(&text[run.bytes.clone()], end - run.bytes.start));
             let (from, to) = (start < end).then(|| (upto(start), upto(end)))?;
             Some((run.left + if run.is_rtl { run.width - to } else { from }, to - from))
         };
@@ -313,6 +315,14 @@ fn letters(text: &str, mut word: Range<usize>) -> impl Iterator<Item = Range<usi
         word.start += text[start..end].graphemes(true).next()?.len();
         Some(start..word.start)
     })
+}
+
+/// The beginning of a text, for measuring it. In an Arabic word, a joiner keeps the last letter in its form.
+pub fn prefix(text: &str, end: usize) -> Cow<'_, str> {
+    let (before, after) = text.split_at(text.floor_char_boundary(end));
+    let is_joined =
+        !before.is_empty() && after.starts_with(|c: char| c.is_alphabetic() && bidi_class(c) == BidiClass::AL);
+    if is_joined { format!("{before}\u{200d}").into() } else { before.into() }
 }
 
 /// Finds the word, or the characters between two words, at a position of a text.

@@ -71,7 +71,7 @@ pub(crate) fn width(text: &str) -> f64 {
         if widths.len() >= WIDTHS_MAX {
             widths.clear();
         }
-        let key = widths.hasher().hash_one((draw::font().bits(), draw::size(), app::screen_scale(0).to_bits(), text));
+        let key = widths.hasher().hash_one((draw::font().bits(), draw::size(), platform::scale().to_bits(), text));
         *widths.entry(key).or_insert_with(|| platform::text_width(&drawn(text)))
     })
 }

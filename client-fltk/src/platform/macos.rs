@@ -5,6 +5,7 @@ use std::process::Command;
 
 use accesskit::TreeUpdate;
 use client_core::app::Theme;
+pub(crate) use fltk::app::event_text as typed_text;
 pub(crate) use fltk::draw::{draw_text_n as draw_text, width as text_width};
 use fltk::enums::Shortcut;
 use fltk::window::Window;
@@ -18,11 +19,19 @@ pub(crate) fn init_desktop() {}
 
 pub(crate) fn request_attention(_: &Window, _: bool) {}
 
+pub(crate) fn is_active(_: &Window) -> bool {
+    true
+}
+
 pub(crate) fn activate(window: &Window) {
     window.platform_show();
 }
 
 pub(crate) fn set_dark_frame(_: &Window, _: bool) {}
+
+pub(crate) fn is_alt_graph() -> bool {
+    false
+}
 
 /// With Cmd, every layout is Latin.
 pub(crate) fn latin_letter(_: i32) -> Option<char> {

@@ -6,4 +6,12 @@
 #[cfg_attr(windows, path = "windows/mod.rs")]
 mod system;
 
+use fltk::app;
+use fltk::prelude::*;
+
 pub(crate) use self::system::*;
+
+/// Pixels of the window's screen for one of FLTK's.
+pub(crate) fn scale() -> f32 {
+    app::screen_scale(app::first_window().map_or(0, |window| window.screen_num()))
+}

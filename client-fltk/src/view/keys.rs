@@ -142,9 +142,9 @@ fn key() -> Key {
     if is_command() { platform::latin_letter(key.bits()).map_or(key, Key::from_char) } else { key }
 }
 
-/// Whether Ctrl is held, or Cmd on macOS. Windows reports AltGr as Ctrl with Alt.
+/// Whether Ctrl is held, or Cmd on macOS.
 pub(super) fn is_command() -> bool {
-    app::is_event_command() && !app::is_event_alt()
+    app::is_event_command() && !app::is_event_alt() && !platform::is_alt_graph()
 }
 
 /// Whether the key has or types this sign, which may need Shift.
@@ -299,7 +299,7 @@ pub(super) fn is_enter() -> bool {
 pub(super) fn is_text() -> bool {
     let is_printable = app::event_text().chars().next().is_some_and(|first| !first.is_control());
     in_field() == Some(InField::Paste)
-        || ((is_printable || key() == Key::BackSpace) && !is_command() && app::is_event_alt() == app::is_event_ctrl())
+        || ((is_printable || key() == Key::BackSpace) && !is_command() && !app::is_event_alt())
 }
 
 /// Whether a key was pressed since the last click. Only then is the focus of a row shown, as in a browser.

@@ -38,6 +38,7 @@ struct ListState {
     /// Line that has focus.
     cursor: Option<usize>,
     hover: Option<usize>,
+    pressed: Option<Msg>,
     open: u64,
 }
 
@@ -212,11 +213,9 @@ fn handle(state: &Rc<RefCell<ListState>>, widget: &mut Widget, event: Event, ui:
             let total: i32 = listed.iter().copied().map(height).sum();
             state.offset = (state.offset + turns * WHEEL).clamp(0, (total - widget.h()).max(0));
         }
-        Event::Push => {
-            if let Some(msg) = state.at(&listed, y).and_then(|at| listed[at].chosen()) {
-                ui.post(msg);
-            }
-        }
+        // The list may change its order before the release.
+        Event::Push => state.pressed = state.at(&listed, y).and_then(|at| listed[at].chosen()),
+        Event::Released => state.pressed.take().into_iter().for_each(|msg| ui.post(msg)),
         Event::Enter | Event::Move => {
             let hover = state.at(&listed, y).filter(|&at| listed[at].chosen().is_some());
             draw::set_cursor(if hover.is_some() { Cursor::Hand } else { Cursor::Default });

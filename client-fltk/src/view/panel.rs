@@ -99,19 +99,21 @@ impl Panel {
         self.group.set_color(ui.palette().surface.into());
         let Rect { x, y, w, h } = Rect::of(&self.group);
         let is_narrow = self.group.window().is_some_and(|window| is_narrow(window.w()));
-        let (has_back, has_close) = (is_nested || is_narrow, !is_narrow);
+        let is_popover = matches!(ui.app().panel.screen(), Some(panel::Screen::Emoji(..)));
+        let header = if is_popover && !is_nested { 0 } else { sizes::HEADER };
+        let (has_back, has_close) = (header > 0 && (is_nested || is_narrow), header > 0 && !is_narrow);
         self.back.place_in_header(x + 10, y);
         self.close.place_in_header(x + w - 10 - sizes::ICON_BUTTON, y);
         show(&mut *self.back, has_back);
         show(&mut *self.close, has_close);
         let (from, to) = (x + if has_back { 54 } else { MARGIN }, x + w - if has_close { 54 } else { MARGIN });
-        let title_rect = Rect::new(from, y, to - from, sizes::HEADER);
+        let title_rect = Rect::new(from, y, to - from, header);
         let room = room.filter(|_| self.group.window().is_some_and(|window| window.w() < sizes::WIDE_WITH_PANEL));
         let mut layout = Layout { title, title_rect, room, submits, ..Layout::default() };
 
-        let width = w.min(sizes::COLUMN) - 2 * MARGIN;
+        let width = rows::column_width(&rows, w) - 2 * MARGIN;
         let left = x + (w - width) / 2;
-        let mut top = y + sizes::HEADER + 12;
+        let mut top = y + header + 12;
         let wrong = status.as_ref().and_then(|status| status.field);
         let mut status = status;
         let mut place_status = |top: &mut i32| {
@@ -137,8 +139,7 @@ impl Panel {
             }
         }
         // One line is always kept free, so that a result does not move the rows under the pointer.
-        let reserved =
-            top + if matches!(ui.app().panel.screen(), Some(panel::Screen::Emoji(..))) { 0 } else { sizes::LINE };
+        let reserved = top + if is_popover { 0 } else { sizes::LINE };
         layout.status = layout.status.or_else(|| place_status(&mut top));
         top = top.max(reserved);
         self.top.resize(x, y, w, top - y);
@@ -161,6 +162,9 @@ impl Panel {
 fn draw(top: &Widget, layout: &Layout, ui: &Ui) {
     let (palette, rect) = (ui.palette(), Rect::of(top));
     fill(rect, palette.surface);
+    if layout.title_rect.h == 0 {
+        return;
+    }
     horizontal(rect.x, rect.y + sizes::HEADER - 1, rect.w, palette.line);
     let mut title_rect = layout.title_rect;
     if let Some(room) = &layout.room {

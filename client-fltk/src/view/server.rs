@@ -120,7 +120,8 @@ impl Server {
 
 /// Text below the field: the pin to compare for a cluster that was `chosen` from the list, or else an error.
 fn under(app: &App, chosen: Option<Pin>) -> String {
-    chosen.map_or_else(|| app.server.clone().unwrap_or_default(), |pin| format!("{COMPARE}\n{pin}"))
+    let error = app.server.clone().unwrap_or_default();
+    chosen.filter(|_| error.is_empty()).map_or(error, |pin| format!("{COMPARE}\n{pin}"))
 }
 
 fn button_top(form: Rect, under: &str) -> i32 {

@@ -72,7 +72,7 @@ impl Settings {
         let mut scroll = Scroll::new(0, 0, 0, 0, None);
         scroll.set_type(ScrollType::Vertical);
         scroll.set_frame(FrameType::FlatBox);
-        scroll.set_scrollbar_size(10);
+        scroll.set_scrollbar_size(6);
         scroll.scrollbar().set_linesize(WHEEL);
         let column = Rc::new(RefCell::new(Column::new(Rect::default(), ui.palette())));
         let drawn = Rc::clone(&column);
@@ -219,6 +219,10 @@ impl Settings {
         self.reveal_focus();
     }
 
+    pub(super) fn focus(&mut self) {
+        _ = self.profile.take_focus();
+    }
+
     /// Scrolls to the widget that has just got focus.
     fn reveal_focus(&mut self) {
         let Some(focused) = fltk::app::focus().filter(|it| it.inside(&self.scroll)) else { return };
@@ -241,7 +245,7 @@ impl Settings {
             }
             let rest = card.buttons(&mut self.zoom.each_mut());
             card.put(
-                &format!("Text size {}%", preferences.zoom()),
+                &format!("Text {}%", preferences.zoom()),
                 Rect { y: rest.y + 10, ..rest },
                 PLAIN,
                 ui.palette().text,

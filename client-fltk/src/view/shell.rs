@@ -100,7 +100,13 @@ impl Shell {
         window.resizable(&Widget::default());
         {
             let ui = ui.clone();
-            window.resize_callback(move |_, _, _, _, _| ui.post(Msg::Tick));
+            window.resize_callback(move |_, _, _, _, _| {
+                ui.post(Msg::Tick);
+                // Windows does not return to the event loop until the drag ends.
+                if cfg!(windows) {
+                    ui.flush();
+                }
+            });
         }
         window.set_callback(|_| {
             // FLTK also calls this for Escape, which must not close the window.
@@ -116,6 +122,11 @@ impl Shell {
                 // Focus may also move between two widgets. So the next turn checks whether the window still has it.
                 Event::Focus | Event::Unfocus => {
                     ui.post(Msg::Tick);
+                    false
+                }
+                // An input method then commits what is being composed, before the release sends it or leaves it.
+                Event::Push => {
+                    app::compose_reset();
                     false
                 }
                 // No widget wants this text. In the list or the panel it is more likely a name than a message.
@@ -352,7 +363,11 @@ impl Shell {
         show(&mut self.sidebar.group, sidebar);
         show(&mut self.divider, sidebar && !is_narrow);
         show(&mut self.chat.group, chat);
+        let opens_settings = settings && !self.settings.group.visible();
         show(&mut self.settings.group, settings);
+        if opens_settings && keys::was_used_last() {
+            self.settings.focus();
+        }
         show(&mut self.blank, blank);
         let y = self.banner.sync(&self.ui.app(), w, is_main);
         match page {

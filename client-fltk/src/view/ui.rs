@@ -136,7 +136,7 @@ impl Ui {
 
     /// Flushes after a key or a click that a widget has handled. Returns `is_handled`.
     pub(super) fn flush_after(&self, event: Event, is_handled: bool) -> bool {
-        if is_handled && matches!(event, Event::KeyDown | Event::Push) {
+        if is_handled && matches!(event, Event::KeyDown | Event::Push | Event::Released) {
             self.flush();
         }
         is_handled

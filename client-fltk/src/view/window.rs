@@ -23,6 +23,8 @@ pub(super) struct Placement {
     window: Window,
     /// Text size in percent that the screens are scaled by.
     zoom: u32,
+    /// Where [`Placement::restore`] has put the window. Only what the user makes of that is remembered.
+    restored: Rect,
 }
 
 impl Placement {
@@ -31,7 +33,7 @@ impl Placement {
         PLAIN.set();
         // FLTK's own shortcuts would grow the window beyond the screen.
         app::keyboard_screen_scaling(false);
-        Self { window: window.clone(), zoom: 100 }
+        Self { window: window.clone(), zoom: 100, restored: Rect::default() }
     }
 
     /// Puts the window where it was, or else in the middle, as far as the screen allows.
@@ -63,6 +65,7 @@ impl Placement {
             w,
             h,
         );
+        self.restored = Rect::of(&self.window);
     }
 
     /// Applies a new text size, or else notes where the window is.
@@ -81,7 +84,11 @@ impl Placement {
             let (Rect { x, y, w, h }, scale) = (Rect::of(&self.window), app::screen_scale(self.window.screen_num()));
             let mut preferences = preferences.borrow_mut();
             preferences.is_maximized = self.window.maximize_active();
-            if !preferences.is_maximized {
+            let is_moved = [x - self.restored.x, y - self.restored.y, w - self.restored.w, h - self.restored.h]
+                .iter()
+                .any(|by| by.abs() > 1);
+            if !preferences.is_maximized && (is_moved || preferences.frame.is_none()) {
+                self.restored = Rect::of(&self.window);
                 preferences.frame = Some([x, y, w, h].map(|units| (units as f32 * scale).round() as i16));
             }
         }

@@ -112,6 +112,8 @@ enum Phase {
         attempts: Vec<(Id, Address)>,
         rest: vec::IntoIter<Address>,
         since: Millis,
+        /// What a server has answered to an attempt. It explains more than the silence of another address.
+        refusal: Option<String>,
     },
     /// The node must answer the `hello` by `deadline`.
     Connected {
@@ -246,7 +248,7 @@ impl Dialler {
             Phase::Probing { address, .. } => self.probe_first(engine, address.clone(), now),
             Phase::Connecting { .. } => {
                 if !self.try_next(engine, now) {
-                    self.address_failed(engine, NO_ANSWER, false, now);
+                    self.address_failed(engine, NO_ANSWER, now);
                 }
             }
             Phase::Connected { .. } => self.hang_up(engine, Some(NO_WELCOME), now),
@@ -327,9 +329,9 @@ impl Dialler {
         engine.dialling(&text, now);
         let probed = self.probed.take().filter(|probed| probed.node == text);
         match text.parse::<Address>() {
-            Err(error) => self.address_failed(engine, &error.to_string(), false, now),
+            Err(error) => self.address_failed(engine, &error.to_string(), now),
             Ok(address) if !engine.may_use(&address) => {
-                self.address_failed(engine, "a remote server cannot be verified without a pin", false, now);
+                self.address_failed(engine, "a remote server cannot be verified without a pin", now);
             }
             Ok(address) if engine.in_browser() => self.probe_first(engine, address, now),
             Ok(name) if is_name(&name) => {
@@ -354,7 +356,7 @@ impl Dialler {
                 self.http_probe.cancel();
                 self.connect(engine, address.clone(), Ok(vec![address]), now);
             }
-            Decision::Skip(why) => self.address_failed(engine, &why, false, now),
+            Decision::Skip(why) => self.address_failed(engine, &why, now),
             Decision::Wait(deadline) => self.phase = Phase::Probing { address, deadline },
         }
     }
@@ -364,7 +366,7 @@ impl Dialler {
     fn connect(&mut self, engine: &mut Engine, name: Address, found: Found, now: Now) {
         let cached = self.cache.get(&name);
         let mut targets = match found {
-            Err(why) if cached.is_empty() => return self.address_failed(engine, &why, false, now),
+            Err(why) if cached.is_empty() => return self.address_failed(engine, &why, now),
             Err(_) => cached,
             Ok(mut found) => {
                 found.extend(cached.into_iter().next().filter(|ip| !found.contains(ip)));
@@ -374,9 +376,9 @@ impl Dialler {
         // Without a pin only this machine is trusted, whatever the DNS server answers.
         targets.retain(|target| engine.may_use(target));
         let rest = interleaved(targets, |target| target.host.contains(':')).into_iter();
-        self.phase = Phase::Connecting { name, attempts: Vec::new(), rest, since: now.monotonic };
+        self.phase = Phase::Connecting { name, attempts: Vec::new(), rest, since: now.monotonic, refusal: None };
         if !self.try_next(engine, now) {
-            self.address_failed(engine, "the host name has no usable address", false, now);
+            self.address_failed(engine, "the host name has no usable address", now);
         }
     }
 
@@ -391,9 +393,14 @@ impl Dialler {
     }
 
     fn connect_failed(&mut self, engine: &mut Engine, why: &str, from_server: bool, now: Now) {
+        if let Phase::Connecting { refusal, .. } = &mut self.phase
+            && from_server
+        {
+            *refusal = Some(why.to_owned());
+        }
         self.try_next(engine, now);
         if matches!(&self.phase, Phase::Connecting { attempts, .. } if attempts.is_empty()) {
-            self.address_failed(engine, why, from_server, now);
+            self.address_failed(engine, why, now);
         }
     }
 
@@ -404,7 +411,9 @@ impl Dialler {
         }
     }
 
-    fn address_failed(&mut self, engine: &mut Engine, why: &str, from_server: bool, now: Now) {
+    fn address_failed(&mut self, engine: &mut Engine, why: &str, now: Now) {
+        let refusal = if let Phase::Connecting { refusal, .. } = &mut self.phase { refusal.take() } else { None };
+        let (why, from_server) = (refusal.as_deref().unwrap_or(why), refusal.is_some());
         self.give_up(Phase::Idle);
         let address = engine.candidates().current().unwrap_or("the server").to_owned();
         engine.dial_failed(format!("{address}: {why}"), from_server, now);
@@ -442,7 +451,7 @@ impl Dialler {
         };
         if let Some(better) = self.probe.better.take() {
             if let Phase::Connecting { .. } = self.phase {
-                self.address_failed(engine, why, false, now);
+                self.address_failed(engine, why, now);
             } else {
                 self.hang_up(engine, Some(why), now);
             }

@@ -123,6 +123,12 @@ impl PendingRequests {
             LinkState::Offline { .. } | LinkState::Stopped { .. } => {
                 Failure::Offline(local.model.link.why().unwrap_or_default().to_owned())
             }
+            // The user would wait for the timeouts of a whole round.
+            LinkState::Connecting { .. }
+                if let (Some(why), Some(Request::Search(_))) = (local.model.link.why(), command.as_read()) =>
+            {
+                Failure::Offline(why.to_owned())
+            }
             _ if self.waiting.len() >= PENDING_MAX => {
                 return local.answer(ticket, Err(Failure::Busy("too many pending requests".to_owned())));
             }

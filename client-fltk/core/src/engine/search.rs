@@ -1,4 +1,4 @@
-//! Search in the messages on this device, for when no node is reachable. It has no index, and reads them all.
+//! Search in the messages on this device, for when no node is reachable. It has no index.
 
 use wire::limits::{MESSAGES_PER_REPLY_MAX, SEARCH_HITS_MAX};
 use wire::search::Query;
@@ -8,13 +8,16 @@ use crate::command::{Answer, MessageSearch};
 use crate::model::{Message, Model, is_orphaned};
 use crate::store::Storage;
 
+/// Messages that are read of each conversation, the newest first. The engine does nothing else meanwhile.
+const SEARCHED_MAX: usize = 50_000;
+
 /// Answers a search as a node would (docs/wire.md, section 25).
 pub(super) async fn search<S: Storage>(store: &S, model: &Model, search: &MessageSearch) -> Result<Answer, S::Error> {
     let (query, mut hits) = (Query::parse(&search.pattern), Vec::<(u64, Message)>::new());
     for (&id, found) in
         model.conversations.iter().filter(|&(&id, _)| [0, id].contains(&search.conversation) && !is_orphaned(id))
     {
-        let mut before = 0;
+        let (mut before, mut read) = (0, 0);
         'pages: while let page @ [.., last] = &store.read_page(id, before, MESSAGES_PER_REPLY_MAX).await?[..] {
             for message in page.iter().filter(|it| {
                 it.number > found.cleared && passes_filters(search, it, model.me()) && query.matches(&it.text)
@@ -26,7 +29,8 @@ pub(super) async fn search<S: Storage>(store: &S, model: &Model, search: &Messag
                 hits.insert(at, (id, message.clone()));
                 hits.truncate(SEARCH_HITS_MAX);
             }
-            if last.number <= 1 {
+            read += page.len();
+            if last.number <= found.cleared + 1 || read >= SEARCHED_MAX {
                 break;
             }
             before = last.number;

@@ -42,7 +42,7 @@ pub struct Settings {
     pub directory: Option<PathBuf>,
     /// Client link of the cluster. A profile that has been connected does not need it.
     pub link: Option<Link>,
-    /// Whether `link` may replace the pin of an account. False for one that any web page could have opened.
+    /// Whether `link` may replace the pin of the profile. False for one that any web page could have opened.
     pub may_replace_pin: bool,
     /// Codec of the connection, either [`Codec::Samira2`] or [`Codec::Json2`].
     pub codec: Codec,
@@ -245,8 +245,9 @@ fn take_link(store: &mut Store, settings: &Settings) -> Result<(Vec<Address>, Li
     let is_old = link.pin.is_some_and(|pin| identity.former_pins.contains(&pin));
     // Anybody can send an invitation or a reset link. A server with a new pin would get the device's token, and it can
     // claim the cluster's id, which is no secret.
-    if (link.code.is_some() || !settings.may_replace_pin) && identity.device != 0 && link.pin != identity.pin && !is_old
-    {
+    // Without an account, it would get the password at the next login.
+    let is_bound = identity.device != 0 || (identity.pin.is_some() && !settings.may_replace_pin);
+    if (link.code.is_some() || !settings.may_replace_pin) && is_bound && link.pin != identity.pin && !is_old {
         return Err(StartError::ForeignLink);
     }
     if let Some(pin) = link.pin

@@ -71,8 +71,6 @@ impl Socket {
     ) -> io::Result<Self> {
         let tls = pin.map(|pin| tls::connect(pin, cluster)).transpose().map_err(io::Error::other)?;
         let mut stream = TcpStream::connect(to.to_string().parse().map_err(io::Error::other)?)?;
-        // Messages are small, and somebody waits for them. Without this option they are slower, but still arrive.
-        let _ = stream.set_nodelay(true);
         registry.register(&mut stream, token, Interest::READABLE | Interest::WRITABLE)?;
         Ok(Self { stream, tls: tls.map(Box::new), connected: false, readable: false, out: Vec::new(), sent: 0 })
     }
@@ -98,6 +96,8 @@ impl Socket {
                 Err(error) if error.kind() == io::ErrorKind::NotConnected => return Ok(false),
                 Err(error) => return Err(error.into()),
             }
+            // Messages are small, and somebody waits for them. Without this option they are slower, but still arrive.
+            let _ = self.stream.set_nodelay(true);
         }
         self.flush()?;
         if let Some(tls) = &mut self.tls {

@@ -43,11 +43,9 @@ pub(crate) fn sync_directory(_: &Path) -> io::Result<()> {
 pub(crate) fn mark_as_download(path: &Path) {
     let mut stream = path.as_os_str().to_owned();
     stream.push(":Zone.Identifier");
-    _ = fs::write(&stream, "[ZoneTransfer]\r\nZoneId=3\r\n");
-    // Wine has no streams, and creates a second file.
-    let mut siblings = path.parent().into_iter().flat_map(fs::read_dir).flatten().flatten();
-    if siblings.any(|sibling| sibling.path() == stream) {
-        _ = fs::remove_file(stream);
+    // Wine has no streams, and would create a second file.
+    if !is_wine() {
+        _ = fs::write(stream, "[ZoneTransfer]\r\nZoneId=3\r\n");
     }
 }
 
@@ -76,4 +74,8 @@ pub fn write_stdout(text: &str) -> io::Result<()> {
 /// Only the next write tells.
 pub fn is_stdout_closed() -> bool {
     false
+}
+
+pub fn is_wine() -> bool {
+    std::env::var_os("WINEHOMEDIR").is_some()
 }

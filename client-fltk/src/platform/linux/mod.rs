@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::thread;
 
 use accesskit::{ActionHandler, ActivationHandler, DeactivationHandler, TreeUpdate};
+pub(crate) use fltk::app::event_text as typed_text;
 pub(crate) use fltk::draw::{draw_text_n as draw_text, width as text_width};
 use fltk::enums::Shortcut;
 use fltk::window::Window;
@@ -17,7 +18,7 @@ use futures_lite::future::block_on;
 use notify_rust::{Hint, NotificationHandle};
 
 pub(crate) use self::portal::{choose_files, watch_theme};
-pub(crate) use self::x11::{activate, latin_letter, request_attention, set_dark_frame};
+pub(crate) use self::x11::{activate, is_active, latin_letter, request_attention, set_dark_frame};
 
 /// Name of the key for shortcuts, and the key with which the arrows move by words.
 pub(crate) const COMMAND_KEY: &str = "Ctrl";
@@ -28,6 +29,11 @@ pub(crate) fn init_process() {}
 
 /// Chooses fonts and registers `samira://` links. Here fontconfig and the package do that.
 pub(crate) fn init_desktop() {}
+
+/// Whether what FLTK reports as Ctrl is really AltGr.
+pub(crate) fn is_alt_graph() -> bool {
+    false
+}
 
 /// An argument as an autostart entry needs it (Desktop Entry Specification, "The Exec key").
 pub(crate) fn quoted(argument: &str) -> String {

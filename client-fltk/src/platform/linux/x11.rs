@@ -6,7 +6,9 @@ use fltk::prelude::WindowExt;
 use fltk::window::Window;
 use x11rb::errors::ReplyError;
 use x11rb::properties::WmHints;
-use x11rb::protocol::xproto::{Atom, ClientMessageEvent, ConnectionExt as _, EventMask, PropMode};
+use x11rb::protocol::xproto::{
+    Atom, AtomEnum, ClientMessageEvent, ConnectionExt as _, EventMask, InputFocus, PropMode,
+};
 use x11rb::rust_connection::RustConnection;
 use x11rb::wrapper::ConnectionExt as _;
 
@@ -27,17 +29,34 @@ pub(crate) fn request_attention(window: &Window, urgent: bool) {
     });
 }
 
-/// Brings a window to the front, and gives it the keyboard (EWMH).
+/// Whether a window has the keyboard. FLTK assumes so as soon as a widget takes focus.
+pub(crate) fn is_active(window: &Window) -> bool {
+    let focus = with_display(|display| Ok(display.get_input_focus()?.reply()?.focus));
+    focus.is_none_or(|focus| [window.os_id() as u32, InputFocus::POINTER_ROOT.into()].contains(&focus))
+}
+
+/// Brings a window to the front of the present workspace, and gives it the keyboard (EWMH).
 pub(crate) fn activate(window: &Window) {
     /// The source for which window managers do not prevent focus stealing.
     const BY_THE_USER: u32 = 2;
     let id = window.os_id() as u32;
     with_display(|display| {
-        let request = ClientMessageEvent::new(32, id, atom(display, "_NET_ACTIVE_WINDOW")?, [BY_THE_USER, 0, 0, 0, 0]);
-        let root = display.get_geometry(id)?.reply()?.root;
-        display
-            .send_event(false, root, EventMask::SUBSTRUCTURE_REDIRECT | EventMask::SUBSTRUCTURE_NOTIFY, request)?
-            .check()
+        let (root, mask) = (
+            display.get_geometry(id)?.reply()?.root,
+            EventMask::SUBSTRUCTURE_REDIRECT | EventMask::SUBSTRUCTURE_NOTIFY,
+        );
+        let request = |name, data: [u32; 5]| {
+            display.send_event(false, root, mask, ClientMessageEvent::new(32, id, atom(display, name)?, data))?.check()
+        };
+        let current = display
+            .get_property(false, root, atom(display, "_NET_CURRENT_DESKTOP")?, AtomEnum::CARDINAL, 0, 1)?
+            .reply()?;
+        current
+            .value32()
+            .into_iter()
+            .flatten()
+            .try_for_each(|workspace| request("_NET_WM_DESKTOP", [workspace, BY_THE_USER, 0, 0, 0]))?;
+        request("_NET_ACTIVE_WINDOW", [BY_THE_USER, 0, 0, 0, 0])
     });
 }
 

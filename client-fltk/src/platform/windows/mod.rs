@@ -3,6 +3,9 @@
 
 mod text;
 
+use std::cell::Cell;
+use std::ffi::{CStr, c_char};
+use std::num::NonZero;
 use std::path::PathBuf;
 use std::time::Duration;
 use std::{env, io, thread};
@@ -14,11 +17,15 @@ use fltk::enums::Shortcut;
 use fltk::prelude::*;
 use fltk::window::Window;
 use notify_rust::NotificationResponse;
+use raw_window_handle::{
+    DisplayHandle, HandleError, HasDisplayHandle, HasWindowHandle, Win32WindowHandle, WindowHandle,
+};
 use windows_registry::CURRENT_USER;
 use windows_sys::Win32::Graphics::Dwm::{DWMWA_USE_IMMERSIVE_DARK_MODE, DwmSetWindowAttribute};
-use windows_sys::Win32::System::Console::{ATTACH_PARENT_PROCESS, AttachConsole};
+use windows_sys::Win32::System::Console::{ATTACH_PARENT_PROCESS, AttachConsole, FreeConsole};
+use windows_sys::Win32::UI::Input::KeyboardAndMouse::{GetKeyState, VK_MENU};
 use windows_sys::Win32::UI::WindowsAndMessaging::{
-    ASFW_ANY, AllowSetForegroundWindow, FlashWindow, SetForegroundWindow,
+    ASFW_ANY, AllowSetForegroundWindow, FlashWindow, GetForegroundWindow, SetForegroundWindow,
 };
 
 pub(crate) use self::text::{draw_text, text_width};
@@ -41,6 +48,8 @@ pub(crate) fn init_process() {
 }
 
 pub(crate) fn init_desktop() {
+    // SAFETY: the call takes no pointer. Without it, closing the terminal would end this program.
+    unsafe { FreeConsole() };
     text::set_fonts();
     // A policy may forbid this. Links can still be pasted.
     _ = register();
@@ -65,6 +74,11 @@ pub(crate) fn request_attention(window: &Window, is_wanted: bool) {
     unsafe { FlashWindow(window.raw_handle(), is_wanted.into()) };
 }
 
+pub(crate) fn is_active(window: &Window) -> bool {
+    // SAFETY: the call takes no argument.
+    window.raw_handle() == unsafe { GetForegroundWindow() }
+}
+
 pub(crate) fn activate(window: &Window) {
     // SAFETY: Windows checks the handle.
     unsafe { SetForegroundWindow(window.raw_handle()) };
@@ -76,6 +90,26 @@ pub(crate) fn set_dark_frame(window: &Window, is_dark: bool) {
     unsafe {
         DwmSetWindowAttribute(window.raw_handle(), DWMWA_USE_IMMERSIVE_DARK_MODE as u32, (&raw const value).cast(), 4)
     };
+}
+
+/// AltGr is Ctrl with Alt, and FLTK leaves out Alt if the key types a character.
+pub(crate) fn is_alt_graph() -> bool {
+    // SAFETY: the call takes no pointer.
+    unsafe { GetKeyState(VK_MENU.into()) < 0 }
+}
+
+/// FLTK delivers an emoji as two keys, each with a surrogate in three bytes, which `event_text` would replace.
+pub(crate) fn typed_text() -> String {
+    unsafe extern "C" {
+        fn Fl_event_text() -> *const c_char;
+    }
+    thread_local!(static HIGH: Cell<u16> = const { Cell::new(0) });
+    // SAFETY: the text of an event is never null, and ends with a NUL.
+    let &[0xed, second @ 0xa0..=0xbf, third] = unsafe { CStr::from_ptr(Fl_event_text()) }.to_bytes() else {
+        return fltk::app::event_text();
+    };
+    let unit = 0xd000 | u16::from(second & 0x3f) << 6 | u16::from(third & 0x3f);
+    String::from_utf16(&[HIGH.replace(unit), unit]).unwrap_or_default()
 }
 
 /// Virtual-key codes are Latin in every layout.
@@ -99,13 +133,30 @@ pub(crate) fn watch_theme(report: impl Fn(Theme)) -> Option<()> {
     }
 }
 
-pub(crate) fn choose_files(title: &str, is_multiple: bool, _: usize) -> Option<Vec<PathBuf>> {
-    let dialog = rfd::FileDialog::new().set_title(title);
+/// The `HWND` above which a dialog stays.
+struct Owner(NonZero<isize>);
+
+impl HasWindowHandle for Owner {
+    fn window_handle(&self) -> Result<WindowHandle<'_>, HandleError> {
+        // SAFETY: Windows checks the handle.
+        Ok(unsafe { WindowHandle::borrow_raw(Win32WindowHandle::new(self.0).into()) })
+    }
+}
+
+impl HasDisplayHandle for Owner {
+    fn display_handle(&self) -> Result<DisplayHandle<'_>, HandleError> {
+        Ok(DisplayHandle::windows())
+    }
+}
+
+pub(crate) fn choose_files(title: &str, is_multiple: bool, parent: usize) -> Option<Vec<PathBuf>> {
+    let dialog = rfd::FileDialog::new().set_title(title).set_parent(&Owner(NonZero::new(parent as isize)?));
     Some(if is_multiple { dialog.pick_files().unwrap_or_default() } else { Vec::from_iter(dialog.pick_file()) })
 }
 
+/// Only paths with a drive. A web page can offer `\\host\share` as text, and looking there sends the user's NTLM hash.
 pub(crate) fn dropped_path(line: &str) -> PathBuf {
-    line.into()
+    if line.get(1..2) == Some(":") { line.into() } else { PathBuf::new() }
 }
 
 /// A toast, which Windows hides after some seconds.

@@ -9,10 +9,11 @@ use std::{env, fs};
 
 use client_core::emoji;
 use client_core::sanitize::{FSI, PDI, has_rtl, is_direction};
+use client_native::platform::is_wine;
+use fltk::draw;
 use fltk::enums::{ColorDepth, Font};
 use fltk::image::RgbImage;
 use fltk::prelude::*;
-use fltk::{app, draw};
 use swash::FontRef;
 use swash::scale::{Render, ScaleContext, Source, StrikeWith};
 use swash::shape::ShapeContext;
@@ -25,6 +26,8 @@ use windows_sys::Win32::Graphics::Gdi::{
     CreateCompatibleDC, CreateFontIndirectW, DEFAULT_CHARSET, DeleteDC, DeleteObject, GetTextExtentPoint32W, LOGFONTW,
     SelectObject,
 };
+
+use crate::platform::scale;
 
 /// Families of FLTK's first eight fonts: of each the plain, the bold, the italic and the bold italic.
 static FAMILIES: LazyLock<[&str; 2]> =
@@ -46,10 +49,6 @@ static EMOJI_FONT: LazyLock<Option<Vec<u8>>> = LazyLock::new(|| {
     })
     .ok()
 });
-
-fn is_wine() -> bool {
-    env::var_os("WINEHOMEDIR").is_some()
-}
 
 pub(super) fn set_fonts() {
     for index in 0..8 {
@@ -98,8 +97,7 @@ pub(crate) fn draw_text(text: &str, x: i32, baseline: i32) {
     if is_rtl {
         pieces.reverse();
     }
-    while !pieces.is_empty() {
-        let mut piece = pieces.remove(0);
+    for mut piece in pieces {
         match &mut piece {
             // Marks at both ends, because GDI's paragraphs are left-to-right.
             Piece::Text(text) if is_rtl => {
@@ -108,13 +106,8 @@ pub(crate) fn draw_text(text: &str, x: i32, baseline: i32) {
             Piece::Text(text) => draw::draw_text_n(text, x.round() as i32, baseline),
             Piece::Emoji(image) => image.draw(x.round() as i32, baseline - image.h() * 3 / 4, image.w(), image.h()),
         }
-        x += if pieces.is_empty() { 0.0 } else { piece.width() };
+        x += piece.width();
     }
-}
-
-/// Pixels of the window's screen for one of FLTK's.
-fn scale() -> f32 {
-    app::screen_scale(app::first_window().map_or(0, |window| window.screen_num()))
 }
 
 fn shaped_width(text: &str) -> f64 {

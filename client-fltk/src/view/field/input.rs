@@ -77,6 +77,7 @@ impl Field {
             ("Copy", 'c', InField::Copy),
             ("Paste", 'v', InField::Paste),
             ("Select all", 'a', InField::SelectAll),
+            ("Undo", 'z', InField::Undo),
         ];
         let items =
             actions.into_iter().skip(if self.selected().is_some() { 0 } else { 2 }).map(|(label, letter, action)| {
@@ -102,8 +103,9 @@ impl Field {
         if replaced > 0 {
             self.update(|buffer| buffer.select(buffer.caret.saturating_sub(replaced as usize)..buffer.caret));
         }
-        if replaced > 0 || app::event_length() > 0 {
-            self.insert(&app::event_text());
+        let text = crate::platform::typed_text();
+        if replaced > 0 || !text.is_empty() {
+            self.insert(&text);
         }
         true
     }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use client_core::layout::{TextLine, lay_out};
+use client_core::layout::{TextLine, lay_out, prefix};
 
 use crate::look::paint::{self, PLAIN, Rect, run_width};
 use crate::look::{Palette, sizes};
@@ -83,7 +83,8 @@ impl Lines {
     pub(super) fn locate(&self, at: usize) -> (usize, i32) {
         let at = self.to_shown(at);
         let index = self.lines.partition_point(|line| line.bytes.start <= at).saturating_sub(1);
-        let (line, upto) = (&self.lines[index], |from: usize| PLAIN.width(&self.shown[from.min(at)..at]));
+        let (line, upto) =
+            (&self.lines[index], |from: usize| PLAIN.width(&prefix(&self.shown[from..], at.saturating_sub(from))));
         let runs = line.runs.iter().filter(|run| (run.bytes.start..=run.bytes.end).contains(&at));
         let x = match runs.min_by_key(|run| run.bytes.start) {
             Some(run) if run.is_rtl => run.left + run.width - upto(run.bytes.start),

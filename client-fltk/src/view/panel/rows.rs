@@ -99,9 +99,16 @@ impl Rows {
     }
 }
 
+/// Width of the content, which is narrower for a confirmation.
+pub(super) fn column_width(rows: &[Row], space: i32) -> i32 {
+    let has = |is_kind: fn(&RowKind) -> bool| rows.iter().any(|row| is_kind(&row.kind));
+    let is_confirmation = has(|kind| *kind == RowKind::Cancel) && !has(|kind| matches!(kind, RowKind::Qr(_)));
+    space.min(if is_confirmation { sizes::COLUMN * 3 / 5 } else { sizes::COLUMN })
+}
+
 /// Puts rows below each other in a centred column, and consecutive emoji beside each other.
 fn places(rows: &[Row], space: i32) -> Vec<Rect> {
-    let width = space.min(sizes::COLUMN);
+    let width = column_width(rows, space);
     let column = Rect::new((space - width) / 2, 0, width, 0);
     let inner = column.inset(paint::MARGIN);
     let (mut last, mut was_cell, mut was_in_card) = (Rect::default(), false, false);

@@ -183,7 +183,7 @@ impl Row {
     pub(super) fn beside(&self, app: &App, x: i32, y: i32) -> Option<Msg> {
         let replies = messages::replies(app, self.id).map(|(label, msg)| (self.replies(&label), Some(msg)));
         let sender = [
-            Rect { y: self.bubble.y - NAME, h: NAME, ..self.bubble },
+            Rect { y: self.bubble.y - NAME, h: NAME, w: self.bubble.w.min(140), ..self.bubble },
             Rect::new(MARGIN, self.bubble.y, sizes::AVATAR, sizes::AVATAR),
         ];
         let sender = sender

@@ -90,6 +90,11 @@ fn windows_client_signs_up_chats_fails_over_and_keeps_its_outbox() {
     assert!(wine.prefix.path().join("file-NUL.png").exists());
     screenshot(&ann, "wine");
 
+    // AltGr with Q.
+    screen.set_layout("de");
+    ["108+24", "108+24", "Return"].into_iter().for_each(|key| ann.press(key));
+    bob_gets("@@");
+
     leader.kill();
     say(&ann, "after the failover");
     bob_gets("after the failover");
