@@ -93,7 +93,7 @@ fn settle() {
         }
         Ok(())
     });
-    expect_status(0);
+    expect_status();
 }
 
 fn require_copies(count: usize) {
@@ -105,12 +105,18 @@ fn require_copies(count: usize) {
     }
 }
 
-/// Waits until every server counts the stored files, of which so many are `unavailable`, and all others safe.
-fn expect_status(unavailable: u64) {
+fn is_lost(id: u64) -> bool {
+    !servers::all().iter().any(|server| disks::is_intact(server.machine, id))
+}
+
+/// Waits until every server counts the stored files: those without an intact copy as unavailable, and all others as safe.
+fn expect_status() {
     retry_until(sim_os::now() + STAGE_TIMEOUT, "the status counts what the disks have", || {
         servers::all().iter().try_for_each(|server| {
             let census: Census = serde_json::from_value(server.ask(json!({ "command": "status" }))?)?;
-            let expected = (watch::files().stored().len() as u64, unavailable, unavailable);
+            let stored = watch::files().stored();
+            let lost = stored.iter().filter(|&&id| is_lost(id)).count() as u64;
+            let expected = (stored.len() as u64, lost, lost);
             let found = (census.files, census.files_below_majority, census.files_unavailable);
             ensure!(found == expected, "{} has {census:?}", server.name);
             Ok(())
@@ -173,7 +179,11 @@ fn lose_all_copies(id: u64, rng: &mut Rng) {
     if rng.bool() {
         let _ = reader::download_at(pick(rng, &servers::all()).address(), id);
     }
-    expect_status(1);
+    expect_status();
+    // A range that was read before the damage, and was still on its way, can have repaired a copy.
+    if !is_lost(id) {
+        return;
+    }
     retry_until(sim_os::now() + STAGE_TIMEOUT, "an operator can give up a file", || {
         pick(rng, &servers::all()).ask(json!({ "command": "forget-files", "files": [id] }))?;
         ensure!(!watch::files().rows.contains_key(&id), "{id} still has a row");
