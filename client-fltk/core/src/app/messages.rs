@@ -8,7 +8,7 @@ use wire::v2::item::MENTION_ALL;
 use super::Chat;
 use super::chat::{Missing, RowContent, RowId};
 use super::panel::{Input, List, Screen};
-use super::{App, Cmd, Msg, Purpose, rooms, strings};
+use super::{App, Cmd, Confirmation, Msg, Purpose, rooms, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::format::{BlockKind, Formatted};
 use crate::model::{BLOCKED_MESSAGE, Message, Reaction, References, is_orphaned};
@@ -122,8 +122,11 @@ pub(super) fn quote_fetched(app: &mut App, conversation: u64, number: u64, outco
     };
 }
 
-/// Whether a row is outlined: the panel shows its reactions, or else the user has jumped to it.
+/// Whether a row is outlined: a prompt asks to delete it, the panel is about it, or else the user has jumped to it.
 pub fn is_marked(app: &App, row_id: RowId) -> bool {
+    if let Some(Confirmation::Delete(numbers)) = &app.prompt {
+        return row_id.number().is_some_and(|number| numbers.contains(&number));
+    }
     let marked = match app.panel.screen() {
         Some(&(Screen::Emoji(Some(number), _) | Screen::Forward(number) | Screen::Reactors(number, _))) => Some(number),
         _ => app.chat.as_ref().and_then(|chat| chat.target),

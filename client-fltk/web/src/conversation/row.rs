@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use client_core::app::chat::{RowContent, RowId};
 use client_core::app::timeline::{self, Heading};
-use client_core::app::{App, Avatar, Confirmation, blocks, files, messages};
+use client_core::app::{App, Avatar, blocks, files, messages};
 use client_core::format::{Block, BlockKind, Formatted, SpanKind, Style, link_target};
 use client_core::model::{Delivery, Reaction};
 use client_core::sanitize;
@@ -47,7 +47,7 @@ pub(super) struct Row {
     pub(super) is_continued: bool,
     /// `None` outside selection mode, and for a row that cannot be selected.
     is_selected: Option<bool>,
-    /// Whether a prompt asks to delete it, or see [`messages::is_marked`].
+    /// See [`messages::is_marked`].
     is_marked: bool,
     content: Content,
 }
@@ -153,8 +153,7 @@ pub(super) fn describe(app: &App, id: RowId) -> Option<Row> {
         unread_line: heading.has_unread_line.then(|| timeline::unread_line(app, chat)),
         is_continued: heading.is_continued,
         is_selected: id.number().filter(|_| chat.selecting).map(|number| chat.selected.contains(&number)),
-        is_marked: messages::is_marked(app, id)
-            || matches!((&app.prompt, id.number()), (Some(Confirmation::Delete(all)), Some(one)) if all.contains(&one)),
+        is_marked: messages::is_marked(app, id),
         content,
     })
 }
