@@ -151,10 +151,11 @@ impl Field {
                 }
             }
             InField::Paste => {
+                // The text first: on Windows, FLTK gives up if another thread has the clipboard open.
+                app::paste_text(&self.widget);
                 if self.kind == FieldKind::Message {
                     self.ui.files.offer_clipboard();
                 }
-                app::paste_text(&self.widget);
             }
             InField::Undo => self.edit(Buffer::undo),
             InField::Redo => self.edit(Buffer::redo),
