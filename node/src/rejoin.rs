@@ -93,7 +93,6 @@ pub async fn rejoin(
     }
     // Before it admits the new node, the cluster checks that other nodes and clients can connect.
     let Ok(bound) = listen::bind(config.listen) else { return Ok(None) };
-    let (Ok(udp), Ok(udp_again)) = (bound.udp.try_clone(), bound.udp.try_clone()) else { return Ok(None) };
     report(Progress::Lost { why: why.to_owned() });
     let staged = DataDir::open(&data.file(STAGED), entropy)?;
     let secret = match fs::read(staged.file(SHOWN)) {
@@ -114,16 +113,17 @@ pub async fn rejoin(
         peers: &peers,
         expect_cluster: Some(&old.cluster_id),
         code: &JoinCode { pin: data.pin()?, secret },
+        retries: true,
     };
     let rejecting = reject_clients(&bound.tcp);
-    let mut joined = join(&joiner, &staged, bound.address, udp, &report).await;
+    let mut joined = join(&joiner, &staged, bound.address, &bound.udp, &report).await;
     let mut former_pins = old.former_pins.clone();
     if matches!(joined, Err(BootstrapError::Join(JoinError::WrongCluster(_))))
         && let Some(pin) = rotated_pin(&data, &old, &peers).await?
     {
         former_pins.push(joiner.code.pin.to_string());
         let code = &JoinCode { pin, secret: joiner.code.secret.clone() };
-        joined = join(&JoiningNode { code, ..joiner }, &staged, bound.address, udp_again, &report).await;
+        joined = join(&JoiningNode { code, ..joiner }, &staged, bound.address, &bound.udp, &report).await;
     }
     rejecting.into_iter().for_each(|task| task.abort());
     if let Err(BootstrapError::Refused(_)) = &joined {

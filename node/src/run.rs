@@ -362,7 +362,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     let serial_links = serial::SerialLinks::bind(&config.serial)?;
     let report = |progress: Progress| say(config.log, &Notice::Progress(progress));
     let identity = tokio::select! {
-        begun = bootstrap_or_join(&config, &data, listen, probe_socket, report) => Arc::new(begun?),
+        begun = bootstrap_or_join(&config, &data, entropy, listen, &probe_socket, report) => Arc::new(begun?),
         signal = signals.stop() => {
             tracing::info!(signal, "stopped before it was a member");
             return Ok(Next::Exit);
@@ -411,6 +411,7 @@ async fn serve(
         trust_data: config.trust_data,
         listen,
         peers: config.peers.clone(),
+        secret_file: config.cluster_secret_file.clone(),
         disk_reserve: config.disk_reserve,
         quota: quota.clone(),
         settings: cluster_wide(&config),
@@ -515,7 +516,6 @@ async fn serve(
     let schedule = schedule.transpose().map_err(RunError::Thread)?;
     let running = RunningNode {
         clock,
-        entropy,
         consensus: consensus.clone(),
         queries,
         stats,

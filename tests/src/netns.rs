@@ -88,13 +88,13 @@ pub struct Machine {
 #[derive(Debug)]
 struct OwnFiles {
     namespace: Namespace,
-    _hosts: tempfile::NamedTempFile,
+    hosts: tempfile::NamedTempFile,
 }
 
 impl OwnFiles {
     fn new(hosts: tempfile::NamedTempFile) -> Self {
         let mount = format!("mount --bind {} /etc/hosts && echo up; exec cat", hosts.path().display());
-        OwnFiles { namespace: Namespace::held(&["--mount"], &mount, "mnt"), _hosts: hosts }
+        OwnFiles { namespace: Namespace::held(&["--mount"], &mount, "mnt"), hosts }
     }
 }
 
@@ -166,6 +166,15 @@ impl Machine {
         let mut hosts = tempfile::NamedTempFile::new().expect("a temporary directory");
         hosts.write_all(lines.as_bytes()).expect("a temporary file can be written");
         self.namespace_of_files = Some(Arc::new(OwnFiles::new(hosts)));
+    }
+
+    /// Adds lines to the machine's `/etc/hosts`, also for programs that run.
+    ///
+    /// # Panics
+    /// Before [`Machine::set_hosts`].
+    pub fn add_hosts(&self, lines: &str) {
+        let mut hosts = &self.namespace_of_files.as_ref().expect("the machine has its own file").hosts;
+        hosts.write_all(lines.as_bytes()).expect("a temporary file can be written");
     }
 
     /// Makes a command run on this machine: the child enters the machine's namespaces between fork and exec.

@@ -49,7 +49,7 @@ const OWNED: &[Owned] = &[
             "node/src/http",
             "node/src/web_identity",
             "node/src/config/web.rs",
-            "node/src/bootstrap.rs",
+            "node/src/bootstrap",
             "node/src/rejoin.rs",
             "node/src/backup",
             "client-fltk/native/src/net",

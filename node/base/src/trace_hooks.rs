@@ -10,6 +10,8 @@ use wire::replication::rpc::Vote;
 /// A step that a cluster invariant depends on.
 #[derive(Debug, Clone, Copy)]
 pub enum Step<'a> {
+    /// This process has stored the identity of a new cluster.
+    Bootstrapped,
     /// This process begins to take part, as the node with this id.
     Began(u64),
     /// This encoded entry is written to the log, but not yet fsynced.

@@ -450,7 +450,7 @@ pub struct RunArgs {
     /// Data directory [default: ./samira-data, or /var/lib/samira for samira-node]
     #[arg(long, env = "SAMIRA_DATA_DIR", value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
-    /// Servers of the cluster to join, with a join code; a server that has joined finds the others there if all have moved
+    /// Servers to join, with a join code or a cluster secret; a member finds the others there if all have moved
     #[arg(long, env = "SAMIRA_PEERS", value_name = "HOST:PORT", value_delimiter = ',', help_heading = "Cluster")]
     pub peers: Option<Vec<String>>,
     /// One-time code to join with, as another server printed it
@@ -460,6 +460,13 @@ pub struct RunArgs {
     /// File with that code, so that the command line does not show it; `-` reads it from standard input
     #[arg(long, env = "SAMIRA_JOIN_CODE_FILE", value_name = "FILE", help_heading = "Cluster")]
     pub join_code_file: Option<PathBuf>,
+    /// File with a secret that all servers share. A server without data then joins its --peers without a join code
+    #[arg(long, env = "SAMIRA_CLUSTER_SECRET_FILE", value_name = "FILE", help_heading = "Cluster")]
+    pub cluster_secret_file: Option<PathBuf>,
+    /// Number of --peers, including this server. They create a cluster once all of them run and none has data, even
+    /// with --bootstrap false
+    #[arg(long, env = "SAMIRA_BOOTSTRAP_EXPECT", value_name = "N", help_heading = "Cluster")]
+    pub bootstrap_expect: Option<usize>,
     /// Id of this server's cluster, as `node status` shows it. The server then refuses to bootstrap, join or open the
     /// data directory of any other
     #[arg(long, env = "SAMIRA_EXPECT_CLUSTER", value_name = "ID", help_heading = "Cluster")]

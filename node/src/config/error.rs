@@ -57,6 +57,25 @@ pub enum ConfigError {
         /// Value as given.
         value: String,
     },
+    /// The cluster secret is unreadable or weak.
+    #[error(transparent)]
+    ClusterSecret(io::Error),
+    /// `--bootstrap-expect` was given without a cluster secret.
+    #[error(
+        "--bootstrap-expect needs --cluster-secret-file; create it with `openssl rand -hex 32`, and copy it to every server"
+    )]
+    NoClusterSecret,
+    /// `--bootstrap-expect` is not the number of `--peers`, or less than 2.
+    #[error(
+        "--bootstrap-expect is {expected}, but --peers lists {listed}; list every server once, including this one. A single \
+         server needs neither flag"
+    )]
+    PeerCount {
+        /// Value as given.
+        expected: usize,
+        /// Number of different addresses.
+        listed: usize,
+    },
     /// The join code on the command line is wrong.
     #[error("--join-code: {0}")]
     Code(#[from] CodeError),

@@ -31,6 +31,8 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         data_dir,
         peers,
         join_code,
+        cluster_secret_file,
+        bootstrap_with_peers,
         expect_cluster,
         bootstrap,
         plaintext,
@@ -53,6 +55,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         log,
     } = config;
     let none = || "none".to_owned();
+    let bootstrap_expect = joined(bootstrap_with_peers.then_some(peers.len()));
     let peers = match (peers.is_empty(), expect_cluster) {
         (false, _) => peers.join(","),
         (true, None) if *bootstrap => "none: bootstraps a cluster, if the data directory is empty".to_owned(),
@@ -90,6 +93,8 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("data-dir", data_dir.display().to_string()),
         ("peers", peers),
         ("join-code", code),
+        ("cluster-secret-file", joined(cluster_secret_file.as_ref().map(|file| file.display()))),
+        ("bootstrap-expect", bootstrap_expect),
         ("expect-cluster", expect_cluster.clone().unwrap_or_else(|| "any".to_owned())),
         ("bootstrap", bootstrap.to_string()),
         ("plaintext", written(plaintext)),

@@ -1,5 +1,6 @@
 //! The validated configuration, merged from flags, environment, file and defaults.
 
+use std::collections::BTreeSet;
 use std::io::{self, BufRead as _, Read as _};
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
@@ -21,6 +22,7 @@ use crate::fairness::rate::{Rate, Rates};
 use crate::host::{host_of, is_host_port, is_link_local, valid_name};
 use crate::limits::MAX_CLIENTS_DEFAULT;
 use crate::os::service;
+use crate::trust::cluster_secret;
 use crate::trust::join_code::JoinCode;
 use crate::tunables::test_switch;
 
@@ -75,6 +77,10 @@ pub struct Config {
     pub peers: Vec<String>,
     /// Source of the code to join with.
     pub join_code: Option<CodeSource>,
+    /// File with the secret that the servers share.
+    pub cluster_secret_file: Option<PathBuf>,
+    /// Whether the `peers`, which include this server, bootstrap a cluster if all of them are empty.
+    pub bootstrap_with_peers: bool,
     /// Id of this server's cluster, 16 hexadecimal digits. The server bootstraps and joins no other.
     pub expect_cluster: Option<String>,
     /// Whether to bootstrap a new cluster in an empty data directory, if there are no peers.
@@ -269,6 +275,24 @@ impl Config {
         if join_code.is_some() && peers.is_empty() {
             return Err(ConfigError::CodeWithoutPeers);
         }
+        let cluster_secret_file = args.cluster_secret_file.or(file.cluster_secret_file);
+        let data_dir = data_dir(args.data_dir.or(file.data_dir));
+        // A member must restart even if the secret was deleted.
+        if let Some(path) =
+            cluster_secret_file.as_ref().filter(|path| path.exists() || !data_dir.join("node.json").exists())
+        {
+            cluster_secret::read(path).map_err(ConfigError::ClusterSecret)?;
+        }
+        let bootstrap_expect = args.bootstrap_expect.or(file.bootstrap_expect);
+        if let Some(expected) = bootstrap_expect {
+            let listed = BTreeSet::from_iter(&peers).len();
+            if listed != expected || listed < 2 {
+                return Err(ConfigError::PeerCount { expected, listed });
+            }
+            if cluster_secret_file.is_none() {
+                return Err(ConfigError::NoClusterSecret);
+            }
+        }
         let expect_cluster = args.expect_cluster.or(file.expect_cluster).map(cluster_id).transpose()?;
         let cluster_name = args.cluster_name.or(file.cluster_name).unwrap_or_else(|| "samira".to_owned());
         for (flag, value) in
@@ -306,9 +330,11 @@ impl Config {
             cluster_name,
             listen,
             advertise,
-            data_dir: data_dir(args.data_dir.or(file.data_dir)),
+            data_dir,
             peers,
             join_code,
+            cluster_secret_file,
+            bootstrap_with_peers: bootstrap_expect.is_some(),
             expect_cluster,
             bootstrap: args.bootstrap.or(file.bootstrap).unwrap_or(true),
             plaintext: args.plaintext.or(file.plaintext).unwrap_or(Plaintext::Loopback),

@@ -237,7 +237,8 @@ pub fn removed(removed: &MemberRemoved, same_server: &str) -> String {
         "If {name} runs, it deletes its copy of the CA key and ends. If it does not run, the key is still on its disk. The \
          messages up to now are there in both cases. Whoever gets that disk can read them, and with the key can pose as a server \
          to clients on your network.\n\
-         If somebody else may have that disk, or a copy of it, rotate the CA{where_to}. Clients and servers stay connected:\n  \
+         If somebody else may have that disk, or a copy of it, replace the --cluster-secret-file on every server that has \
+         one, and then rotate the CA{where_to}. Clients and servers stay connected:\n  \
          {NODE} ca rotate{same_server}\n\
          After that, follow the remaining steps under \"A stolen machine\" in \
          docs/operations/disaster-recovery.md, which include `{NODE} account revoke-all`."

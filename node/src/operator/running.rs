@@ -16,7 +16,7 @@ use chat_state::op::EncodedOp;
 use chat_state::state::Lookup as _;
 use node_base::program::NODE;
 use wire::limits::LINK_ADDRESSES_MAX;
-use wire::replication::command::{CaStage, Command, Outcome};
+use wire::replication::command::CaStage;
 use wire::replication::entry::Member;
 use wire::replication::op::Auth;
 
@@ -34,7 +34,7 @@ use crate::cluster::identity::{DataDir, Identity};
 use crate::config::args::LogFormat;
 use crate::config::listed::{self, changed};
 use crate::config::resolved::Config;
-use crate::env::{Clock, Entropy};
+use crate::env::Clock;
 use crate::files::census::{Census, NOT_COUNTED};
 use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX};
 use crate::listen;
@@ -52,7 +52,6 @@ use crate::telemetry;
 use crate::transport::Stats;
 use crate::trust::chains::Chains;
 use crate::trust::fingerprint::Pin;
-use crate::trust::join_code::JoinCode;
 use crate::web_identity::Web;
 
 /// Time after the start for links to all members, before a node prints how many servers the cluster can lose.
@@ -61,7 +60,6 @@ const STARTUP_LINKS_TIMEOUT: Duration = Duration::from_secs(1);
 /// A running node, as its operator sees it.
 pub struct RunningNode {
     pub(crate) clock: Clock,
-    pub(crate) entropy: Entropy,
     pub(crate) consensus: Arc<Consensus>,
     pub(crate) queries: Queries,
     pub(crate) stats: Stats,
@@ -291,22 +289,8 @@ impl RunningNode {
         if !(Duration::from_secs(1)..=JOIN_CODE_LIFETIME_MAX).contains(&valid) {
             return Err(format!("a join code can be valid from 1s to {}", Time(JOIN_CODE_LIFETIME_MAX)));
         }
-        let pin = self.pin()?;
-        let code = JoinCode::generate(pin, self.entropy).map_err(|error| error.to_string())?;
-        let lifetime = u64::try_from(valid.as_millis()).expect("hours fit");
-        // The barrier waits for the end of an election.
-        self.consensus.reads.barrier().await;
-        let now = self.consensus.clocks.now().await;
-        let now =
-            now.ok_or_else(|| format!("cannot create a join code: {}", self.consensus.leadership.missing()))?.latest_ms;
-        let add = Command::AddJoinCode { hash: JoinCode::hash(&code.secret), expires_ms: now.saturating_add(lifetime) };
-        match self.consensus.proposer.propose(&add).await {
-            Ok(Outcome::Done) => {
-                Ok(NewCode { code: code.to_string(), expires_in_s: valid.as_secs(), peers: self.consensus.address() })
-            }
-            Ok(other) => Err(format!("unexpected outcome {other:?}")),
-            Err(error) => Err(format!("cannot create a join code: {error}")),
-        }
+        let code = self.consensus.join_codes.issue(valid).await?;
+        Ok(NewCode { code, expires_in_s: valid.as_secs(), peers: self.consensus.address() })
     }
 
     fn members(&self) -> Members {

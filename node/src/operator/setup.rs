@@ -251,7 +251,7 @@ fn become_member(config: &Config, bound: Bound) -> Result<Identity, Failure> {
         }
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let joined = bootstrap_or_join(config, &data, bound.address, bound.udp, report);
+    let joined = bootstrap_or_join(config, &data, Entropy::system(), bound.address, &bound.udp, report);
     let error: Failure = match runtime.block_on(async { tokio::time::timeout(TIMEOUT, joined).await }) {
         Ok(Ok(identity)) => {
             chown_to_directory_owner(data.path())?;

@@ -12,6 +12,7 @@
 
 mod checks;
 mod copies;
+mod declarative;
 mod disks;
 mod failure;
 mod faults;

@@ -65,6 +65,9 @@ pub(crate) struct Cluster {
     /// Whether the workload sends attachments.
     #[serde(default)]
     pub(crate) files: bool,
+    /// Whether the servers have a cluster secret in place of join codes ([`crate::declarative`]).
+    #[serde(default)]
+    pub(crate) declarative: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -261,7 +264,16 @@ impl Cluster {
         // In the other half, a run has time for files. The scrub then reads all of them every second or two.
         let (files, scale) = (!rooms, small_tunables(rng, admin));
         let scale = if files { Tunables { scrub_interval_ms: 1500, scrub_slices: 1, ..scale } } else { scale };
-        Cluster { seed, nodes, cluster_version, scale, rooms, admin, files }
+        Cluster {
+            seed,
+            nodes,
+            cluster_version,
+            scale,
+            rooms,
+            admin,
+            files,
+            declarative: nodes > 1 && seed.is_multiple_of(3),
+        }
     }
 }
 

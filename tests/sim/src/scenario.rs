@@ -23,7 +23,7 @@ use crate::users::device::Device;
 use crate::users::workload::{self, PEOPLE};
 use crate::users::{admin, bot, files, legacy, lifecycle, rooms, test_client, webhooks};
 use crate::watch::{self, messages};
-use crate::{faults, persistent, recovery, rollback};
+use crate::{declarative, faults, persistent, recovery, rollback};
 
 /// Virtual time after which a run counts as stuck in a wait without a deadline.
 const RUN_TIME_MAX: Duration = Duration::from_secs(100);
@@ -99,6 +99,9 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
             recovery::misuse(kind, &devices, rng);
         } else {
             log_out_all(rng);
+            if cluster.declarative && rng.u8(..4) == 0 {
+                declarative::lose_all_but_one(rng);
+            }
         }
     }))
 }
@@ -123,8 +126,12 @@ fn form(cluster: Cluster) {
     if cluster.has_web_ca() {
         servers::WEB_NAME.get_or_init(|| "chat.test");
     }
-    for number in 1..=cluster.nodes {
-        Server::add(&format!("n{number}"), cluster.cluster_version);
+    let add_servers =
+        || (1..=cluster.nodes).for_each(|number| drop(Server::add(&format!("n{number}"), cluster.cluster_version)));
+    if cluster.declarative {
+        declarative::start(add_servers, &mut Rng::with_seed(cluster.seed));
+    } else {
+        add_servers();
     }
     retry_until(sim_os::now() + STAGE_TIMEOUT, "a cluster forms", servers::all_vote);
 }

@@ -6,9 +6,11 @@ use std::collections::BTreeMap;
 use std::mem::ManuallyDrop;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::thread::{self, sleep};
 use std::time::Duration;
+use std::{fs, io};
 
 use anyhow::{Context, Result, ensure};
 use node::backup::recover::recover;
@@ -30,6 +32,8 @@ use crate::watch;
 
 const PORT: u16 = 5555;
 const DATA_DIR: &str = "/data";
+const SECRET_FILE: &str = "/cluster-secret";
+const SECRET: &str = "5f1c0e9a7b3d48a2c6e1f0b9d7a35c84";
 
 /// How long an operator waits for one server before trying the next.
 const ADMIN_TIMEOUT: Duration = ms(1000);
@@ -45,6 +49,12 @@ static VERSIONS: Mutex<BTreeMap<Process, u16>> = Mutex::new(BTreeMap::new());
 
 /// `--web-name` of all servers, if they have a web CA.
 pub(crate) static WEB_NAME: OnceLock<&str> = OnceLock::new();
+
+/// Whether the servers have a cluster secret, and get no join codes.
+pub(crate) static HAVE_SECRET: AtomicBool = AtomicBool::new(false);
+
+/// Whether the list of the first servers is still incomplete, so that none may start.
+pub(crate) static IS_LISTING: AtomicBool = AtomicBool::new(false);
 
 pub(crate) struct Server {
     pub(crate) name: String,
@@ -230,12 +240,12 @@ impl Server {
 
     fn supervise(self: Arc<Self>) {
         loop {
-            if std::mem::take(&mut self.state().needs_code) {
+            if std::mem::take(&mut self.state().needs_code) && !HAVE_SECRET.load(Relaxed) {
                 let code =
                     self.ask_others(|other| other.administer(|directory| admin::join_code(directory, ADMIN_TIMEOUT)));
                 self.state().join_code = Some(code);
             }
-            while self.state().is_held_down {
+            while self.state().is_held_down || IS_LISTING.load(Relaxed) {
                 sleep(POLL_INTERVAL);
             }
             let down_for = self.state().down_until.saturating_sub(sim_os::now());
@@ -350,9 +360,22 @@ fn is_transient(refusal: &JoinRefusal) -> bool {
     matches!(refusal, Unreached { .. } | OneWay { .. } | CodeExpired | CodeUnknown)
 }
 
+/// Installs the secret on this machine, and lists all present servers, as a configuration manager would.
+fn install_secret(config: &mut Config) -> io::Result<()> {
+    if !fs::read(SECRET_FILE).is_ok_and(|found| found == SECRET.as_bytes()) {
+        fs::write(SECRET_FILE, SECRET)?;
+    }
+    config.peers = all().iter().map(|server| server.address().to_string()).collect();
+    (config.cluster_secret_file, config.bootstrap_with_peers) = (Some(SECRET_FILE.into()), true);
+    Ok(())
+}
+
 /// Runs a node as its `main` does.
 fn serve(arguments: RunArgs, signals: Signals) -> Result<(), RunError> {
-    let config = Config::resolve(arguments).expect("the arguments are valid");
+    let mut config = Config::resolve(arguments).expect("the arguments are valid");
+    while HAVE_SECRET.load(Relaxed) && install_secret(&mut config).is_err() {
+        sleep(RESTART_DELAY);
+    }
     // The process exits without joining its threads.
     let runtime = ManuallyDrop::new(node::run::runtime().expect("the simulated OS has descriptors"));
     runtime.block_on(async { tokio::spawn(run_until(config, signals)).await }).expect("a panic ends the run")

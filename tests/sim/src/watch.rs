@@ -45,6 +45,7 @@ struct Watch {
     /// Machines whose node has fenced itself because its data directory was rolled back.
     stale: BTreeSet<Machine>,
     has_ended: bool,
+    has_bootstrapped: bool,
 }
 
 struct Trigger {
@@ -100,6 +101,12 @@ pub(crate) fn changed(change: &Change<'_>) {
 
 pub(crate) fn step(step: Step<'_>) {
     let (mut watch, machine) = (lock(&WATCH), Machine::current());
+    if let Step::Bootstrapped = step {
+        if std::mem::replace(&mut watch.has_bootstrapped, true) {
+            fail("there is only one cluster: this server has created another");
+        }
+        return;
+    }
     if watch.has_ended {
         return;
     }
@@ -155,7 +162,7 @@ pub(crate) fn step(step: Step<'_>) {
         Step::SnapshotReceived => Moment::SnapshotReceived,
         Step::Installed(..) => return count("snapshots installed", 1),
         Step::FileHeld(_) => Moment::FileHeld,
-        Step::Voted(_) | Step::Led(_) | Step::Applied(..) | Step::FileRemoved(_) => return,
+        Step::Voted(_) | Step::Led(_) | Step::Applied(..) | Step::FileRemoved(_) | Step::Bootstrapped => return,
     };
     count(&format!("step {moment:?}"), 1);
     let mut triggers = watch.triggers.extract_if(.., |trigger| trigger.moment == moment);

@@ -251,6 +251,45 @@ fn interrupted_join_does_not_bootstrap() {
 }
 
 #[test]
+#[ignore = "namespaces"]
+fn same_settings_form_one_cluster_that_outlives_every_disk() {
+    let Some(lan) = Lan::for_test(3) else { return };
+    let mut cluster = Cluster::empty();
+    let hosts: Vec<_> = lan.machines.iter().enumerate().map(|(i, it)| format!("{} m{i}.test\n", it.ip())).collect();
+    let set_secret = |node: &Node, secret: &str| fs::write(node.dir.with_extension("secret"), secret).unwrap();
+    for (i, mut machine) in lan.machines.iter().cloned().enumerate() {
+        let mut node = cluster.new_node(&format!("m{i}"));
+        machine.set_hosts(&hosts[..2].concat());
+        (node.machine, node.name) = (Some(machine), String::new());
+        let line = "--peers m0.test:5555,m1.test:5555,m2.test:5555 --bootstrap-expect 3 --cluster-secret-file";
+        node.typed = Some(line.split(' ').map(String::from).collect());
+        node.args = vec![node.dir.with_extension("secret").display().to_string()];
+        set_secret(&node, &format!("5f1c0e9a7b3d48a2c6e1f0b9d7a35c84{}", i / 2));
+        cluster.nodes.push(node);
+    }
+    let starting: Vec<_> = cluster.nodes.iter().map(|node| node.spawn(None)).collect();
+    cluster.nodes[0].wait_printed("m2.test:5555: ");
+    cluster.nodes.iter().flat_map(|node| &node.machine).for_each(|machine| machine.add_hosts(&hosts[2]));
+    cluster.nodes[0].wait_printed("m2.test:5555: its cluster secret differs");
+    cluster.nodes.iter().for_each(|node| set_secret(node, "d7a35c845f1c0e9a7b3d48a2c6e1f0b9"));
+    cluster.nodes.iter().zip(&starting).for_each(|(node, ready)| drop(node.wait_ready(ready)));
+    cluster.wait_voters(3);
+    let connect = || lan.machines[0].run(|| Client::connect(([127, 0, 0, 1], 5555).into(), Codec::Json).unwrap());
+    connect().signup("ann").unwrap();
+    for node in &cluster.nodes {
+        let old = node.id();
+        node.kill();
+        fs::remove_dir_all(&node.dir).unwrap();
+        node.start(None);
+        wait_until("the old voter to be replaced", || cluster.nodes.iter().all(|node| !voters(node).contains(&old)));
+        cluster.wait_voters(3);
+        cluster.settle();
+    }
+    connect().login("ann").unwrap();
+    cluster.stop();
+}
+
+#[test]
 fn member_rejects_a_join_code_of_another_cluster() {
     let cluster = Cluster::start(1);
     let other = Cluster::start(1);

@@ -21,6 +21,9 @@ const ELSEWHERE: &[&str] = &[
     // The first runs on a pre-release build. `storage/pre_release.rs` restores such a backup.
     "node backup samira.backup --with-ca",
     "node restore samira.backup",
+    // These need three machines, which `cluster/joining.rs` has.
+    "(umask 077; openssl ",
+    "node --data-dir samira-data --peers a.lab",
 ];
 
 /// All pages of the manual, concatenated, and the commands that have been run.

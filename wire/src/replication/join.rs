@@ -128,3 +128,47 @@ pub enum JoinRefusal {
         reason: String,
     },
 }
+
+/// Request of a node without data to a server that has the same cluster secret (ADR 63).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DiscoveryRequest {
+    /// HMAC-SHA-256, under the secret, of keying material exported from this connection.
+    pub proof: [u8; 32],
+    /// Whether a member is to issue a join code.
+    pub wants_code: bool,
+}
+
+/// Answer to a [`DiscoveryRequest`].
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum DiscoveryReply {
+    /// The server has no usable secret.
+    NoSecret,
+    /// The proof of the request is wrong.
+    WrongSecret,
+    /// The proof of the request is right.
+    Accepted {
+        /// As [`DiscoveryRequest::proof`], with another label.
+        proof: [u8; 32],
+        /// State of the server.
+        state: PeerState,
+    },
+}
+
+/// What a server tells those that have its cluster secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PeerState {
+    /// It has no data, and no join request under way.
+    Empty {
+        /// Random id of its process.
+        instance: u64,
+        /// Its sorted `--peers` if it has `--bootstrap-expect`, else none.
+        expected: Vec<String>,
+    },
+    /// It is a member of a cluster.
+    Member {
+        /// Id of that cluster.
+        cluster_id: String,
+    },
+    /// A member was asked for a join code: its text, which is never logged, or the reason why there is none.
+    Code(Result<String, String>),
+}

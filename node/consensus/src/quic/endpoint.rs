@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::future::Future;
 use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
+use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
@@ -23,13 +24,14 @@ use sha2::{Digest, Sha256};
 use tokio::sync::{Semaphore, watch};
 use wire::limits::{JOIN_FRAME_BYTES_MAX, PEER_FRAME_BYTES_MAX};
 use wire::replication::decode;
-use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers};
+use wire::replication::join::{CaCertificates, JoinReply, JoinRequest, KnownPeers, PeerState};
 use wire::replication::rpc::{CrossSignatures, Heartbeat, Hello, KnownAddress, PeerReply};
 
 use super::address_book::Arrivals;
 use super::connection::{STARTING, certificate_of, client_config, close, transport};
 use super::dial;
 use super::dialler::Dialler;
+use super::discovery;
 use super::fork_probe::{self, ForkProbe, Received};
 use super::frame::{encode_frame, expect_message, read_frame, read_message, write_frame};
 use super::handshakes::{HandshakeSlot, unless_displaced};
@@ -38,7 +40,7 @@ use super::peer::{self, Lane, Peer};
 use crate::trust::certificate;
 use crate::trust::chains::{Chains, Credentials, TlsError};
 use crate::trust::setup;
-use crate::trust::setup::{ALPN_FORK, ALPN_JOIN, ALPN_PEER};
+use crate::trust::setup::{ALPN_DISCOVERY, ALPN_FORK, ALPN_JOIN, ALPN_PEER};
 
 /// How long a stopping server keeps retransmitting the close of its links. QUIC would take up to nine round trips, and
 /// a process stall counts as a round trip.
@@ -107,6 +109,12 @@ pub trait Handler: Send + Sync + 'static {
 
     /// Answers a probe for a fork; `None` while this node has no leader.
     fn fork_probe(&self, received: Received) -> Option<ForkProbe>;
+
+    /// The file with the cluster secret, if there is one.
+    fn secret_file(&self) -> Option<&Path>;
+
+    /// Issues a join code to a node that has proven that secret, or explains why it cannot.
+    fn join_code(&self, to: SocketAddr) -> impl Future<Output = Result<String, String>> + Send;
 
     /// Answers a joining node that asks to be admitted.
     fn join(&self, from: SocketAddr, request: JoinRequest) -> impl Future<Output = JoinReply> + Send;
@@ -400,6 +408,18 @@ async fn serve<H: Handler>(
         // request.
         let visit = serve_joiner(&connection, join_permits, &*handler);
         return tokio::time::timeout(JOIN_TIMEOUT, visit).await?;
+    }
+    if protocol == ALPN_DISCOVERY {
+        let code = handler.join_code(unmapped(connection.remote_address()));
+        let state = |wants_code| async move {
+            if wants_code {
+                PeerState::Code(code.await)
+            } else {
+                PeerState::Member { cluster_id: us.cluster_id.clone() }
+            }
+        };
+        return tokio::time::timeout(JOIN_TIMEOUT, discovery::answer(&connection, handler.secret_file(), state))
+            .await?;
     }
     if protocol == ALPN_FORK {
         let answer = fork_probe::answer(us, &connection, |received| handler.fork_probe(received));

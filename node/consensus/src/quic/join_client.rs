@@ -24,11 +24,11 @@ use crate::trust::setup;
 /// Handshake timeout of a joining node: four times [`ROUND_TRIP_MAX`]. QUIC's own timeout grows with every late answer.
 const JOIN_DIAL_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// A connection to a member of the cluster with the pinned CA, from a node without a certificate.
+/// A connection from a node without a certificate.
 #[derive(Debug)]
 pub(super) struct Reached {
     endpoint: quinn::Endpoint,
-    connection: Connection,
+    pub(super) connection: Connection,
     /// Address of this machine from which the connection leaves.
     local: IpAddr,
 }
@@ -38,22 +38,27 @@ pub(super) struct Reached {
 /// # Errors
 /// The node cannot be reached, or its CA is not the pinned one.
 pub(super) async fn reach(address: &str, pin: Pin) -> Result<Reached, JoinError> {
-    connect(address, pin, client_config(setup::join_client(pin)?)).await
+    connect(address, certificate::pinned_name(pin, "join"), client_config(setup::join_client(pin)?)).await
 }
 
 /// Pin of the CA of the node at `address`, if it proves one of these `keys`. It presents `preferred` while that is active.
 pub async fn ca_of_member(address: &str, preferred: Pin, keys: &[Fingerprint]) -> Option<Pin> {
-    let reached = connect(address, preferred, client_config(setup::unverified_join_client().ok()?)).await.ok()?;
+    let client = client_config(setup::unverified_join_client(setup::ALPN_JOIN).ok()?);
+    let reached = connect(address, certificate::pinned_name(preferred, "join"), client).await.ok()?;
     let chain = reached.connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
     let [own, ca] = &chain[..] else { return None };
     keys.contains(&Fingerprint::of_certificate(own)?).then(|| Pin::of_certificate(ca))?
 }
 
-async fn connect(address: &str, pin: Pin, client: quinn::ClientConfig) -> Result<Reached, JoinError> {
+pub(super) async fn connect(
+    address: &str,
+    server_name: String,
+    client: quinn::ClientConfig,
+) -> Result<Reached, JoinError> {
     // A name may lead to several servers. One of another cluster ends its own attempt and no other.
     let wrong = Arc::new(Mutex::new(None));
     let seen = wrong.clone();
-    let attempt = move |remote| reach_at(client.clone(), remote, pin, seen.clone());
+    let attempt = move |remote| reach_at(client.clone(), remote, server_name.clone(), seen.clone());
     match dial::first(&[address.to_owned()], attempt).await {
         Ok((reached, _)) => Ok(reached),
         Err(error) => {
@@ -129,7 +134,7 @@ pub async fn ask_to_join(
 async fn reach_at(
     client: quinn::ClientConfig,
     remote: SocketAddr,
-    pin: Pin,
+    server_name: String,
     wrong: Arc<Mutex<Option<String>>>,
 ) -> io::Result<Reached> {
     // The local address of a connected socket is the one from which packets leave for `remote`.
@@ -138,8 +143,7 @@ async fn reach_at(
     probe.connect(remote).map_err(unsent)?;
     let local = probe.local_addr()?.ip();
     let endpoint = quinn::Endpoint::client(any)?;
-    let connecting =
-        endpoint.connect_with(client, remote, &certificate::pinned_name(pin, "join")).map_err(explain_connect_error)?;
+    let connecting = endpoint.connect_with(client, remote, &server_name).map_err(explain_connect_error)?;
     match tokio::time::timeout(JOIN_DIAL_TIMEOUT, connecting).await.unwrap_or(Err(ConnectionError::TimedOut)) {
         Ok(connection) => Ok(Reached { endpoint, connection, local }),
         Err(error) => {

@@ -13,16 +13,19 @@
 //! * [`link_stats`], [`congestion`]: link statistics and congestion control.
 //! * [`incarnations`]: the incarnation at the other end of each link, and clone detection.
 //! * [`join_client`], [`probe`]: the join request, and the reachability check before the join code is consumed.
+//! * [`discovery`]: asks the servers with the same cluster secret for their state, and for a join code.
+//! * [`responder`]: the endpoint of a node that is not a member yet.
 //! * [`fork_probe`]: finds servers of this cluster that serve a different history.
 //! * [`frame`]: length-prefixed frames.
 //!
-//! Requests are opaque here, except for hello, join, heartbeat and the fork probe.
+//! Requests are opaque here, except for hello, join, discovery, heartbeat and the fork probe.
 
 mod address_book;
 mod congestion;
 mod connection;
 pub mod dial;
 mod dialler;
+pub mod discovery;
 pub mod endpoint;
 pub mod fork_probe;
 pub mod frame;
@@ -32,3 +35,4 @@ pub mod join_client;
 pub mod link_stats;
 pub mod peer;
 pub mod probe;
+pub mod responder;

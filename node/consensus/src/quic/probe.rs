@@ -1,30 +1,26 @@
 //! Reachability check for a joining node, before its join code is consumed.
 //!
 //! A joining node can reach the cluster, but a firewall, a router or a wrong `--advertise` may block the other
-//! direction. So the leader dials the advertised address. The joining node answers there ([`ProbeResponder`]), on the
+//! direction. So the leader dials the advertised address. The joining node answers there ([`respond`]), on the
 //! port that it will serve, and proves the key of its certificate request.
 //!
 //! The joining node also dials the leader's listed address, which may differ from the one that it first used.
 
 use std::io;
 use std::net::UdpSocket;
-use std::sync::Arc;
 
-use node_base::limits::{JOIN_CONNECTIONS_MAX, PROBE_BACK_TIMEOUT, PROBE_TIMEOUT};
-use node_base::task;
-use quinn::{Connection, EndpointConfig, VarInt};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use node_base::limits::{PROBE_BACK_TIMEOUT, PROBE_TIMEOUT};
+use quinn::{Connection, VarInt};
 use tokio::net::TcpStream;
-use tokio::task::AbortHandle;
 use tokio::time::timeout;
 use wire::limits::JOIN_FRAME_BYTES_MAX;
 use wire::replication::join::{Probe, ProbeReply};
 
-use super::connection::transport;
 use super::dial;
-use super::endpoint::{EndpointError, Peers};
+use super::endpoint::Peers;
 use super::frame::{encode_frame, expect_message, write_frame};
 use super::join_client::reach;
+use super::responder::{Responder, SelfSigned};
 use crate::trust::fingerprint::Pin;
 use crate::trust::setup;
 
@@ -79,55 +75,15 @@ async fn accepts_tcp(address: &str) -> io::Result<()> {
     dial::first(&[address.to_owned()], TcpStream::connect).await.map(drop)
 }
 
-/// A joining node that answers probes on the port that it will serve.
-#[derive(Debug)]
-pub struct ProbeResponder {
-    endpoint: quinn::Endpoint,
-    task: AbortHandle,
+/// Answers probes for a joining node, which dials only servers certified by the CA with `ca_pin`.
+///
+/// # Errors
+/// The socket or the key does not work.
+pub fn respond(socket: &UdpSocket, credentials: SelfSigned, ca_pin: Pin) -> io::Result<Responder> {
+    Responder::start(socket, credentials, setup::ALPN_PROBE, move |connection| answer(connection, ca_pin))
 }
 
-impl ProbeResponder {
-    /// Starts answering. The joining node dials only servers certified by the CA with `ca_pin`.
-    ///
-    /// # Errors
-    /// The socket or the key does not work.
-    pub fn start(
-        socket: UdpSocket,
-        certificate: CertificateDer<'static>,
-        key: PrivateKeyDer<'static>,
-        ca_pin: Pin,
-    ) -> Result<Self, EndpointError> {
-        let mut server = quinn::ServerConfig::with_crypto(Arc::new(setup::probe_server(certificate, key)?));
-        let mut transport = transport();
-        transport.max_concurrent_bidi_streams(VarInt::from_u32(1));
-        server.transport_config(Arc::new(transport)).max_incoming(JOIN_CONNECTIONS_MAX);
-        socket.set_nonblocking(true)?;
-        let runtime = Arc::new(quinn::TokioRuntime);
-        let endpoint = quinn::Endpoint::new(EndpointConfig::default(), Some(server), socket, runtime)?;
-        let task = task::spawn(answer_all(endpoint.clone(), ca_pin)).abort_handle();
-        Ok(ProbeResponder { endpoint, task })
-    }
-
-    /// Stops answering, so that the port can be served.
-    pub async fn stop(self) {
-        self.endpoint.close(VarInt::from_u32(0), b"joined");
-        self.task.abort();
-        // Connections that have not ended by then end with the endpoint.
-        let _ = timeout(PROBE_BACK_TIMEOUT, self.endpoint.wait_idle()).await;
-    }
-}
-
-async fn answer_all(endpoint: quinn::Endpoint, ca_pin: Pin) {
-    // One connection at a time is enough, because only the leader asks a joining node.
-    while let Some(incoming) = endpoint.accept().await {
-        if let Err(error) = timeout(2 * PROBE_TIMEOUT, answer(incoming, ca_pin)).await.unwrap_or(Ok(())) {
-            tracing::debug!(%error, "a probe was not answered");
-        }
-    }
-}
-
-async fn answer(incoming: quinn::Incoming, ca_pin: Pin) -> io::Result<()> {
-    let connection = incoming.await?;
+async fn answer(connection: Connection, ca_pin: Pin) -> io::Result<()> {
     let (mut send, mut recv) = connection.accept_bi().await?;
     let probe: Probe = expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
     let failed = match timeout(PROBE_BACK_TIMEOUT, reach(&probe.leader, ca_pin)).await {

@@ -39,6 +39,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, UdpSocket};
 use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
@@ -92,6 +93,7 @@ use tokio::sync::{mpsc, watch};
 use wire::replication::entry::Member;
 use wire::replication::rpc::NodeSettings;
 
+use self::membership::join_codes::JoinCodes;
 use self::server::{AnswerParts, PeerServer};
 use crate::cluster::identity::{DataDir, Identity, IdentityError};
 use crate::files::{self, Files};
@@ -168,6 +170,8 @@ pub struct Parts {
     pub listen: SocketAddr,
     /// Addresses from `--peers`, at which any member may answer.
     pub peers: Vec<String>,
+    /// File with the secret for which other servers get a join code.
+    pub secret_file: Option<PathBuf>,
     /// Bytes of the disk that the operator wants to stay free; `None` for the default.
     pub disk_reserve: Option<u64>,
     /// Records the accounts that have stored as much text as one account may.
@@ -206,6 +210,8 @@ pub struct Consensus {
     pub removed_texts: Arc<AtomicU64>,
     /// The bytes of attachments.
     pub files: Arc<Files>,
+    /// Issuer of join codes.
+    pub join_codes: JoinCodes,
     raft: Raft,
     log: RaftLog,
     peers: Arc<Peers>,
@@ -414,7 +420,7 @@ impl Consensus {
             time: time.clone(),
         };
 
-        let server = Arc::new(PeerServer::default());
+        let server = Arc::new(PeerServer::new(parts.secret_file));
         let registry = Arc::new(rollback_guard.clone());
         let peers = endpoint::start(
             clock,
@@ -474,6 +480,14 @@ impl Consensus {
             clocks: clocks.clone(),
             roster: roster.clone(),
         };
+        let join_codes = JoinCodes {
+            chains: parts.chains.clone(),
+            entropy: parts.entropy,
+            reads: reads.clone(),
+            clocks: clocks.clone(),
+            leadership: leadership.clone(),
+            proposer: proposer.clone(),
+        };
         let rotator = Rotator {
             leadership: leadership.clone(),
             proposer: proposer.clone(),
@@ -506,6 +520,7 @@ impl Consensus {
             leadership: leadership.clone(),
             sequencer,
             admission,
+            join_codes: join_codes.clone(),
             remover: remover.clone(),
             forks: forks.clone(),
             candidate,
@@ -537,6 +552,7 @@ impl Consensus {
             queries,
             removed_texts,
             files,
+            join_codes,
             raft,
             log,
             peers,

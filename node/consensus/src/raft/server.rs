@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use node_base::host::is_host_port;
-use node_base::limits::{CALL_TIMEOUT, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
+use node_base::limits::{CALL_TIMEOUT, JOIN_CODE_LIFETIME, JOIN_TIMEOUT, LEADER_RETRY_INTERVAL};
 use node_base::trace_hooks::{self, Step};
 use rustls::pki_types::CertificateDer;
 use tokio::sync::mpsc;
@@ -26,6 +27,7 @@ use super::io::authorization::authorize;
 use super::io::sequencer::{Sequencer, SequencerError};
 use super::io::{gossip, read};
 use super::membership::changes::{self, MemberAdmission};
+use super::membership::join_codes::JoinCodes;
 use super::membership::key_distribution;
 use super::membership::removal::{Removal, Remover};
 use super::monitor::disk_space::Space;
@@ -52,6 +54,7 @@ pub(super) struct AnswerParts {
     pub(super) alerts: Alerts,
     pub(super) sequencer: Sequencer,
     pub(super) admission: MemberAdmission,
+    pub(super) join_codes: JoinCodes,
     pub(super) remover: Remover,
     pub(super) forks: ForkDetector,
     pub(super) candidate: Candidate,
@@ -63,14 +66,18 @@ pub(super) struct AnswerParts {
 }
 
 /// Answers other nodes. The endpoint needs it before openraft exists, so its parts are set later.
-#[derive(Default)]
 pub(super) struct PeerServer {
+    secret_file: Option<PathBuf>,
     parts: OnceLock<AnswerParts>,
     /// Time of the last log line about a node that was rejected.
     logged: Mutex<Option<Instant>>,
 }
 
 impl PeerServer {
+    pub(super) fn new(secret_file: Option<PathBuf>) -> Self {
+        PeerServer { secret_file, parts: OnceLock::new(), logged: Mutex::default() }
+    }
+
     pub(super) fn fill(&self, parts: AnswerParts) {
         assert!(self.parts.set(parts).is_ok(), "filled in once, at start");
     }
@@ -177,6 +184,16 @@ impl Handler for PeerServer {
 
     fn fork_probe(&self, received: Received) -> Option<ForkProbe> {
         self.parts.get()?.forks.answer(received)
+    }
+
+    fn secret_file(&self) -> Option<&Path> {
+        self.secret_file.as_deref()
+    }
+
+    async fn join_code(&self, to: SocketAddr) -> Result<String, String> {
+        let code = self.parts.get().ok_or("the server is starting")?.join_codes.issue(JOIN_CODE_LIFETIME).await?;
+        tracing::info!(to = %to.ip(), "issued a join code to a server with the cluster secret");
+        Ok(code)
     }
 
     async fn join(&self, from: SocketAddr, mut request: JoinRequest) -> JoinReply {

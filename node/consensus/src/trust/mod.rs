@@ -19,6 +19,7 @@
 pub mod ca;
 pub mod certificate;
 pub mod chains;
+pub mod cluster_secret;
 pub mod cross_signature;
 pub mod fingerprint;
 pub mod join_code;

@@ -20,6 +20,8 @@ pub const ALPN_PEER: &[u8] = b"samira-peer/4";
 pub const ALPN_JOIN: &[u8] = b"samira-join/5";
 /// ALPN of the leader's reachability check of a joining node; see [`crate::quic::probe`].
 pub const ALPN_PROBE: &[u8] = b"samira-probe/1";
+/// ALPN of a request with the cluster secret; see [`crate::quic::discovery`].
+pub const ALPN_DISCOVERY: &[u8] = b"samira-discovery/1";
 /// ALPN of the probe for a fork; see [`crate::quic::fork_probe`].
 pub const ALPN_FORK: &[u8] = b"samira-fork/1";
 /// ALPN of clients that speak the v2 dialect, over TCP.
@@ -52,7 +54,7 @@ pub fn server(chains: Arc<Chains>) -> Result<QuicServerConfig, TlsError> {
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(Arc::new(Expected::Anybody))
         .with_cert_resolver(chains);
-    config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_JOIN.to_vec(), ALPN_FORK.to_vec()];
+    config.alpn_protocols = vec![ALPN_PEER.to_vec(), ALPN_JOIN.to_vec(), ALPN_DISCOVERY.to_vec(), ALPN_FORK.to_vec()];
     Ok(config.try_into()?)
 }
 
@@ -116,12 +118,12 @@ pub fn join_client(pin: Pin) -> Result<QuicClientConfig, TlsError> {
     pinned_client(Expected::IssuedBy(pin), &[ALPN_JOIN])
 }
 
-/// Settings as [`join_client`], for a caller that checks the member's key after the handshake.
+/// Settings as [`join_client`], for a caller that authenticates the server after the handshake.
 ///
 /// # Errors
 /// The cryptography of this build cannot do QUIC.
-pub fn unverified_join_client() -> Result<QuicClientConfig, TlsError> {
-    pinned_client(Expected::Anybody, &[ALPN_JOIN])
+pub fn unverified_join_client(protocol: &[u8]) -> Result<QuicClientConfig, TlsError> {
+    pinned_client(Expected::Anybody, &[protocol])
 }
 
 /// Settings to dial a joining node, which must prove the key of its certificate request.
@@ -156,11 +158,12 @@ fn client(expected: Expected, protocols: &[&[u8]]) -> Result<rustls::ClientConfi
     Ok(config)
 }
 
-/// Settings of a joining node that answers probes, under a certificate that it has signed itself.
+/// Settings of a joining node that answers `protocol`, under a certificate that it has signed itself.
 ///
 /// # Errors
 /// The key or the certificate does not work.
-pub fn probe_server(
+pub fn joiner_server(
+    protocol: &[u8],
     certificate: CertificateDer<'static>,
     key: PrivateKeyDer<'static>,
 ) -> Result<QuicServerConfig, TlsError> {
@@ -168,6 +171,6 @@ pub fn probe_server(
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_no_client_auth()
         .with_single_cert(vec![certificate], key)?;
-    config.alpn_protocols = vec![ALPN_PROBE.to_vec()];
+    config.alpn_protocols = vec![protocol.to_vec()];
     Ok(config.try_into()?)
 }

@@ -76,7 +76,11 @@ impl Consensus {
                 log.last_applied = id.map(|id| id.index);
                 return id.map_or(Ok(()), |id| self.compare(id, hash));
             }
-            Step::SnapshotSent | Step::SnapshotReceived | Step::FileHeld(_) | Step::FileRemoved(_) => {}
+            Step::SnapshotSent
+            | Step::SnapshotReceived
+            | Step::FileHeld(_)
+            | Step::FileRemoved(_)
+            | Step::Bootstrapped => {}
         }
         Ok(())
     }

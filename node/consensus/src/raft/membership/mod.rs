@@ -4,6 +4,7 @@ pub(super) mod addresses;
 pub(super) mod admission;
 pub mod ca_rotation;
 pub(super) mod changes;
+pub mod join_codes;
 pub(super) mod key_distribution;
 pub mod keys;
 pub mod removal;

@@ -1,10 +1,14 @@
 //! Startup as a member: bootstrap a new cluster, join an existing one, or restart.
 
+mod declarative;
+
+use std::fmt::Display;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use node_base::program::NODE;
+use node_base::trace_hooks::{self, Step};
 use rustls::pki_types::CertificateDer;
 use wire::replication::entry::Member;
 use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
@@ -14,10 +18,10 @@ use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use crate::cluster::takes_place_of;
 use crate::config::error::ConfigError;
 use crate::config::resolved::{CodeSource, Config};
+use crate::env::Entropy;
 use crate::limits::LOSSES_MAX;
-use crate::quic::endpoint::EndpointError;
 use crate::quic::join_client::{JoinError, ask_to_join};
-use crate::quic::probe::ProbeResponder;
+use crate::quic::probe;
 use crate::trust::WRONG_SERVER;
 use crate::trust::fingerprint::{Fingerprint, Pin};
 use crate::trust::join_code::JoinCode;
@@ -34,7 +38,8 @@ pub enum BootstrapError {
     /// `--peers` was given without a join code, and the data directory holds no member.
     #[error(
         "this server is not a member of a cluster yet, and --peers needs a --join-code for that: run `{NODE} join-code` \
-         on a server of the cluster, or take the code it printed when it started"
+         on a server of the cluster. Or give all servers the same --cluster-secret-file, and to create a new cluster also \
+         --bootstrap-expect"
     )]
     NoCode,
     /// The join code cannot be read.
@@ -42,7 +47,7 @@ pub enum BootstrapError {
     Code(#[from] ConfigError),
     /// The joining node cannot answer the cluster's probe on its own port.
     #[error("cannot answer the cluster: {0}")]
-    ProbeResponder(#[from] EndpointError),
+    ProbeResponder(#[from] std::io::Error),
     /// The directory holds no member, and `--expect-cluster` names a cluster.
     #[error(
         "{directory} holds no server, and --expect-cluster says that it belongs to cluster {expected}: no cluster was created. \
@@ -226,8 +231,9 @@ pub enum Progress {
 pub async fn bootstrap_or_join(
     config: &Config,
     data: &DataDir,
+    entropy: Entropy,
     listen: SocketAddr,
-    socket: UdpSocket,
+    socket: &UdpSocket,
     report: impl Fn(Progress),
 ) -> Result<Identity, BootstrapError> {
     let expected = config.expect_cluster.as_ref();
@@ -273,11 +279,10 @@ pub async fn bootstrap_or_join(
         if !config.bootstrap {
             return Err(BootstrapError::BootstrapOff { directory: data.path().to_owned() });
         }
-        let identity = bootstrap(config, data, listen)?;
-        let (cluster_id, directory) = (identity.cluster_id.clone(), data.path().to_owned());
-        tracing::info!(cluster_id, directory = %directory.display(), "bootstrapped a new cluster");
-        report(Progress::Bootstrapped { cluster_id, directory });
-        return Ok(identity);
+        return bootstrap(config, data, listen).inspect(|identity| report(bootstrapped(identity, data)));
+    }
+    if let (Some(secret_file), None) = (&config.cluster_secret_file, &config.join_code) {
+        return declarative::EmptyNode { config, secret_file, data, listen, socket }.start(entropy, report).await;
     }
     let source = config.join_code.clone().ok_or(BootstrapError::NoCode)?;
     // Reads on another thread: somebody may still have to type the code, and signals have to be handled meanwhile.
@@ -288,9 +293,18 @@ pub async fn bootstrap_or_join(
         advertise: config.advertise.as_ref(),
         peers: &config.peers,
         expect_cluster: expected.map(String::as_str),
+        retries: true,
         code: &read.await.expect("reading does not panic")?,
     };
     join(&joiner, data, listen, socket, &report).await
+}
+
+/// Logs a new cluster, and returns the notice for the operator.
+fn bootstrapped(identity: &Identity, data: &DataDir) -> Progress {
+    let (cluster_id, directory) = (identity.cluster_id.clone(), data.path().to_owned());
+    tracing::info!(cluster_id, directory = %directory.display(), "bootstrapped a new cluster");
+    trace_hooks::emit(Step::Bootstrapped);
+    Progress::Bootstrapped { cluster_id, directory }
 }
 
 /// Bootstraps a new cluster in a data directory that holds no server.
@@ -320,6 +334,8 @@ pub(super) struct JoiningNode<'a> {
     pub(super) peers: &'a [String],
     pub(super) expect_cluster: Option<&'a str>,
     pub(super) code: &'a JoinCode,
+    /// Whether to keep asking while no peer decides. Otherwise that is a [`JoinRefusal::Busy`].
+    pub(super) retries: bool,
 }
 
 /// Joins a cluster, and stores the new identity in `data`.
@@ -327,13 +343,12 @@ pub(super) async fn join(
     joiner: &JoiningNode<'_>,
     data: &DataDir,
     listen: SocketAddr,
-    socket: UdpSocket,
+    socket: &UdpSocket,
     report: &impl Fn(Progress),
 ) -> Result<Identity, BootstrapError> {
     let &JoiningNode { name, named, advertise, code, .. } = joiner;
     let (node, csr) = data.prepare_to_join()?;
-    let (certificate, key) = data.joiner_credentials()?;
-    let responder = ProbeResponder::start(socket, certificate, key, code.pin)?;
+    let responder = probe::respond(socket, data.joiner_credentials()?, code.pin)?;
     let request = |local: IpAddr| {
         // The cluster can reach this node at the address from which the connection to it leaves. An operator's
         // `--advertise` and a single listening address go first.
@@ -390,22 +405,27 @@ async fn ask_all(
             match ask_to_join(peer, joiner.code.pin, joiner.expect_cluster, request).await {
                 Ok((JoinReply::Refused(JoinRefusal::Busy { reason }), ..)) => waiting.push(format!("{peer}: {reason}")),
                 Ok(decided) => return Ok(decided),
-                Err(JoinError::Unreachable(error)) => {
-                    let error = error.to_string();
-                    // An error about a literal address begins with that address already.
-                    let is_named = error.starts_with(&format!("{peer}: "));
-                    waiting.push(if is_named { error } else { format!("{peer}: {error}") });
-                }
+                Err(JoinError::Unreachable(error)) => waiting.push(about(peer, &error)),
                 Err(error) => return Err(error.into()),
             }
         }
         let missing = waiting.join("; ");
+        if !joiner.retries {
+            return Err(BootstrapError::Refused(JoinRefusal::Busy { reason: missing }));
+        }
         if missing != reported {
             report(Progress::Joining { missing: missing.clone() });
             reported = missing;
         }
         tokio::time::sleep(JOIN_RETRY_INTERVAL).await;
     }
+}
+
+/// Names the peer in an error, which may quote that peer.
+fn about(peer: &str, error: &dyn Display) -> String {
+    let error = error.to_string().replace(char::is_control, " ");
+    // An error about a literal address begins with that address already.
+    if error.starts_with(&format!("{peer}: ")) { error } else { format!("{peer}: {error}") }
 }
 
 fn explain(refusal: &JoinRefusal) -> String {

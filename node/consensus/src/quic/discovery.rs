@@ -1,0 +1,168 @@
+//! Requests between servers that share a cluster secret (ADR 63).
+//!
+//! Neither side can check the other's certificate. Each proves the secret with an HMAC of keying material exported from
+//! the connection (RFC 8446, section 7.5). So the secret is never sent, and a proof is useless on any other connection.
+
+use std::io;
+use std::net::UdpSocket;
+use std::path::{Path, PathBuf};
+
+use node_base::limits::{JOIN_TIMEOUT, ROUND_TRIP_MAX};
+use quinn::Connection;
+use ring::hmac;
+use wire::limits::JOIN_FRAME_BYTES_MAX;
+use wire::replication::join::{DiscoveryReply, DiscoveryRequest, PeerState};
+
+use super::connection::{client_config, close_when_silent};
+use super::frame::{encode_frame, expect_message, write_frame};
+use super::join_client::connect;
+use super::responder::{Responder, SelfSigned};
+use crate::trust::cluster_secret;
+use crate::trust::setup::{self, ALPN_DISCOVERY};
+
+/// Exporter labels of the two proofs. They differ, so that a server cannot return the proof that it has received.
+const REQUEST: &[u8] = b"EXPORTER-samira-discovery-request";
+const REPLY: &[u8] = b"EXPORTER-samira-discovery-reply";
+
+fn binding(connection: &Connection, label: &[u8]) -> [u8; 32] {
+    let mut material = [0; 32];
+    connection.export_keying_material(&mut material, label, b"").expect("32 bytes are not too many");
+    material
+}
+
+fn prove(secret: &hmac::Key, connection: &Connection, label: &[u8]) -> [u8; 32] {
+    hmac::sign(secret, &binding(connection, label)).as_ref().try_into().expect("SHA-256 has 32 bytes")
+}
+
+fn is_proof(proof: &[u8], secret: &hmac::Key, connection: &Connection, label: &[u8]) -> bool {
+    hmac::verify(secret, &binding(connection, label), proof).is_ok()
+}
+
+async fn read_secret(file: &Path) -> io::Result<hmac::Key> {
+    let file = file.to_owned();
+    tokio::task::spawn_blocking(move || cluster_secret::read(&file)).await?
+}
+
+/// Asks the server at `address` for its state, and a member for a join code if `wants_code`.
+///
+/// # Errors
+/// The secret cannot be read, or the server is unreachable or does not prove it. The text is for the operator.
+pub async fn ask(address: &str, secret_file: &Path, wants_code: bool) -> io::Result<PeerState> {
+    let secret = read_secret(secret_file).await?;
+    let client = client_config(setup::unverified_join_client(ALPN_DISCOVERY).map_err(io::Error::other)?);
+    let reached = connect(address, "discovery".into(), client).await.map_err(io::Error::other)?;
+    let connection = &reached.connection;
+    let exchange = async {
+        let (mut send, mut recv) = connection.open_bi().await?;
+        let request = DiscoveryRequest { proof: prove(&secret, connection, REQUEST), wants_code };
+        write_frame(&mut send, &encode_frame(&request)).await?;
+        expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await
+    };
+    let reply = tokio::select! {
+        reply = tokio::time::timeout(JOIN_TIMEOUT, exchange) => reply??,
+        () = close_when_silent(connection, ROUND_TRIP_MAX) => return Err(io::ErrorKind::TimedOut.into()),
+    };
+    match reply {
+        DiscoveryReply::Accepted { proof, state } if is_proof(&proof, &secret, connection, REPLY) => Ok(state),
+        DiscoveryReply::NoSecret => Err(io::Error::other("it has no usable --cluster-secret-file")),
+        _ => Err(io::Error::other("its cluster secret differs; copy the same --cluster-secret-file to every server")),
+    }
+}
+
+/// Answers one request. `state` is called only if its proof is right, with [`DiscoveryRequest::wants_code`].
+pub(super) async fn answer<F: Future<Output = PeerState>>(
+    connection: &Connection,
+    secret_file: Option<&Path>,
+    state: impl FnOnce(bool) -> F,
+) -> io::Result<()> {
+    let (mut send, mut recv) = connection.accept_bi().await?;
+    let request: DiscoveryRequest = expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?;
+    let secret = match secret_file {
+        Some(file) => read_secret(file).await.ok(),
+        None => None,
+    };
+    let reply = match secret {
+        Some(secret) if is_proof(&request.proof, &secret, connection, REQUEST) => DiscoveryReply::Accepted {
+            proof: prove(&secret, connection, REPLY),
+            state: state(request.wants_code).await,
+        },
+        Some(_) => DiscoveryReply::WrongSecret,
+        None => DiscoveryReply::NoSecret,
+    };
+    write_frame(&mut send, &encode_frame(&reply)).await?;
+    send.finish().map_err(io::Error::other)?;
+    connection.closed().await;
+    Ok(())
+}
+
+/// Answers with `state` for a node that is not a member.
+///
+/// # Errors
+/// The socket or the key does not work.
+pub fn respond(
+    socket: &UdpSocket,
+    credentials: SelfSigned,
+    secret_file: PathBuf,
+    state: PeerState,
+) -> io::Result<Responder> {
+    Responder::start(socket, credentials, ALPN_DISCOVERY, |connection| async move {
+        answer(&connection, Some(&secret_file), |_| async { state }).await
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use tempfile::NamedTempFile;
+
+    use super::*;
+    use crate::trust::ca;
+
+    const MEMBER: PeerState = PeerState::Member { cluster_id: String::new() };
+
+    fn secret(name: &str) -> NamedTempFile {
+        let file = NamedTempFile::new().unwrap();
+        std::fs::write(&file, format!("5f1c0e9a7b3d48a2c6e1f0b9d7a35c84{name}")).unwrap();
+        file
+    }
+
+    /// Starts a responder, and returns its address.
+    fn serve(start: impl FnOnce(&UdpSocket, SelfSigned) -> io::Result<Responder>) -> String {
+        let (socket, key) = (UdpSocket::bind("127.0.0.1:0").unwrap(), ca::new_key().unwrap());
+        start(&socket, (ca::self_signed(&key).unwrap(), key.into())).unwrap();
+        socket.local_addr().unwrap().to_string()
+    }
+
+    #[tokio::test]
+    async fn rotation_takes_effect_at_the_next_request() {
+        let (served, old, new) = (secret("old"), secret("old"), secret("new"));
+        let address = serve(|socket, credentials| respond(socket, credentials, served.path().into(), MEMBER));
+        assert_eq!(ask(&address, old.path(), false).await.unwrap(), MEMBER);
+        std::fs::copy(&new, &served).unwrap();
+        assert!(ask(&address, old.path(), false).await.unwrap_err().to_string().contains("secret differs"));
+        assert_eq!(ask(&address, new.path(), false).await.unwrap(), MEMBER);
+        drop(served);
+        assert!(ask(&address, new.path(), false).await.unwrap_err().to_string().contains("no usable"));
+    }
+
+    #[tokio::test]
+    async fn proof_can_be_neither_relayed_nor_reflected() {
+        let (secret, (relayed, replies)) = (secret(""), std::sync::mpsc::channel::<DiscoveryReply>());
+        let honest = serve(|socket, credentials| respond(socket, credentials, secret.path().into(), MEMBER));
+        let attack = |victim: Connection| async move {
+            let (mut to_victim, mut from_victim) = victim.accept_bi().await?;
+            let request: DiscoveryRequest = expect_message(&mut from_victim, JOIN_FRAME_BYTES_MAX).await?;
+            let client = client_config(setup::unverified_join_client(ALPN_DISCOVERY).unwrap());
+            let reached = connect(&honest, "discovery".into(), client).await.unwrap();
+            let (mut send, mut recv) = reached.connection.open_bi().await?;
+            write_frame(&mut send, &encode_frame(&request)).await?;
+            relayed.send(expect_message(&mut recv, JOIN_FRAME_BYTES_MAX).await?).unwrap();
+            let reflected = DiscoveryReply::Accepted { proof: request.proof, state: MEMBER };
+            write_frame(&mut to_victim, &encode_frame(&reflected)).await?;
+            victim.closed().await;
+            Ok(())
+        };
+        let attacker = serve(|socket, credentials| Responder::start(socket, credentials, ALPN_DISCOVERY, attack));
+        assert!(ask(&attacker, secret.path(), true).await.unwrap_err().to_string().contains("secret differs"));
+        assert_eq!(replies.try_recv(), Ok(DiscoveryReply::WrongSecret));
+    }
+}
