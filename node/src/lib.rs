@@ -16,6 +16,7 @@
 //! * [`backup`]: backups and disaster recovery.
 //! * [`import_export`]: export, and import from other systems.
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
+//! * [`cluster_records`]: settings and encrypted keys that all nodes share.
 //! * [`web_identity`]: names and certificates for browsers.
 //! * [`operator`], [`config`], [`telemetry`], [`histogram`]: admin commands, configuration, logs and metrics.
 //! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
@@ -32,6 +33,7 @@
 pub mod backup;
 pub mod bootstrap;
 pub mod bridge;
+pub mod cluster_records;
 pub mod config;
 pub mod grpc;
 pub mod http;

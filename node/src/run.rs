@@ -23,6 +23,7 @@ use crate::bridge::{self, CallReplies};
 use crate::causes::causes;
 use crate::cluster::identity::{ADMIN_SOCKET, DataDir, Identity, IdentityError};
 use crate::cluster::passphrase;
+use crate::cluster_records::Records;
 use crate::config::listed::cluster_wide;
 use crate::config::resolved::Config;
 use crate::env::{Clock, Entropy};
@@ -427,8 +428,13 @@ async fn serve(
             .map_err(|error| fault_latch.first().map_or(RunError::Policy(error), RunError::from))?;
     }
     let consensus = Arc::new(consensus);
-    let parts =
-        web_identity::Parts { clock, consensus: consensus.clone(), data: data.clone(), identity: identity.clone() };
+    let records = Records::start(consensus.clone(), data.clone(), &fault_latch);
+    let parts = web_identity::Parts {
+        clock,
+        consensus: consensus.clone(),
+        records: records.clone(),
+        identity: identity.clone(),
+    };
     let web = web_identity::Web::start(parts, web_identity::Settings::load(&config.web)?, &fault_latch);
     let queries = consensus.queries.clone();
     let (disk, removed_texts) = (consensus.space.disk().clone(), consensus.removed_texts.clone());
@@ -526,6 +532,7 @@ async fn serve(
         config: Mutex::new(config),
         managed,
         chains,
+        records,
         web,
         schedule,
         admin_http: admin_http.as_ref().and_then(|listener| listener.local_addr().ok()),

@@ -33,11 +33,11 @@ async function steal(node) {
   socket.destroy();
   // Reading the status commits the state.
   await node.command("status");
-  const hex = await run("sqlite3", ["-readonly", join(node.dataDir, "state.db"), "SELECT hex(value) FROM web"]);
+  const hex = await run("sqlite3", ["-readonly", join(node.dataDir, "state.db"), "SELECT hex(value) FROM cluster_records WHERE id = 0"]);
   const record = Buffer.from(hex.trim(), "hex");
-  // In postcard, the leaf is followed by a pin of 16 bytes and the sealed keys. Both lengths take two bytes.
+  // In postcard, the leaf is followed by a tag, a pin of 16 bytes and the sealed keys. Both lengths take two bytes.
   const field = (bytes, at) => bytes.subarray(at + 2, at + 2 + (bytes[at] & 0x7f) + (bytes[at + 1] << 7));
-  const sealed = field(record, record.indexOf(leaf.raw) + leaf.raw.length + 16);
+  const sealed = field(record, record.indexOf(leaf.raw) + leaf.raw.length + 17);
   const clusterKey = Buffer.from((await readFile(join(node.dataDir, "ca.key"), "utf8")).replace(/-.*-/g, ""), "base64");
   const secret = Buffer.from(hkdfSync("sha256", clusterKey, "samira sealed secrets", "", 32));
   const keys = createDecipheriv("chacha20-poly1305", secret, sealed.subarray(0, 12), { authTagLength: 16 }).update(sealed.subarray(12, -16));

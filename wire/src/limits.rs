@@ -358,8 +358,8 @@ pub const CROSS_SIGNATURES_MAX: usize = 12;
 /// Bytes of a CA certificate. One name and one key take about 500; the rest is headroom for longer keys.
 pub const CA_CERTIFICATE_BYTES_MAX: usize = 2 << 10;
 
-/// Bytes of the replicated certificates and URLs for browsers. Three certificates with a few names take about 3 KiB.
-pub const WEB_RECORD_BYTES_MAX: usize = 32 << 10;
+/// Bytes of a cluster record. The largest holds a chain of RSA certificates with its key.
+pub const CLUSTER_RECORD_BYTES_MAX: usize = 32 << 10;
 
 /// Addresses in one message between nodes. A cluster has a handful of members, with one address each.
 pub const ADDRESSES_MAX: usize = 64;

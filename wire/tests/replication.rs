@@ -130,7 +130,7 @@ impl Parts {
             Command::PurgeRoom { room: self.number },
             Command::Expire { conversation: self.number, now_ms: self.number },
             Command::EraseMessages { user: self.number, messages: self.numbers.clone(), is_last: true },
-            Command::SetWeb { replaces: self.number, value: &self.bytes },
+            Command::SetClusterRecord { id: 1, replaces: self.number, value: &self.bytes },
         ]
     }
 

@@ -41,7 +41,7 @@ pub(crate) fn apply<S: State>(state: &mut S, at: Context, command: &Command<'_>)
         Command::EraseMessages { user, ref messages, is_last } => {
             admin::accounts::erase(state, user, messages, is_last)
         }
-        Command::SetWeb { replaces, value } => nodes::set_web(state, replaces, value),
+        Command::SetClusterRecord { id, replaces, value } => nodes::set_cluster_record(state, id, replaces, value),
         Command::FileStored { file, ref holders } => files::mark_stored(state, file, holders),
     })
 }

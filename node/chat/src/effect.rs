@@ -382,7 +382,7 @@ impl Effects {
             | Change::NodeRemoved { .. }
             | Change::NodeKeySet { .. }
             | Change::CaSet { .. }
-            | Change::WebSet { .. }
+            | Change::ClusterRecordSet { .. }
             | Change::FileBegun { .. }
             | Change::FileStored(_)
             | Change::FileDropped(_)

@@ -172,8 +172,8 @@ pub trait Rows: Lookup + Sized {
     /// The active CA and its successor, in this order. Empty until the first CA rotation starts.
     fn known_cas(&self) -> Result<Vec<KnownCa>, Self::Error>;
 
-    /// Revision of the record for browsers, 0 if there is none.
-    fn web_revision(&self) -> Result<u64, Self::Error>;
+    /// Revision of a cluster record, 0 if there is none.
+    fn cluster_record_revision(&self, id: u8) -> Result<u64, Self::Error>;
 
     /// Value of a user's key in the small table `name`, or 0 if it has none. Rules use [`crate::records::Table`].
     fn record(&self, owner: u64, name: &str, key: u64) -> Result<u64, Self::Error>;

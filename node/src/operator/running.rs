@@ -31,6 +31,7 @@ use super::notice::{Notice, say};
 use crate::backup::schedule::Schedule;
 use crate::cluster::addresses::interfaces;
 use crate::cluster::identity::{DataDir, Identity};
+use crate::cluster_records::Records;
 use crate::config::args::LogFormat;
 use crate::config::listed::{self, changed};
 use crate::config::resolved::Config;
@@ -72,6 +73,7 @@ pub struct RunningNode {
     /// The service, for counts and changes.
     pub(crate) managed: AdminHandle,
     pub(crate) chains: Arc<Chains>,
+    pub(crate) records: Arc<Records>,
     pub(crate) web: Arc<Web>,
     /// Scheduled backups, if they are configured.
     pub(crate) schedule: Option<Schedule>,
@@ -320,7 +322,7 @@ impl RunningNode {
         let replaces = replaces.map(|pin| pin.parse::<Pin>().map_err(|_| "invalid pin")).transpose()?;
         let rotation = match finish {
             true => {
-                self.web.wait_until_resealed().await?;
+                self.records.wait_until_resealed().await?;
                 Rotation::Adopted(self.consensus.retire_ca().await?)
             }
             false => self.consensus.rotate_ca(replaces).await?,

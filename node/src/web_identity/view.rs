@@ -1,4 +1,4 @@
-//! The decisions of this module, as functions of what one node knows at one moment.
+//! Decides which URLs, names and certificates are the cluster's, and when to renew the web CA's leaf.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -8,12 +8,13 @@ use node_base::program::NODE;
 use rustls::sign::CertifiedKey;
 
 use super::mdns::Announcement;
-use super::record::{Record, SealedCa};
+use super::record::Urls;
 use super::site::Site;
+use crate::cluster_records::Stored;
 use crate::config::web::WebConfig;
 use crate::env::day;
 use crate::host::{host_of, is_loopback, literal, url_host};
-use crate::trust::ca::{Ca, CaError};
+use crate::trust::ca::CaError;
 use crate::trust::fingerprint::Pin;
 use crate::trust::web_ca::{Constraints, WebCa, WebKeys, covers, validity_ms};
 
@@ -21,7 +22,6 @@ use crate::trust::web_ca::{Constraints, WebCa, WebKeys, covers, validity_ms};
 const EXPIRY_WARNING_MS: u64 = 14 * 24 * 60 * 60 * 1000;
 
 /// What one node knows at one moment.
-#[derive(Debug)]
 pub(super) struct View {
     pub(super) node: u64,
     pub(super) cluster_name: String,
@@ -34,15 +34,10 @@ pub(super) struct View {
     pub(super) config: WebConfig,
     /// The operator's certificate.
     pub(super) provided: Option<Arc<CertifiedKey>>,
-    /// Revision of `record`.
-    pub(super) revision: u64,
-    pub(super) record: Record,
-    /// Keys of the record's CA, if this node can read them.
-    pub(super) keys: Option<WebKeys>,
-    /// Whether the cluster CA that sealed them is gone, as after a restore without its key.
-    pub(super) is_sealing_ca_retired: bool,
-    /// The newest active cluster CA, if this node has its key.
-    pub(super) cluster_ca: Option<(Pin, Ca)>,
+    pub(super) web_ca: Stored<WebCa>,
+    pub(super) urls: Stored<Urls>,
+    /// Pin of the newest active cluster CA, if this node has its key.
+    pub(super) cluster_ca: Option<Pin>,
 }
 
 impl View {
@@ -52,31 +47,27 @@ impl View {
         self.provided.is_none() && (is_configured || !is_loopback(host_of(self.address())))
     }
 
-    /// The record as this node wants it to be; `None` if it is so already.
-    ///
-    /// Only the leader renews, so that there is one new leaf.
-    pub(super) fn next_record(&self) -> Result<Option<Record>, CaError> {
-        let mut next = self.record.clone();
-        next.urls.retain(|&node, _| node != self.node && (!self.is_leader || self.addresses.contains_key(&node)));
-        next.urls.extend(self.config.url.clone().map(|url| (self.node, url)));
-        if let Some(cluster_ca) = &self.cluster_ca {
-            let hosts = self.member_hosts();
-            let changed = match (&self.record.ca, &self.keys) {
-                (None, _) if self.wants_ca() => Some(self.generate()?),
-                (Some(_), None) if self.is_leader && self.is_sealing_ca_retired => Some(self.generate()?),
-                (Some(ca), Some(keys)) if self.is_leader && ca.public.needs_renewal(&hosts, self.now_ms) => {
-                    Some(ca.public.renew(keys, &hosts, self.now_ms)?)
-                }
-                (Some(ca), Some(keys)) if self.is_leader && ca.sealed_by() != cluster_ca.0 => {
-                    Some((ca.public.clone(), keys.clone()))
-                }
-                _ => None,
-            };
-            if let Some(changed) = changed {
-                next.ca = Some(SealedCa::new(changed, cluster_ca)?);
+    /// The members' URLs, if this node wants them changed.
+    pub(super) fn next_urls(&self) -> Option<Urls> {
+        let Urls(old) = self.urls.public.clone().unwrap_or_default();
+        let mut new = old.clone();
+        new.retain(|&node, _| node != self.node && (!self.is_leader || self.addresses.contains_key(&node)));
+        new.extend(self.config.url.clone().map(|url| (self.node, url)));
+        (new != old).then_some(Urls(new))
+    }
+
+    /// The web CA, if this node wants it changed. Only the leader renews, so that there is one new leaf.
+    pub(super) fn next_ca(&self) -> Option<Result<(WebCa, WebKeys), CaError>> {
+        let hosts = self.member_hosts();
+        match (&self.web_ca.public, &self.web_ca.secret) {
+            _ if self.cluster_ca.is_none() => None,
+            (None, _) if self.wants_ca() => Some(self.generate()),
+            _ if !self.is_leader => None,
+            (Some(ca), Some(keys)) if ca.needs_renewal(&hosts, self.now_ms) => {
+                Some(ca.renew(keys, &hosts, self.now_ms))
             }
+            _ => self.web_ca.is_secret_lost.then(|| self.generate()),
         }
-        Ok((next != self.record).then_some(next))
     }
 
     /// Generates a web CA from this node's settings.
@@ -90,14 +81,14 @@ impl View {
 
     /// The web CA, unless this node presents the operator's certificate.
     pub(super) fn ca(&self) -> Option<&WebCa> {
-        self.record.ca.as_ref().filter(|_| self.provided.is_none()).map(|ca| &ca.public)
+        self.web_ca.public.as_ref().filter(|_| self.provided.is_none())
     }
 
     pub(super) fn site(&self) -> Site {
         let mut names = BTreeSet::from_iter(self.config.names.iter().cloned());
-        names.extend(self.record.ca.iter().flat_map(|ca| ca.public.constraints.names()).cloned());
+        names.extend(self.web_ca.public.iter().flat_map(|ca| ca.constraints.names()).cloned());
         names.extend(self.config.url.as_deref().and_then(url_host).map(str::to_ascii_lowercase));
-        let issued = || self.ca()?.certified_key(self.keys.as_ref()?).map(Arc::new);
+        let issued = || self.ca()?.certified_key(self.web_ca.secret.as_ref()?).map(Arc::new);
         Site {
             url: self.url(),
             trust_url: self.needs_root().then(|| self.trust_url()),
@@ -124,7 +115,7 @@ impl View {
         let attributes = self
             .cluster_ca
             .iter()
-            .flat_map(|(pin, _)| [format!("name={}", self.cluster_name), format!("pin={pin}")])
+            .flat_map(|pin| [format!("name={}", self.cluster_name), format!("pin={pin}")])
             .collect();
         addresses.contains(&own).then(|| Announcement {
             name: self.local_name.clone(),
@@ -210,7 +201,8 @@ impl View {
     }
 
     fn configured_url(&self, node: u64) -> Option<&String> {
-        if node == self.node { self.config.url.as_ref() } else { self.record.urls.get(&node) }
+        let replicated = || self.urls.public.as_ref()?.0.get(&node).filter(|url| url_host(url).is_some());
+        if node == self.node { self.config.url.as_ref() } else { replicated() }
     }
 
     /// Hosts of the members' addresses and URLs.
@@ -239,17 +231,11 @@ impl View {
 
 #[cfg(test)]
 mod tests {
-    use wire::replication::encode;
 
     use super::*;
     use crate::env::WRITTEN_MS;
 
     const YEAR_MS: u64 = 365 * 24 * 60 * 60 * 1000;
-
-    fn cluster_ca() -> (Pin, Ca) {
-        let ca = Ca::generate("c").unwrap();
-        (Pin::of_certificate(ca.certificate()).unwrap(), ca)
-    }
 
     /// The view of node 1, which leads.
     fn view(addresses: &[&str]) -> View {
@@ -262,28 +248,30 @@ mod tests {
             addresses: (1..).zip(addresses.iter().map(|address| (*address).to_owned())).collect(),
             config: WebConfig { certificate: None, url: None, names: Vec::new(), networks: Vec::new(), mdns: true },
             provided: None,
-            revision: 0,
-            record: Record::default(),
-            keys: None,
-            is_sealing_ca_retired: false,
-            cluster_ca: Some(cluster_ca()),
+            web_ca: Stored::default(),
+            urls: Stored::default(),
+            cluster_ca: Some(Pin([1; 16])),
         }
     }
 
-    /// Commits the record that the node wants, and returns the root. One change must be enough.
+    /// Commits the records that the node wants, and returns the root. One change must be enough.
     fn commit(view: &mut View) -> Vec<u8> {
-        view.record = Record::decode(&encode(&view.next_record().unwrap().expect("a change is due")));
-        let ca = view.record.ca.as_ref().unwrap();
-        (view.keys, view.is_sealing_ca_retired) = (ca.open(&view.cluster_ca.as_ref().unwrap().1), false);
-        assert_eq!(view.next_record().unwrap(), None);
-        assert!(view.site().certificate.is_some());
-        ca.public.root.clone()
+        view.urls.public = view.next_urls().or(view.urls.public.take());
+        if let Some((ca, keys)) = view.next_ca().transpose().unwrap() {
+            view.web_ca = Stored { public: Some(ca), secret: Some(keys), ..Stored::default() };
+        }
+        assert!(is_settled(view) && view.site().certificate.is_some());
+        view.ca().unwrap().root.clone()
+    }
+
+    fn is_settled(view: &View) -> bool {
+        view.next_urls().is_none() && view.next_ca().is_none()
     }
 
     #[test]
     fn loopback_cluster_writes_and_announces_nothing() {
         let view = view(&["127.0.0.1:5555", "127.0.0.1:5556"]);
-        assert_eq!((view.next_record().unwrap(), view.announced()), (None, Vec::new()));
+        assert!(is_settled(&view) && view.announced().is_empty());
         assert_eq!(view.site().url, "http://127.0.0.1:5555");
         assert_eq!(view.site().urls, ["http://127.0.0.1:5555", "http://127.0.0.1:5556"]);
     }
@@ -324,7 +312,7 @@ mod tests {
         let mut view = view(&["10.0.0.1:5555"]);
         let root = commit(&mut view);
         (view.now_ms, view.is_leader) = (view.now_ms + 3 * YEAR_MS, false);
-        assert_eq!(view.next_record().unwrap(), None);
+        assert!(is_settled(&view));
         assert!(view.warnings()[0].contains("Set the clocks"));
         view.is_leader = true;
         assert_eq!(commit(&mut view), root);
@@ -335,12 +323,9 @@ mod tests {
     fn root_is_replaced_only_if_its_keys_are_lost_for_good() {
         let mut view = view(&["10.0.0.1:5555"]);
         let root = commit(&mut view);
-        view.cluster_ca = Some(cluster_ca());
-        assert!(view.record.ca.as_ref().unwrap().open(&view.cluster_ca.as_ref().unwrap().1).is_none());
-        assert_eq!(commit(&mut view), root, "sealed again after a rotation of the cluster CA");
-        view.keys = None;
-        assert_eq!(view.next_record().unwrap(), None, "the key of the cluster CA may still arrive");
-        view.is_sealing_ca_retired = true;
+        view.web_ca.secret = None;
+        assert!(is_settled(&view), "the key of the cluster CA may still arrive");
+        view.web_ca.is_secret_lost = true;
         assert_ne!(commit(&mut view), root);
     }
 
@@ -349,7 +334,7 @@ mod tests {
         let mut view = view(&["10.0.0.1:5555"]);
         commit(&mut view);
         view.config.names.push("chat.example".into());
-        assert_eq!(view.next_record().unwrap(), None);
+        assert!(is_settled(&view));
         assert!(view.warnings()[0].contains("without chat.example"));
     }
 }

@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use rusqlite::Connection;
+use wire::replication::encode;
 
 use super::schema::{self, BASELINE_VERSION, OpenError};
 use super::tables::rows::Prepared as _;
@@ -68,7 +69,19 @@ fn copy(backup: &Path, state: &Path) -> rusqlite::Result<()> {
         }
     }
     transaction.execute_batch(UPDATES)?;
+    if let Some(record) = transaction.find_one("SELECT value FROM old.web", [], |row| row.get(0))?.and_then(web_ca) {
+        transaction.execute("INSERT INTO cluster_records (id, revision, value) VALUES (0, 1, ?1)", [record])?;
+    }
     transaction.commit()
+}
+
+/// Takes the web CA out of the former record for browsers, as a cluster record. The members write their URLs again.
+pub fn web_ca(old: Vec<u8>) -> Option<Vec<u8>> {
+    // These have the layout of the server's types: an IPv4 or IPv6 network, constraints, and three certificates.
+    type Network = Result<[u8; 5], [u8; 17]>;
+    type Public = (Vec<String>, Vec<Network>, [Vec<u8>; 3]);
+    let (public, sealed): (Public, ([u8; 16], Vec<u8>)) = postcard::from_bytes::<(u8, Option<_>)>(&old).ok()?.1?;
+    Some(encode(&(encode(&public), Some(sealed))))
 }
 
 #[cfg(test)]
@@ -88,7 +101,9 @@ mod tests {
         let connection = Connection::open(&state).unwrap();
         connection.execute("ATTACH ?1 AS old", [schema::uri(backup, "immutable=1")]).unwrap();
         let names = |query: &str| connection.find_all(query, [], |row| row.get::<_, String>(0)).unwrap();
-        for table in names("SELECT name FROM old.sqlite_schema WHERE type = 'table' AND name != 'progress'") {
+        for table in
+            names("SELECT name FROM old.sqlite_schema WHERE type = 'table' AND name NOT IN ('progress', 'web')")
+        {
             let columns = names(&format!("SELECT name FROM pragma_table_info('{table}', 'old')")).join(", ");
             let join = if table == "files" { "LEFT JOIN attachments ON file = id" } else { "" };
             let missing = format!("SELECT {columns} FROM old.{table} EXCEPT SELECT {columns} FROM main.{table} {join}");

@@ -479,11 +479,12 @@ CREATE TABLE imports (
     position            INTEGER NOT NULL
 ) WITHOUT ROWID;
 
----- Certificates and URLs for browsers (docs/adr/0051) ----
+---- Cluster records (docs/adr/0064) ----
 
--- At most one row, which only the nodes interpret. Private keys in it are encrypted.
-CREATE TABLE web (
-    revision INTEGER PRIMARY KEY,
+-- Only the nodes interpret the values. Secrets in them are encrypted.
+CREATE TABLE cluster_records (
+    id       INTEGER PRIMARY KEY,
+    revision INTEGER NOT NULL,
     value    BLOB NOT NULL
 ) STRICT;
 

@@ -246,7 +246,7 @@ fn commands_match_the_goldens() {
         ("purge_room", Command::PurgeRoom { room: 9 }),
         ("expire", Command::Expire { conversation: 9, now_ms: 1_795_348_800_000 }),
         ("erase_messages", Command::EraseMessages { user: 300, messages: vec![1, 128], is_last: true }),
-        ("set_web", Command::SetWeb { replaces: 3, value: b"\x01\x00" }),
+        ("set_cluster_record", Command::SetClusterRecord { id: 1, replaces: 3, value: b"\x01\x00" }),
         ("file_stored", Command::FileStored { file: 300, holders: vec![1, LOG_ID.node] }),
         ("revoke_all", Command::RevokeAll { keep_passwords: true }),
         ("restored", Command::Restored),

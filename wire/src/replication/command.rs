@@ -145,12 +145,14 @@ pub enum Command<'a> {
         /// Whether the account has no other messages left.
         is_last: bool,
     },
-    /// Compare-and-set of the certificates and URLs for browsers.
-    SetWeb {
+    /// Compare-and-set of a cluster record, such as the certificate for browsers (ADR 64).
+    SetClusterRecord {
+        /// Which record.
+        id: u8,
         /// Revision from which `value` was derived, 0 for none. If the state has another, the command is refused as
         /// [`Refusal::Superseded`].
         replaces: u64,
-        /// The record, which apply does not interpret. At most [`crate::limits::WEB_RECORD_BYTES_MAX`] bytes.
+        /// The record, which apply does not interpret. At most [`crate::limits::CLUSTER_RECORD_BYTES_MAX`] bytes.
         value: &'a [u8],
     },
     /// Records that a file is durable. It is refused unless the holders are a majority of the voters at this entry.
@@ -204,7 +206,7 @@ impl Command<'_> {
             | Command::PurgeRoom { .. }
             | Command::Expire { .. }
             | Command::EraseMessages { .. }
-            | Command::SetWeb { .. }
+            | Command::SetClusterRecord { .. }
             | Command::FileStored { .. } => 0,
         }
     }

@@ -1,6 +1,6 @@
-//! Node removal, node keys, CA rotation, and the record for browsers.
+//! Node removal, node keys, CA rotation, and cluster records.
 
-use wire::limits::{CA_CERTIFICATE_BYTES_MAX, SERVER_NAME_BYTES_MAX, WEB_RECORD_BYTES_MAX};
+use wire::limits::{CA_CERTIFICATE_BYTES_MAX, CLUSTER_RECORD_BYTES_MAX, SERVER_NAME_BYTES_MAX};
 use wire::replication::command::{CaStage, Outcome, Refusal};
 
 use crate::rule::{Context, Rejection, RuleResult};
@@ -59,13 +59,13 @@ pub(crate) fn set_ca_stage<S: State>(state: &mut S, certificate: &[u8], stage: C
     Ok(Outcome::Done)
 }
 
-pub(crate) fn set_web<S: State>(state: &mut S, replaces: u64, value: &[u8]) -> RuleResult<S> {
-    if value.len() > WEB_RECORD_BYTES_MAX {
+pub(crate) fn set_cluster_record<S: State>(state: &mut S, id: u8, replaces: u64, value: &[u8]) -> RuleResult<S> {
+    if value.len() > CLUSTER_RECORD_BYTES_MAX {
         return Err(Rejection::Refused(Refusal::Malformed));
     }
-    if state.web_revision()? != replaces {
+    if state.cluster_record_revision(id)? != replaces {
         return Err(Rejection::Refused(Refusal::Superseded));
     }
-    state.write(&Change::WebSet { revision: replaces + 1, value })?;
+    state.write(&Change::ClusterRecordSet { id, revision: replaces + 1, value })?;
     Ok(Outcome::Done)
 }

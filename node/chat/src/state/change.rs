@@ -422,8 +422,10 @@ pub enum Change<'a> {
         /// The import as it is afterwards.
         progress: ImportProgress,
     },
-    /// The certificates and URLs for browsers are replaced.
-    WebSet {
+    /// A cluster record is replaced.
+    ClusterRecordSet {
+        /// Which record.
+        id: u8,
         /// Number of such changes so far, this one included.
         revision: u64,
         /// The encoded record.

@@ -20,7 +20,6 @@ use rustls::sign::CertifiedKey;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use webpki::EndEntityCert;
-use zeroize::Zeroizing;
 
 use super::ca::{CaError, name, new_key};
 use super::chains::provider;
@@ -185,13 +184,6 @@ impl WebCa {
     /// The hosts of a leaf. A single one outside of the constraints would make browsers refuse all of them.
     fn subjects<'a>(&'a self, hosts: &'a BTreeSet<String>) -> BTreeSet<&'a String> {
         hosts.iter().chain(&self.constraints.names).filter(|host| self.constraints.permits(host)).collect()
-    }
-}
-
-impl WebKeys {
-    /// The keys as bytes, to be encrypted.
-    pub fn encode(&self) -> Zeroizing<Vec<u8>> {
-        Zeroizing::new(wire::replication::encode(self))
     }
 }
 

@@ -385,8 +385,8 @@ impl Rows for Tx<'_> {
         roster::known_cas(self.connection)
     }
 
-    fn web_revision(&self) -> rusqlite::Result<u64> {
-        Ok(roster::web(self.connection)?.0)
+    fn cluster_record_revision(&self, id: u8) -> rusqlite::Result<u64> {
+        Ok(roster::cluster_records(self.connection)?.get(&id).map_or(0, |record| record.0))
     }
 
     fn record(&self, owner: u64, name: &str, key: u64) -> rusqlite::Result<u64> {
@@ -617,7 +617,7 @@ impl Rows for Tx<'_> {
             Change::NodeRemoved { node, name, by, time_ms } => self.remove_node(node, name, by, time_ms)?,
             Change::NumbersSkipped { gap_id, after, next } => self.skip_numbers(gap_id, after, next)?,
             Change::CaSet { certificate, stage } => self.set_ca(certificate, stage)?,
-            Change::WebSet { revision, value } => self.set_web(revision, value)?,
+            Change::ClusterRecordSet { id, revision, value } => self.set_cluster_record(id, revision, value)?,
             Change::JoinCodesCleared => db.write("DELETE FROM join_codes", [])?,
             Change::OrphanKeysDropped => {
                 roster::drop_orphan_keys(db, &self.progress.membership)?;

@@ -27,8 +27,8 @@ pub struct Roster {
     pub keys: BTreeMap<u64, [u8; 32]>,
     /// The active CA and its successor, in this order. Empty until the first CA rotation starts.
     pub known_cas: Vec<KnownCa>,
-    /// Revision and content of the encoded record for browsers; 0 and empty if there is none.
-    pub web: (u64, Vec<u8>),
+    /// Revision and value of each cluster record, by its id.
+    pub cluster_records: BTreeMap<u8, (u64, Vec<u8>)>,
     /// Highest cluster version of any applied entry. The cluster version never drops below it.
     pub cluster_version: u16,
 }
@@ -51,7 +51,7 @@ impl Roster {
             remaining_voters: remaining_voters(connection, membership)?,
             keys: keys.into_iter().collect(),
             known_cas: known_cas(connection)?,
-            web: web(connection)?,
+            cluster_records: cluster_records(connection)?,
             cluster_version,
         })
     }
@@ -81,11 +81,10 @@ pub(crate) fn known_cas(connection: &Connection) -> rusqlite::Result<Vec<KnownCa
     })
 }
 
-/// Reads [`Roster::web`].
-pub(crate) fn web(connection: &Connection) -> rusqlite::Result<(u64, Vec<u8>)> {
-    let found =
-        connection.find_one("SELECT revision, value FROM web", [], |row| Ok((rows::u64_at(row, 0)?, row.get(1)?)));
-    Ok(found?.unwrap_or_default())
+/// Reads [`Roster::cluster_records`].
+pub(crate) fn cluster_records(connection: &Connection) -> rusqlite::Result<BTreeMap<u8, (u64, Vec<u8>)>> {
+    let record = |row: &Row<'_>| Ok((row.get(0)?, (rows::u64_at(row, 1)?, row.get(2)?)));
+    connection.find_all("SELECT id, revision, value FROM cluster_records", [], record).map(BTreeMap::from_iter)
 }
 
 /// Moves a CA to a rotation stage, and deletes the CAs that it replaces.

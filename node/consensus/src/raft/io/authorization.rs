@@ -47,7 +47,7 @@ fn is_leader_only(command: &Command<'_>) -> bool {
         | Command::PurgeRoom { .. }
         | Command::Expire { .. }
         | Command::EraseMessages { .. }
-        | Command::SetWeb { .. }
+        | Command::SetClusterRecord { .. }
         | Command::FileStored { .. }
         | Command::RevokeAll { .. }
         | Command::LogOutAll => false,

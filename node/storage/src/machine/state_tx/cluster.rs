@@ -27,9 +27,9 @@ impl Tx<'_> {
         Ok(())
     }
 
-    pub(super) fn set_web(&mut self, revision: u64, value: &[u8]) -> rusqlite::Result<()> {
-        self.connection.write("DELETE FROM web", [])?;
-        self.connection.write("INSERT INTO web (revision, value) VALUES (?1, ?2)", params![sql(revision), value])?;
+    pub(super) fn set_cluster_record(&mut self, id: u8, revision: u64, value: &[u8]) -> rusqlite::Result<()> {
+        let replace = "REPLACE INTO cluster_records (id, revision, value) VALUES (?1, ?2, ?3)";
+        self.connection.write(replace, params![id, sql(revision), value])?;
         self.nodes = true;
         Ok(())
     }

@@ -208,17 +208,18 @@ fn ca_rotation_follows_its_stages_and_an_offer_can_be_replaced() {
 }
 
 #[test]
-fn web_record_is_set_only_from_its_current_revision() {
+fn cluster_record_is_set_only_from_its_current_revision() {
     let mut m = Machine::new();
-    let set = |replaces, value| Command::SetWeb { replaces, value };
+    let set = |replaces, value| Command::SetClusterRecord { id: 1, replaces, value };
     assert_eq!(m.apply(set(1, b"early")), refused(Refusal::Superseded));
     assert_eq!(m.apply(set(0, b"first")), Outcome::Done);
     assert_eq!(m.apply(set(0, b"concurrent")), refused(Refusal::Superseded));
-    assert_eq!(m.db.roster().web, (1, b"first".to_vec()));
-    let long = vec![7; wire::limits::WEB_RECORD_BYTES_MAX + 1];
+    assert_eq!(m.apply(Command::SetClusterRecord { id: 2, replaces: 0, value: b"other" }), Outcome::Done);
+    assert_eq!(m.db.roster().cluster_records[&1], (1, b"first".to_vec()));
+    let long = vec![7; wire::limits::CLUSTER_RECORD_BYTES_MAX + 1];
     assert_eq!(m.apply(set(1, &long)), refused(Refusal::Malformed));
     assert_eq!(m.apply(set(1, &long[1..])), Outcome::Done);
-    assert_eq!(m.db.roster().web, (2, long[1..].to_vec()));
+    assert_eq!(m.db.roster().cluster_records[&1], (2, long[1..].to_vec()));
 }
 
 #[test]
