@@ -33,6 +33,8 @@ pub enum RecordId {
     WebCa = 0,
     /// The members' `--web-url`.
     WebUrls = 1,
+    /// The certificate from a public CA, and the ACME account.
+    PublicCertificate = 2,
 }
 
 /// The public part of a record. After a release, another layout needs another cluster version.

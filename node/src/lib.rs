@@ -18,6 +18,7 @@
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
 //! * [`cluster_records`]: settings and encrypted keys that all nodes share.
 //! * [`web_identity`]: names and certificates for browsers.
+//! * [`outbound`]: HTTP requests to other services.
 //! * [`operator`], [`config`], [`telemetry`], [`histogram`]: admin commands, configuration, logs and metrics.
 //! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
 //! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
@@ -42,6 +43,7 @@ pub mod listen;
 pub mod operator;
 pub mod origin;
 pub mod os;
+pub mod outbound;
 pub mod payload;
 pub mod rejoin;
 mod replayed;

@@ -13,9 +13,12 @@ use crate::limits::ACCEPT_QUEUE;
 /// Attempts to find a port that is free for both TCP and UDP.
 const PORT_TRIES: u32 = 20;
 
+/// [`ListenError::protocol`] of the further listeners.
+const WEB: &str = "--web-listen";
+
 /// Error for an address that cannot be listened on.
 #[derive(Debug, thiserror::Error)]
-#[error("cannot listen on {address} ({protocol}): {source}{}", hint(.source))]
+#[error("cannot listen on {address} ({protocol}): {source}{}", hint(.source, .protocol))]
 pub struct ListenError {
     /// Address that was asked for.
     pub address: SocketAddr,
@@ -25,8 +28,10 @@ pub struct ListenError {
     pub source: io::Error,
 }
 
-fn hint(error: &io::Error) -> &'static str {
+fn hint(error: &io::Error, protocol: &str) -> &'static str {
     match error.kind() {
+        io::ErrorKind::AddrInUse if protocol == WEB => "; stop the web server that uses it, or run Samira behind it",
+        io::ErrorKind::PermissionDenied if protocol == WEB => "; ports below 1024 need CAP_NET_BIND_SERVICE",
         io::ErrorKind::AddrInUse => "; stop the program that uses it, or choose another port with --listen ADDR:PORT",
         io::ErrorKind::AddrNotAvailable => "; this machine does not have that address, see `ip address`",
         io::ErrorKind::PermissionDenied => "; ports below 1024 need privileges, choose another with --listen ADDR:PORT",
@@ -64,6 +69,15 @@ pub fn bind(address: SocketAddr) -> Result<Bound, ListenError> {
             decided => return decided,
         }
     }
+}
+
+/// Binds the addresses of `--web-listen`.
+///
+/// # Errors
+/// The system refused one.
+pub fn bind_web(addresses: &[SocketAddr]) -> Result<Vec<TcpListener>, ListenError> {
+    let bind = |&address| tcp(possible(address)).map_err(|source| ListenError { address, protocol: WEB, source });
+    addresses.iter().map(bind).collect()
 }
 
 /// The first of the 99 ports above this one that is free for both protocols now, and not among those `taken` by servers

@@ -18,10 +18,9 @@ use node::backup::input::Input;
 use node::backup::restore::CaChoice;
 use node::backup::{BackupError, Takeover, archive, recover, restore, schedule, sealed};
 use node::cluster::export::{export, identity};
-use node::config::args::{
-    AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RunArgs, RunningNode, WebCommand,
-};
+use node::config::args::{AdminCommand, CaCommand, Cli, FilesCommand, MembersCommand, RunArgs, RunningNode};
 use node::config::resolved::{Config, data_dir};
+use node::config::web_command::WebCommand;
 use node::env::Clock;
 use node::files::census::counted;
 use node::import_export::report::Imported;
@@ -126,7 +125,9 @@ fn usable_data_dir(given: Option<PathBuf>) -> Result<PathBuf, Failure> {
 fn administer(command: AdminCommand) -> Outcome {
     match command {
         AdminCommand::Setup(args) => {
-            show_sanitized(args.json, &setup::run(&args).map_err(|error| Failure::new(&*error, FAILED))?, setup::text)
+            let ready = setup::run(&args).map_err(|error| Failure::new(&*error, FAILED))?;
+            show_sanitized(args.json, &ready, setup::text)?;
+            ready.certificate_error.map_or(Ok(DONE), |reason| Err(Failure { reason, code: FAILED }))
         }
         AdminCommand::Check { run } => {
             act_as_service(&run)?;
@@ -215,9 +216,12 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Invite { command, node } => print(&Manager::from(node).run(invitations::run, command)?),
         AdminCommand::Policy { command, node } => print(&Manager::from(node).run(policy::run, command)?),
         AdminCommand::Audit { args, node } => print(&Manager::from(node).run(audit::run, args)?),
-        AdminCommand::Web { command: WebCommand::Show, node } => ask_and_show(&node, &Request::Web, web::report),
-        AdminCommand::Web { command: WebCommand::Rotate { yes }, node } => {
-            show_sanitized(node.json, &web::rotate(&data_dir(node.data_dir), yes)?, web::report)
+        AdminCommand::Web { command, yes, node } => {
+            let is_question = matches!(command, WebCommand::Due);
+            let status =
+                web::run(&data_dir(node.data_dir), command, yes).map_err(|error| Failure::new(&*error, FAILED))?;
+            show_sanitized(node.json, &status, if is_question { web::due } else { web::report })?;
+            Ok(if is_question && !status.due { FAILED } else { DONE })
         }
         AdminCommand::Ca { command: CaCommand::Rotate { finish, yes, node } } => rotate(&node, finish, yes),
         AdminCommand::Ca { command: CaCommand::Export { node } } => {

@@ -37,6 +37,7 @@ use crate::operator::running::RunningNode;
 use crate::operator::{admin, monitoring};
 use crate::os::signals::Signals;
 use crate::os::{arguments, systemd};
+use crate::outbound::Outbound;
 use crate::raft::io::propose::ProposeError;
 use crate::raft::monitor::forks::Fork;
 use crate::raft::{self, Consensus, Failure};
@@ -360,6 +361,7 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
         .admin_http
         .map(|address| monitoring::bind(address).map_err(|source| RunError::Monitoring { address, source }));
     let admin_http = admin_http.transpose()?;
+    let listeners = [listener].into_iter().chain(listen::bind_web(&config.web.listen)?).collect();
     let serial_links = serial::SerialLinks::bind(&config.serial)?;
     let report = |progress: Progress| say(config.log, &Notice::Progress(progress));
     let identity = tokio::select! {
@@ -369,15 +371,15 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
             return Ok(Next::Exit);
         }
     };
-    let sockets = Sockets { listen, listener, socket, admin_http, serial_links };
+    let sockets = Sockets { listen, listeners, socket, admin_http, serial_links };
     serve(config, signals, (clock, entropy), data, identity, sockets).await
 }
 
 /// The bound sockets of a node.
 struct Sockets {
-    /// Address of `listener` and `socket`, with its real port.
+    /// Address of the first listener and of `socket`, with its real port.
     listen: SocketAddr,
-    listener: std::net::TcpListener,
+    listeners: Vec<std::net::TcpListener>,
     socket: std::net::UdpSocket,
     /// Listener of `--admin-http`.
     admin_http: Option<tokio::net::TcpListener>,
@@ -393,7 +395,7 @@ async fn serve(
     identity: Arc<Identity>,
     sockets: Sockets,
 ) -> Result<Next, RunError> {
-    let Sockets { listen, listener, socket, admin_http, serial_links } = sockets;
+    let Sockets { listen, listeners, socket, admin_http, serial_links } = sockets;
     let (completed, completions) = mpsc::channel(COMPLETIONS_MAX);
     let (gossip_tx, gossip_rx) = mpsc::channel(GOSSIP_BATCHES_MAX);
     let (effects, applied) = service::applied_queue();
@@ -429,7 +431,9 @@ async fn serve(
     }
     let consensus = Arc::new(consensus);
     let records = Records::start(consensus.clone(), data.clone(), &fault_latch);
+    let outbound = Outbound::new(config.outbound.clone());
     let parts = web_identity::Parts {
+        outbound,
         clock,
         consensus: consensus.clone(),
         records: records.clone(),
@@ -455,7 +459,7 @@ async fn serve(
         site: web.site(),
         ..transport::Config::new(clock, tls.clone())
     };
-    let (transport, replies) = transport::start(transport_config, listener, to_service)?;
+    let (transport, replies) = transport::start(transport_config, listeners, to_service)?;
     let (called, calls) = mpsc::channel(GRPC_INPUT_BATCHES_MAX);
     let call_replies = CallReplies::default();
     let answers = bridge::answers();
@@ -494,7 +498,7 @@ async fn serve(
         node_names: node_names.clone(),
         plaintext: config.plaintext,
         files: config.web_files.clone(),
-        proxies: config.web_proxy.clone(),
+        proxies: config.web.proxies.clone(),
         attachments: consensus.files.clone(),
         queries: queries.clone(),
         clock,

@@ -48,7 +48,7 @@ const OWNED: &[Owned] = &[
             "node/src/grpc",
             "node/src/http",
             "node/src/web_identity",
-            "node/src/config/web.rs",
+            "node/src/outbound.rs",
             "node/src/bootstrap",
             "node/src/rejoin.rs",
             "node/src/backup",

@@ -27,7 +27,7 @@ const SCHEME: &str = "samira";
 /// Path of the page from which a browser installs the cluster's root certificate.
 pub const TRUST_PATH: &str = "/trust";
 
-const NODES_QUERY: &str = "?nodes=";
+pub(crate) const NODES_QUERY: &str = "?nodes=";
 
 /// Characters that are ignored after the pin or the code.
 const PUNCTUATION: &[char] = &['.', ',', ';', ':', '!', '?', ')', ']', '>', '"', '\'', '”', '’', '»', '…'];

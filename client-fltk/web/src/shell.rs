@@ -6,6 +6,7 @@ use client_core::link::TRUST_PATH;
 use web_worker::Stop;
 
 use crate::browser::alerts::Alerts;
+use crate::browser::certificate;
 use crate::browser::certificate::{Certificate, is_https};
 use crate::browser::install::{self, Installation};
 use crate::browser::preferences;
@@ -201,6 +202,9 @@ fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyVi
         preferences::set_on(preferences::CERTIFICATE_NOTICE, false);
         is_wanted.set(false);
     };
+    let cause = |otherwise: &str| {
+        certificate::expired_on().map_or_else(|| otherwise.to_owned(), |day| strings::expired_certificate(&day))
+    };
     let state = Memo::new(move |_| (certificate.get(), is_cut_off.get(), is_wanted.get()));
     show(move || match state.get() {
         (Certificate::Refused, true, _) => {
@@ -217,11 +221,11 @@ fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyVi
                         click.prevent_default();
                     }
                 });
-            banner("banner info", strings::REFUSED_CERTIFICATE, vec![check.into_any()])
+            banner("banner info", &cause(strings::REFUSED_CERTIFICATE), vec![check.into_any()])
         }
         _ if !is_alone.get() => ().into_any(),
         (Certificate::Unknown, true, _) => {
-            banner("banner info", strings::SUSPECT_CERTIFICATE, vec![trust_link(strings::CHECK)])
+            banner("banner info", &cause(strings::SUSPECT_CERTIFICATE), vec![trust_link(strings::CHECK)])
         }
         (Certificate::Accepted, _, true) => {
             let actions = vec![trust_link(strings::SET_UP), icon_button(Icon::Close, strings::DISMISS, dismiss)];

@@ -90,3 +90,10 @@ pub(crate) const RECORD: &str = "Record a voice message";
 pub(crate) const RECORDING: &str = "Recording";
 pub(crate) const FORMATTING_HINT: &str = "**bold**  *italic*  `code`  · More…";
 pub(crate) const NOT_COPIED: &str = "Not copied";
+
+pub(crate) fn expired_certificate(day: &str) -> String {
+    format!(
+        "The certificate that this browser last saw expired on {day}. If you stay offline, ask whoever runs the chat to \
+         renew it. Your unsent messages are kept."
+    )
+}

@@ -43,6 +43,22 @@ pub fn url_host(url: &str) -> Option<&str> {
     is_host_port(&format!("{authority}:443")).then(|| authority.trim_matches(['[', ']']))
 }
 
+/// Checks a host name (RFC 1123, section 2.1), and returns it in lower case and without a final dot.
+///
+/// # Errors
+/// It is malformed, an IP address, or a single label: a CA that permits `org` could vouch for every site under it.
+pub fn dns_name(text: &str) -> Result<String, &'static str> {
+    let name = text.trim_end_matches('.').to_ascii_lowercase();
+    let is_label = |label: &str| {
+        (1..=63).contains(&label.len())
+            && label.trim_matches('-') == label
+            && label.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+    };
+    let has_domain = name.rsplit_once('.').is_some_and(|(_, last)| !last.bytes().all(|byte| byte.is_ascii_digit()));
+    let is_valid = name.len() <= 253 && has_domain && name.split('.').all(is_label);
+    is_valid.then_some(name).ok_or("expected a DNS name like chat.example.org, without a scheme or a port")
+}
+
 /// Whether a host name or an IP address without brackets means this machine.
 pub fn is_loopback(host: &str) -> bool {
     host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.to_canonical().is_loopback())

@@ -1,7 +1,7 @@
 //! The command line, as clap parses it. Doc comments on arguments, commands and values are the text of `--help`.
 
 use std::fmt::Display;
-use std::net::IpAddr;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
@@ -18,8 +18,9 @@ use super::import::ImportArgs;
 use super::manage::AccountCommand;
 use super::serial::Serial;
 use super::size::Size;
+use super::web_command::{WebCommand, email, https_url};
 use crate::fairness::rate::Rate;
-use crate::host::valid_name;
+use crate::host::{dns_name, valid_name};
 use crate::limits::JOIN_CODE_LIFETIME_MAX;
 use crate::trust::join_code::JoinLink;
 
@@ -148,11 +149,14 @@ pub enum AdminCommand {
         #[command(subcommand)]
         command: CaCommand,
     },
-    /// Show the address and certificate for browsers, or replace the root certificate
+    /// Show or change the address and certificate for browsers
     Web {
         /// Command for the web certificate.
         #[command(subcommand)]
         command: WebCommand,
+        /// Do not ask for confirmation
+        #[arg(long, global = true, display_order = LAST_OPTION)]
+        yes: bool,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
@@ -327,11 +331,20 @@ pub enum FilesCommand {
 }
 
 /// Options of `setup`. Those for the server are written to its configuration file.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub struct SetupArgs {
     /// Join the cluster of the server that has printed this link, instead of creating one
     #[arg(long, value_name = "LINK")]
     pub join: Option<JoinLink>,
+    /// Serve this DNS name on ports 443 and 80, with a certificate from Let's Encrypt, whose terms you accept by this
+    #[arg(long, value_name = "NAME", value_parser = dns_name, conflicts_with = "join")]
+    pub domain: Option<String>,
+    /// Email address of whoever runs the server, for the CA
+    #[arg(long, value_name = "ADDRESS", value_parser = email, requires = "domain")]
+    pub contact: Option<String>,
+    /// ACME directory of another CA
+    #[arg(long, value_name = "URL", value_parser = https_url, requires = "domain")]
+    pub acme_directory: Option<String>,
     /// Name of this server [default: host name]
     #[arg(long)]
     pub name: Option<String>,
@@ -369,19 +382,6 @@ pub enum CaCommand {
         /// Data directory to read. No node needs to run there.
         #[command(flatten)]
         node: RunningNode,
-    },
-}
-
-/// Commands for the names and certificates under which browsers are served.
-#[derive(Debug, Subcommand)]
-pub enum WebCommand {
-    /// Show the URLs, the certificate and the fingerprint of the root
-    Show,
-    /// Replace the root, with this server's --web-name and --web-network; every device must then install the new one
-    Rotate {
-        /// Do not ask for confirmation
-        #[arg(long)]
-        yes: bool,
     },
 }
 
@@ -478,12 +478,15 @@ pub struct RunArgs {
     /// Clients that may connect without TLS [default: loopback]
     #[arg(long, env = "SAMIRA_PLAINTEXT", value_enum, help_heading = "Clients")]
     pub plaintext: Option<Plaintext>,
-    /// PEM file with a certificate chain for browsers; `node reload` reads it again [default: from the cluster's web CA]
+    /// PEM file with a certificate chain for browsers, read again when it changes [default: the cluster's]
     #[arg(long, env = "SAMIRA_WEB_CERT", value_name = "FILE", help_heading = "Browsers")]
     pub web_cert: Option<PathBuf>,
     /// PEM file with the key of that certificate
     #[arg(long, env = "SAMIRA_WEB_KEY", value_name = "FILE", help_heading = "Browsers")]
     pub web_key: Option<PathBuf>,
+    /// Further TCP addresses to listen on, like `[::]:443,[::]:80`. Links use the first port that is not 80 [default: none]
+    #[arg(long, env = "SAMIRA_WEB_LISTEN", value_name = "ADDR:PORT", value_delimiter = ',', help_heading = "Browsers")]
+    pub web_listen: Option<Vec<SocketAddr>>,
     /// URL at which browsers reach this server, like `https://n1.example.org:5555` [default: from its address]
     #[arg(long, env = "SAMIRA_WEB_URL", value_name = "URL", help_heading = "Browsers")]
     pub web_url: Option<String>,
@@ -499,9 +502,21 @@ pub struct RunArgs {
     /// Directory with the browser client, as `cargo xtask web` builds it [default: the one in this program]
     #[arg(long, env = "SAMIRA_WEB_FILES", value_name = "DIR", help_heading = "Browsers")]
     pub web_files: Option<PathBuf>,
-    /// IP addresses of reverse proxies, whose X-Forwarded-For and X-Forwarded-Proto are trusted [default: none]
+    /// IP addresses or networks of reverse proxies, whose X-Forwarded-For and X-Forwarded-Proto are trusted [default: none]
     #[arg(long, env = "SAMIRA_WEB_PROXY", value_name = "ADDR", value_delimiter = ',', help_heading = "Browsers")]
-    pub web_proxy: Option<Vec<IpAddr>>,
+    pub web_proxy: Option<Vec<String>>,
+    /// PEM file with CAs to trust for requests to other services, besides the system's [default: none]
+    #[arg(long, env = "SAMIRA_OUTBOUND_CA", value_name = "FILE", help_heading = "Other services")]
+    pub outbound_ca: Option<PathBuf>,
+    /// Proxy for HTTPS requests to other services, like `http://proxy.example.org:3128` [default: none]
+    #[arg(
+        long,
+        env = "SAMIRA_OUTBOUND_PROXY",
+        value_name = "URL",
+        hide_env_values = true,
+        help_heading = "Other services"
+    )]
+    pub outbound_proxy: Option<String>,
     /// Serial links to boards: a port like /dev/ttyUSB0 or /dev/ttyUSB0:57600, or tcp:ADDR:PORT [default: none]
     #[arg(long, env = "SAMIRA_SERIAL", value_name = "LINK", value_delimiter = ',', help_heading = "Clients")]
     pub serial: Option<Vec<Serial>>,

@@ -175,4 +175,13 @@ pub enum ConfigError {
     /// `--max-clients` is 0, so that nobody could connect.
     #[error("--max-clients must be at least 1")]
     NoClients,
+    /// A value of `--web-proxy` is malformed.
+    #[error("--web-proxy {value:?} is not an IP address or a network, like 127.0.0.1 or 172.16.0.0/12")]
+    WebProxy {
+        /// Value as given.
+        value: String,
+    },
+    /// An `--outbound-*` setting is wrong.
+    #[error("{0}")]
+    Outbound(String),
 }

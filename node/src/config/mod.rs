@@ -18,3 +18,4 @@ pub mod resolved;
 pub mod serial;
 pub mod size;
 pub mod web;
+pub mod web_command;

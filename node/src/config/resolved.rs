@@ -18,10 +18,12 @@ use super::serial::Serial;
 use super::size::Size;
 use super::web::WebConfig;
 use crate::causes::causes;
+use crate::cluster::identity::IDENTITY;
 use crate::fairness::rate::{Rate, Rates};
 use crate::host::{host_of, is_host_port, is_link_local, valid_name};
 use crate::limits::MAX_CLIENTS_DEFAULT;
 use crate::os::service;
+use crate::outbound;
 use crate::trust::cluster_secret;
 use crate::trust::join_code::JoinCode;
 use crate::tunables::test_switch;
@@ -91,8 +93,8 @@ pub struct Config {
     pub web: WebConfig,
     /// Directory with the browser client. `None`: the files that are embedded in the binary.
     pub web_files: Option<PathBuf>,
-    /// Addresses of trusted reverse proxies.
-    pub web_proxy: Vec<IpAddr>,
+    /// Roots and proxy for requests to other services.
+    pub outbound: outbound::Settings,
     /// Serial links on which boards are served.
     pub serial: Vec<Serial>,
     /// The settings of the policy that flags can seed, each with its value if one was given.
@@ -238,7 +240,7 @@ impl Config {
             policy: new.policy,
             rates: new.rates,
             disk_reserve: new.disk_reserve,
-            web: new.web.clone(),
+            web: WebConfig { listen: self.web.listen.clone(), proxies: self.web.proxies.clone(), ..new.web.clone() },
             ..self.clone()
         }
     }
@@ -256,6 +258,11 @@ impl Config {
         let mut file = args.config.as_deref().map(read).transpose()?.unwrap_or_default();
         let backups = BackupPlan::resolve(&mut args, &mut file)?;
         let web = WebConfig::resolve(&mut args, &mut file)?;
+        let outbound = outbound::Settings {
+            ca: args.outbound_ca.or(file.outbound_ca),
+            proxy: args.outbound_proxy.or(file.outbound_proxy),
+        };
+        outbound.check().map_err(ConfigError::Outbound)?;
         let admin_http_token =
             args.admin_http_token_file.or(file.admin_http_token_file).map(Token::read).transpose()?;
         let admin_http = args.admin_http.or(file.admin_http).map(|value| monitoring(value, admin_http_token.is_some()));
@@ -279,7 +286,7 @@ impl Config {
         let data_dir = data_dir(args.data_dir.or(file.data_dir));
         // A member must restart even if the secret was deleted.
         if let Some(path) =
-            cluster_secret_file.as_ref().filter(|path| path.exists() || !data_dir.join("node.json").exists())
+            cluster_secret_file.as_ref().filter(|path| path.exists() || !data_dir.join(IDENTITY).exists())
         {
             cluster_secret::read(path).map_err(ConfigError::ClusterSecret)?;
         }
@@ -340,7 +347,7 @@ impl Config {
             plaintext: args.plaintext.or(file.plaintext).unwrap_or(Plaintext::Loopback),
             web,
             web_files: args.web_files.or(file.web_files),
-            web_proxy: args.web_proxy.or(file.web_proxy).unwrap_or_default(),
+            outbound,
             serial: args.serial.or(file.serial).unwrap_or_default(),
             policy,
             legacy_grpc: args.legacy_grpc.or(file.legacy_grpc).unwrap_or(LegacyGrpc::Failover),

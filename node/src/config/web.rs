@@ -1,19 +1,19 @@
 //! Settings for the names and certificates under which browsers are served.
 
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 use ipnet::IpNet;
-use rustls::pki_types::DnsName;
 
 use super::args::RunArgs;
 use super::error::ConfigError;
-use crate::host::url_host;
+use crate::host::{dns_name, url_host};
 
 /// Most values of `--web-name`, and of `--web-network`. They are in every TLS handshake with a browser.
 const CONSTRAINTS_MAX: usize = 16;
 
-/// Checked `--web-*` settings for names and certificates. `node reload` applies all of them.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Checked `--web-*` settings for names and certificates. `node reload` applies all but `listen` and `proxies`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct WebConfig {
     /// PEM files with the operator's certificate chain and its key.
     pub certificate: Option<(PathBuf, PathBuf)>,
@@ -25,13 +25,20 @@ pub struct WebConfig {
     pub networks: Vec<IpNet>,
     /// Whether to announce the cluster's `.local` name.
     pub mdns: bool,
+    /// Further TCP listeners.
+    pub listen: Vec<SocketAddr>,
+    /// Networks of trusted reverse proxies.
+    pub proxies: Vec<IpNet>,
 }
 
 impl WebConfig {
     pub(super) fn resolve(args: &mut RunArgs, file: &mut RunArgs) -> Result<WebConfig, ConfigError> {
         let url = args.web_url.take().or(file.web_url.take()).map(base_url).transpose()?;
         let names = args.web_name.take().or(file.web_name.take()).unwrap_or_default();
-        let names = names.into_iter().map(dns_name).collect::<Result<Vec<_>, _>>()?;
+        let names = names
+            .into_iter()
+            .map(|value| dns_name(&value).map_err(|_| ConfigError::WebName { value }))
+            .collect::<Result<Vec<_>, _>>()?;
         let networks = args.web_network.take().or(file.web_network.take()).unwrap_or_default();
         if names.len().max(networks.len()) > CONSTRAINTS_MAX {
             return Err(ConfigError::WebConstraints { max: CONSTRAINTS_MAX });
@@ -42,7 +49,24 @@ impl WebConfig {
                 (Some(chain), Some(key)) if url.is_some() || !names.is_empty() => Some((chain, key)),
                 _ => return Err(ConfigError::WebCertificate),
             };
-        Ok(WebConfig { certificate, url, names, networks, mdns: args.web_mdns.or(file.web_mdns).unwrap_or(true) })
+        let listen = args.web_listen.take().or(file.web_listen.take()).unwrap_or_default();
+        let proxies = args
+            .web_proxy
+            .take()
+            .or(file.web_proxy.take())
+            .into_iter()
+            .flatten()
+            .map(proxy)
+            .collect::<Result<_, _>>()?;
+        Ok(WebConfig {
+            listen,
+            proxies,
+            certificate,
+            url,
+            names,
+            networks,
+            mdns: args.web_mdns.or(file.web_mdns).unwrap_or(true),
+        })
     }
 }
 
@@ -51,11 +75,10 @@ fn base_url(value: String) -> Result<String, ConfigError> {
     if url_host(&url).is_some() { Ok(url) } else { Err(ConfigError::WebUrl { value }) }
 }
 
-/// Checks a name. It needs a dot, because a CA that permits `org` could vouch for every site under it.
-fn dns_name(value: String) -> Result<String, ConfigError> {
-    let name = value.trim_end_matches('.').to_ascii_lowercase();
-    let is_valid = name.contains('.') && DnsName::try_from(name.as_str()).is_ok();
-    if is_valid { Ok(name) } else { Err(ConfigError::WebName { value }) }
+/// Parses a network, or an address as the network of itself.
+fn proxy(value: String) -> Result<IpNet, ConfigError> {
+    let network = value.parse().ok().or_else(|| Some(value.parse::<IpAddr>().ok()?.to_canonical().into()));
+    network.ok_or(ConfigError::WebProxy { value })
 }
 
 #[cfg(test)]
@@ -81,6 +104,7 @@ mod tests {
             ("web_url = 'chat.example'", "--web-url"),
             ("web_url = 'https://chat.example/samira'", "--web-url"),
             ("web_url = 'https://ann@chat.example'", "--web-url"),
+            ("web_proxy = ['nginx']", "--web-proxy"),
             ("web_name = ['org']", "--web-name"),
             ("web_name = ['10.0.0.1']", "--web-name"),
             ("web_name = ['*.example']", "--web-name"),

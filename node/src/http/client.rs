@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use http::{HeaderMap, StatusCode};
+use ipnet::IpNet;
 
 use crate::bridge::Security;
 use crate::slot_pool::HeldSlots;
@@ -38,11 +39,11 @@ impl Client {
     /// # Errors
     /// 403 if a peer that is not among the `proxies` forwards a request: all its users would share one address, and
     /// count as local if it runs on this machine. 400 if a proxy omits the address or the scheme.
-    pub(super) fn behind(self, headers: &HeaderMap, proxies: &[IpAddr]) -> Result<Client, Rejection> {
+    pub(super) fn behind(self, headers: &HeaderMap, proxies: &[IpNet]) -> Result<Client, Rejection> {
         if !PROXY_HEADERS.iter().any(|&name| headers.contains_key(name)) {
             return Ok(self);
         }
-        let is_proxy = |address: IpAddr| proxies.iter().any(|proxy| proxy.to_canonical() == address);
+        let is_proxy = |address: IpAddr| proxies.iter().any(|proxy| proxy.contains(&address));
         if !is_proxy(self.address.ip()) {
             let text = "This request came through a proxy. Start the server with --web-proxy and the proxy's address.";
             return Err((StatusCode::FORBIDDEN, text));
@@ -81,6 +82,11 @@ fn last_first<'a>(headers: &'a HeaderMap, name: &'static str) -> impl Iterator<I
     entries.map(|entry| str::from_utf8(entry).unwrap_or_default().trim())
 }
 
+/// The host that a request is addressed to, without its port.
+pub(super) fn host(headers: &HeaderMap) -> &str {
+    headers.get(http::header::HOST).and_then(|host| host.to_str().ok()).map_or("", crate::host::host_of)
+}
+
 /// Parses an IP address. Some proxies add the port.
 fn parse_address(text: &str) -> Option<IpAddr> {
     let address = text.parse().or_else(|_| text.parse().map(|address: SocketAddr| address.ip()));
@@ -93,7 +99,7 @@ mod tests {
 
     #[test]
     fn only_the_entries_of_trusted_proxies_count() {
-        let proxies = ["10.0.0.1", "10.0.0.2"].map(|address| address.parse().unwrap());
+        let proxies = ["10.0.0.0/30".parse().unwrap()];
         let check = |lines: &[&str], expected: Result<&str, u16>| {
             let mut headers = HeaderMap::new();
             headers.insert("x-forwarded-proto", "https".parse().unwrap());

@@ -12,13 +12,15 @@ use http::header::{
     CACHE_CONTROL, CONNECTION, CONTENT_SECURITY_POLICY, HOST, ORIGIN, REFERRER_POLICY, RETRY_AFTER,
     X_CONTENT_TYPE_OPTIONS,
 };
+use http::request::Parts;
 use http::uri::Authority;
-use http::{HeaderMap, HeaderValue, Request, StatusCode, Uri};
+use http::{HeaderMap, HeaderValue, Request, StatusCode};
 use hyper::body::Incoming;
+use ipnet::IpNet;
 use tokio::sync::watch;
 use tower::Service as _;
 
-use super::client::{Client, Connection, Rejection};
+use super::client::{Client, Connection, Rejection, host};
 use crate::bridge::Security;
 use crate::config::args::Plaintext;
 use crate::host::is_loopback;
@@ -50,7 +52,7 @@ pub(super) struct Guard {
     trust_only: Router,
     site: watch::Receiver<Arc<Site>>,
     plaintext: Plaintext,
-    proxies: Vec<IpAddr>,
+    proxies: Vec<IpNet>,
 }
 
 impl Guard {
@@ -60,7 +62,7 @@ impl Guard {
         trust: Router,
         site: watch::Receiver<Arc<Site>>,
         plaintext: Plaintext,
-        proxies: Vec<IpAddr>,
+        proxies: Vec<IpNet>,
     ) -> Guard {
         let everything = pages.merge(trust.clone());
         let trust_only = trust.fallback_service(any(require_https).with_state(site.clone()));
@@ -101,10 +103,15 @@ impl Guard {
     }
 }
 
-/// Leads from the start page to the trust page, and rejects every other request.
-async fn require_https(State(site): State<watch::Receiver<Arc<Site>>>, uri: Uri) -> Response {
+/// Redirects to HTTPS if browsers trust the certificate, and else from the start page to the trust page. It rejects other
+/// requests, so that a program does not go on sending its secrets in plain text.
+async fn require_https(State(site): State<watch::Receiver<Arc<Site>>>, request: Parts) -> Response {
+    let (site, path) = (site.borrow(), request.uri.path_and_query().map_or("/", |path| path.as_str()));
     // Without HTTPS the trust page would redirect back here.
-    if uri.path() == "/" && site.borrow().url.starts_with("https:") {
+    let may_redirect = request.method.is_safe() && site.url.starts_with("https:") && path.starts_with('/');
+    if may_redirect && site.public_for(host(&request.headers)).is_some() {
+        Redirect::temporary(&format!("{}{path}", site.url)).into_response()
+    } else if may_redirect && request.uri.path() == "/" {
         Redirect::temporary("/trust").into_response()
     } else {
         (StatusCode::FORBIDDEN, "This server requires HTTPS; see its option --plaintext.").into_response()

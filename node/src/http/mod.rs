@@ -22,7 +22,7 @@ mod webhooks;
 mod websocket;
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -30,6 +30,7 @@ use axum::Router;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
+use ipnet::IpNet;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use socket2::SockRef;
@@ -78,8 +79,8 @@ pub struct Parts {
     pub plaintext: Plaintext,
     /// Directory of the page (`--web-files`). `None` serves the files that are embedded in the binary.
     pub files: Option<PathBuf>,
-    /// Addresses of trusted reverse proxies (`--web-proxy`).
-    pub proxies: Vec<IpAddr>,
+    /// Networks of trusted reverse proxies (`--web-proxy`).
+    pub proxies: Vec<IpNet>,
     /// The bytes of attachments.
     pub attachments: Arc<Files>,
     /// Readers of the state, which authorize transfers.
@@ -196,6 +197,6 @@ impl ResolvesServerCert for Certificates {
         if hello.server_name().is_some_and(|name| name.ends_with(".samira")) {
             return self.cluster.resolve(hello);
         }
-        self.site.borrow().certificate.clone()
+        self.site.borrow().certificate_for(hello.server_name().unwrap_or_default()).cloned()
     }
 }

@@ -2,26 +2,32 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::routing::get;
+use axum::{Extension, Router};
 use http::HeaderMap;
 use http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CONTENT_TYPE, ORIGIN};
 use serde_json::json;
 use tokio::sync::watch;
 
+use super::client::{Client, host};
+use crate::bridge::Security;
 use crate::raft::election::leader::Leadership;
 use crate::service::NodeNames;
+use crate::trust::web_ca::validity_ms;
 use crate::web_identity::Site;
 
 /// Serves `/node.json`, whose keys are listed in docs/wire.md.
 pub(super) fn routes(site: watch::Receiver<Arc<Site>>, leadership: Leadership, names: NodeNames) -> Router {
-    let describe = move |request: HeaderMap| {
+    let describe = move |Extension(client): Extension<Client>, request: HeaderMap| {
         let site = site.borrow().clone();
+        let certificate =
+            site.certificate_for(host(&request)).filter(|_| client.secure == Security::Tls && !client.is_forwarded());
         let facts = json!({
             "cluster": names.cluster,
             "name": names.node,
             "leader": leadership.leader_for_clients().is_some(),
             "urls": site.urls,
+            "expires_ms": certificate.and_then(|it| validity_ms(it.cert.first()?)).map(|valid| valid.end),
         });
         // The guard has rejected every origin that is not the cluster's own.
         let cors = request.get(ORIGIN).map(|origin| [(ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone())]);

@@ -1,24 +1,24 @@
-//! The trust page, from which devices install the root of the web CA. It is also served over plain HTTP, because a
-//! device comes here before it trusts anything.
+//! The trust page, from which devices install the root of the web CA, and the ACME challenge. They are also served over
+//! plain HTTP, because they come before a trusted certificate.
 
 use std::sync::Arc;
 
 use axum::extract::State;
-use axum::http::StatusCode;
 use axum::http::header::{ACCESS_CONTROL_ALLOW_ORIGIN, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_TYPE};
+use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
 use tokio::sync::watch;
 
-use super::client::Client;
+use super::client::{Client, host};
 use crate::bridge::Security;
 use crate::trust::web_ca::sha256;
 use crate::web_identity::Site;
 
 type Sites = watch::Receiver<Arc<Site>>;
 
-/// Routes for `/trust`, its two assets, its probe, and `/root.crt`.
+/// Routes for `/trust`, its two assets, its probe, `/root.crt`, and the challenge.
 pub(super) fn routes(site: Sites) -> Router {
     let asset = |kind, content: &'static str| get(move || async move { uncached(kind, content) });
     Router::new()
@@ -28,13 +28,18 @@ pub(super) fn routes(site: Sites) -> Router {
         // The guard has rejected every origin that is not the cluster's own.
         .route("/trust/probe", get(|| async { [(ACCESS_CONTROL_ALLOW_ORIGIN, "*")] }))
         .route("/root.crt", get(root))
+        .route("/.well-known/acme-challenge/{token}", get(challenge))
         .with_state(site)
 }
 
 /// The page, or a redirect to the client if there is no root to install. Browsers keep the fragment on a redirect.
-async fn page(State(site): State<Sites>, Extension(client): Extension<Client>) -> Response {
+async fn page(State(site): State<Sites>, Extension(client): Extension<Client>, headers: HeaderMap) -> Response {
     let site = site.borrow().clone();
-    let Some(root) = site.root.as_ref().filter(|_| !(client.is_forwarded() && client.secure == Security::Tls)) else {
+    let is_trusted = match client.secure {
+        Security::Tls => client.is_forwarded() || site.public_for(host(&headers)).is_some(),
+        Security::Plain | Security::Loopback => site.public.is_some(),
+    };
+    let Some(root) = site.root.as_ref().filter(|_| !is_trusted) else {
         // A browser keeps its login per origin, so one that has come over HTTPS stays there.
         let origin = if client.secure == Security::Tls { "" } else { &site.url };
         return Redirect::temporary(&format!("{origin}/")).into_response();
@@ -52,6 +57,17 @@ async fn root(State(site): State<Sites>) -> Response {
     };
     let name = [(CONTENT_DISPOSITION, "inline; filename=\"samira-root.crt\"")];
     (name, uncached("application/x-x509-ca-cert", root)).into_response()
+}
+
+/// Answers an HTTP-01 challenge (RFC 8555, section 8.3). Any token gets an answer, which only our account can use.
+async fn challenge(State(site): State<Sites>, uri: Uri) -> Response {
+    let token = uri.path().rsplit('/').next().unwrap_or_default();
+    let is_token = (22..=128).contains(&token.len())
+        && token.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+    match &site.borrow().acme_thumbprint {
+        Some(thumbprint) if is_token => uncached("text/plain", format!("{token}.{thumbprint}")),
+        _ => StatusCode::NOT_FOUND.into_response(),
+    }
 }
 
 fn uncached(content_type: &'static str, body: impl IntoResponse) -> Response {

@@ -86,6 +86,13 @@ pub enum Request {
     Web,
     /// Replaces the web CA. The answer is a [`WebStatus`](crate::web_identity::WebStatus).
     RotateWeb,
+    /// Changes the public certificate. The answer is a [`Changed`](crate::web_identity::Changed).
+    ChangeWeb {
+        /// The change.
+        change: crate::web_identity::Change,
+        /// Whether the operator has seen its consequences.
+        confirm: bool,
+    },
     /// Changes the log filter until the process ends. The answer is a [`Logged`].
     Log {
         /// Filter, as in `SAMIRA_LOG_FILTER`.

@@ -40,6 +40,8 @@ pub struct Banner {
     pub pin: String,
     /// URL and certificate for browsers.
     pub web: WebStatus,
+    /// Address in the client link.
+    pub client_address: String,
     /// Whether the text ends with that URL as a QR code.
     pub has_qr_code: bool,
     /// Path by which this program was started, used in the commands of the text.
@@ -64,7 +66,7 @@ impl Banner {
         fact("leader", leader.unwrap_or_else(|| "none yet".to_owned()));
         fact("protocols", "SAMIRA/2, JSON/2, SAMIRA/1, JSON, gRPC; TLS".to_owned());
         fact("data", self.data_dir.display().to_string());
-        fact("client link", client_link(&self.address, &self.pin));
+        fact("client link", client_link(&self.client_address, &self.pin));
         fact("browser", self.web.url.clone());
         trust_facts(&self.web).into_iter().for_each(|(what, value)| fact(what, value));
         if self.needs_administrator {
@@ -108,7 +110,7 @@ impl Banner {
             "bootstrapped": self.bootstrapped, "listen": self.listen, "interfaces": self.interfaces,
             "address": self.address, "role": self.role.0, "term": self.role.1, "leader": leader.map(|(name, _)| name),
             "leader_address": leader.map(|(_, address)| address), "data_dir": self.data_dir,
-            "client_link": client_link(&self.address, &self.pin), "warning": self.warning, "join_code": self.join_code,
+            "client_link": client_link(&self.client_address, &self.pin), "warning": self.warning, "join_code": self.join_code,
             "needs_administrator": self.needs_administrator, "web_url": self.web.url,
             "web_root_sha256": self.web.root_sha256,
         })
@@ -163,6 +165,7 @@ mod tests {
             cluster_id: "0123456789abcdef".into(),
             data_dir: "/srv/samira".into(),
             pin: "abcdefghijklmnopqrstuvwxyz".into(),
+            client_address: "192.168.1.5:5555".into(),
             web: WebStatus {
                 url: "https://samira-0123.local:5555".into(),
                 trust_url: Some("http://samira-0123.local:5555/trust".into()),

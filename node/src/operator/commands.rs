@@ -51,6 +51,7 @@ pub fn check(config: &Config) -> Result<String, Box<dyn Error>> {
     let mut paths = (code.map(|(_, path)| path).into_iter())
         .chain(certificate.flat_map(|(chain, key)| [chain, key]))
         .chain(&config.cluster_secret_file)
+        .chain(&config.outbound.ca)
         .chain(config.admin_http_token.as_ref().map(|token| &token.file))
         .chain(backups.into_iter().flat_map(|plan| plan.passphrase_file.iter().chain([&plan.directory])));
     if let Some(path) = paths.find(|path| service::runs_in(&config.data_dir) && service::is_hidden(path)) {

@@ -99,6 +99,7 @@ impl Administration for RunningNode {
             Request::RotateCa { finish, replaces } => to_line(self.rotate_ca(finish, replaces).await),
             Request::Web => to_line(Ok(self.web.status())),
             Request::RotateWeb => to_line(self.web.rotate().await),
+            Request::ChangeWeb { change, confirm } => to_line(self.web.change(change, confirm).await),
             Request::Log { filter } => to_line(set_log_filter(filter)),
             Request::Reload => to_line(self.reload().await),
             Request::Barrier => to_line(Ok(Barrier { is_current: self.consensus.is_current().await })),
@@ -172,7 +173,7 @@ impl RunningNode {
             clients_refused: self.stats.refused(),
             clients_displaced: self.stats.displaced(),
             log_lines_dropped: terminal::lines_dropped(),
-            client_link: client_link(&self.consensus.address(), &pin.to_string()),
+            client_link: client_link(&self.client_address(), &pin.to_string()),
             web_url: self.web.site().borrow().url.clone(),
             address: self.consensus.address(),
             node_id: format!("{:016x}", self.identity.node),
@@ -258,8 +259,8 @@ impl RunningNode {
         let (own, members) = (self.consensus.address(), self.consensus.leadership.members());
         let site = self.web.site().borrow().clone();
         let page = site.trust_url.clone().unwrap_or_else(|| format!("{}/", site.url));
-        // Other clients may not resolve a shared name, and cannot use a proxy.
-        let query = if site.url.ends_with(&format!("//{own}")) {
+        // Other clients may not resolve a `.local` name, and cannot use a proxy.
+        let query = if site.shared_address.is_some() || site.url.ends_with(&format!("//{own}")) {
             String::new()
         } else {
             let others = members.into_iter().filter(|(member, is_voter)| *is_voter && member.id != self.identity.node);
@@ -331,18 +332,18 @@ impl RunningNode {
             Rotation::Adopted(pin) => (pin, None),
             Rotation::Waits { replaces, what } => (replaces, Some(what)),
         };
-        let client_link = client_link(&self.consensus.address(), &pin.to_string());
+        let client_link = client_link(&self.client_address(), &pin.to_string());
         Ok(Rotated { pin: pin.to_string(), client_link, finished: finish, waits_for })
     }
 
     async fn reload(&self) -> Result<Reloaded, String> {
         let unchanged = |error: &dyn std::fmt::Display| format!("no setting was changed: {error}");
         let new = Config::read_again().map_err(|error| unchanged(&error))?;
-        let web = crate::web_identity::Settings::load(&new.web).map_err(|error| unchanged(&error))?;
+        let taken = self.config.lock().unwrap_or_else(PoisonError::into_inner).with_reloadable(&new);
+        let web = crate::web_identity::Settings::load(&taken.web).map_err(|error| unchanged(&error))?;
         self.web.check(&web).map_err(|error| unchanged(&error))?;
         let reloaded = {
             let mut config = self.config.lock().unwrap_or_else(PoisonError::into_inner);
-            let taken = config.with_reloadable(&new);
             let (mut taken_over, needs_restart) = (changed(&config, &taken), changed(&taken, &new));
             if self.web.reload(web) && config.web.certificate == taken.web.certificate {
                 taken_over.push(listed::Setting { name: "web-cert".into(), value: "a new certificate".into() });
@@ -470,6 +471,7 @@ impl RunningNode {
             data_dir: self.data.path().to_owned(),
             pin: self.pin().map(|pin| pin.to_string()).unwrap_or_default(),
             web: self.web.status(),
+            client_address: self.client_address(),
             // Beside the welcome, a second QR code would only be scanned by mistake.
             has_qr_code: wanted && welcome.is_none(),
             program: std::env::args().next().unwrap_or_else(|| "node".into()),
@@ -480,6 +482,11 @@ impl RunningNode {
         if let Some(welcome) = welcome {
             self.say(&Notice::Welcome(Box::new(welcome)));
         }
+    }
+
+    /// The address in client links. Behind a load balancer or NAT, clients may not reach this node's own.
+    fn client_address(&self) -> String {
+        self.web.site().borrow().shared_address.clone().unwrap_or_else(|| self.consensus.address())
     }
 
     /// The pin that new clients and servers need.

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::error::Error;
 use std::fmt::Display;
 use std::io::Write as _;
+use std::net::ToSocketAddrs as _;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -22,7 +23,7 @@ use wire::v2::file::Size;
 
 use super::admin::{self, NewCode, Readiness, Request, Status};
 use super::notice::Notice;
-use super::{banner, doctor, manual, remote, report};
+use super::{banner, doctor, manual, remote, report, web};
 use crate::backup::chown_to_directory_owner;
 use crate::bootstrap::bootstrap_or_join;
 use crate::causes::causes;
@@ -31,8 +32,10 @@ use crate::cluster::identity::{DataDir, IDENTITY, Identity};
 use crate::cluster::passphrase;
 use crate::config::args::{RunArgs, SetupArgs};
 use crate::config::resolved::{CodeSource, Config};
+use crate::config::web_command::{AcmeCommand, WebCommand};
 use crate::env::{Clock, Entropy, utc};
 use crate::files::census::Census;
+use crate::host::url_host;
 use crate::listen::{self, Bound};
 use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
 use crate::os::terminal;
@@ -60,6 +63,9 @@ const JOIN_LINK_VALID_S: u64 = 2 * 60 * 60;
 /// Seconds for which the link for the first administrator is valid.
 const ADMIN_LINK_VALID_S: u64 = 7 * 24 * 60 * 60;
 
+/// `web_listen` of a public server.
+const WEB_LISTEN: [&str; 2] = ["[::]:443", "[::]:80"];
+
 type Failure = Box<dyn Error>;
 
 /// A join that has timed out. The cluster may have admitted the server, so the state of the attempt is kept for a retry.
@@ -85,6 +91,8 @@ pub struct Ready {
     pub next: Option<NewCode>,
     /// URL and certificate for browsers.
     pub web: WebStatus,
+    /// Why `--domain` has got no certificate. Everything else is set up.
+    pub certificate_error: Option<String>,
     /// Whether the cluster has no administrator.
     pub needs_administrator: bool,
     /// The link that creates the first one. A joining server makes none, because that would replace the first server's.
@@ -103,6 +111,9 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     let unchanged = |error: Failure| format!("nothing was changed: {}", causes(&*error));
     require_system().map_err(|text| unchanged(text.into()))?;
     let config = resolve(args).map_err(unchanged)?;
+    if let Some(domain) = &args.domain {
+        check_domain(domain, &config).map_err(unchanged)?;
+    }
     let identity = match config.data_dir.join(IDENTITY).exists() {
         true => existing(&config, args.join.as_ref()),
         false => check_machine(&config, args.join.as_ref()).and_then(|bound| become_member(&config, bound)),
@@ -113,7 +124,8 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     let passphrase_file = configured.unwrap_or_else(|| config.data_dir.join(passphrase::FILE));
     let is_missing = passphrase_file.starts_with(DATA_DIR) && !passphrase_file.exists();
     let recovery_passphrase = is_missing.then(|| create_passphrase(&passphrase_file)).transpose()?;
-    let has_changed = write_config(args, &config, &identity, &passphrase_file)? || is_missing;
+    let configure = |is_public| write_config(args, &config, &identity, &passphrase_file, is_public);
+    let has_changed = configure(args.domain.is_some())? || is_missing;
     fs::DirBuilder::new().recursive(true).mode(0o700).create(BACKUP_DIR)?;
     service::install()?;
     service::start(has_changed)?;
@@ -121,12 +133,34 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     let status = wait_until_ready()?;
 
     let ask = Path::new(DATA_DIR);
+    let mut certificate_error = None;
+    if args.domain.is_some() {
+        let SetupArgs { domain: name, acme_directory: directory, contact, .. } = args.clone();
+        match web::run(ask, WebCommand::Acme(AcmeCommand::Enable { agree_tos: true, name, directory, contact }), false)
+        {
+            Ok(web) => done(format_args!("the certificate is {}", web::certificate(&web))),
+            // The recovery passphrase must still be printed.
+            Err(error) => certificate_error = Some(causes(&*error)),
+        }
+    } else if args.join.is_some()
+        && config.web.listen.is_empty()
+        && admin::ask::<WebStatus>(ask, &Request::Web)?.acme.is_some()
+    {
+        // A server learns only as a member that its cluster is public.
+        check_web_ports()?;
+        service::start(configure(true)?)?;
+        wait_until_ready()?;
+    }
     let set_up = || admin::ask::<Link>(ask, &Request::Manage(Action::SetUp { valid_s: ADMIN_LINK_VALID_S }));
     let join_code = || admin::ask(ask, &Request::JoinCode { valid_s: Some(JOIN_LINK_VALID_S) });
     Ok(Ready {
-        admin_link: (status.needs_administrator && args.join.is_none()).then(set_up).transpose()?.map(|new| new.link),
-        next: (status.quorum.voters < 3).then(join_code).transpose()?,
+        admin_link: (status.needs_administrator && (identity.bootstrapped || config.peers.is_empty()))
+            .then(set_up)
+            .transpose()?
+            .map(|new| new.link),
+        next: (status.quorum.voters < 3 && !config.bootstrap_with_peers).then(join_code).transpose()?,
         web: admin::ask(ask, &Request::Web)?,
+        certificate_error,
         recovery_passphrase,
         passphrase_file,
         name: status.name,
@@ -199,21 +233,31 @@ fn existing(config: &Config, link: Option<&JoinLink>) -> Result<Identity, Failur
     Ok(own)
 }
 
+/// Checks what a certificate needs, because a CA allows only a few failures an hour.
+fn check_domain(domain: &str, config: &Config) -> Result<(), Failure> {
+    let unknown = |_| {
+        format!("{domain} does not resolve. Create its DNS record with this machine's public address, and try again")
+    };
+    let found = BTreeSet::from_iter((domain, 0).to_socket_addrs().map_err(unknown)?.map(|at| at.ip().to_string()));
+    done(format_args!("{domain} resolves to {}", Vec::from_iter(found).join(", ")));
+    if config.web.listen.is_empty() { check_web_ports() } else { Ok(()) }
+}
+
+fn check_web_ports() -> Result<(), Failure> {
+    listen::bind_web(&WEB_LISTEN.map(|address| address.parse().expect("the constants are addresses")))?;
+    done("ports 443 and 80 are free");
+    Ok(())
+}
+
 /// Checks the ports, the disk and the clock, and returns the bound sockets.
 fn check_machine(config: &Config, link: Option<&JoinLink>) -> Result<Bound, Failure> {
-    if let Some(id) = &config.expect_cluster {
+    if let Some(id) = config.expect_cluster.as_ref().filter(|_| config.cluster_secret_file.is_none()) {
         return Err(format!(
             "{CONFIG} belongs to the cluster {id}, but {DATA_DIR} holds no server. Mount its disk, or join again with \
              the command that `{NODE} join-code` prints on another server. To create a new cluster instead, delete \
              {CONFIG} first"
         )
         .into());
-    }
-    // This process could bind it, because it is root.
-    if let port @ 1..1024 = config.listen.port() {
-        return Err(
-            format!("the service has no privileges, so it cannot use port {port}. Choose one from 1024 on").into()
-        );
     }
     let bound = listen::bind(config.listen)?;
     done(format_args!("port {} is free for TCP and UDP", bound.address.port()));
@@ -252,10 +296,12 @@ fn become_member(config: &Config, bound: Bound) -> Result<Identity, Failure> {
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let joined = bootstrap_or_join(config, &data, Entropy::system(), bound.address, &bound.udp, report);
-    let error: Failure = match runtime.block_on(async { tokio::time::timeout(TIMEOUT, joined).await }) {
+    // Declared peers may not be installed yet.
+    let timeout = if config.bootstrap_with_peers { Duration::MAX } else { TIMEOUT };
+    let error: Failure = match runtime.block_on(async { tokio::time::timeout(timeout, joined).await }) {
         Ok(Ok(identity)) => {
             chown_to_directory_owner(data.path())?;
-            let verb = if is_joining { "joined" } else { "created" };
+            let verb = if identity.bootstrapped { "created" } else { "joined" };
             done(format_args!("{verb} the cluster {} as the server {}", identity.cluster_name, identity.name));
             return Ok(identity);
         }
@@ -279,7 +325,13 @@ fn create_passphrase(file: &Path) -> Result<String, Failure> {
 }
 
 /// Writes the configuration file, or changes the lines of an existing one. Returns whether it has changed.
-fn write_config(args: &SetupArgs, config: &Config, identity: &Identity, passphrase_file: &Path) -> io::Result<bool> {
+fn write_config(
+    args: &SetupArgs,
+    config: &Config,
+    identity: &Identity,
+    passphrase_file: &Path,
+    is_public: bool,
+) -> io::Result<bool> {
     let old = match fs::read_to_string(CONFIG) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => None,
         read => Some(read?),
@@ -298,9 +350,11 @@ fn write_config(args: &SetupArgs, config: &Config, identity: &Identity, passphra
         ("listen", args.listen.as_deref()),
         ("advertise", args.advertise.as_deref()),
     ];
-    let given = settings.into_iter().filter_map(|(key, value)| Some((key, value?)));
+    let given = settings.into_iter().filter_map(|(key, value)| Some((key, format!("{:?}", value?))));
+    let public = [("web_listen", format!("{WEB_LISTEN:?}")), ("web_mdns", "false".into())];
+    let given = given.chain(public.into_iter().filter(|_| is_public && config.web.listen.is_empty()));
     let new =
-        given.fold(old.clone().unwrap_or_else(manual::example), |text, (key, value)| with_setting(&text, key, value));
+        given.fold(old.clone().unwrap_or_else(manual::example), |text, (key, value)| with_setting(&text, key, &value));
     if old.as_ref() == Some(&new) {
         return Ok(false);
     }
@@ -322,7 +376,7 @@ fn write_file(path: &Path, text: &str, umask: rustix::fs::RawMode) -> io::Result
 
 /// Sets a key in the text of a configuration file: in its own line, or else in its comment, or else at the end.
 fn with_setting(text: &str, key: &str, value: &str) -> String {
-    let (mut lines, setting) = (Vec::from_iter(text.lines()), format!("{key} = {value:?}"));
+    let (mut lines, setting) = (Vec::from_iter(text.lines()), format!("{key} = {value}"));
     let find = |wanted: &str| lines.iter().position(|line| line.split('=').next().map(str::trim) == Some(wanted));
     match find(key).or_else(|| find(&format!("#{key}"))) {
         Some(at) => lines[at] = &setting,
@@ -394,6 +448,11 @@ pub fn text(ready: &Ready) -> String {
             .to_owned(),
         None => format!("People chat at {}\n", web.url),
     };
+    if let Some(domain) = url_host(&web.url).filter(|_| web.acme.is_some() && *voters > 1) {
+        text += &format!(
+            "\nAdd this machine's public address to the DNS records of {domain}, so that browsers fail over to it.\n"
+        );
+    }
     let trust = banner::trust_facts(web);
     if !trust.is_empty() {
         text += "\nBrowsers warn about the certificate until a device has installed the cluster's root:\n";
@@ -418,7 +477,7 @@ mod tests {
 
     #[test]
     fn setting_replaces_its_line_or_its_comment() {
-        let set = |text| with_setting(text, "name", "lab");
+        let set = |text| with_setting(text, "name", "\"lab\"");
         assert_eq!(set("# The name\n#name = \n#web_name = \n"), "# The name\nname = \"lab\"\n#web_name = \n");
         assert_eq!(set("#name = \nname='old'"), "#name = \nname = \"lab\"\n");
         assert_eq!(set("signup = 'closed'"), "signup = 'closed'\nname = \"lab\"\n");

@@ -1,6 +1,9 @@
 //! `node web`, as it runs in the operator's own process.
 
+use std::error::Error;
 use std::path::Path;
+use std::thread;
+use std::time::Duration;
 
 use admin_cli::qr;
 use node_base::program::NODE;
@@ -8,16 +11,74 @@ use node_base::program::NODE;
 use super::admin::{self, Request};
 use super::banner::trust_facts;
 use super::confirm::{self, Declined};
-use super::manage::CommandError;
+use crate::config::web_command::{AcmeCommand, WebCommand};
 use crate::env::day;
 use crate::os::terminal;
-use crate::web_identity::WebStatus;
+use crate::web_identity::{Certificate, Change, Changed, Source, WebStatus};
 
-/// Runs `node web rotate`. It shows the consequences and asks first, unless `yes` is set.
+/// How long a command waits for the outcome of an order. An attempt takes at most two minutes.
+const ORDER_TIMEOUT: Duration = Duration::from_secs(150);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+type Failure = Box<dyn Error>;
+
+/// Runs a command. It shows any consequences and asks first, unless `yes` is set.
 ///
 /// # Errors
-/// The node does not answer or refuses, it does not use the web CA, or the operator does not confirm.
-pub fn rotate(directory: &Path, yes: bool) -> Result<WebStatus, CommandError> {
+/// A file cannot be used, the node does not answer or refuses, the operator does not confirm, or an order fails.
+pub fn run(directory: &Path, command: WebCommand, yes: bool) -> Result<WebStatus, Failure> {
+    let change = |change| apply(directory, change, yes);
+    match command {
+        WebCommand::Show | WebCommand::Due => Ok(admin::ask(directory, &Request::Web)?),
+        WebCommand::Rotate => rotate(directory, yes),
+        WebCommand::Install { cert, key, name } => {
+            change(Change::Install { name, certificate: Certificate::read(&cert, &key)? })
+        }
+        WebCommand::Uninstall => change(Change::Uninstall),
+        WebCommand::Acme(AcmeCommand::Disable) => change(Change::DisableAcme),
+        WebCommand::Acme(AcmeCommand::Enable { agree_tos, name, directory: ca, contact }) => {
+            let present = admin::ask::<WebStatus>(directory, &Request::Web)?.acme.map(|acme| acme.directory);
+            if !agree_tos && (present.is_none() || ca.is_some() && ca != present) {
+                let terms = if ca.is_some() { "" } else { " at https://letsencrypt.org/repository/" };
+                return Err(
+                    format!("nothing was changed: read the CA's terms of service{terms}, and add --agree-tos").into()
+                );
+            }
+            change(Change::EnableAcme { name, directory: ca, contact })?;
+            wait_for_order(directory)
+        }
+    }
+}
+
+fn apply(directory: &Path, change: Change, mut confirm: bool) -> Result<WebStatus, Failure> {
+    loop {
+        match admin::ask(directory, &Request::ChangeWeb { change: change.clone(), confirm })? {
+            Changed::Done(status) => return Ok(*status),
+            Changed::Unconfirmed(consequences) => confirm::ask(&consequences, false)?,
+        }
+        confirm = true;
+    }
+}
+
+fn wait_for_order(directory: &Path) -> Result<WebStatus, Failure> {
+    for round in 0..ORDER_TIMEOUT.div_duration_f32(POLL_INTERVAL) as u32 {
+        let status: WebStatus = terminal::sanitize_fields(&admin::ask(directory, &Request::Web)?);
+        let Some(acme) = status.acme.as_ref().filter(|acme| !acme.ordering.is_empty()) else { return Ok(status) };
+        if let Some(error) = &acme.error {
+            return Err(format!(
+                "cannot get a certificate: {error}. The server retries by itself, and at once if you run this again"
+            )
+            .into());
+        } else if round == 0 {
+            terminal::print_error(format_args!("    ordering a certificate for {}", acme.ordering.join(", ")));
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+    Err(format!("the order is not finished yet. Watch it with `{NODE} web show`").into())
+}
+
+fn rotate(directory: &Path, yes: bool) -> Result<WebStatus, Failure> {
     let before: WebStatus = terminal::sanitize_fields(&admin::ask(directory, &Request::Web)?);
     if before.root_sha256.is_none() {
         return Err(
@@ -35,11 +96,18 @@ pub fn rotate(directory: &Path, yes: bool) -> Result<WebStatus, CommandError> {
     Ok(admin::ask(directory, &Request::RotateWeb)?)
 }
 
-/// Output of `node web show` and `node web rotate`.
+/// Output of `node web due`.
+pub fn due(status: &WebStatus) -> String {
+    let answer = if status.due { "A new certificate is due" } else { "This server has nothing to renew" };
+    format!("{answer}. The present one: {}", certificate(status))
+}
+
+/// Output of the other commands.
 pub fn report(status: &WebStatus) -> String {
     let mut facts = vec![("servers", status.urls.join(", ")), ("certificate", certificate(status))];
+    facts.extend(status.acme.as_ref().map(|acme| ("ACME", acme.directory.clone())));
     facts.extend(trust_facts(status));
-    facts.extend(status.root_sha256.as_ref().map(|_| ("root permits", status.permitted.join(", "))));
+    facts.extend(status.trust_url.as_ref().map(|_| ("root permits", status.permitted.join(", "))));
     facts.extend(status.warnings.iter().map(|warning| ("WARNING", warning.clone())));
     let facts: Vec<_> = facts.iter().map(|(what, value)| format!("  {what:<14}{value}\n")).collect();
     format!("Open in a browser:\n{}{}", qr::with_link(&status.url), facts.concat())
@@ -47,9 +115,11 @@ pub fn report(status: &WebStatus) -> String {
 
 /// Describes the certificate that the server presents to browsers.
 pub(super) fn certificate(status: &WebStatus) -> String {
-    let (source, remedy) = match status.root_sha256 {
-        Some(_) => ("the cluster's web CA, which renews it", "--web-name or --web-network"),
-        None => ("--web-cert", "--web-url"),
+    let (source, remedy) = match status.source {
+        Some(Source::WebCa) | None => ("the cluster's web CA, which renews it", "--web-name or --web-network"),
+        Some(Source::File) => ("--web-cert", "--web-url"),
+        Some(Source::Installed) => ("`web install`", "--web-url"),
+        Some(Source::Acme) => ("ACME, which renews it", "--web-url"),
     };
     let Some(expires_ms) = status.expires_ms else {
         let is_needed = status.url.starts_with("https:");
@@ -60,7 +130,8 @@ pub(super) fn certificate(status: &WebStatus) -> String {
         };
     };
     let text = format!("valid until {}, from {source}", day(expires_ms));
-    match status.uncovered.is_empty() {
+    // A single server needs no URL of its own.
+    match status.uncovered.is_empty() || status.urls.len() == 1 && !status.uncovered.contains(&status.url) {
         true => text,
         false => format!("{text}. It does not cover {}: see {remedy}", status.uncovered.join(", ")),
     }

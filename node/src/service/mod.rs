@@ -279,7 +279,8 @@ impl Cluster for RealCluster {
     fn link_parts(&self) -> (String, String) {
         let site = self.site.borrow().clone();
         let path = if site.trust_url.is_some() { "/trust" } else { "" };
-        (format!("{}{path}", site.url), self.chains.pin().map(|pin| pin.to_string()).unwrap_or_default())
+        let query = site.shared_address.as_ref().map(|address| format!("?nodes={address}")).unwrap_or_default();
+        (format!("{}{path}{query}", site.url), self.chains.pin().map(|pin| pin.to_string()).unwrap_or_default())
     }
 
     fn send_gossip(&self, gossip: Vec<GossipEvent>) {

@@ -202,7 +202,7 @@ pub struct TransportHandle {
     thread: JoinHandle<()>,
 }
 
-/// Starts the poll thread on a listening socket.
+/// Starts the poll thread on one or more listening sockets.
 ///
 /// Input goes to `to_service`. While this channel is full the thread blocks, which applies backpressure to all clients.
 /// The thread ends when the receiver is dropped.
@@ -211,7 +211,7 @@ pub struct TransportHandle {
 /// [`StartError`] when the operating system refuses a poller, a waker or a thread, or when the socket cannot be used.
 pub fn start(
     config: Config,
-    listener: std::net::TcpListener,
+    listeners: Vec<std::net::TcpListener>,
     to_service: mpsc::Sender<bridge::InputBatch>,
 ) -> Result<(TransportHandle, Replies), StartError> {
     let max_clients = listener::clients_within(listener::raise_file_limit(), config.max_clients);
@@ -223,11 +223,11 @@ pub fn start(
         );
     }
     let config = Config { max_clients, ..config };
-    if let Err(error) = listener::set_options(&listener) {
+    if let Err(error) = listeners.iter().try_for_each(listener::set_options) {
         tracing::warn!(%error, "cannot set the listen backlog, TCP keep-alive or the send buffer size");
     }
-    let address = listener.local_addr().map_err(StartError::at("local address"))?;
-    let poll_loop = poll_loop::PollLoop::new(config, listener, to_service)?;
+    let address = listeners[0].local_addr().map_err(StartError::at("local address"))?;
+    let poll_loop = poll_loop::PollLoop::new(config, listeners, to_service)?;
     let (shared, replies) = (poll_loop.shared.clone(), poll_loop.replies.clone());
     let thread = thread::Builder::new()
         .name("transport".into())

@@ -74,7 +74,7 @@ pub(super) struct PollLoop {
     poll: Poll,
     events: Events,
     /// Listening socket; `None` once the server stops.
-    listener: Option<TcpListener>,
+    listeners: Vec<TcpListener>,
     /// Whether connections may wait to be accepted.
     accept_ready: bool,
     /// Earliest time of the next `accept`, after the system ran out of descriptors or memory.
@@ -103,17 +103,23 @@ pub(super) struct PollLoop {
 }
 
 impl PollLoop {
-    /// Creates the poller, and registers `listener` with it.
+    /// Creates the poller, and registers the `listeners` with it.
     pub(super) fn new(
         config: Config,
-        listener: std::net::TcpListener,
+        listeners: Vec<std::net::TcpListener>,
         to_service: mpsc::Sender<InputBatch>,
     ) -> Result<Self, StartError> {
-        listener.set_nonblocking(true).map_err(StartError::at("non-blocking mode"))?;
-        let mut listener = TcpListener::from_std(listener);
         let poll = Poll::new().map_err(StartError::at("poller"))?;
-        let registered = poll.registry().register(&mut listener, LISTENER, Interest::READABLE);
-        registered.map_err(StartError::at("registering the listening socket"))?;
+        let register = |listener: std::net::TcpListener| {
+            listener.set_nonblocking(true)?;
+            let mut listener = TcpListener::from_std(listener);
+            poll.registry().register(&mut listener, LISTENER, Interest::READABLE).map(|()| listener)
+        };
+        let listeners = listeners
+            .into_iter()
+            .map(register)
+            .collect::<io::Result<_>>()
+            .map_err(StartError::at("registering the listening socket"))?;
         let replies = Replies::new(Waker::new(poll.registry(), WAKER).map_err(StartError::at("waker"))?);
         let shared = Arc::new(PollShared::default());
         Ok(Self {
@@ -122,7 +128,7 @@ impl PollLoop {
             shared,
             poll,
             events: Events::with_capacity(EVENTS_PER_POLL),
-            listener: Some(listener),
+            listeners,
             accept_ready: false,
             accept_after: None,
             starved: false,
@@ -278,17 +284,19 @@ impl PollLoop {
         if !self.accept_ready || self.accept_after.is_some() {
             return;
         }
+        // The listeners take turns, so that a flood at one port does not starve the others.
+        let mut ready = VecDeque::from_iter(0..self.listeners.len());
         for _ in 0..ACCEPTS_PER_PASS {
-            let Some(listener) = &self.listener else { return };
-            match listener.accept() {
+            let Some(at) = ready.pop_front() else {
+                (self.accept_ready, self.starved) = (false, false);
+                return;
+            };
+            ready.push_back(at);
+            match self.listeners[at].accept() {
                 // An IPv4 address arrives mapped into IPv6 if the socket serves both.
                 Ok((socket, peer)) => self.admit(Socket::Tcp(socket), unmapped(peer), now),
                 Err(error) => match after_accept_error(&error) {
-                    AfterError::Drained => {
-                        self.accept_ready = false;
-                        self.starved = false;
-                        return;
-                    }
+                    AfterError::Drained => _ = ready.pop_back(),
                     AfterError::Next => {}
                     AfterError::Backoff => {
                         if !std::mem::replace(&mut self.starved, true) {
@@ -535,7 +543,7 @@ impl PollLoop {
         }
         let Some(&timeout) = self.shared.stop.get() else { return };
         self.stop_at = Some(now + timeout);
-        self.listener = None;
+        self.listeners.clear();
         self.accept_ready = false;
         self.accept_after = None;
         for slot in self.table.slots() {

@@ -88,7 +88,7 @@ impl Server {
     fn answering(config: Config, answer: Answer) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let (to_service, batches) = mpsc::channel(4);
-        let (handle, replies) = start(config, listener, to_service).unwrap();
+        let (handle, replies) = start(config, vec![listener], to_service).unwrap();
         let service = thread::spawn(move || echo(batches, &replies, answer));
         Self { stats: handle.stats(), address: handle.address(), handle: Some(handle), service: Some(service) }
     }
@@ -412,7 +412,7 @@ impl Rig {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
         let (to_service, batches) = mpsc::channel(64);
-        let poll_loop = PollLoop::new(config, listener, to_service).unwrap();
+        let poll_loop = PollLoop::new(config, vec![listener], to_service).unwrap();
         Self { replies: poll_loop.replies.clone(), poll_loop, batches, address }
     }
 
@@ -600,7 +600,7 @@ fn check_idle_clients<C: Read + Write>(connect: fn(&Server) -> C) {
 fn poll_thread_exits_when_the_service_is_gone() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let (to_service, batches) = mpsc::channel(1);
-    let (handle, _replies) = start(config(), listener, to_service).unwrap();
+    let (handle, _replies) = start(config(), vec![listener], to_service).unwrap();
     drop(batches);
     let mut client = connect(handle.address());
     client.write_all(b"{}").unwrap();

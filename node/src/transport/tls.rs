@@ -76,7 +76,7 @@ pub(super) fn route(bytes: &[u8], site: &watch::Receiver<Arc<Site>>) -> Option<R
 /// Chooses the server by the offered protocols (ALPN) and the server name (SNI), see ADR 50.
 fn choose(protocols: &[&[u8]], name: Option<&str>, site: &Site) -> Route {
     let is_grpc = protocols.contains(&ALPN_GRPC) && name.is_some_and(|name| name.ends_with(".samira"));
-    let names_site = site.certificate.is_some() && site.names.iter().any(|host| Some(host.as_str()) == name);
+    let names_site = site.names.iter().any(|host| Some(host.as_str()) == name && site.certificate_for(host).is_some());
     if protocols.contains(&ALPN_CLIENT) {
         Route::Here
     } else if (protocols.contains(&ALPN_WEB) && !is_grpc) || (protocols.is_empty() && names_site) {

@@ -1,14 +1,17 @@
-//! Names and certificates for browsers (docs/adr/0051).
+//! Names and certificates for browsers (ADR 51, 65).
 //!
-//! A node presents the operator's certificate, or else a leaf of the cluster's [web CA](crate::trust::web_ca). The web
-//! CA and the members' URLs are [cluster records](crate::cluster_records).
+//! A node presents its `--web-cert`, or else the cluster's public certificate if that has the name that a browser asks
+//! for, or else a leaf of the [web CA](crate::trust::web_ca). The last two are [cluster records](crate::cluster_records).
 //!
 //! * [`site`]: the result, which the HTTP server uses.
 //! * [`record`]: those records.
 //! * [`view`]: when to create and to renew, and which URLs and names are the cluster's.
-//! * [`provided`]: the operator's certificate.
+//! * [`provided`]: the certificate in files.
+//! * [`change`], [`acme`]: the public certificate, from an operator or from a CA.
 //! * [`mdns`]: the `.local` name that all nodes share.
 
+mod acme;
+mod change;
 mod mdns;
 mod provided;
 mod record;
@@ -24,20 +27,27 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+use self::acme::Attempt;
+use self::change::Plan;
+use self::record::{Acme, Public};
 use self::view::View;
 use crate::cluster::identity::Identity;
 use crate::cluster_records::{RETRY_INTERVAL, Records};
-use crate::env::Clock;
+use crate::env::{Clock, utc};
 use crate::host::url_host;
 use crate::limits::CALL_TIMEOUT;
+use crate::outbound::Outbound;
 use crate::raft::Consensus;
 use crate::storage::fault::FaultLatch;
+use crate::task;
 use crate::trust::web_ca::{WebCa, covers, sha256, validity_ms};
+pub use change::{Certificate, Change};
 pub use provided::{CertificateError, Settings};
 pub use site::Site;
+pub use view::Source;
 
-/// Interval between checks of the leaf's age. It is short beside the leaf's lifetime, for a clock that was just set.
-const RENEWAL_CHECK_INTERVAL: Duration = Duration::from_secs(60);
+/// Interval between checks of the certificates' age and files, and of this node's address.
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Everything that [`Web::start`] is given.
 #[derive(Debug)]
@@ -48,6 +58,8 @@ pub struct Parts {
     pub consensus: Arc<Consensus>,
     /// The certificates and URLs that all nodes share.
     pub records: Arc<Records>,
+    /// Client for the ACME server.
+    pub outbound: Arc<Outbound>,
     /// Identity of this node.
     pub identity: Arc<Identity>,
 }
@@ -71,6 +83,12 @@ pub struct WebStatus {
     pub uncovered: Vec<String>,
     /// End of the validity of the certificate that this node presents; `None` without one.
     pub expires_ms: Option<u64>,
+    /// Where that certificate comes from.
+    pub source: Option<Source>,
+    /// State of the built-in ACME client, if that is on.
+    pub acme: Option<AcmeStatus>,
+    /// Whether this node leads, and the operator's ACME client should get a certificate.
+    pub due: bool,
     /// Fingerprint of the web CA's root; `None` if this node does not use the web CA.
     pub root_sha256: Option<String>,
     /// Plain HTTP URL of the page from which devices install that root.
@@ -83,6 +101,29 @@ pub struct WebStatus {
     pub warnings: Vec<String>,
 }
 
+/// State of the built-in ACME client.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AcmeStatus {
+    /// URL of the CA's directory.
+    pub directory: String,
+    /// The names of the certificate that is needed; empty if the present one will do.
+    pub ordering: Vec<String>,
+    /// Why the last attempt to get it has failed.
+    pub error: Option<String>,
+    /// Earliest time of the next attempt.
+    pub next_attempt_ms: u64,
+}
+
+/// Answer to a [`Change`].
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Changed {
+    /// It is made.
+    Done(Box<WebStatus>),
+    /// It has these consequences, and is not made without confirmation.
+    Unconfirmed(String),
+}
+
 impl Web {
     /// Computes the first [`Site`], and spawns the task that maintains it.
     pub fn start(parts: Parts, settings: Settings, fault_latch: &FaultLatch) -> Arc<Web> {
@@ -90,6 +131,8 @@ impl Web {
         let web = Arc::new(Web { parts, settings, site });
         web.refresh();
         fault_latch.guard("maintaining the web certificate", web.clone().maintain());
+        fault_latch.guard("ordering certificates", web.clone().order());
+        fault_latch.guard("watching --web-cert", web.clone().watch_files());
         web
     }
 
@@ -104,10 +147,10 @@ impl Web {
     /// Why browsers would refuse it.
     pub fn check(&self, Settings { config, provided }: &Settings) -> Result<(), String> {
         let old = self.view();
-        if provided.is_none() || old.leaf_fault(0).is_some() {
+        if provided.is_none() || old.leaf_fault(false).is_some() {
             return Ok(());
         }
-        View { config: config.clone(), provided: provided.clone(), ..old }.leaf_fault(0).map_or(Ok(()), Err)
+        View { config: config.clone(), provided: provided.clone(), ..old }.leaf_fault(false).map_or(Ok(()), Err)
     }
 
     /// Applies new settings. Returns whether the operator's certificate has changed.
@@ -131,17 +174,22 @@ impl Web {
     /// Describes the site for an operator.
     pub fn status(&self) -> WebStatus {
         let view = self.refresh();
-        let Site { url, urls, certificate, root, .. } = view.site();
-        let is_covered = |url: &String| view.leaf().zip(url_host(url)).is_some_and(|(leaf, host)| covers(leaf, host));
+        let site = view.site();
+        let leaf = url_host(&site.url).and_then(|host| site.certificate_for(host).and(view.leaf(host)));
+        let (Site { url, urls, root, .. }, source) = (site, leaf.map(|leaf| leaf.0));
+        let is_covered = |url: &String| leaf.zip(url_host(url)).is_some_and(|((_, leaf), host)| covers(leaf, host));
         let all = urls.iter().filter(|other| **other != url).chain([&url]);
         WebStatus {
             uncovered: all.filter(|url| url.starts_with("https:") && !is_covered(url)).cloned().collect(),
-            expires_ms: certificate.and(view.leaf()).and_then(validity_ms).map(|valid| valid.end),
+            expires_ms: leaf.and_then(|(_, leaf)| validity_ms(leaf)).map(|valid| valid.end),
+            source,
+            acme: acme_status(&view),
+            due: view.is_leader && view.acme().is_none() && view.is_due(),
             root_sha256: root.as_deref().map(sha256),
-            trust_url: root.map(|_| view.trust_url()),
+            trust_url: root.filter(|_| view.public.public.is_none()).map(|_| view.trust_url()),
             permitted: view.ca().map(|ca| ca.constraints.list()).unwrap_or_default(),
-            configured: view.configured_constraints().list(),
-            warnings: view.warnings(),
+            configured: view.new_constraints().list(),
+            warnings: self.warnings(),
             url,
             urls,
         }
@@ -149,7 +197,15 @@ impl Web {
 
     /// See [`WebStatus::warnings`]. It reads no file, so it answers while the disk hangs.
     pub fn warnings(&self) -> Vec<String> {
-        self.view().warnings()
+        let view = self.view();
+        let failure = acme_status(&view).and_then(|AcmeStatus { error, next_attempt_ms, .. }| {
+            let at = utc(next_attempt_ms).format("%F %R UTC");
+            Some(format!(
+                "cannot get a certificate: {}. The next attempt is at {at}, or with `{NODE} web acme enable`",
+                error?
+            ))
+        });
+        view.warnings().into_iter().chain(failure).collect()
     }
 
     /// Replaces the web CA by one made from this node's settings.
@@ -162,6 +218,54 @@ impl Web {
         let (ca, keys) = view.generate().map_err(|error| error.to_string())?;
         self.parts.records.write(view.web_ca.revision, &ca, &keys).await?;
         Ok(self.status())
+    }
+
+    /// Changes the public certificate on all nodes.
+    ///
+    /// # Errors
+    /// The text explains to an operator why it is not changed, or why that is unknown.
+    pub async fn change(&self, change: Change, is_confirmed: bool) -> Result<Changed, String> {
+        let records = &self.parts.records;
+        records.barrier().await?;
+        let view = self.view();
+        let Plan { record, consequences } = change.plan(&view).map_err(|why| format!("nothing was changed: {why}"))?;
+        match record {
+            _ if !is_confirmed && !consequences.is_empty() => return Ok(Changed::Unconfirmed(consequences.join("\n"))),
+            Some((public, keys)) => records.write(view.public.revision, &public, &keys).await?,
+            None => records.delete::<Public>(view.public.revision).await?,
+        }
+        Ok(Changed::Done(Box::new(self.status())))
+    }
+
+    async fn order(self: Arc<Self>) {
+        let Parts { consensus, records, outbound, .. } = &self.parts;
+        let mut site = self.site();
+        // The site is published after every change and at every check.
+        while site.changed().await.is_ok() {
+            let view = self.view();
+            if view.is_leader && view.acme().is_some() && consensus.clocks.now().await.is_some()
+&& let Some(attempt) = Attempt::due(&self.view(), records, outbound)
+// In a task of its own, because the library panics on a malformed directory.
+&& !matches!(task::spawn(attempt.run()).await, Ok(Ok(())))
+            {
+                tokio::time::sleep(CHECK_INTERVAL).await;
+            }
+        }
+    }
+
+    /// Takes up a renewed `--web-cert`. Unusable files are ignored, because chain and key are not replaced at once.
+    async fn watch_files(self: Arc<Self>) {
+        let mut settings = self.settings.subscribe();
+        while let Ok(config) = settings.wait_for(|it| it.provided.is_some()).await.map(|it| it.config.clone()) {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            if let Ok(Ok(new)) = tokio::task::spawn_blocking(move || Settings::load(&config)).await
+                && new.config == settings.borrow().config
+                && self.check(&new).is_ok()
+                && self.reload(new)
+            {
+                tracing::info!("loaded the new certificate in --web-cert");
+            }
+        }
     }
 
     async fn maintain(self: Arc<Self>) {
@@ -178,7 +282,7 @@ impl Web {
             }
             let updated =
                 self.update(&view).await.inspect_err(|reason| tracing::debug!(reason, "web record not updated"));
-            let interval = if updated.is_err() { RETRY_INTERVAL } else { RENEWAL_CHECK_INTERVAL };
+            let interval = if updated.is_err() { RETRY_INTERVAL } else { CHECK_INTERVAL };
             tokio::select! {
                 biased;
                 () = records.changed() => {}
@@ -211,10 +315,7 @@ impl Web {
     /// Publishes the site of a new view, and returns that view.
     fn refresh(&self) -> View {
         let view = self.view();
-        let new = view.site();
-        if **self.site.borrow() != new {
-            self.site.send_replace(Arc::new(new));
-        }
+        self.site.send_replace(Arc::new(view.site()));
         view
     }
 
@@ -230,14 +331,22 @@ impl Web {
             local_name: mdns::local_name(&identity.cluster_id),
             is_leader: consensus.leadership.leader() == Some(identity.node),
             now_ms: now_ms(consensus, web_ca.public.as_ref()),
+            reachable: addresses.keys().copied().filter(|&node| consensus.leadership.reaches(node)).collect(),
             addresses,
             config,
             provided,
             web_ca,
+            public: records.read(),
             urls: records.read(),
             cluster_ca: records.sealing_ca(),
         }
     }
+}
+
+fn acme_status(view: &View) -> Option<AcmeStatus> {
+    let (Acme { directory, error, next_attempt_ms, .. }, names) = (view.acme()?.clone(), acme::names_to_order(view));
+    let error = error.filter(|_| names.is_some());
+    Some(AcmeStatus { directory, ordering: names.into_iter().flatten().collect(), error, next_attempt_ms })
 }
 
 /// The time for certificates. While the voters' clocks are tied, it is the one that suits the present leaf best.

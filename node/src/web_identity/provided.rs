@@ -13,7 +13,7 @@ use crate::trust::chains::provider;
 /// A file of the operator's certificate cannot be used.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "cannot use {path} for browsers: {reason}. --web-cert needs a PEM chain with the leaf first, and --web-key its unencrypted key"
+    "cannot use {path} for browsers: {reason}. The certificate must be a PEM chain with the leaf first, and its key must not be encrypted"
 )]
 pub struct CertificateError {
     path: PathBuf,
@@ -34,11 +34,12 @@ impl Settings {
     /// A file is unreadable or malformed, or the key is not that of the first certificate.
     pub fn load(config: &WebConfig) -> Result<Settings, CertificateError> {
         let provided = config.certificate.as_ref().map(|(chain, key)| read(chain, key)).transpose()?;
-        Ok(Settings { config: config.clone(), provided: provided.map(Arc::new) })
+        Ok(Settings { config: config.clone(), provided: provided.map(|(certified, _)| Arc::new(certified)) })
     }
 }
 
-fn read(chain_file: &Path, key_file: &Path) -> Result<CertifiedKey, CertificateError> {
+/// Reads a chain and its key from PEM files. The key is also returned as DER.
+pub(super) fn read(chain_file: &Path, key_file: &Path) -> Result<(CertifiedKey, Vec<u8>), CertificateError> {
     let wrong =
         |path: &Path, reason: &dyn ToString| CertificateError { path: path.to_owned(), reason: reason.to_string() };
     let chain = CertificateDer::pem_file_iter(chain_file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
@@ -47,7 +48,8 @@ fn read(chain_file: &Path, key_file: &Path) -> Result<CertifiedKey, CertificateE
         return Err(wrong(chain_file, &"it holds no certificate"));
     }
     let key = PrivateKeyDer::from_pem_file(key_file).map_err(|error| wrong(key_file, &error))?;
-    CertifiedKey::from_der(chain, key, &provider()).map_err(|error| match error {
+    let der = key.secret_der().to_vec();
+    CertifiedKey::from_der(chain, key, &provider()).map(|certified| (certified, der)).map_err(|error| match error {
         rustls::Error::InconsistentKeys(_) => wrong(key_file, &"it is not the key of the certificate"),
         rustls::Error::InvalidCertificate(_) => wrong(chain_file, &error),
         _ => wrong(key_file, &error),

@@ -1,10 +1,12 @@
 //! The cluster records for browsers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use rustls::sign::CertifiedKey;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster_records::{Record, RecordId};
+use crate::trust::chains::provider;
 use crate::trust::web_ca::{WebCa, WebKeys};
 
 impl Record for WebCa {
@@ -19,4 +21,62 @@ pub(super) struct Urls(pub(super) BTreeMap<u64, String>);
 impl Record for Urls {
     const ID: RecordId = RecordId::WebUrls;
     type Secret = ();
+}
+
+/// The cluster's certificate from a public CA.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct Public {
+    /// The DNS name that all nodes share.
+    pub(super) name: String,
+    /// DER certificates, the leaf first. It is empty until the first order has succeeded.
+    pub(super) chain: Vec<Vec<u8>>,
+    /// `None` if the operator renews it.
+    pub(super) acme: Option<Acme>,
+}
+
+/// Settings and progress of the built-in ACME client.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct Acme {
+    pub(super) directory: String,
+    /// An email address.
+    pub(super) contact: Option<String>,
+    /// Thumbprint of the account's key (RFC 7638), once there is one.
+    pub(super) thumbprint: Option<String>,
+    /// Pin of the cluster CA under which the account was made. A thief of that CA's key has the account too.
+    pub(super) cluster_ca: [u8; 16],
+    /// Whether this account has ordered the present chain.
+    pub(super) has_issued: bool,
+    /// URL of the order in progress.
+    pub(super) order: Option<String>,
+    /// Attempts since the last success.
+    pub(super) attempts: u32,
+    /// Cluster time before which no attempt begins.
+    pub(super) next_attempt_ms: u64,
+    /// Why the last attempt has failed; `None` while one is running.
+    pub(super) error: Option<String>,
+    /// Names of members that the CA has refused since the last success.
+    pub(super) refused: BTreeSet<String>,
+}
+
+/// Private keys are DER, and empty while there is none.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct PublicKeys {
+    pub(super) leaf: Vec<u8>,
+    /// The ACME account's URL and key, as JSON.
+    pub(super) account: String,
+    /// The key of the certificate that is being ordered.
+    pub(super) next_leaf: Vec<u8>,
+}
+
+impl Record for Public {
+    const ID: RecordId = RecordId::PublicCertificate;
+    type Secret = PublicKeys;
+}
+
+impl Public {
+    /// The chain with its key; `None` if they do not belong together.
+    pub(super) fn certified_key(&self, keys: &PublicKeys) -> Option<CertifiedKey> {
+        let chain = self.chain.iter().cloned().map(Into::into).collect();
+        CertifiedKey::from_der(chain, keys.leaf.clone().try_into().ok()?, &provider()).ok()
+    }
 }

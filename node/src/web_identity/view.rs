@@ -1,25 +1,43 @@
 //! Decides which URLs, names and certificates are the cluster's, and when to renew the web CA's leaf.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
+use std::ops::Range;
 use std::sync::Arc;
 
 use node_base::program::NODE;
 use rustls::sign::CertifiedKey;
+use serde::{Deserialize, Serialize};
 
 use super::mdns::Announcement;
-use super::record::Urls;
+use super::record::{Acme, Public, Urls};
 use super::site::Site;
 use crate::cluster_records::Stored;
 use crate::config::web::WebConfig;
 use crate::env::day;
-use crate::host::{host_of, is_loopback, literal, url_host};
+use crate::host::{dns_name, host_of, is_host_port, is_loopback, literal, url_host};
 use crate::trust::ca::CaError;
 use crate::trust::fingerprint::Pin;
 use crate::trust::web_ca::{Constraints, WebCa, WebKeys, covers, validity_ms};
 
-/// Time before its expiry from which a certificate is reported. ACME clients renew 30 days before.
-const EXPIRY_WARNING_MS: u64 = 14 * 24 * 60 * 60 * 1000;
+/// Whether less than a third of a certificate's lifetime is left, as Let's Encrypt recommends for a renewal.
+pub(super) fn is_due(valid: &Range<u64>, now_ms: u64) -> bool {
+    valid.end.saturating_sub(now_ms) <= valid.end.saturating_sub(valid.start) / 3
+}
+
+/// Where a certificate comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Source {
+    /// `--web-cert`.
+    File,
+    /// `node web install`.
+    Installed,
+    /// The built-in ACME client.
+    Acme,
+    /// The cluster's web CA.
+    WebCa,
+}
 
 /// What one node knows at one moment.
 pub(super) struct View {
@@ -31,10 +49,13 @@ pub(super) struct View {
     pub(super) now_ms: u64,
     /// `HOST:PORT` of the members by id, this node included.
     pub(super) addresses: BTreeMap<u64, String>,
+    /// The members to which this node has a link, and itself.
+    pub(super) reachable: BTreeSet<u64>,
     pub(super) config: WebConfig,
     /// The operator's certificate.
     pub(super) provided: Option<Arc<CertifiedKey>>,
     pub(super) web_ca: Stored<WebCa>,
+    pub(super) public: Stored<Public>,
     pub(super) urls: Stored<Urls>,
     /// Pin of the newest active cluster CA, if this node has its key.
     pub(super) cluster_ca: Option<Pin>,
@@ -72,10 +93,23 @@ impl View {
 
     /// Generates a web CA from this node's settings.
     pub(super) fn generate(&self) -> Result<(WebCa, WebKeys), CaError> {
-        WebCa::generate(&self.cluster_name, self.configured_constraints(), &self.member_hosts(), self.now_ms)
+        WebCa::generate(&self.cluster_name, self.new_constraints(), &self.member_hosts(), self.now_ms)
     }
 
-    pub(super) fn configured_constraints(&self) -> Constraints {
+    /// The configured constraints, and this node's own name.
+    pub(super) fn new_constraints(&self) -> Constraints {
+        let mut constraints = self.configured_constraints();
+        let own = self.member_url(self.node);
+        // A name without a dot could be a top-level domain.
+        if let Some(name) =
+            url_host(&own).filter(|&host| self.is_direct() && (host == "localhost" || dns_name(host).is_ok()))
+        {
+            constraints.permit(name);
+        }
+        constraints
+    }
+
+    fn configured_constraints(&self) -> Constraints {
         Constraints::new(&self.local_name, &self.config.names, &self.config.networks)
     }
 
@@ -84,15 +118,50 @@ impl View {
         self.web_ca.public.as_ref().filter(|_| self.provided.is_none())
     }
 
+    /// The leaf of the cluster's public certificate, if its key exists.
+    pub(super) fn public_leaf(&self) -> Option<&[u8]> {
+        self.public.secret.as_ref().filter(|keys| !keys.leaf.is_empty())?;
+        self.public.public.as_ref()?.chain.first().map(Vec::as_slice)
+    }
+
+    /// Whether the public certificate is missing, or should be renewed.
+    pub(super) fn is_due(&self) -> bool {
+        self.public_leaf().and_then(validity_ms).is_none_or(|valid| is_due(&valid, self.now_ms))
+    }
+
+    pub(super) fn acme(&self) -> Option<&Acme> {
+        self.public.public.as_ref()?.acme.as_ref()
+    }
+
+    /// Thumbprint of the ACME account, unless the cluster CA was replaced since.
+    pub(super) fn acme_thumbprint(&self) -> Option<&String> {
+        self.acme().filter(|acme| self.cluster_ca.is_none_or(|pin| pin.0 == acme.cluster_ca))?.thumbprint.as_ref()
+    }
+
+    /// The DNS name that all nodes share.
+    pub(super) fn dns_name(&self) -> Option<&String> {
+        let names = self.ca().map_or(&self.config.names[..], |ca| ca.constraints.names());
+        let public = self.public.public.as_ref().map(|public| &public.name).filter(|name| dns_name(name).is_ok());
+        public.or(names.first().filter(|name| **name != self.local_name))
+    }
+
     pub(super) fn site(&self) -> Site {
         let mut names = BTreeSet::from_iter(self.config.names.iter().cloned());
         names.extend(self.web_ca.public.iter().flat_map(|ca| ca.constraints.names()).cloned());
         names.extend(self.config.url.as_deref().and_then(url_host).map(str::to_ascii_lowercase));
+        names.extend(self.dns_name().cloned());
+        let public = || self.public.public.as_ref()?.certified_key(self.public.secret.as_ref()?).map(Arc::new);
+        let urls = BTreeSet::from_iter(self.addresses.keys().map(|&node| self.member_url(node)));
+        let is_balanced = urls.len() == 1 && self.addresses.len() > 1;
         let issued = || self.ca()?.certified_key(self.web_ca.secret.as_ref()?).map(Arc::new);
         Site {
             url: self.url(),
             trust_url: self.needs_root().then(|| self.trust_url()),
-            urls: self.addresses.keys().map(|&node| self.member_url(node)).collect(),
+            shared_address: (self.is_direct() && (is_balanced || self.public.public.is_some()))
+                .then(|| address_of(&self.url())),
+            urls: urls.into_iter().collect(),
+            public: public().filter(|_| self.provided.is_none()),
+            acme_thumbprint: self.acme_thumbprint().cloned(),
             hosts: self.member_hosts().union(&names).cloned().collect(),
             names: names.into_iter().collect(),
             certificate: self.provided.clone().or_else(issued),
@@ -126,44 +195,58 @@ impl View {
         })
     }
 
-    /// Whether browsers get this node's certificate. A `--web-url` with another port is taken for that of a proxy.
+    /// Whether browsers get this node's certificate, and not that of a proxy.
     fn is_direct(&self) -> bool {
-        let url = self.url();
-        url.starts_with("https:") && url.ends_with(&format!(":{}", self.port()))
+        self.url().starts_with("https:") && (self.config.proxies.is_empty() || self.config.url.is_none())
     }
 
     /// Whether browsers get the web CA's certificate.
     fn needs_root(&self) -> bool {
-        self.ca().is_some() && self.is_direct()
+        self.ca().is_some() && self.is_direct() && self.public.public.is_none()
     }
 
     /// Plain HTTP URL of the trust page. It avoids the mDNS name, which not every device resolves, and a proxy, which
     /// serves only HTTPS.
     pub(super) fn trust_url(&self) -> String {
-        let url = self.url();
-        let shared = url.strip_prefix("https://").filter(|it| self.needs_root() && !host_of(it).ends_with(".local"));
-        format!("http://{}/trust", shared.unwrap_or(self.address()))
+        let shared = Some(address_of(&self.url())).filter(|it| self.needs_root() && !host_of(it).ends_with(".local"));
+        format!("http://{}/trust", shared.as_deref().unwrap_or(self.address()))
     }
 
     /// Port at which others reach this node.
     fn port(&self) -> u16 {
-        self.address().rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or_default()
+        port_of(self.address())
     }
 
-    /// The leaf that this node presents, DER.
-    pub(super) fn leaf(&self) -> Option<&[u8]> {
-        let provided = self.provided.as_ref().and_then(|provided| provided.cert.first());
-        provided.map(|leaf| leaf.as_ref()).or_else(|| Some(self.ca()?.leaf.as_slice()))
+    /// The leaf that this node presents for `host`, DER.
+    pub(super) fn leaf(&self, host: &str) -> Option<(Source, &[u8])> {
+        let provided = self.provided.as_ref().and_then(|provided| Some((Source::File, &**provided.cert.first()?)));
+        let source = if self.acme().is_some() { Source::Acme } else { Source::Installed };
+        let public = || self.public_leaf().filter(|leaf| covers(leaf, host)).map(|leaf| (source, leaf));
+        provided.or_else(public).or_else(|| Some((Source::WebCa, self.ca()?.leaf.as_slice())))
     }
 
-    /// Why browsers refuse the leaf, now or within `margin_ms`.
-    pub(super) fn leaf_fault(&self, margin_ms: u64) -> Option<String> {
-        let (leaf, url) = (self.leaf()?, self.url());
+    /// Why browsers refuse the leaf. With `soon`, also in the last quarter of its lifetime.
+    pub(super) fn leaf_fault(&self, soon: bool) -> Option<String> {
+        let url = self.url();
+        let host = url_host(&url)?;
+        let leaf = self.leaf(host);
+        if self.public.public.is_some() && leaf.is_none_or(|(source, _)| source == Source::WebCa) {
+            return Some(match self.acme() {
+                Some(_) => format!("there is no certificate for {host} yet"),
+                None => format!(
+                    "this server lacks the key of the certificate for {host}. If it votes, run `{NODE} web install`"
+                ),
+            });
+        }
+        let (source, leaf) = leaf?;
         let valid = validity_ms(leaf)?;
-        if !(valid.start..valid.end.saturating_sub(margin_ms)).contains(&self.now_ms) {
-            let remedy = match self.provided {
-                Some(_) => format!("Check the clock. If it is right, renew --web-cert and run `{NODE} reload`"),
-                None => "Set the clocks of all servers; the leader then renews it".into(),
+        let margin_ms = if soon { valid.end.saturating_sub(valid.start) / 4 } else { 0 };
+        if !(valid.start..valid.end - margin_ms).contains(&self.now_ms) {
+            let remedy = match source {
+                Source::File => "Check the clock. If it is right, renew --web-cert".into(),
+                Source::Installed => format!("Check the clock. If it is right, renew it and run `{NODE} web install`"),
+                Source::Acme => "Check the clock, and that the servers and the CA can reach each other".into(),
+                Source::WebCa => "Set the clocks of all servers; the leader then renews it".into(),
             };
             let [from, until, now] = [valid.start, valid.end, self.now_ms].map(day);
             return Some(format!(
@@ -171,11 +254,8 @@ impl View {
             ));
         }
         // A proxy may know this node by any of its names.
-        let hosts = if self.is_direct() {
-            vec![url_host(&url)?.to_owned()]
-        } else {
-            self.provided.as_ref().map(|_| self.site().hosts)?
-        };
+        let hosts =
+            if self.is_direct() { vec![host.to_owned()] } else { self.provided.as_ref().map(|_| self.site().hosts)? };
         let remedy = if self.provided.is_some() { "--web-cert and --web-url" } else { "--web-name and --web-network" };
         (!hosts.iter().any(|host| covers(leaf, host)))
             .then(|| format!("the web certificate is not valid for {}. Check {remedy}", hosts.join(" or ")))
@@ -183,8 +263,8 @@ impl View {
 
     /// Faults that an operator has to fix, each with its remedy.
     pub(super) fn warnings(&self) -> Vec<String> {
-        let mut warnings = Vec::from_iter(self.leaf_fault(if self.provided.is_some() { EXPIRY_WARNING_MS } else { 0 }));
-        let permitted = self.ca().map(|ca| ca.constraints.list());
+        let mut warnings = Vec::from_iter(self.leaf_fault(true));
+        let permitted = self.ca().filter(|_| self.public.public.is_none()).map(|ca| ca.constraints.list());
         let mut missing = self.configured_constraints().list();
         missing.retain(|wanted| permitted.as_ref().is_some_and(|permitted| !permitted.contains(wanted)));
         if !missing.is_empty() {
@@ -200,7 +280,7 @@ impl View {
         &self.addresses[&self.node]
     }
 
-    fn configured_url(&self, node: u64) -> Option<&String> {
+    pub(super) fn configured_url(&self, node: u64) -> Option<&String> {
         let replicated = || self.urls.public.as_ref()?.0.get(&node).filter(|url| url_host(url).is_some());
         if node == self.node { self.config.url.as_ref() } else { replicated() }
     }
@@ -211,22 +291,38 @@ impl View {
         self.addresses.values().map(|address| host_of(address)).chain(of_urls).map(str::to_ascii_lowercase).collect()
     }
 
-    fn member_url(&self, node: u64) -> String {
+    pub(super) fn member_url(&self, node: u64) -> String {
         let (address, host) = (&self.addresses[&node], host_of(&self.addresses[&node]));
-        let is_plain = is_loopback(host) && !self.leaf().is_some_and(|leaf| covers(leaf, host));
+        let is_plain = is_loopback(host) && !self.leaf(host).is_some_and(|(_, leaf)| covers(leaf, host));
         let from_address = || format!("{}://{}", if is_plain { "http" } else { "https" }, address.to_ascii_lowercase());
         self.configured_url(node).cloned().unwrap_or_else(from_address)
     }
 
     /// The URL to print. A shared name comes before an address, because a browser keeps its data per origin.
     fn url(&self) -> String {
-        let names = self.ca().map_or(&self.config.names[..], |ca| ca.constraints.names());
-        let resolves = |name: &&String| **name != self.local_name || !self.announced().is_empty();
-        match names.first().filter(resolves) {
-            Some(name) if self.config.url.is_none() => format!("https://{name}:{}", self.port()),
-            _ => self.member_url(self.node),
+        let is_announced = self.config.url.is_none() && self.ca().is_some() && !self.announced().is_empty();
+        let name = self.dns_name().or(is_announced.then_some(&self.local_name));
+        let port = match &self.config.url {
+            Some(url) if url.starts_with("http:") => return url.clone(),
+            Some(url) => port_of(&address_of(url)),
+            None => self.config.listen.iter().map(SocketAddr::port).find(|&port| port != 80).unwrap_or(self.port()),
+        };
+        match (name, port) {
+            (Some(name), 443) => format!("https://{name}"),
+            (Some(name), port) => format!("https://{name}:{port}"),
+            (None, _) => self.member_url(self.node),
         }
     }
+}
+
+/// `HOST:PORT` of an HTTPS URL.
+fn address_of(url: &str) -> String {
+    let authority = url.trim_start_matches("https://");
+    if is_host_port(authority) { authority.to_owned() } else { format!("{authority}:443") }
+}
+
+fn port_of(address: &str) -> u16 {
+    address.rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -246,10 +342,12 @@ mod tests {
             is_leader: true,
             now_ms: WRITTEN_MS + YEAR_MS,
             addresses: (1..).zip(addresses.iter().map(|address| (*address).to_owned())).collect(),
-            config: WebConfig { certificate: None, url: None, names: Vec::new(), networks: Vec::new(), mdns: true },
+            config: WebConfig { mdns: true, ..WebConfig::default() },
             provided: None,
             web_ca: Stored::default(),
             urls: Stored::default(),
+            public: Stored::default(),
+            reachable: [1].into(),
             cluster_ca: Some(Pin([1; 16])),
         }
     }
@@ -287,6 +385,7 @@ mod tests {
             (Some("http://10.0.0.1:5555"), None),
         ] {
             view.config.url = url.map(Into::into);
+            view.config.proxies = Vec::from_iter((url == Some("https://proxy.example")).then(Default::default));
             assert_eq!(view.site().trust_url.as_deref(), expected, "{url:?}");
         }
     }
@@ -304,7 +403,7 @@ mod tests {
         commit(&mut view);
         assert_eq!(view.site().url, "https://chat.example");
         (view.node, view.config.url) = (2, None);
-        assert_eq!(view.site().urls, ["https://chat.example", "https://[fd00::2]:5555"]);
+        assert_eq!(view.site().urls, ["https://[fd00::2]:5555", "https://chat.example"]);
     }
 
     #[test]

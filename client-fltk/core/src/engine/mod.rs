@@ -53,6 +53,7 @@ pub(crate) use self::wire::Wire;
 use crate::command::{Answer, Command, Event, Failure, Password, Ticket};
 use crate::limits::ADDRESSES_MAX;
 use crate::link::{Address, Pin};
+use crate::link::{NODES_QUERY, TRUST_PATH};
 use crate::model::delta::of_event;
 use crate::model::{self, Account, Delta, Link, LinkState, Model};
 use crate::store::{Batch, Identity, Storage};
@@ -542,13 +543,15 @@ impl Engine {
             self.local.set_identity(Identity { cluster: welcome.cluster.to_owned(), ..known });
         }
         let (node, address) = (welcome.node.to_owned(), address.unwrap_or_default().to_owned());
+        let (page, shared_address) = welcome.url.split_once(NODES_QUERY).unwrap_or((welcome.url, ""));
         self.learn_pin(welcome.pin);
         self.addresses.candidates.succeeded(self.local.now());
         self.local.change(Delta::Link(Link {
             node,
             address,
             origin: welcome.url.parse().ok(),
-            needs_root: welcome.url.ends_with(crate::link::TRUST_PATH),
+            needs_root: page.ends_with(TRUST_PATH),
+            shared_address: shared_address.parse().ok(),
             ..self.local.model.link.clone()
         }));
         self.local.change(Delta::Nodes(welcome.nodes.iter().map(model::Node::from).collect()));

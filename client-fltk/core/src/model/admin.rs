@@ -60,6 +60,9 @@ impl Model {
 
     /// Addresses of the nodes. A browser may depend on the first, so that is of one that is known to run.
     fn addresses(&self) -> Vec<Address> {
+        if let Some(shared) = &self.link.shared_address {
+            return vec![shared.clone()];
+        }
         let (running, others): (Vec<_>, Vec<_>) = self.nodes.iter().partition(|node| node.name == self.link.node);
         running.iter().chain(&others).filter_map(|node| node.address.parse().ok()).collect()
     }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::link::Address;
 use crate::link::{Origin, Pin};
 
 /// Phase of the connection.
@@ -67,6 +68,8 @@ pub struct Link {
     pub origin: Option<Origin>,
     /// True if a browser needs the cluster's root certificate for that page.
     pub needs_root: bool,
+    /// The address for those links, if it replaces the members' own, as that of a load balancer does.
+    pub shared_address: Option<Address>,
 }
 
 impl Link {

@@ -5,14 +5,21 @@
 
 use std::time::Duration;
 
+use js_sys::{Date, Reflect};
+use wasm_bindgen::JsValue;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
+use web_sys::Response;
 
 use super::install::{SCRIPT, service_workers};
+use super::preferences;
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
 
 /// Interval between checks while no server answers.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
+
+/// Interval at which a page that stays connected learns of a renewal.
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A script that cannot run as a service worker, so nothing gets installed. Chromium reports the certificate only for a
 /// new registration, and only if the script exists.
@@ -41,6 +48,14 @@ pub(crate) async fn at_start() -> Certificate {
 /// Checks again during every outage, for the lifetime of the page.
 pub(crate) fn watch(ui: Ui, certificate: RwSignal<Certificate>) {
     let (at_start, is_checking) = (certificate.get_untracked(), StoredValue::new(false));
+    let is_online = ui.memo(|app| app.model.link.outage.is_none());
+    let update = move || {
+        if is_https() {
+            spawn_local(async { _ = remember_expiry().await })
+        }
+    };
+    Effect::new(move |_| is_online.get().then(update));
+    set_interval(update, EXPIRY_INTERVAL);
     let poll = move || {
         let is_due =
             ui.with(|app| app.model.link.outage.is_some()) || certificate.get_untracked() == Certificate::Refused;
@@ -58,6 +73,20 @@ pub(crate) fn watch(ui: Ui, certificate: RwSignal<Certificate>) {
         }
     };
     set_interval(poll, CHECK_INTERVAL);
+}
+
+/// The day on which the certificate that this browser saw last has expired, if it has.
+pub(crate) fn expired_on() -> Option<String> {
+    let end_ms = preferences::get(preferences::CERTIFICATE_EXPIRY)?.parse::<u64>().ok()? as f64;
+    (end_ms < Date::now())
+        .then(|| Date::new(&end_ms.into()).to_locale_date_string("default", &JsValue::UNDEFINED).into())
+}
+
+async fn remember_expiry() -> Result<(), JsValue> {
+    let response = Response::from(JsFuture::from(window().fetch_with_str("/node.json")).await?);
+    let end_ms = Reflect::get(&JsFuture::from(response.json()?).await?, &"expires_ms".into())?.as_f64();
+    preferences::set(preferences::CERTIFICATE_EXPIRY, &end_ms.map_or(u64::MAX, |ms| ms as u64).to_string());
+    Ok(())
 }
 
 async fn check(script: &str) -> Certificate {

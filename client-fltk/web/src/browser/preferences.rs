@@ -10,6 +10,7 @@ pub(crate) const NOTIFICATIONS: &str = "notifications";
 pub(crate) const NOTIFICATION_STYLE: &str = "notification-style";
 pub(crate) const SHARED_COMPUTER: &str = "shared-computer";
 pub(crate) const CERTIFICATE_NOTICE: &str = "certificate-notice";
+pub(crate) const CERTIFICATE_EXPIRY: &str = "certificate-expiry";
 
 /// Value of a preference that is turned off.
 const OFF: &str = "off";

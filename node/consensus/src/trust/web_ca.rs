@@ -53,6 +53,13 @@ impl Constraints {
         Constraints { names: [names, &[mdns_name.to_owned()]].concat(), networks: [networks, &private].concat() }
     }
 
+    /// Permits one more DNS name.
+    pub fn permit(&mut self, name: &str) {
+        if !self.permits(name) {
+            self.names.push(name.to_owned());
+        }
+    }
+
     /// The permitted DNS names, the operator's first.
     pub fn names(&self) -> &[String] {
         &self.names
