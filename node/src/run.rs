@@ -500,6 +500,7 @@ async fn serve(
         files: config.web_files.clone(),
         proxies: config.web.proxies.clone(),
         attachments: consensus.files.clone(),
+        reads: consensus.reads.clone(),
         queries: queries.clone(),
         clock,
         webhooks,

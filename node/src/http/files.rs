@@ -27,12 +27,17 @@ use crate::files::Files;
 use crate::files::ticket::Grant;
 use crate::limits::STALL_TIMEOUT;
 use crate::query_pool::Queries;
+use crate::raft::io::read::{Freshness, Reads};
 use crate::slot_pool::HeldSlots;
 use crate::storage::files::{CHUNK_BYTES, WriteError};
 use crate::storage::query::{QueryError, StateReader};
 
 /// Interval at which a running transfer is authorized again.
 const AUTHORIZATION_INTERVAL: Duration = Duration::from_secs(4);
+
+/// How often an upload looks for the bytes before its offset, and at which interval.
+const CATCH_UP_POLLS: u32 = 50;
+const CATCH_UP_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Transfers of one account on one node. A browser makes six at a time.
 const TRANSFERS_PER_USER_MAX: usize = 16;
@@ -41,7 +46,7 @@ const TRANSFERS_PER_USER_MAX: usize = 16;
 const UPLOAD_OFFSET: &str = "upload-offset";
 
 const BAD_TICKET: Rejection =
-    (StatusCode::UNAUTHORIZED, "This ticket has expired, or is from another server. Ask for a new one.");
+    (StatusCode::UNAUTHORIZED, "This ticket has expired, or its server has stopped. Ask for a new one.");
 const NO_SUCH_FILE: Rejection = (StatusCode::NOT_FOUND, "This file was deleted, or you cannot see it.");
 const UNAVAILABLE: Rejection = (StatusCode::SERVICE_UNAVAILABLE, "This file is not available now. Try again later.");
 
@@ -49,13 +54,14 @@ const UNAVAILABLE: Rejection = (StatusCode::SERVICE_UNAVAILABLE, "This file is n
 pub(super) struct Server {
     files: Arc<Files>,
     queries: Queries,
+    reads: Reads,
     clock: Clock,
     /// Number of running transfers by user id.
     running: Mutex<BTreeMap<u64, usize>>,
 }
 
-pub(super) fn routes(files: Arc<Files>, queries: Queries, clock: Clock) -> Router {
-    let server = Arc::new(Server { files, queries, clock, running: Mutex::default() });
+pub(super) fn routes(files: Arc<Files>, queries: Queries, reads: Reads, clock: Clock) -> Router {
+    let server = Arc::new(Server { files, queries, reads, clock, running: Mutex::default() });
     Router::new().route("/f/{id}", get(answer).put(answer).options(answer)).with_state(server)
 }
 
@@ -98,8 +104,13 @@ impl Transfer {
     async fn begin(server: Arc<Server>, head: &Parts, is_upload: bool) -> Result<Transfer, Rejection> {
         let is_for_request =
             |grant: &Grant| grant.is_upload == is_upload && head.uri.path() == format!("/f/{}", grant.file);
-        let grant = parameter(head, "t").and_then(|ticket| server.files.tickets.verify(ticket));
-        let (grant, authorized_at) = (grant.filter(is_for_request).ok_or(BAD_TICKET)?, server.clock.monotonic());
+        let verified = server.files.verify_ticket(parameter(head, "t").unwrap_or_default()).await;
+        let (grant, is_own) = verified.filter(|(grant, _)| is_for_request(grant)).ok_or(BAD_TICKET)?;
+        // This replica may be behind the issuer's, and lack the file or a revocation.
+        if !is_own && server.reads.barrier().await == Freshness::Stale {
+            return Err(UNAVAILABLE);
+        }
+        let authorized_at = server.clock.monotonic();
         let client = head.extensions.get::<Client>().expect("the guard has added it");
         let queries = server.queries.for_connection(Network::from(client.address.ip()), grant.device);
         let (user, file, attachment) = authorize(&queries, grant).await?;
@@ -183,6 +194,13 @@ async fn upload(server: Arc<Server>, head: &Parts, mut body: Body) -> Result<Res
     let mut offset: u64 = (parameter(head, "offset").map_or(Ok(0), str::parse))
         .map_err(|_| (StatusCode::BAD_REQUEST, "The offset must be a number of bytes."))?;
     let (mut progress, mut ended) = (transfer.write(0, Vec::new()).await?, None);
+    // Behind a load balancer, the previous piece may still be on its way from another node.
+    for _ in 0..CATCH_UP_POLLS {
+        if offset > progress {
+            tokio::time::sleep(CATCH_UP_INTERVAL).await;
+            progress = transfer.write(0, Vec::new()).await?;
+        }
+    }
     while offset <= progress && ended.is_none() {
         let mut chunk = Vec::with_capacity(CHUNK_BYTES + super::REQUEST_HEAD_BYTES_MAX);
         // The timeout is for a whole chunk, so that trickling bytes holds no connection. What has come is still kept.

@@ -47,6 +47,7 @@ use crate::files::Files;
 use crate::limits::{HANDSHAKE_TIMEOUT, HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX};
 use crate::query_pool::Queries;
 use crate::raft::election::leader::Leadership;
+use crate::raft::io::read::Reads;
 use crate::replayed::{Replayed, Stream};
 use crate::service::NodeNames;
 use crate::service::webhooks::Webhooks;
@@ -85,6 +86,8 @@ pub struct Parts {
     pub attachments: Arc<Files>,
     /// Readers of the state, which authorize transfers.
     pub queries: Queries,
+    /// Read barrier, for transfers with another node's ticket.
+    pub reads: Reads,
     /// Clock for the intervals of transfers.
     pub clock: Clock,
     /// Posts the messages of incoming webhooks.
@@ -105,6 +108,7 @@ pub async fn serve(parts: Parts) {
         proxies,
         attachments,
         queries,
+        reads,
         clock,
         webhooks,
     } = parts;
@@ -112,7 +116,7 @@ pub async fn serve(parts: Parts) {
     let stop = watch::Sender::new(());
     let pages = Router::new()
         .merge(assets::routes(files))
-        .merge(files::routes(attachments, queries, clock))
+        .merge(files::routes(attachments, queries, reads, clock))
         .merge(node_json::routes(site.clone(), leadership, node_names))
         .merge(webhooks::routes(webhooks))
         .merge(websocket::routes(transport, stop.clone()));

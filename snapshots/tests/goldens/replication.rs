@@ -20,6 +20,7 @@ use wire::replication::command::{
 use wire::replication::entry::{Entry, LogId, Member, Membership, Payload};
 use wire::replication::join::{CaCertificates, CrossSignature, JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 use wire::replication::op::{Auth, OPS, RawOp};
+use wire::replication::rpc::TicketKey;
 use wire::replication::rpc::{
     AppendOutcome, CrossSignatures, GossipEvent, Heartbeat, Hello, Incarnation, Inventory, LastKnown, NodeSettings,
     PeerReply, PeerRequest, SnapshotHeader, Vote,
@@ -486,6 +487,7 @@ fn peer_requests_match_the_goldens() {
         ("peer_request_alerts", PeerRequest::Alerts),
         ("peer_request_file_append", PeerRequest::FileAppend { file: 300, offset: 4096, bytes: b"%PDF" }),
         ("peer_request_file_range", PeerRequest::FileRange { file: 300, offset: 4096, count: 65_536 }),
+        ("peer_request_ticket_key", PeerRequest::TicketKey),
         ("peer_request_file_inventory", PeerRequest::FileInventory),
     ] {
         golden(name, &request, &mut Vec::new());
@@ -523,6 +525,7 @@ fn peer_replies_match_the_goldens() {
         ("peer_reply_file_progress", PeerReply::FileProgress(4100)),
         ("peer_reply_files_full", PeerReply::FilesFull),
         ("peer_reply_file_range", PeerReply::FileRange(b"%PDF".to_vec())),
+        ("peer_reply_ticket_key", PeerReply::TicketKey(TicketKey { public: [7; 32], uptime_s: 300 })),
         ("peer_reply_file_inventory", PeerReply::FileInventory(Inventory { upto: 300, missing: vec![1, 128] })),
         ("peer_reply_alerts", PeerReply::Alerts(vec!["full".into()])),
     ] {

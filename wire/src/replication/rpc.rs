@@ -197,6 +197,8 @@ pub enum PeerRequest<'a> {
     FileInventory,
     /// Asks for the problems that only the receiver knows of.
     Alerts,
+    /// Asks for the key of the receiver's file tickets.
+    TicketKey,
 }
 
 /// The files of a node: all with an id up to `upto`, except `missing`.
@@ -378,6 +380,17 @@ pub enum PeerReply {
     FileInventory(Inventory),
     /// Answers [`PeerRequest::Alerts`] with messages for an administrator.
     Alerts(Vec<String>),
+    /// Answers [`PeerRequest::TicketKey`].
+    TicketKey(TicketKey),
+}
+
+/// Verifies the file tickets of one process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TicketKey {
+    /// Ed25519 public key.
+    pub public: [u8; 32],
+    /// Seconds since the process started, by which its tickets expire.
+    pub uptime_s: u64,
 }
 
 /// Outcome of an append, in the terms of Raft.

@@ -4,12 +4,13 @@
 //! range follows the round-trip time, as in LEDBAT (RFC 6817).
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use node_base::env::Clock;
 use node_base::limits::CALL_TIMEOUT;
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{OnceCell, Semaphore, SemaphorePermit};
 use wire::limits::FILE_RANGE_BYTES_MAX;
-use wire::replication::rpc::{PeerReply, PeerRequest};
+use wire::replication::rpc::{PeerReply, PeerRequest, TicketKey};
 
 use crate::quic::endpoint::Linked;
 use crate::quic::peer::{Lane, Peer};
@@ -30,6 +31,8 @@ pub(super) struct Link {
     number: usize,
     calls: Semaphore,
     window: Mutex<Window>,
+    /// The peer's key, and when it came. It changes only with the process, and so with the link.
+    ticket_key: OnceCell<(TicketKey, Instant)>,
 }
 
 struct Window {
@@ -50,7 +53,13 @@ impl Window {
 impl Link {
     pub(super) fn new(linked: &Linked) -> Link {
         let window = Mutex::new(Window { range_bytes: RANGE_BYTES_MIN, round_trip_min: linked.peer.round_trip() });
-        Link { peer: linked.peer.clone(), number: linked.link, calls: Semaphore::new(CALLS_MAX), window }
+        Link {
+            peer: linked.peer.clone(),
+            number: linked.link,
+            calls: Semaphore::new(CALLS_MAX),
+            window,
+            ticket_key: OnceCell::new(),
+        }
     }
 
     pub(super) fn is(&self, linked: &Linked) -> bool {
@@ -66,6 +75,17 @@ impl Link {
     pub(super) async fn acquire(&self) -> Option<Permit<'_>> {
         let permit = self.calls.acquire().await.ok()?;
         self.peer.is_connected().then_some(Permit { link: self, _permit: permit })
+    }
+
+    /// The key of the peer's tickets, and its age. `None` if the peer does not answer.
+    pub(super) async fn ticket_key(&self, clock: Clock) -> Option<(TicketKey, Duration)> {
+        let ask = || async {
+            match self.peer.call(Lane::Control, &PeerRequest::TicketKey, CALL_TIMEOUT).await {
+                Ok(PeerReply::TicketKey(key)) => Ok((key, clock.monotonic())),
+                _ => Err(()),
+            }
+        };
+        self.ticket_key.get_or_try_init(ask).await.ok().map(|&(key, since)| (key, clock.monotonic() - since))
     }
 
     fn window(&self) -> MutexGuard<'_, Window> {

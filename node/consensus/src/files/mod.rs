@@ -37,7 +37,7 @@ use wire::replication::rpc::{PeerReply, PeerRequest};
 
 use self::disk::DiskThread;
 use self::link::Link;
-use self::ticket::Tickets;
+use self::ticket::{Grant, Ticket, Tickets};
 use crate::quic::endpoint::{Linked, Peers};
 
 /// How long bytes from another node wait for the log entry that announces their file.
@@ -68,7 +68,7 @@ pub struct Parts {
 /// The files of a running node.
 pub struct Files {
     parts: Parts,
-    /// Issues and verifies the credentials of HTTP transfers.
+    /// Issues the credentials of HTTP transfers.
     pub tickets: Tickets,
     writer: DiskThread<Writer>,
     reader: DiskThread<Directory>,
@@ -113,7 +113,7 @@ impl Files {
     /// The disk has failed, or the system refused a thread or random bytes.
     pub fn start(parts: Parts, entropy: Entropy) -> io::Result<Arc<Files>> {
         let files = Arc::new(Files {
-            tickets: Tickets::new(parts.clock, entropy.bytes().map_err(io::Error::other)?),
+            tickets: Tickets::new(parts.node, parts.clock, entropy.bytes().map_err(io::Error::other)?),
             writer: DiskThread::start("file-write", Writer::open(parts.directory.clone())?)?,
             reader: DiskThread::start("file-read", parts.directory.clone())?,
             state: Mutex::default(),
@@ -127,6 +127,23 @@ impl Files {
         fault_latch.guard("repairing files", files.clone().repair());
         fault_latch.guard("scrubbing files", files.clone().scrub());
         Ok(files)
+    }
+
+    /// What a ticket permits, and whether it is from this node. `None` if it is invalid, or its issuer is not reached.
+    pub async fn verify_ticket(&self, text: &str) -> Option<(Grant, bool)> {
+        let ticket = Ticket::parse(text)?;
+        let is_own = ticket.claims.issuer == self.parts.node;
+        let (key, age) = match is_own {
+            true => (self.tickets.key(), Duration::ZERO),
+            false => {
+                self.links()
+                    .iter()
+                    .find(|link| link.node() == ticket.claims.issuer)?
+                    .ticket_key(self.parts.clock)
+                    .await?
+            }
+        };
+        Some((ticket.verify(key, age)?, is_own))
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {

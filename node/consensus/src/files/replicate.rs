@@ -59,7 +59,12 @@ impl Files {
                 let waited = tokio::time::timeout(MAJORITY_TIMEOUT, self.majority(file)).await;
                 waited.unwrap_or(Progress::Bytes(bytes))
             }
-            Ok(bytes) => Progress::Bytes(bytes),
+            Ok(0) => Progress::Bytes(0),
+            Ok(bytes) => {
+                // A load balancer may send the next piece to any node.
+                self.push_to_all(file);
+                Progress::Bytes(bytes)
+            }
             Err(WriteError::Full) => self.space_elsewhere(file).await,
             Err(WriteError::WrongHash | WriteError::Io(_)) => Progress::NotHere,
         }

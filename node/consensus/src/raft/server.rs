@@ -371,6 +371,7 @@ impl AnswerParts {
             }
             PeerRequest::FileAppend { file, offset, bytes } => self.files.answer_append(file, offset, bytes).await,
             PeerRequest::FileRange { file, offset, count } => self.files.answer_range(file, offset, count).await,
+            PeerRequest::TicketKey => PeerReply::TicketKey(self.files.tickets.key()),
             PeerRequest::FileInventory => {
                 self.files.inventory().await.map_or(PeerReply::Overloaded, PeerReply::FileInventory)
             }
