@@ -24,7 +24,7 @@ use node::config::web_command::WebCommand;
 use node::env::Clock;
 use node::files::census::counted;
 use node::import_export::report::Imported;
-use node::operator::admin::{self, AskError, Barrier, Request, Rotated, Status};
+use node::operator::admin::{self, AskError, Barrier, Readiness, Request, Rotated, Status};
 use node::operator::manage::Manager;
 use node::operator::{commands, confirm, doctor, files, manual, remote, report, setup, web};
 use node::os::{arguments, service, terminal};
@@ -197,6 +197,13 @@ fn administer(command: AdminCommand) -> Outcome {
             let status: Status = ask(&node, &Request::Status)?;
             show_sanitized(node.json, &status, report::status)?;
             Ok(if status.waiting_for.is_none() && !status.disks_full { DONE } else { CANNOT_WRITE })
+        }
+        AdminCommand::Ready { node } => {
+            let readiness: Readiness = ask(&node, &Request::Readiness)?;
+            show_sanitized(node.json, &readiness, |it| {
+                it.failures.first().map_or("ready".into(), |why| format!("not ready: {why}"))
+            })?;
+            Ok(if readiness.failures.is_empty() { DONE } else { FAILED })
         }
         AdminCommand::Doctor { node, bundle } => examine(node, bundle),
         AdminCommand::Manual { directory } => Ok(manual::write(&directory, program::PACKAGED).map(|()| DONE)?),
@@ -440,7 +447,7 @@ fn show_sanitized<T: Serialize + DeserializeOwned>(json: bool, answer: &T, text:
 /// Runs the server.
 fn serve(args: RunArgs) -> Outcome {
     arguments::hide_join_code();
-    if program::is_packaged() && std::env::args_os().len() == 1 {
+    if program::is_packaged() && std::env::args_os().len() == 1 && service::runs_in(&data_dir(args.data_dir.clone())) {
         let reason = format!(
             "the server runs as a system service. `{NODE} setup` installs it, and `{NODE} --help` lists all commands"
         );

@@ -32,6 +32,7 @@ use crate::limits::{
     LEADER_TRANSFER_TIMEOUT,
 };
 use crate::listen::{self, Bound, ListenError};
+use crate::operator::monitoring::Joining;
 use crate::operator::notice::{Notice, say};
 use crate::operator::running::RunningNode;
 use crate::operator::{admin, monitoring};
@@ -364,8 +365,10 @@ async fn run_once(config: Config, signals: &mut Signals, bound: Option<Bound>) -
     let listeners = [listener].into_iter().chain(listen::bind_web(&config.web.listen)?).collect();
     let serial_links = serial::SerialLinks::bind(&config.serial)?;
     let report = |progress: Progress| say(config.log, &Notice::Progress(progress));
+    let token = config.admin_http_token.as_ref();
     let identity = tokio::select! {
         begun = bootstrap_or_join(&config, &data, entropy, listen, &probe_socket, report) => Arc::new(begun?),
+        never = monitoring::serve(admin_http.as_ref(), token, Arc::new(Joining)) => match never {},
         signal = signals.stop() => {
             tracing::info!(signal, "stopped before it was a member");
             return Ok(Next::Exit);
@@ -519,7 +522,7 @@ async fn serve(
     };
     let grpc = grpc::start(parts, http).map_err(RunError::Thread)?;
 
-    let (stats, log, token) = (transport.stats(), config.log, config.admin_http_token.as_ref().map(|it| it.sha256));
+    let (stats, log, token) = (transport.stats(), config.log, config.admin_http_token.clone());
     let schedule = config.backups.clone().map(|plan| {
         let name = format!("{}-{:016x}", identity.name, identity.node);
         Schedule::start(clock, plan, consensus.space.disk().clone(), &name, backup_barrier(&consensus))
@@ -547,7 +550,8 @@ async fn serve(
     let weak = Arc::downgrade(&running);
     consensus.alerts.set_source(move || weak.upgrade().map(|running| running.alerts()).unwrap_or_default());
     if let Some(listener) = admin_http {
-        monitoring::serve(listener, token, running.clone());
+        let running = running.clone();
+        task::spawn(async move { monitoring::serve(Some(&listener), token.as_ref(), running).await });
     }
     supervise(transport, service, grpc, running, listen, &fault_latch, signals).await
 }

@@ -13,6 +13,7 @@ mod coverage;
 mod dist;
 mod firmware;
 mod fuzz;
+mod image;
 mod lint;
 mod mutants;
 mod processor;
@@ -69,6 +70,8 @@ enum Task {
     Miri,
     /// Make packages with static programs, a systemd unit, man pages and completions
     Dist(dist::Args),
+    /// Build the files of the container image
+    Image(image::Args),
     /// Run the tests that need only Rust and a C compiler, or with --all every test
     Test(test::Args),
     /// Run rustfmt, tidy, clippy, rustdoc, cargo-deny and the checks for microcontrollers and macOS
@@ -111,6 +114,7 @@ fn command() -> Result<()> {
         Some(Task::Size(args)) => size::run(&args),
         Some(Task::Miri) => firmware::miri(),
         Some(Task::Dist(args)) => dist::run_dist(&args),
+        Some(Task::Image(args)) => image::run(&args),
         Some(Task::Test(args)) => test::run(&args, &[]),
         Some(Task::Lint) => lint::run(),
         Some(Task::Coverage(args)) => coverage::run(&args),

@@ -54,7 +54,7 @@ impl Processor {
     }
 
     /// Installs what static programs need, if the user may do that. Returns the target of the compiler.
-    fn provide_tools(self) -> Result<String> {
+    pub(crate) fn provide_tools(self) -> Result<String> {
         let needs = if self == Processor::X86_64 { FOR_X86_64 } else { FOR_AARCH64 };
         if !self.is_host() {
             if !needs.is_installed() && rustix::process::geteuid().is_root() {

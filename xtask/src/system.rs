@@ -92,7 +92,7 @@ pub(crate) const ACCESSIBILITY: Needs = Needs {
 };
 
 /// Two browsers, and Node.js, which drives them. The other tools install, read and forge certificates, and
-/// build a network with a reverse proxy.
+/// build a network with reverse proxies and an ACME server.
 pub(crate) const BROWSERS: Needs = Needs {
     who: "the browser tests need",
     parts: &[
@@ -103,6 +103,9 @@ pub(crate) const BROWSERS: Needs = Needs {
         (Probe::Program("sqlite3"), "sqlite3"),
         (Probe::Program("ip"), "iproute2"),
         (Probe::File("/usr/sbin/nginx"), "nginx"),
+        (Probe::Program("caddy"), "caddy"),
+        (Probe::Program("pebble"), "pebble"),
+        (Probe::Program("lego"), "lego"),
         (Probe::NodeJs, "nodejs"),
         (Probe::Program("npm"), "npm"),
     ],
@@ -140,6 +143,17 @@ pub(crate) const CONTAINERS: Needs = Needs {
         (Probe::Program("debootstrap"), "debootstrap"),
         (Probe::Program("systemd-nspawn"), "systemd-container"),
         (Probe::Program("ip"), "iproute2"),
+    ],
+};
+
+/// A container engine with DNS between its containers, and the balancer of the Compose file.
+pub(crate) const PODMAN: Needs = Needs {
+    who: "the test of the image needs",
+    parts: &[
+        (Probe::Program("podman"), "podman"),
+        (Probe::Program("podman-compose"), "podman-compose"),
+        (Probe::File("/usr/lib/podman/aardvark-dns"), "aardvark-dns"),
+        (Probe::File("/usr/sbin/haproxy"), "haproxy"),
     ],
 };
 

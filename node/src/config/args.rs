@@ -60,6 +60,12 @@ pub enum AdminCommand {
         #[arg(long, value_name = "HOST:PORT")]
         connect: Option<String>,
     },
+    /// Exit with code 0 if the server votes and has all data, as /readyz reports, and otherwise with 1
+    Ready {
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
     /// Check a server, its machine and its connectivity to the other servers
     ///
     /// Exits with code 1 if there is a problem.
@@ -523,6 +529,9 @@ pub struct RunArgs {
     /// Who may sign up in a new cluster; `policy set` changes it later [default: open]
     #[arg(long, env = "SAMIRA_SIGNUP", value_enum, help_heading = "Policy of a new cluster")]
     pub signup: Option<Signup>,
+    /// File with a password. A new cluster then gets the administrator `admin`, in place of a link [default: none]
+    #[arg(long, env = "SAMIRA_ADMIN_PASSWORD_FILE", value_name = "FILE", help_heading = "Policy of a new cluster")]
+    pub admin_password_file: Option<PathBuf>,
     /// How a legacy gRPC caller without a token is recognised: by the connection on which it logged in, and on this machine also
     /// by the next one after a server has died; by the address from which it logged in; or not at all [default: failover]
     #[arg(long, env = "SAMIRA_LEGACY_GRPC", value_enum, help_heading = "Clients")]
@@ -574,11 +583,11 @@ pub struct RunArgs {
     /// restore
     #[arg(long, env = "SAMIRA_BACKUP_PASSPHRASE_FILE", value_name = "FILE", help_heading = "Backups")]
     pub backup_passphrase_file: Option<PathBuf>,
-    /// Address for monitoring over HTTP, like 127.0.0.1:9555: /livez, /readyz and /metrics. Any but a loopback address
-    /// needs --admin-http-token-file [default: none]
+    /// Address for monitoring over HTTP, like 127.0.0.1:9555: /livez, /readyz and /metrics. Other machines need
+    /// --admin-http-token-file for the metrics [default: none]
     #[arg(long, env = "SAMIRA_ADMIN_HTTP", value_name = "ADDR:PORT", help_heading = "Monitoring")]
     pub admin_http: Option<String>,
-    /// File with a bearer token of at least 16 characters, which every monitoring request must then have [default: none]
+    /// File with a bearer token of at least 16 characters, which every request for metrics must then have [default: none]
     #[arg(long, env = "SAMIRA_ADMIN_HTTP_TOKEN_FILE", value_name = "FILE", help_heading = "Monitoring")]
     pub admin_http_token_file: Option<PathBuf>,
     /// Whether a server whose databases are lost or damaged rejoins its cluster automatically [default: true]

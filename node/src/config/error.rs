@@ -127,17 +127,16 @@ pub enum ConfigError {
     #[error("--backup-passphrase-file must name a file, because it is read for every backup")]
     PassphraseTyped,
     /// `--admin-http` is no address, or other machines could read it without a token.
-    #[error(
-        "--admin-http {value:?} is not a loopback address with a port, like 127.0.0.1:9555. Another address, like \
-         0.0.0.0:9555, needs --admin-http-token-file"
-    )]
+    #[error("--admin-http {value:?} is not an IP address with a port, like 127.0.0.1:9555")]
     Monitoring {
         /// Value as given.
         value: String,
     },
-    /// The file with the token for monitoring cannot be read, or its token is too short.
-    #[error("--admin-http-token-file {path}: {source}")]
+    /// A file with a token or a password cannot be read, or that is too short.
+    #[error("{flag} {path}: {source}")]
     Token {
+        /// The setting.
+        flag: &'static str,
         /// Path of the file.
         path: PathBuf,
         /// Error of the system, or the fault in the content.

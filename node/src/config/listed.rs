@@ -52,6 +52,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         auto_rejoin,
         trust_data,
         first_run: _,
+        admin_password_file,
         log,
     } = config;
     let none = || "none".to_owned();
@@ -121,6 +122,7 @@ pub fn settings(config: &Config) -> Vec<Setting> {
         ("backup-dir", backups),
         ("admin-http", admin_http.map_or_else(none, |address| address.to_string())),
         ("admin-http-token-file", joined(admin_http_token.as_ref().map(|token| token.file.display()))),
+        ("admin-password-file", joined(admin_password_file.as_ref().map(|file| file.display()))),
         ("auto-rejoin", auto_rejoin.to_string()),
         ("trust-data", trust_data.to_string()),
         ("log", written(log)),

@@ -31,7 +31,7 @@ use crate::tunables::test_switch;
 /// Bytes that are read of a file with a join code or a token, which is one line.
 const SECRET_FILE_BYTES_MAX: u64 = 4096;
 
-/// Shortest token for monitoring. Wrong ones are not throttled.
+/// Shortest token for monitoring, whose guesses are not throttled, and shortest password for the account `admin`.
 const TOKEN_BYTES_MIN: usize = 16;
 
 /// Default interval between scheduled backups.
@@ -111,7 +111,7 @@ pub struct Config {
     pub account_quota: Option<u64>,
     /// Scheduled backups, if any.
     pub backups: Option<BackupPlan>,
-    /// Address for monitoring over HTTP. Other machines can reach it only if there is a token.
+    /// Address for monitoring over HTTP.
     pub admin_http: Option<SocketAddr>,
     /// The bearer token for monitoring.
     pub admin_http_token: Option<Token>,
@@ -121,6 +121,8 @@ pub struct Config {
     pub trust_data: bool,
     /// Whether a new cluster gets its default room and a link for its first administrator. Only tests turn it off.
     pub first_run: bool,
+    /// File with the password of the account `admin`, which a new cluster gets in place of that link.
+    pub admin_password_file: Option<PathBuf>,
     /// Format of the logs.
     pub log: LogFormat,
 }
@@ -136,14 +138,24 @@ pub struct Token {
 
 impl Token {
     fn read(file: PathBuf) -> Result<Token, ConfigError> {
-        let too_short = || io::Error::other(format!("a token needs at least {TOKEN_BYTES_MIN} characters"));
-        match read_start(&file)
-            .and_then(|text| Some(text).filter(|it| it.trim().len() >= TOKEN_BYTES_MIN).ok_or_else(too_short))
-        {
-            Ok(text) => Ok(Token { file, sha256: Sha256::digest(text.trim()).into() }),
-            Err(source) => Err(ConfigError::Token { path: file, source }),
+        match read_token(&file) {
+            Ok(text) => Ok(Token { file, sha256: Sha256::digest(text).into() }),
+            Err(source) => Err(ConfigError::Token { flag: "--admin-http-token-file", path: file, source }),
         }
     }
+}
+
+/// Reads `--admin-password-file`.
+///
+/// # Errors
+/// The file is unreadable, or the password is short.
+pub fn admin_password(path: &Path) -> Result<String, ConfigError> {
+    read_token(path).map_err(|source| ConfigError::Token { flag: "--admin-password-file", path: path.into(), source })
+}
+
+fn read_token(path: &Path) -> io::Result<String> {
+    let token = Some(read_start(path)?.trim().to_owned()).filter(|token| token.len() >= TOKEN_BYTES_MIN);
+    token.ok_or_else(|| io::Error::other(format!("it needs at least {TOKEN_BYTES_MIN} characters")))
 }
 
 /// Reads only the first bytes of a file with a secret, because a device file may have no end.
@@ -253,7 +265,7 @@ impl Config {
         // Without arguments, the packaged program stands for the system service.
         if program::is_packaged() && args.config.is_none() && args.data_dir.is_none() {
             args.config = Some(PathBuf::from(service::CONFIG)).filter(|path| path.exists());
-            args.bootstrap.get_or_insert(false);
+            args.bootstrap = args.bootstrap.or(service::has_systemd().then_some(false));
         }
         let mut file = args.config.as_deref().map(read).transpose()?.unwrap_or_default();
         let backups = BackupPlan::resolve(&mut args, &mut file)?;
@@ -265,7 +277,10 @@ impl Config {
         outbound.check().map_err(ConfigError::Outbound)?;
         let admin_http_token =
             args.admin_http_token_file.or(file.admin_http_token_file).map(Token::read).transpose()?;
-        let admin_http = args.admin_http.or(file.admin_http).map(|value| monitoring(value, admin_http_token.is_some()));
+        let admin_http = args
+            .admin_http
+            .or(file.admin_http)
+            .map(|value| value.parse().map_err(|_| ConfigError::Monitoring { value }));
         let listen = args.listen.or(file.listen).unwrap_or_else(|| format!("[::]:{PORT_DEFAULT}"));
         let resolved = listen.to_socket_addrs().ok().and_then(|mut found| found.next());
         let listen = resolved.ok_or(ConfigError::Listen { value: listen })?;
@@ -289,6 +304,10 @@ impl Config {
             cluster_secret_file.as_ref().filter(|path| path.exists() || !data_dir.join(IDENTITY).exists())
         {
             cluster_secret::read(path).map_err(ConfigError::ClusterSecret)?;
+        }
+        let admin_password_file = args.admin_password_file.or(file.admin_password_file);
+        if let Some(path) = admin_password_file.as_ref().filter(|_| !data_dir.join(IDENTITY).exists()) {
+            admin_password(path)?;
         }
         let bootstrap_expect = args.bootstrap_expect.or(file.bootstrap_expect);
         if let Some(expected) = bootstrap_expect {
@@ -368,6 +387,7 @@ impl Config {
             first_run: args
                 .test_first_run
                 .unwrap_or_else(|| test_switch("FIRST_RUN").is_none_or(|value| value != "false")),
+            admin_password_file,
             log: args.log.or(file.log).unwrap_or(LogFormat::Pretty),
         })
     }
@@ -388,12 +408,6 @@ fn cluster_id(value: String) -> Result<String, ConfigError> {
     } else {
         Err(ConfigError::Cluster { value })
     }
-}
-
-/// Parses the address for monitoring.
-fn monitoring(value: String, has_token: bool) -> Result<SocketAddr, ConfigError> {
-    let address = value.parse::<SocketAddr>().ok().filter(|address| has_token || address.ip().is_loopback());
-    address.ok_or(ConfigError::Monitoring { value })
 }
 
 /// The given data directory. The default is that of the system service for the packaged program, and otherwise
@@ -482,7 +496,6 @@ mod tests {
         wrong(RunArgs { device_days: Some(1), ..default() }, "--device-days");
         wrong(RunArgs { expect_cluster: Some("samira".into()), ..default() }, "--expect-cluster");
         wrong(RunArgs { join_code_file: Some("x".into()), ..default() }, "--peers");
-        wrong(RunArgs { admin_http: Some("192.0.2.1:9555".into()), ..default() }, "--admin-http");
         wrong(RunArgs { admin_http: Some("9555".into()), ..default() }, "127.0.0.1:9555");
         wrong(RunArgs { backup_keep: Some(1), ..default() }, "--backup-dir");
         let backups = || RunArgs { backup_dir: Some("x".into()), ..default() };

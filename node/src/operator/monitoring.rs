@@ -1,6 +1,7 @@
 //! Monitoring over HTTP: `/livez`, `/readyz` and `/metrics`.
 //!
-//! Every request needs the bearer token. Without one the address is loopback, and the Host header is checked against DNS
+//! The probes answer anybody, because orchestrators and load balancers send no token. Metrics and the reasons for a failed
+//! probe need the bearer token. Without one they need a client on loopback, whose Host header is checked against DNS
 //! rebinding.
 
 use std::convert::Infallible;
@@ -22,6 +23,7 @@ use sha2::{Digest as _, Sha256};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 
+use crate::config::resolved::Token;
 use crate::task;
 
 /// Connections for monitoring that are served at once. Further ones wait.
@@ -72,46 +74,66 @@ pub fn bind(address: SocketAddr) -> io::Result<TcpListener> {
     TcpListener::from_std(listener)
 }
 
-/// Serves monitoring from a task of its own. `token` is the SHA-256 of the bearer token.
-pub fn serve(listener: TcpListener, token: Option<[u8; 32]>, node: Arc<impl Monitored>) {
-    task::spawn(async move {
-        let slots = Arc::new(Semaphore::new(MONITORING_CONNECTIONS_MAX));
-        // The semaphore is never closed.
-        while let Ok(slot) = slots.clone().acquire_owned().await {
-            let Ok((socket, _)) = listener.accept().await else {
-                // Out of file descriptors; retrying at once would fail again.
-                tokio::time::sleep(MONITORING_ACCEPT_BACKOFF).await;
-                continue;
-            };
-            let node = node.clone();
-            task::spawn(async move {
-                // Timeouts and aborted connections are ignored.
-                let _ = tokio::time::timeout(MONITORING_TIMEOUT, converse(socket, token, node)).await;
-                drop(slot);
-            });
-        }
-    });
+/// A node that is not a member yet. It is alive, however long it waits for the others.
+#[derive(Debug)]
+pub struct Joining;
+
+impl Monitored for Joining {
+    async fn readiness(&self) -> Vec<Condition> {
+        vec![Condition { name: "vote", failure: Some("this server has not joined its cluster yet".into()) }]
+    }
+
+    async fn metrics(&self) -> Result<String, String> {
+        Err("this server has not joined its cluster yet".into())
+    }
+}
+
+/// Serves monitoring until the future is dropped. Without a `listener` it only waits.
+pub async fn serve(listener: Option<&TcpListener>, token: Option<&Token>, node: Arc<impl Monitored>) -> Infallible {
+    let Some(listener) = listener else { return std::future::pending().await };
+    let (slots, token) = (Arc::new(Semaphore::new(MONITORING_CONNECTIONS_MAX)), token.map(|token| token.sha256));
+    loop {
+        let slot = slots.clone().acquire_owned().await.expect("it is never closed");
+        let Ok((socket, _)) = listener.accept().await else {
+            // Out of file descriptors; retrying at once would fail again.
+            tokio::time::sleep(MONITORING_ACCEPT_BACKOFF).await;
+            continue;
+        };
+        let node = node.clone();
+        task::spawn(async move {
+            // Timeouts and aborted connections are ignored.
+            let _ = tokio::time::timeout(MONITORING_TIMEOUT, converse(socket, token, node)).await;
+            drop(slot);
+        });
+    }
 }
 
 async fn converse(socket: TcpStream, token: Option<[u8; 32]>, node: Arc<impl Monitored>) -> hyper::Result<()> {
+    let is_local = socket.peer_addr().is_ok_and(|peer| peer.ip().to_canonical().is_loopback());
     let service = service_fn(move |request| {
         let node = node.clone();
-        async move { Ok::<_, Infallible>(answer(&request, token, &*node).await) }
+        async move { Ok::<_, Infallible>(answer(&request, token, is_local, &*node).await) }
     });
     let mut builder = http1::Builder::new();
     builder.timer(TokioTimer::new()).header_read_timeout(MONITORING_REQUEST_TIMEOUT).keep_alive(false);
     builder.serve_connection(TokioIo::new(socket), service).await
 }
 
-async fn answer(request: &Request<Incoming>, token: Option<[u8; 32]>, node: &impl Monitored) -> Response<Full<Bytes>> {
+async fn answer(
+    request: &Request<Incoming>,
+    token: Option<[u8; 32]>,
+    is_local: bool,
+    node: &impl Monitored,
+) -> Response<Full<Bytes>> {
     let shown = request.headers().get(AUTHORIZATION).and_then(|value| value.to_str().ok()?.split_once(' '));
     let shown = shown.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("Bearer")).map(|(_, token)| token);
-    if token.is_some() && token != shown.map(|shown| Sha256::digest(shown).into()) {
+    let is_authorized = token.map_or(is_local, |token| shown.is_some_and(|shown| Sha256::digest(shown) == token));
+    if !is_authorized && !matches!(request.uri().path(), "/livez" | "/readyz") {
         let mut refusal = page(StatusCode::UNAUTHORIZED, PLAIN, "send the token of --admin-http-token-file\n".into());
         refusal.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         return refusal;
     }
-    if token.is_none() && !names_this_machine(request.headers().get(HOST)) {
+    if is_authorized && token.is_none() && !names_this_machine(request.headers().get(HOST)) {
         return page(StatusCode::MISDIRECTED_REQUEST, PLAIN, "ask for 127.0.0.1 or localhost\n".into());
     }
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
@@ -124,6 +146,7 @@ async fn answer(request: &Request<Incoming>, token: Option<[u8; 32]>, node: &imp
         "/readyz" => {
             let is_verbose = request.uri().query().is_some_and(|query| query.split('&').any(|part| part == "verbose"));
             let (ready, text) = readiness(&node.readiness().await, is_verbose);
+            let text = if ready || is_authorized { text } else { "not ready\n".into() };
             page(if ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE }, PLAIN, text)
         }
         "/metrics" => match node.metrics().await {
@@ -178,24 +201,11 @@ mod tests {
 
     use super::*;
 
-    /// A node that is never asked.
-    struct Silent;
-
-    impl Monitored for Silent {
-        async fn readiness(&self) -> Vec<Condition> {
-            Vec::new()
-        }
-
-        async fn metrics(&self) -> Result<String, String> {
-            Ok(String::new())
-        }
-    }
-
     #[tokio::test]
     async fn incomplete_request_times_out_early() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        serve(listener, None, Arc::new(Silent));
+        task::spawn(async move { serve(Some(&listener), None, Arc::new(Joining)).await });
         let mut socket = TcpStream::connect(address).await.unwrap();
         socket.write_all(b"GET /livez HTTP/1.1\r\n").await.unwrap();
         let mut answer = Vec::new();

@@ -278,12 +278,13 @@ impl RunningNode {
     /// start that crashed before it printed the link is followed by one that makes a new link.
     async fn first_run(&self) -> Option<Link> {
         self.web.wait_for_ca().await;
-        let is_on = self.config.lock().unwrap_or_else(PoisonError::into_inner).first_run;
+        let Config { first_run: is_on, admin_password_file, .. } =
+            self.config.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if !is_on || !self.identity.bootstrapped {
             return None;
         }
-        let made = self.operator().ok()?.first_run().await;
-        made.inspect_err(|error| tracing::warn!(error, "cannot create the link for the first administrator")).ok()?
+        let made = self.operator().ok()?.first_run(admin_password_file.as_deref()).await;
+        made.inspect_err(|error| tracing::warn!(error, "cannot prepare the first administrator")).ok()?
     }
 
     /// Commits a new join code. `valid` is its lifetime, if that is not the default.

@@ -152,7 +152,7 @@ impl Operator<'_> {
             Action::Reset { account, valid_s } => json(self.reset(&account, valid_s).await?),
             Action::TemporaryPassword { account } => json(self.temporary_password(&account).await?),
             Action::Invite { uses, valid_s, rooms, label } => json(self.invite(uses, valid_s, rooms, &label).await?),
-            Action::SetUp { valid_s } => json(self.set_up(valid_s).await?),
+            Action::SetUp { valid_s } => json(self.set_up(&self.new_code()?, valid_s).await?),
             Action::ListInvitations { skip } => json(self.invitations(skip).await?),
             Action::Revoke { ref digest } => {
                 json(self.request(request::Invite { digest, ..Default::default() }).await?)

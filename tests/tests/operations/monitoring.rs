@@ -106,7 +106,7 @@ fn prometheus_scrapes_with_the_token_and_accepts_the_alert_rules() {
     fs::write(&token, "sixteen letters or more\n").unwrap();
     let cluster =
         Cluster::start_with_args(3, &["--admin-http", "0.0.0.0:0", "--admin-http-token-file", token.to_str().unwrap()]);
-    assert_eq!(cluster.nodes[0].http_get("/metrics").0, 401);
+    assert_eq!(["/metrics", "/livez"].map(|path| cluster.nodes[0].http_get(path).0), [401, 200]);
 
     let mut config = example("operations/monitoring.md", "yaml").replace("/etc/prometheus/samira-token", "token");
     for (node, name) in cluster.nodes.iter().zip(["n1", "n2", "n3"]) {

@@ -79,11 +79,13 @@ fn messages_use_the_name_under_which_the_program_was_started() {
         (&["join-code"][..], "\n  sudo samira-node setup --join 127.0.0.1:"),
         (&["status"], concat!("release ", env!("CARGO_PKG_VERSION"))),
         (&["status"], "`samira-node invite create --admin"),
-        (&[], "samira-node: the server runs as a system service"),
+        (&["ready"], "ready\n"),
         (&["setup"], "samira-node: nothing was changed"),
     ] {
         assert!(packaged(words).contains(expected), "{words:?}: {}", packaged(words));
     }
+    let bare = run_to_end(program("node").arg0("samira-node"));
+    assert!(bare.stderr.starts_with(b"samira-node: the server runs as a system service"), "{bare:?}");
     cluster.finish();
 }
 

@@ -62,8 +62,11 @@ pub fn restrict_to_owner(path: &Path) -> Result<(), PermissionsError> {
     if mode & STICKY != 0 || (!is_ours && holds_directories(path)) {
         return Err(PermissionsError::Shared { path: path.to_owned(), mode });
     }
-    fs::set_permissions(path, fs::Permissions::from_mode(mode & !OTHERS))
-        .map_err(|source| PermissionsError::Refused { path: path.to_owned(), mode, source })?;
+    match fs::set_permissions(path, fs::Permissions::from_mode(mode & !OTHERS)) {
+        // Root has given the directory to a group of the server, as Kubernetes does with `fsGroup`.
+        Err(_) if found.uid() == 0 && mode & 0o2022 == 0o2020 => return Ok(()),
+        result => result.map_err(|source| PermissionsError::Refused { path: path.to_owned(), mode, source })?,
+    }
     tracing::info!(path = %path.display(), was = format_args!("{mode:o}"), "restricted the data directory to its owner");
     Ok(())
 }

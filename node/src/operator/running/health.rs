@@ -7,6 +7,7 @@ use crate::config::args::Plaintext;
 use crate::config::resolved::Config;
 use crate::operator::admin::Examined;
 use crate::raft::monitor::alerts;
+use crate::trust::cluster_secret;
 
 /// Difference from the cluster time at which administrators are alerted. Clocks without NTP drift by seconds a day.
 const CLOCK_ALERT_MS: u64 = 10 * 60 * 1000;
@@ -53,12 +54,13 @@ impl RunningNode {
             consensus.files.census(None),
             alerts::of_others(&consensus.leadership)
         );
-        let Config { web_files: page, plaintext, .. } =
+        let Config { web_files: page, plaintext, cluster_secret_file, .. } =
             self.config.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let url = self.web.status().url;
         let page = page.filter(|directory| !directory.join("index.html").is_file());
         let faults = [
             census.and_then(|census| census.missing_here()),
+            cluster_secret_file.and_then(|file| Some(cluster_secret::read(&file).err()?.to_string())),
             self.check_space_for_files().err(),
             consensus.files.check_writable().await.err(),
             page.map(|directory| format!("browsers get no page, because --web-files {} has none", directory.display())),

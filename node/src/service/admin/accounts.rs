@@ -103,7 +103,7 @@ impl Operator<'_> {
         Ok(Credential::Password { password: password.0 })
     }
 
-    async fn hash(&self, Secret(digest): Secret) -> Result<String, String> {
+    pub(super) async fn hash(&self, Secret(digest): Secret) -> Result<String, String> {
         if !passwords::is_digest(&digest) {
             return Err(passwords::NO_DIGEST.to_owned());
         }

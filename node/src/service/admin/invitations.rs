@@ -1,18 +1,23 @@
 //! An operator's invitations and password reset links, and the link that creates the first administrator.
 
+use std::path::Path;
+
 use admin_cli::Link;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::admin::{Invite, SetUp};
 use chat_state::features::rooms::settings::Settings;
+use chat_state::features::signup::{Register, Signup};
 use chat_state::op::{EncodedOp, Prepare as _};
 use node_base::program::NODE;
 use wire::names::search_key;
+use wire::replication::op::Auth;
 use wire::v2::admin::OwnedInvitation;
 use wire::v2::owned::Twin as _;
 use wire::v2::request;
 
 use super::protocol::Secret;
 use super::{Operator, PAGE_ROWS_MAX, WEEK_S};
+use crate::config::resolved::admin_password;
 use crate::service::backend::Cluster as _;
 use crate::service::v2::render;
 use crate::storage::query::admin::ListedInvitation;
@@ -22,21 +27,30 @@ const DEFAULT_ROOM: &str = "General";
 
 impl Operator<'_> {
     /// Sets up a cluster that has never had an account; `None` for any other.
+    /// With a `password_file`, it uses the link for the account `admin`.
     ///
     /// # Errors
     /// An error message for the operator.
-    pub(crate) async fn first_run(&self) -> Result<Option<Link>, String> {
+    pub(crate) async fn first_run(&self, password_file: Option<&Path>) -> Result<Option<Link>, String> {
         if self.query(|reader| reader.has_accounts()).await? {
             return Ok(None);
         }
-        self.set_up(WEEK_S).await.map(Some)
+        let code = self.new_code()?;
+        let link = self.set_up(&code, WEEK_S).await?;
+        let Some(file) = password_file else { return Ok(Some(link)) };
+        let hash = self.hash(Secret(admin_password(file).map_err(|error| error.to_string())?).digest()).await?;
+        let register =
+            |signup: Signup<'_>| EncodedOp::new(&Register { signup, invitation: Some(code_digest(&code.0)) });
+        self.backend.manage(&Signup::with_keys_in("admin", "admin", &hash, register).command(Auth::Anonymous)).await?;
+        tracing::info!("created the account admin, with the password in --admin-password-file");
+        Ok(None)
     }
 
-    pub(super) async fn set_up(&self, valid_s: u64) -> Result<Link, String> {
-        let (code, name, search) = (self.new_code()?, DEFAULT_ROOM, &search_key(DEFAULT_ROOM));
+    pub(super) async fn set_up(&self, code: &Secret, valid_s: u64) -> Result<Link, String> {
+        let (name, search) = (DEFAULT_ROOM, &search_key(DEFAULT_ROOM));
         let room = Settings { name, search, topic: "", public: true, history: true, announce: false, archived: false };
         let op = SetUp { digest: code_digest(&code.0), valid_ms: valid_s.saturating_mul(1000), room };
-        self.store_link(&code, EncodedOp::new(&op)).await
+        self.store_link(code, EncodedOp::new(&op)).await
     }
 
     pub(super) async fn invite(
