@@ -13,7 +13,7 @@ use rustls::pki_types::CertificateDer;
 use wire::replication::entry::Member;
 use wire::replication::join::{JoinRefusal, JoinReply, JoinRequest, KnownPeers};
 
-use crate::cluster::addresses::{address_now, joiner_address, own_address};
+use crate::cluster::addresses::{address_now, interfaces, joiner_address, own_address};
 use crate::cluster::identity::{DataDir, Identity, IdentityError, Names};
 use crate::cluster::takes_place_of;
 use crate::config::error::ConfigError;
@@ -282,7 +282,15 @@ pub async fn bootstrap_or_join(
         return bootstrap(config, data, listen).inspect(|identity| report(bootstrapped(identity, data)));
     }
     if let (Some(secret_file), None) = (&config.cluster_secret_file, &config.join_code) {
-        return declarative::EmptyNode { config, secret_file, data, listen, socket }.start(entropy, report).await;
+        let mut identity =
+            declarative::EmptyNode { config, secret_file, data, listen, socket }.start(entropy, report).await?;
+        // An address of this machine is followed when it changes, unless an operator has chosen it.
+        let is_own = |at: SocketAddr| at.port() == listen.port() && interfaces().contains(&at.ip());
+        if config.advertise.is_none() && identity.address.parse().is_ok_and(is_own) {
+            identity.advertise = None;
+            data.keep(&identity)?;
+        }
+        return Ok(identity);
     }
     let source = config.join_code.clone().ok_or(BootstrapError::NoCode)?;
     // Reads on another thread: somebody may still have to type the code, and signals have to be handled meanwhile.

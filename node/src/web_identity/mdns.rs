@@ -8,6 +8,8 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV6};
 use std::time::Duration;
 
+use futures_util::future::join_all;
+use lan_discovery::SERVICE;
 use simple_dns::rdata::{NSEC, NsecTypeBitMap, RData, SRV, TXT};
 use simple_dns::{CLASS, Name, Packet, PacketFlag, QTYPE, Question, ResourceRecord, TYPE};
 use socket2::{Domain, Socket, Type};
@@ -15,8 +17,8 @@ use tokio::net::UdpSocket;
 use tokio::time::sleep;
 
 use crate::env::Clock;
+use crate::raft::election::leader::Leadership;
 
-const SERVICE: &str = "_samira._tcp.local";
 const PORT: u16 = 5353;
 const GROUP_V4: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
 const GROUP_V6: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 0xfb);
@@ -38,9 +40,31 @@ const DATAGRAM_BYTES_MAX: usize = 1500;
 /// Delay before a socket that has failed is opened again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
+/// Interval between queries while a member is unreachable.
+const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
+
 /// The name that all nodes of a cluster share.
 pub(super) fn local_name(cluster_id: &str) -> String {
     format!("samira-{cluster_id:.4}.local")
+}
+
+/// Looks for the other servers while one is unreachable, as after a new router has changed
+/// all addresses. A link tells both sides the other's address.
+pub(super) async fn find_members(Announcement { name, own, port, .. }: Announcement, leadership: Leadership) {
+    loop {
+        sleep(SEARCH_INTERVAL).await;
+        if leadership.members().iter().any(|(member, _)| !leadership.reaches(member.id)) {
+            let (name, peers) = (name.clone(), leadership.peers());
+            let found = tokio::task::spawn_blocking(move || lan_discovery::find(&name)).await.unwrap_or_default();
+            join_all(
+                found
+                    .iter()
+                    .filter(|&&address| address != (own, port).into())
+                    .map(|address| async move { peers.visit(&address.to_string()).await }),
+            )
+            .await;
+        }
+    }
 }
 
 /// What a node answers, and where.

@@ -272,13 +272,16 @@ impl Web {
         let consensus = &self.parts.consensus;
         let (mut leadership, mut records) = (consensus.leadership.clone(), self.parts.records.changes());
         let mut settings = self.settings.subscribe();
-        // Dropping the set stops the responder.
-        let (mut announced, mut _responder) = (None, JoinSet::new());
+        let (mut announced, mut tasks) = (None, JoinSet::new());
         loop {
             let view = self.refresh();
             if announced != view.announcement() {
                 announced = view.announcement();
-                _responder = announced.clone().map(|new| new.serve(self.parts.clock)).into_iter().collect();
+                tasks.shutdown().await;
+                if let Some(new) = &announced {
+                    tasks.spawn(new.clone().serve(self.parts.clock));
+                    tasks.spawn(mdns::find_members(new.clone(), leadership.clone()));
+                }
             }
             let updated =
                 self.update(&view).await.inspect_err(|reason| tracing::debug!(reason, "web record not updated"));

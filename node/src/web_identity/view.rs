@@ -171,7 +171,7 @@ impl View {
 
     /// The members' addresses to announce under the mDNS name; empty if this node announces nothing.
     fn announced(&self) -> Vec<IpAddr> {
-        if !self.config.mdns || self.ca().is_none() {
+        if !self.config.mdns {
             return Vec::new();
         }
         let ips = self.addresses.values().filter_map(|address| literal(address)).map(|address| address.ip());

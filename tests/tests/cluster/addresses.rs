@@ -139,6 +139,30 @@ fn renumbered_cluster_reconnects_from_one_peer_address() {
 
 #[test]
 #[ignore = "namespaces"]
+fn servers_and_clients_find_each_other_after_all_addresses_change() {
+    let Some(lan) = Lan::for_test(4) else { return };
+    let cluster = cluster_on(&lan, 3);
+    let chat = |words: &[&str]| {
+        let mut chat = program("chat");
+        lan.machines[3].prepare(&mut chat);
+        let output = run_to_end(
+            chat.arg("--data-dir")
+                .arg(cluster.profile("ann"))
+                .args(words)
+                .env("SAMIRA_PASSWORD", "correct horse battery"),
+        );
+        assert!(output.status.success(), "{output:?}");
+    };
+    chat(&["--connect", cluster.nodes[0].admin("status").unwrap()["client_link"].as_str().unwrap(), "signup", "ann"]);
+    for (index, machine) in lan.machines.iter().enumerate() {
+        machine.renumber(machine.ip(), elsewhere(index));
+    }
+    wait_listed(&cluster, &[0, 1, 2].map(moved));
+    chat(&["send", "ann", "behind the new router"]);
+}
+
+#[test]
+#[ignore = "namespaces"]
 fn node_joins_after_the_leader_has_changed_its_address() {
     let Some(lan) = Lan::for_test(2) else { return };
     let mut cluster = cluster_on(&lan, 1);

@@ -20,7 +20,7 @@ pub struct Id(u64);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lookup {
     id: Id,
-    /// Host and port to resolve.
+    /// Host and port to resolve. Port 0 asks for the servers that announce this `.local` name, with their own ports.
     pub address: Address,
 }
 

@@ -48,6 +48,10 @@ const SLOW_HANDSHAKE_MS: u64 = 1_000;
 /// Milliseconds after which the next IP address of a name is tried beside the earlier ones (RFC 8305, section 5).
 pub const ATTEMPT_DELAY_MS: u64 = 250;
 
+/// Timeout of a search for the cluster on the local network, and the shortest interval between two.
+const DISCOVERY_MS_MAX: u64 = 1_000;
+const DISCOVERY_INTERVAL_MS: u64 = 20_000;
+
 /// IP addresses of one name that are tried.
 const ATTEMPTS_MAX: usize = 16;
 
@@ -88,6 +92,8 @@ pub struct Dialler {
     /// Time at which the latest connection attempt counts as slow; `None` once that has passed.
     slow_at: Option<Millis>,
     http_probe: HttpProbe,
+    /// Earliest time to look for the cluster again.
+    discover_at: Millis,
     actions: Actions,
 }
 
@@ -98,6 +104,11 @@ enum Phase {
     /// Every address has failed. The next round begins at this time.
     Backoff(Millis),
     Resolving {
+        lookup: Lookup,
+        deadline: Millis,
+    },
+    /// Every address has failed, and the cluster is looked for by multicast DNS.
+    Discovering {
         lookup: Lookup,
         deadline: Millis,
     },
@@ -130,7 +141,17 @@ impl Dialler {
     pub fn new(link_pin: LinkPin, dns_cache: &str) -> Self {
         let cache = DnsCache::load(dns_cache);
         let (probe, http_probe, actions) = Default::default();
-        Self { phase: Phase::Idle, link_pin, cache, probe, probed: None, slow_at: None, http_probe, actions }
+        Self {
+            phase: Phase::Idle,
+            link_pin,
+            cache,
+            probe,
+            probed: None,
+            slow_at: None,
+            discover_at: Millis::default(),
+            http_probe,
+            actions,
+        }
     }
 
     /// Established connection that carries the engine's bytes.
@@ -158,6 +179,10 @@ impl Dialler {
 
     /// Handles the answer to a lookup.
     pub fn handle_resolved(&mut self, engine: &mut Engine, lookup: &Lookup, found: Found, now: Now) {
+        if matches!(&self.phase, Phase::Discovering { lookup: awaited, .. } if awaited == lookup) {
+            self.phase = Phase::Idle;
+            return engine.try_addresses(&found.unwrap_or_default());
+        }
         if let Ok(found) = &found {
             self.cache.handle_answer(&lookup.address, found);
         }
@@ -241,7 +266,7 @@ impl Dialler {
         }
         match &self.phase {
             Phase::Idle | Phase::Stopped => {}
-            Phase::Backoff(_) => self.phase = Phase::Idle,
+            Phase::Backoff(_) | Phase::Discovering { .. } => self.phase = Phase::Idle,
             Phase::Resolving { lookup, .. } => {
                 self.connect(engine, lookup.address.clone(), Err(DNS_TIMEOUT_ERROR.to_owned()), now);
             }
@@ -293,7 +318,9 @@ impl Dialler {
         match self.phase {
             Phase::Idle | Phase::Stopped => None,
             Phase::Backoff(until) => engine.wants_connection().then_some(until),
-            Phase::Resolving { deadline, .. } | Phase::Probing { deadline, .. } => Some(deadline),
+            Phase::Resolving { deadline, .. }
+            | Phase::Discovering { deadline, .. }
+            | Phase::Probing { deadline, .. } => Some(deadline),
             Phase::Connecting { since, ref rest, .. } => {
                 Some(since.after(if rest.len() > 0 { ATTEMPT_DELAY_MS } else { CONNECT_MS_MAX }))
             }
@@ -316,6 +343,13 @@ impl Dialler {
         let text = match engine.candidates().next(now.monotonic, random) {
             Next::Try(address) => address.to_owned(),
             Next::WaitUntil(until) => {
+                if let Some(address) = engine.local_name().filter(|_| now.monotonic >= self.discover_at) {
+                    let (lookup, deadline) =
+                        (self.actions.resolve([address]).remove(0), now.monotonic.after(DISCOVERY_MS_MAX));
+                    (self.phase, self.discover_at) =
+                        (Phase::Discovering { lookup, deadline }, now.monotonic.after(DISCOVERY_INTERVAL_MS));
+                    return false;
+                }
                 self.phase = Phase::Backoff(until);
                 self.http_probe.cancel();
                 engine.offline(until, now);

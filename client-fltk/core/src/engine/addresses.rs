@@ -13,6 +13,9 @@ use crate::store::Identity;
 pub(super) const NO_LINK: &str =
     "failover to the other servers needs the client link that each server prints: pass it once with --connect";
 
+/// Addresses of one search that are tried. Each may cost a timeout.
+const FOUND_MAX: usize = 3;
+
 /// Addresses of one cluster.
 #[derive(Debug)]
 pub(super) struct Addresses {
@@ -21,6 +24,8 @@ pub(super) struct Addresses {
     given: Vec<String>,
     /// Addresses as they were last handed to the store.
     kept: Vec<String>,
+    /// Addresses that only the last search of the local network has given.
+    found: Vec<String>,
     /// Allows connections without TLS to other machines.
     plaintext_any: bool,
     /// Whether the addresses are those of URLs, whose servers the browser verifies.
@@ -35,7 +40,7 @@ impl Addresses {
         let texts = |addresses: &[Address]| addresses.iter().map(Address::to_string).collect::<Vec<_>>();
         let given = texts(given);
         let candidates = build_candidates(&given, &texts(known));
-        Self { candidates, given, kept: Default::default(), plaintext_any, in_browser, lacks_link: false }
+        Self { candidates, given, kept: Vec::new(), found: Vec::new(), plaintext_any, in_browser, lacks_link: false }
     }
 
     /// Resets the backoff, so that the next attempt starts immediately.
@@ -61,6 +66,7 @@ impl Addresses {
         let usable: Vec<_> = nodes.iter().filter(|node| node.address.parse().is_ok_and(may_use)).copied().collect();
         self.lacks_link = usable.len() < nodes.len();
         self.candidates.learn(&usable);
+        self.found.clear();
         self.keep(local);
     }
 
@@ -68,6 +74,18 @@ impl Addresses {
     pub(super) fn learn_origins(&mut self, addresses: &[String], local: &mut Local) {
         self.candidates.learn(&as_nodes(addresses));
         self.keep(local);
+    }
+
+    /// Begins a round with the new ones among these addresses. Anybody may have sent them, so they replace only those of
+    /// the previous search.
+    pub(super) fn try_found(&mut self, found: &[Address]) {
+        let mut known = self.best_first();
+        known.retain(|address| !self.found.contains(address));
+        self.found = found.iter().map(Address::to_string).filter(|it| !known.contains(it)).take(FOUND_MAX).collect();
+        if let Some(first) = self.found.first() {
+            self.candidates = build_candidates(&self.given, &[&known[..], &self.found].concat());
+            self.candidates.prefer(first);
+        }
     }
 
     /// Stores the known addresses of the cluster.

@@ -339,6 +339,22 @@ impl Engine {
         self.addresses.learn_origins(members, &mut self.local);
     }
 
+    /// The cluster's multicast DNS name, if a server that is found by it can be verified and may be on this network.
+    pub(crate) fn local_name(&self) -> Option<Address> {
+        let Identity { pin, cluster, .. } = self.identity();
+        let is_remote = |text: &str| text.parse::<std::net::SocketAddr>().is_ok_and(|at| !at.ip().is_loopback());
+        let may_search = pin.is_some()
+            && !cluster.is_empty()
+            && !self.in_browser()
+            && self.addresses.candidates.addresses().any(is_remote);
+        may_search.then(|| Address { host: format!("samira-{cluster:.4}.local"), port: 0 })
+    }
+
+    /// Tries the addresses that were found under that name.
+    pub(crate) fn try_addresses(&mut self, found: &[Address]) {
+        self.addresses.try_found(found);
+    }
+
     /// Handles a failed connection attempt. `from_server` is true if the error came from a server.
     pub(crate) fn dial_failed(&mut self, why: String, from_server: bool, now: Now) {
         self.local.time = now;

@@ -19,7 +19,15 @@ pub(super) type ResolveFn = Arc<dyn Fn(&str, u16) -> io::Result<Vec<SocketAddr>>
 
 /// Returns the lookup function of the system.
 pub(super) fn system() -> ResolveFn {
-    Arc::new(|host, port| (host, port).to_socket_addrs().map(Iterator::collect))
+    Arc::new(|host, port| {
+        // Many systems resolve no `.local` name.
+        let found = if host.starts_with("samira-") && host.ends_with(".local") {
+            lan_discovery::find(host)
+        } else {
+            Vec::new()
+        };
+        if found.is_empty() && port != 0 { (host, port).to_socket_addrs().map(Iterator::collect) } else { Ok(found) }
+    })
 }
 
 /// Runs lookups on at most [`LOOKUPS_MAX`] threads at once.
