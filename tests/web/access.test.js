@@ -3,24 +3,11 @@
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { join } from "node:path";
 import { test } from "node:test";
 
-import {
-  PASSWORD,
-  composer,
-  message,
-  openConversation,
-  program,
-  run,
-  send,
-  signUp,
-  startBrowser,
-  startFirefox,
-  temporaryDirectory,
-  waitFor,
-} from "./harness.js";
+import { message, send, startBrowser, startFirefox, waitFor } from "./harness.js";
 import { enterLan, setNames, startServers } from "./support/lan.js";
+import { converse, enterGeneral, invite, publicCa, sendPhoto } from "./support/site.js";
 
 await enterLan();
 
@@ -36,27 +23,15 @@ async function screenshot(page, name) {
   if (directory && !name.startsWith("Firefox")) await page.screenshot({ path: `${directory}/access-${name}.png` });
 }
 
-/** A CA that stands for a public one. `issue` writes the files that the manual names; after -1 days they have expired. */
-async function publicCa(t) {
-  const directory = await temporaryDirectory(t);
-  const [root, rootKey, chain, key] = ["ca.pem", "ca.key", "fullchain.pem", "privkey.pem"].map((name) => join(directory, name));
-  const request = (...args) => run("openssl", ["req", "-config", "/dev/null", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-noenc", ...args]);
-  await request("-x509", "-subj", "/CN=public CA", "-addext", "basicConstraints=critical,CA:true", "-keyout", rootKey, "-out", root);
-  const input = await request("-subj", "/CN=chat", "-addext", "subjectAltName=DNS:chat.example.org,DNS:*.chat.example.org", "-keyout", key);
-  const issue = (days) => run("openssl", ["x509", "-req", "-CA", root, "-CAkey", rootKey, "-copy_extensions", "copy", "-days", `${days}`, "-out", chain], { input });
-  await issue(1);
-  return { directory, root, issue };
-}
-
 /** Starts servers as a section of the manual says. Only the certificate's directory and each server's name are replaced. */
-async function followManual(t, heading, count, editNginx = (block) => block) {
+async function followManual(t, heading, count, proxy = "nginx", edit = (block) => block) {
   const ca = await publicCa(t);
   const section = MANUAL.split("\n## ").find((text) => text.startsWith(heading));
   const block = (language, { name }) =>
     section.split("```" + language)[1]?.split("```")[0].replaceAll("/etc/samira", ca.directory).replaceAll("n1.", `${name}.`);
   const servers = await startServers(t, count, (server) => block("toml", server));
-  for (const server of servers) if (block("nginx", server)) await server.startNginx(editNginx(block("nginx", server)));
-  await setNames(servers.map((server) => [server, `${server.name}.chat.example.org`]));
+  for (const server of servers) if (block(proxy, server)) await server.startProxy(proxy, edit(block(proxy, server)));
+  await setNames(servers.flatMap((server) => [[server, `${server.name}.chat.example.org`], [server, "chat.example.org"]]));
   return { servers, ca };
 }
 
@@ -67,54 +42,10 @@ async function resolveSharedName(servers) {
   return hostname;
 }
 
-/** Signs up bob in `chat`, with an invitation that has another use. */
-async function invite(t, [server]) {
-  const [{ link: invitation }, directory] = [await server.command("invite", "create", "--uses", "2"), await temporaryDirectory(t)];
-  const chat = async (...words) => {
-    const output = await run(program("chat"), ["--data-dir", join(directory, "bob"), "--json", ...words], { env: { SAMIRA_PASSWORD: PASSWORD } });
-    return output.split("\n").filter(Boolean).map((line) => JSON.parse(line));
-  };
-  await chat("--connect", invitation, "signup", "bob");
-  const receive = (text) => waitFor(`bob to get "${text}"`, async () => (await chat("history", "room:General")).find((it) => it.text?.endsWith(text)));
-  const download = async (caption) => (await chat("get", "room:General", `${(await receive(caption)).number}`, "-o", directory))[0];
-  return { invitation, bob: { chat, receive, download } };
-}
-
 /** Clicks through the browser's own warning. */
 async function acceptWarning(page) {
   await page.locator("#details-button, #advanced-button, #advancedButton").filter({ visible: true }).click();
   await page.locator("#proceed-link, #exception-button button, #exceptionDialogButton").filter({ visible: true }).click();
-}
-
-async function enterGeneral(page) {
-  await page.getByText("You are invited").waitFor();
-  await signUp(page, "ann");
-  await openConversation(page, "General");
-}
-
-/** Sends a photo of noise, which has about 3 MB with the default side in pixels. */
-async function sendPhoto(page, caption, side = 1900) {
-  await composer(page).evaluate(async (field, side) => {
-    const [canvas, image, dataTransfer] = [new OffscreenCanvas(side, side), new ImageData(side, side), new DataTransfer()];
-    const pixels = new Uint32Array(image.data.buffer);
-    for (let at = 0; at < pixels.length; at++) pixels[at] = 0xff000000 | (Math.random() * 2 ** 24);
-    canvas.getContext("2d").putImageData(image, 0, 0);
-    dataTransfer.items.add(new File([await canvas.convertToBlob({ type: "image/jpeg", quality: 0.88 })], "photo.jpg"));
-    field.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
-  }, side);
-  await page.getByLabel("Send original files").waitFor();
-  await send(page, caption);
-}
-
-/** Exchanges messages with bob, and sends him a photo, whose preview comes back from the server. */
-async function converse(page, bob, topic) {
-  await send(page, topic);
-  await bob.receive(topic);
-  await sendPhoto(page, `photo ${topic}`);
-  assert.ok((await bob.download(`photo ${topic}`)).size > 2 << 20);
-  await bob.chat("send", "room:General", `thanks ${topic}`);
-  await message(page, `thanks ${topic}`).waitFor();
-  await message(page, `photo ${topic}`).getByRole("img", { name: "photo.jpg" }).waitFor();
 }
 
 for (const [name, launch] of Object.entries(BROWSERS)) {
@@ -222,7 +153,6 @@ test("an expired certificate is named, and works again when it is renewed or its
 
   await sendWhileExpired("until the renewal");
   await ca.issue(1);
-  await server.command("reload");
   await bob.receive("until the renewal");
   await link(page, "Check certificate").waitFor({ state: "hidden" });
 
@@ -234,7 +164,7 @@ test("an expired certificate is named, and works again when it is renewed or its
 });
 
 test("a file that a proxy refuses says so, and holds up no other", async (t) => {
-  const { servers, ca } = await followManual(t, "Reverse proxy", 3, (block) => `client_max_body_size 200k; ${block}`);
+  const { servers, ca } = await followManual(t, "Reverse proxy", 3, "nginx", (block) => `client_max_body_size 200k; ${block}`);
   const { invitation, bob } = await invite(t, servers);
   const page = await (await startBrowser(t, { roots: [ca.root] })).open(invitation);
   await enterGeneral(page);
@@ -248,4 +178,32 @@ test("a file that a proxy refuses says so, and holds up no other", async (t) => 
     await bob.download(`small, ${proxy}`);
     await screenshot(page, `refused-${proxy}`);
   }
+});
+
+for (const proxy of ["nginx", "caddyfile"]) {
+  test(`${proxy}: the manual's configuration logs no secret URL`, async (t) => {
+    const { servers, ca } = await followManual(t, "Reverse proxy", 1, proxy);
+    const { invitation, bob } = await invite(t, servers);
+    const page = await (await startBrowser(t, { roots: [ca.root] })).open(invitation);
+    await enterGeneral(page);
+    await converse(page, bob, "through the proxy");
+    await servers[0].kill();
+    assert.equal(await page.evaluate(async () => (await fetch("/hooks/secret", { method: "POST" })).status), 502);
+    await waitFor("the failure to be logged", async () => /POST.*502/.test(await servers[0].proxyLog()));
+    assert.doesNotMatch(await servers[0].proxyLog(), /secret|\?t=/);
+  });
+}
+
+test("files pass a balancer that sends each request to another server", async (t) => {
+  const ca = await publicCa(t);
+  const servers = await startServers(t, 3, () => 'web_proxy = ["192.168.77.0/24"]\nweb_url = "https://chat.example.org"');
+  const upstreams = servers.map(({ ip }) => `${ip}:5555`).join(" ");
+  await servers[0].startProxy("caddyfile", `chat.example.org {\nlog\ntls ${ca.chain} ${ca.key}\nreverse_proxy ${upstreams} {\nlb_policy round_robin\n}\n}`);
+  await setNames([[servers[0], "chat.example.org"]]);
+  const { invitation, bob } = await invite(t, servers);
+  const page = await (await startBrowser(t, { roots: [ca.root] })).open(invitation);
+  await enterGeneral(page);
+  for (const topic of ["one", "two"]) await converse(page, bob, topic);
+  const transfers = (await servers[0].proxyLog()).split("\n").filter((line) => line.includes('"uri":"/f/'));
+  assert.deepEqual(new Set(transfers.map((line) => JSON.parse(line).status)), new Set([200, 204]));
 });

@@ -27,15 +27,15 @@ export { defer, scoped, temporaryDirectory, waitFor } from "./support/scope.js";
 export const signUp = (page, name) => enter(page, "Sign up", name);
 
 /** Logs in on the first page of the client, and waits for the list of conversations. */
-export const logIn = (page, name) => enter(page, "Log in", name);
+export const logIn = (page, name, password) => enter(page, "Log in", name, password);
 
-async function enter(page, action, name) {
+async function enter(page, action, name, password = PASSWORD) {
   // This button either submits the form, or switches to the one that it submits.
   const button = page.getByRole("button", { name: action, exact: true });
   if (await button.evaluate(({ form }) => !form)) await button.click();
   await page.locator("form").filter({ has: button }).waitFor();
   await page.getByLabel("Username", { exact: true }).fill(name);
-  await page.getByLabel("Password", { exact: true }).fill(PASSWORD);
+  await page.getByLabel("Password", { exact: true }).fill(password);
   await button.click();
   await conversations(page).or(composer(page)).first().waitFor();
 }

@@ -8,7 +8,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 
 import { PASSWORD, message, openConversation, run, send, signUp, startBrowser, temporaryDirectory, waitFor } from "./harness.js";
-import { startMachines } from "./support/containers.js";
+import { HOST, startMachines } from "./support/containers.js";
+import { startPebble } from "./support/pebble.js";
 
 const [PACKAGE, SYSTEM] = process.argv.slice(2);
 
@@ -41,7 +42,7 @@ test("three blank machines become a cluster", async (t) => {
     const files = () => second.shell("find /etc /var/lib -path '*samira*' -o -name .doctor");
     const before = await files();
     await fails(second.shell("samira-node setup --listen 192.0.2.1:5555"), "nothing was changed: cannot listen");
-    await fails(second.shell("samira-node setup --listen 0.0.0.0:443"), "cannot use port 443");
+    await fails(second.shell("samira-node setup --domain chat.example.org"), "does not resolve");
     await fails(second.shell(nextLine(welcome).replace(/.{8}$/, "aaaaaaaa")), "unknown join code");
     assert.equal(await files(), before);
   });
@@ -142,5 +143,39 @@ test("three blank machines become a cluster", async (t) => {
     await send(page, "Still here");
     await message(page, "Still here").filter({ hasNotText: "queued" }).waitFor();
     assert.match(await second.shell("samira-node members remove n1 --yes"), /2 servers vote/);
+  });
+
+  const pebble = await startPebble(t, HOST);
+  await Promise.all([copyFile(pebble.apiRoot, join(shared, "api.pem")), copyFile(pebble.lego.EXEC_PATH, join(shared, "hook")), copyFile("/usr/bin/lego", join(shared, "lego"))]);
+  const reinstall = (machine) =>
+    machine.shell(`apt-get purge --yes samira; umount /var/lib/samira-backups; rm -rf /var/lib/samira*; apt-get install --yes /packages/old.deb
+      echo ${first.address} chat.example.org >> /etc/hosts; mkdir -p /etc/samira /etc/ssl/certs; cp /packages/api.pem /etc/ssl/certs/ca-certificates.crt`);
+
+  await t.test("setup --domain explains a failure, and then a browser signs up without a warning", async (t) => {
+    await Promise.all(machines.map(reinstall));
+    const setUp = () => first.shell(`sudo samira-node setup --domain chat.example.org --acme-directory ${pebble.directory}`);
+    await pebble.setAddress("chat.example.org", third.address);
+    await assert.rejects(setUp(), { stdout: /WRITE DOWN.*open port 80/s });
+    await pebble.setAddress("chat.example.org", first.address);
+    const printed = await setUp();
+    t.diagnostic(printed + (await second.shell(nextLine(printed))));
+    const browser = await startBrowser(t, { roots: [pebble.root], args: [`--host-resolver-rules=MAP chat.example.org ${second.address}`] });
+    const page = await browser.open(printed.match(/https:..chat.example.org\/#\S+/)[0]);
+    await signUp(page, "ann");
+    await openConversation(page, "General");
+  });
+
+  await t.test("servers with one configuration are set up at once, and the timer's service gets their certificate", async () => {
+    await Promise.all(machines.map(reinstall));
+    const peers = JSON.stringify(machines.map(({ address }) => `${address}:5555`));
+    const lego = { ...pebble.lego, LEGO_CA_CERTIFICATES: "/packages/api.pem", EXEC_PATH: "/packages/hook" };
+    await writeFile(join(shared, "server.toml"), `peers = ${peers}\nbootstrap_expect = 3\ncluster_secret_file = "/packages/secret"`);
+    await writeFile(join(shared, "secret"), await run("openssl", ["rand", "-hex", "32"]));
+    await writeFile(join(shared, "lego.env"), Object.entries(lego).map((pair) => `${pair.join("=")}\n`));
+    const printed = await Promise.all(machines.map((it) => it.shell("cd /packages; cp lego /usr/bin; cp server.toml lego.env /etc/samira; sudo samira-node setup")));
+    assert.deepEqual(printed.map((text) => /keep it secret.*WRITE DOWN/s.test(text)), [true, false, false]);
+    for (const machine of machines) await machine.shell("systemctl enable --now samira-certificate.timer && systemctl start samira-certificate");
+    assert.match(await third.shell("samira-node web show"), /from `web install`/);
+    assert.equal(pebble.issued(), 2);
   });
 });

@@ -10,11 +10,14 @@ import { defer, temporaryDirectory, waitFor } from "./scope.js";
 const NETWORK = "10.77.0";
 const BRIDGE = "lan";
 
+/** Address of the machine with the test itself. */
+export const HOST = `${NETWORK}.254`;
+
 const ip = (words) => run("ip", words.split(" "));
 
 /** Boots one copy of the root directory `system` for each name, with the directory `shared` at /packages. */
 export async function startMachines(t, system, shared, names) {
-  for (const words of ["link set lo up", `link add ${BRIDGE} up type bridge`, `address add ${NETWORK}.254/24 dev ${BRIDGE}`]) await ip(words);
+  for (const words of ["link set lo up", `link add ${BRIDGE} up type bridge`, `address add ${HOST}/24 dev ${BRIDGE}`]) await ip(words);
   const directory = await temporaryDirectory(t);
   return Promise.all(names.map((name, index) => boot(t, system, shared, join(directory, name), name, `${NETWORK}.${index + 1}`)));
 }
@@ -33,7 +36,7 @@ async function boot(t, system, shared, root, name, address) {
     const [pid] = (await readFile(`/proc/${container.pid}/task/${container.pid}/children`, "utf8")).split(" ");
     return container.stdoutText.includes("Multi-User System") && pid;
   });
-  for (const words of ["link set host0 up", `address add ${address}/24 dev host0`, `route add default via ${NETWORK}.254`]) {
+  for (const words of ["link set host0 up", `address add ${address}/24 dev host0`, `route add default via ${HOST}`]) {
     await run("nsenter", ["--target", init, "--net", "ip", ...words.split(" ")]);
   }
   /** Runs a line in root's shell, and returns all that it prints. Throws if it fails. */

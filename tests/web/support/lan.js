@@ -11,6 +11,9 @@ import { temporaryDirectory, waitFor } from "./scope.js";
 
 const NETWORK = "192.168.77";
 
+/** Address of the machine with the test itself. */
+export const ROUTER = `${NETWORK}.100`;
+
 const shell = (script) => run("sh", ["-ec", script]);
 
 /** Runs this test file again, as root of a machine whose only network is the private one, and returns only there. */
@@ -19,7 +22,7 @@ export async function enterLan() {
     return void (await shell(`
       mount -t tmpfs none /run; touch /run/hosts; mount --bind /run/hosts /etc/hosts
       ip link set lo up; ip link add lan address 02:00:00:00:00:01 type bridge; ip link set lan addrgenmode none
-      ip address add ${NETWORK}.100/24 dev lan; ip link set lan up`));
+      ip address add ${ROUTER}/24 dev lan; ip link set lan up`));
   }
   const flags = [...(process.getuid() === 0 ? [] : ["--map-root-user"]), "--net", "--mount"];
   const env = { ...process.env, SAMIRA_TEST_IN_LAN: "1", PATH: `${process.env.PATH}:/usr/sbin` };
@@ -33,18 +36,20 @@ export const setNames = (pairs) => writeFile("/etc/hosts", ["127.0.0.1 localhost
 let machines = 0;
 
 /** Starts a cluster with one machine for each server. All settings are the defaults, except for the TOML from `settings(server)`. */
-export async function startServers(t, count, settings = () => "") {
+export async function startServers(t, count, settings = () => "", env = {}) {
   const servers = [];
   await setNames([]);
-  for (let number = 1; number <= count; number++) {
-    const [server, [first]] = [new Server(t, `n${number}`, await temporaryDirectory(t)), servers];
-    const joining = first ? ["--peers", `${first.ip}:5555`, "--join-code", (await first.command("join-code")).code] : [];
-    await server.boot(settings(server), joining);
-    servers.push(server);
-  }
+  while (servers.length < count) await addServer(t, servers, settings, env);
   await waitFor("all nodes to vote", async () => (await servers[0].command("status")).voters === count);
   for (const server of servers) await waitFor("a certificate", async () => (await server.command("web", "show")).expires_ms);
   return servers;
+}
+
+/** Starts one more server, which joins the first of the `servers` and is appended to them. */
+export async function addServer(t, servers, settings = () => "", env = {}) {
+  const [server, [first]] = [Object.assign(new Server(t, `n${servers.length + 1}`, await temporaryDirectory(t)), { env }), servers];
+  await server.boot(settings(server), first ? ["--peers", `${first.ip}:5555`, "--join-code", (await first.command("join-code")).code] : []);
+  servers.push(server);
 }
 
 class Server {
@@ -64,7 +69,7 @@ class Server {
       ip netns add ${machine}; ip link add ${machine} type veth peer name eth0 netns ${machine}
       ip link set ${machine} addrgenmode none; ip link set ${machine} master lan up
       ip -n ${machine} address add ${this.ip}/24 dev eth0; ip -n ${machine} link set eth0 up; ip -n ${machine} link set lo up
-      ip -n ${machine} route add default via ${NETWORK}.100`);
+      ip -n ${machine} route add default via ${ROUTER}`);
     await writeFile(join(this.directory, "server.toml"), settings);
     await this.start(args);
   }
@@ -79,16 +84,24 @@ class Server {
     return kill(this.#node);
   }
 
-  /** Starts nginx with this `server` block, and otherwise with its default limits. */
-  async startNginx(block) {
-    const [file, pid] = ["nginx.conf", "nginx.pid"].map((name) => join(this.directory, name));
+  get log() {
+    return this.#node.stdoutText + this.#node.stderrText;
+  }
+
+  /** Starts nginx or Caddy with a block in that `language`, and otherwise with its defaults. */
+  async startProxy(language, block) {
+    const [file, pid] = ["proxy.conf", "proxy.pid"].map((name) => join(this.directory, name));
     const paths = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((kind) => `${kind}_temp_path ${join(this.directory, kind)};`);
-    await writeFile(file, `daemon off; master_process off; user root; pid ${pid}; events {} http { access_log off; ${paths.join(" ")} ${block} }`);
-    await this.#launch("nginx", ["-e", "stderr", "-c", file], () => readFile(pid).catch(() => false));
+    const nginx = `daemon off; master_process off; user root; pid ${pid}; events {} http { access_log off; ${paths.join(" ")} ${block} }`;
+    await writeFile(file, language === "nginx" ? nginx.replaceAll("/var/log/nginx", this.directory) : block);
+    const proxy = await (language === "nginx"
+      ? this.#launch("nginx", ["-e", "stderr", "-c", file], () => readFile(pid).catch(() => false))
+      : this.#launch("env", [`HOME=${this.directory}`, "caddy", "run", "--adapter", language, "--config", file], (it) => it.stderrText.includes("serving initial")));
+    this.proxyLog = async () => proxy.stderrText + (await shell(`find ${this.directory} -name '*.log' -exec cat {} +`));
   }
 
   async #launch(path, args, isReady) {
-    const child = start(this.#t, "nsenter", [`--net=/run/netns/${this.#machine}`, path, ...args]);
+    const child = start(this.#t, "nsenter", [`--net=/run/netns/${this.#machine}`, path, ...args], { env: this.env });
     await waitFor(`${path} to be ready`, () => {
       if (!isRunning(child)) throw new Error(`${path} has ended:\n${child.stderrText}`);
       return isReady(child);

@@ -1,0 +1,181 @@
+// docs/operations/public-certificate.md, with a real CA, lego and browser.
+
+import assert from "node:assert/strict";
+import { createPrivateKey } from "node:crypto";
+import { once } from "node:events";
+import { readFile, readdir } from "node:fs/promises";
+import { createServer } from "node:http";
+import { connect as connectTcp } from "node:net";
+import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { test } from "node:test";
+import { connect } from "node:tls";
+
+import { defer, program, run, send, startBrowser, temporaryDirectory, waitFor } from "./harness.js";
+import { ROUTER, addServer, enterLan, setNames, startServers } from "./support/lan.js";
+import { startPebble } from "./support/pebble.js";
+import { converse, enterGeneral, invite, publicCa } from "./support/site.js";
+
+await enterLan();
+
+const NAME = "chat.example.org";
+const read = (path) => readFile(new URL(`../../${path}`, import.meta.url), "utf8");
+const [PORTS, OWN_URL] = Array.from((await read("docs/operations/public-certificate.md")).matchAll(/```toml(.*?)```/gs), ([, block]) => block);
+const QUICK_RETRY = { SAMIRA_TEST_ACME_BACKOFF_MS: 500 };
+
+/** Starts a CA and servers. For the CA, the shared name leads to the last one. */
+async function startSite(t, count, { env, ownNames, more = "", ...options } = {}) {
+  const pebble = await startPebble(t, ROUTER, options);
+  const settings = ({ name }) => `${PORTS}outbound_ca = "${pebble.apiRoot}"\n${more}${ownNames ? OWN_URL.replace("n1", name) : ""}`;
+  const servers = await startServers(t, count, settings, env);
+  const names = servers.flatMap((server) => [[server, NAME], [server, `${server.name}.${NAME}`]]);
+  await setNames(names);
+  for (const [{ ip }, name] of names) await pebble.setAddress(name, ip);
+  const enable = () => servers.at(-1).command("web", "acme", "enable", "--agree-tos", "--name", NAME, "--directory", pebble.directory);
+  return { pebble, servers, enable };
+}
+
+/** The serial number of the certificate that a server presents for a name, if `root` vouches for it. */
+async function serial({ ip }, root, servername = NAME) {
+  const socket = connect({ host: ip, port: 5555, servername, ca: await readFile(root), ALPNProtocols: ["http/1.1"] });
+  return once(socket, "secureConnect").then(() => socket.getPeerCertificate().serialNumber, () => {}).finally(() => socket.destroy());
+}
+
+function sharedSerial(servers, root, name) {
+  return waitFor("one certificate on all servers", async () => {
+    const [first, ...others] = await Promise.all(servers.map((server) => serial(server, root, name)));
+    return others.every((other) => other === first) && first;
+  });
+}
+
+/** Fails if a data directory, a backup or a log has these bytes. */
+async function assertNowhere(servers, secret) {
+  await servers[0].command("backup", join(servers[0].directory, "backup"));
+  for (const { directory, dataDir, log } of servers) {
+    const databases = (await readdir(dataDir)).filter((name) => name.includes(".db")).map((name) => join(dataDir, name));
+    for (const file of [...databases, join(servers[0].directory, "backup")]) assert.ok(!(await readFile(file)).includes(secret), file);
+    assert.ok(!log.includes(secret), directory);
+  }
+}
+
+test("the timer's commands give one certificate from lego to all servers, and a bad one replaces nothing", async (t) => {
+  const { pebble, servers } = await startSite(t, 3);
+  const [[leader, follower, down], place] = [servers, await temporaryDirectory(t)];
+  const lines = Array.from((await read("node/dist/samira-certificate.service")).matchAll(/^Exec\w+=(?!rm)(.*)/gm), ([, line]) => line);
+  const script = `cd ${place}\n${lines.join("\n").replaceAll("samira-node", program("node"))}`;
+  const renew = ({ dataDir }) => run("sh", ["-fec", script], { env: { ...pebble.lego, SAMIRA_DATA_DIR: dataDir } });
+  await down.kill();
+  await assert.rejects(renew(follower), { stdout: /nothing to renew/ });
+  assert.match(await renew(leader), /does not cover https:..192.168/);
+  await assert.rejects(renew(leader), { stdout: /nothing to renew/ });
+  await down.start();
+  await addServer(t, servers);
+  const installed = await sharedSerial(servers, pebble.root);
+  assert.ok(await serial(follower, await leader.root(), ""), "the web CA still serves addresses");
+  assert.ok((await follower.command("invite", "create")).link.startsWith(`https://${NAME}/#`));
+  assert.equal((await fetch(`http://${NAME}/?c=1`, { redirect: "manual" })).headers.get("location"), `https://${NAME}/?c=1`);
+  const key = createPrivateKey(await readFile(join(place, `certificates/${NAME}.key`)));
+  await assertNowhere(servers, Buffer.from(key.export({ format: "jwk" }).d, "base64url"));
+
+  const other = await publicCa(t);
+  const install = (key, ...more) => follower.command("web", "install", "--cert", other.chain, "--key", key, ...more);
+  await assert.rejects(install(other.rootKey), /not the key/);
+  await assert.rejects(install(other.key, "--name", "bank.example"), /not valid for bank.example/);
+  await assert.rejects(install(other.key), /before the installed one/);
+  await other.issue(-1);
+  await assert.rejects(install(other.key, "--yes"), /valid only from/);
+  await assert.rejects(follower.command("web", "uninstall"), /Browsers then refuse/);
+  assert.equal(await sharedSerial(servers, pebble.root), installed);
+  assert.equal((await follower.command("web", "uninstall", "--yes")).source, "web-ca");
+});
+
+test("a browser stays connected through three renewals, fails over, and names an expiry", async (t) => {
+  const { pebble, servers, enable } = await startSite(t, 3, { ownNames: true, lifetimeS: 25 });
+  const browser = await startBrowser(t, { roots: [pebble.root] });
+  assert.deepEqual((await enable()).uncovered, []);
+  const { invitation, bob } = await invite(t, servers);
+  const page = await browser.open(invitation);
+  await enterGeneral(page);
+  const connections = async () => (await run("ss", ["-Htn", "state", "established", "dport", "443"])).match(/:\d{5}/g);
+  const before = await connections();
+  await waitFor("three renewals", () => pebble.issued() > 3, 120_000);
+  assert.ok((await connections()).some((port) => before.includes(port)));
+  await servers[0].kill();
+  await converse(page, bob, "after a failover");
+
+  await servers[1].command("web", "acme", "disable");
+  await waitFor("the expiry", async () => !(await serial(servers[1], pebble.root)));
+  assert.match((await servers[1].command("status")).warnings.join(), /accept the web certificate only/);
+  await browser.restart();
+  const again = await browser.open(page.url());
+  await again.getByText("last saw expired on").waitFor();
+  await send(again, "queued");
+  await enable();
+  await bob.receive("queued");
+});
+
+test("an order passes a proxy and bad nonces, and a new cluster CA replaces its account", async (t) => {
+  const credentials = new Set();
+  const proxy = createServer().on("connect", ({ url, headers }, client) => {
+    credentials.add(headers["proxy-authorization"]);
+    client.write("HTTP/1.1 200 OK\r\n\r\n");
+    pipeline(client, connectTcp(...url.split(":").reverse()), client, () => {});
+  });
+  defer(t, () => proxy.close());
+  await once(proxy.listen(3128), "listening");
+  const { pebble, servers, enable } = await startSite(t, 3, { badNonces: 50, more: `outbound_proxy = "http://a:b@${ROUTER}:3128"` });
+  assert.equal((await servers[2].command("status")).role, "follower");
+  await enable();
+  const challenge = (token) => fetch(`http://${NAME}/.well-known/acme-challenge/${token}`).then((it) => it.text());
+  const [first, answer] = [await sharedSerial(servers, pebble.root), await challenge("a".repeat(22))];
+  assert.deepEqual([pebble.issued(), [...credentials], await challenge("<b>".repeat(9))], [1, [`Basic ${btoa("a:b")}`], ""]);
+  // This begins the secret of every P-256 key in DER.
+  await assertNowhere(servers, Buffer.from("306b0201010420", "hex"));
+
+  await servers[0].command("ca", "rotate");
+  await servers[0].command("ca", "rotate", "--finish", "--yes");
+  await waitFor("a new certificate", async () => (await sharedSerial(servers, pebble.root)) !== first, 90_000);
+  assert.notEqual(await challenge("a".repeat(22)), answer);
+});
+
+test("one certificate is issued although the leader is killed after each step", async (t) => {
+  const { pebble, servers } = await startSite(t, 3, { env: QUICK_RETRY });
+  const steps = new Set(["sign-me-up", "order-plz", "chalZ", "finalize-order", "certZ"]);
+  let restarted;
+  pebble.intercept = async ({ url, socket }) => {
+    await restarted;
+    if (!steps.delete(url.split("/")[1])) return false;
+    const leader = servers.find(({ ip }) => socket.remoteAddress.endsWith(`:${ip}`));
+    restarted = leader.kill().then(() => leader.start());
+    return true;
+  };
+  // The command loses its server.
+  await assert.rejects(servers[0].command("web", "acme", "enable", "--agree-tos", "--name", NAME, "--directory", pebble.directory));
+  await waitFor("all steps", () => steps.size === 0, 90_000);
+  await sharedSerial(servers, pebble.root);
+  assert.equal(pebble.issued(), 1);
+});
+
+test("a member's name that fails is left out, and added when it works", async (t) => {
+  const { pebble, servers, enable } = await startSite(t, 2, { ownNames: true, env: QUICK_RETRY });
+  await pebble.setAddress(`n2.${NAME}`, ROUTER);
+  await assert.rejects(enable(), /cannot validate n2\.chat/);
+  await sharedSerial(servers, pebble.root);
+  await pebble.setAddress(`n2.${NAME}`, servers[1].ip);
+  await sharedSerial(servers, pebble.root, `n2.${NAME}`);
+  assert.equal(pebble.issued(), 2);
+});
+
+test("with a CA that fails or hangs, restarts cause no extra order", async (t) => {
+  const { pebble, servers, enable } = await startSite(t, 1);
+  const [[server], { bob }] = [servers, await invite(t, servers)];
+  const limit = (response) => response.writeHead(429, { "retry-after": 86_400 }).end('{"type":"urn:ietf:params:acme:error:rateLimited"}');
+  for (const [answer, reason, waitMs] of [[limit, /rateLimited/, 86e6], [() => true, /timed out/, 8e5]]) {
+    let orders = 0;
+    pebble.intercept = ({ url }, response) => url === "/order-plz" && ++orders && answer(response);
+    await Promise.all([assert.rejects(enable(), reason), waitFor("the order", () => orders).then(() => bob.chat("send", "bob", "hello"))]);
+    for (let restarts = 0; restarts < 20; restarts++) await server.kill().then(() => server.start());
+    assert.ok((await server.command("web", "show")).acme.next_attempt_ms > Date.now() + waitMs);
+    assert.equal(orders, 1);
+  }
+});
