@@ -49,8 +49,8 @@ pub trait Record: Serialize + DeserializeOwned {
 pub struct Stored<R: Record> {
     /// Number of writes so far.
     pub revision: u64,
-    /// `None` if there is no record.
-    pub public: Option<R>,
+    /// The public part; `None` if there is no record.
+    pub value: Option<R>,
     /// `None` also if this node cannot decrypt it.
     pub secret: Option<R::Secret>,
     /// Whether nobody can decrypt it any more, as after a restore without the key of the cluster CA.
@@ -59,7 +59,7 @@ pub struct Stored<R: Record> {
 
 impl<R: Record> Default for Stored<R> {
     fn default() -> Self {
-        Stored { revision: 0, public: None, secret: None, is_secret_lost: false }
+        Stored { revision: 0, value: None, secret: None, is_secret_lost: false }
     }
 }
 
@@ -98,7 +98,7 @@ impl State {
         Some(encode(&Envelope { public, sealed }))
     }
 
-    /// The readable records that an older CA has sealed, each with its id and revision.
+    /// The records that an older CA has sealed and that are not lost, each with its id and revision.
     fn outdated(&self) -> impl Iterator<Item = (u8, u64, Envelope)> {
         self.roster.cluster_records.iter().filter_map(|(&id, (revision, value))| {
             let envelope: Envelope = decode(value).ok()?;
@@ -166,7 +166,7 @@ impl Records {
         let Ok(envelope) = decode::<Envelope>(value) else { return Stored { revision, ..Stored::default() } };
         Stored {
             revision,
-            public: decode(&envelope.public).ok(),
+            value: decode(&envelope.public).ok(),
             secret: state.open(&envelope).and_then(|secret| decode(&secret).ok()),
             is_secret_lost: state.is_lost(&envelope),
         }

@@ -127,7 +127,7 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Setup(args) => {
             let ready = setup::run(&args).map_err(|error| Failure::new(&*error, FAILED))?;
             show_sanitized(args.json, &ready, setup::text)?;
-            ready.certificate_error.map_or(Ok(DONE), |reason| Err(Failure { reason, code: FAILED }))
+            ready.web_error.map_or(Ok(DONE), |reason| Err(Failure { reason, code: FAILED }))
         }
         AdminCommand::Check { run } => {
             act_as_service(&run)?;

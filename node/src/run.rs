@@ -436,6 +436,7 @@ async fn serve(
     let records = Records::start(consensus.clone(), data.clone(), &fault_latch);
     let outbound = Outbound::new(config.outbound.clone());
     let parts = web_identity::Parts {
+        peers: config.peers.clone(),
         outbound,
         clock,
         consensus: consensus.clone(),

@@ -31,7 +31,7 @@ async function startSite(t, count, { env, ownNames, more = "", ...options } = {}
   const names = servers.flatMap((server) => [[server, NAME], [server, `${server.name}.${NAME}`]]);
   await setNames(names);
   for (const [{ ip }, name] of names) await pebble.setAddress(name, ip);
-  const enable = () => servers.at(-1).command("web", "acme", "enable", "--agree-tos", "--name", NAME, "--directory", pebble.directory);
+  const enable = () => servers.at(-1).command("web", "acme", "enable", "--agree-tos", "--name", NAME, "--directory", pebble.directory, "--yes");
   return { pebble, servers, enable };
 }
 
@@ -48,13 +48,13 @@ function sharedSerial(servers, root, name) {
   });
 }
 
-/** Fails if a data directory, a backup or a log has these bytes. */
+/** Fails if a data directory or a backup has these bytes, or a log has anything as long as a key. */
 async function assertNowhere(servers, secret) {
   await servers[0].command("backup", join(servers[0].directory, "backup"));
   for (const { directory, dataDir, log } of servers) {
     const databases = (await readdir(dataDir)).filter((name) => name.includes(".db")).map((name) => join(dataDir, name));
     for (const file of [...databases, join(servers[0].directory, "backup")]) assert.ok(!(await readFile(file)).includes(secret), file);
-    assert.ok(!log.includes(secret), directory);
+    assert.doesNotMatch(log, /[\w+/-]{64}|(\d+, ){16}/, directory);
   }
 }
 
@@ -131,6 +131,7 @@ test("an order passes a proxy and bad nonces, and a new cluster CA replaces its 
   assert.deepEqual([pebble.issued(), [...credentials], await challenge("<b>".repeat(9))], [1, [`Basic ${btoa("a:b")}`], ""]);
   // This begins the secret of every P-256 key in DER.
   await assertNowhere(servers, Buffer.from("306b0201010420", "hex"));
+  await assertNowhere(servers, "key_pkcs8");
 
   await servers[0].command("ca", "rotate");
   await servers[0].command("ca", "rotate", "--finish", "--yes");
@@ -147,7 +148,8 @@ test("one certificate is issued although the leader is killed after each step", 
     if (!steps.delete(url.split("/")[1])) return false;
     const leader = servers.find(({ ip }) => socket.remoteAddress.endsWith(`:${ip}`));
     restarted = leader.kill().then(() => leader.start());
-    return true;
+    // The CA still gets the request, and its answer is lost.
+    return false;
   };
   // The command loses its server.
   await assert.rejects(servers[0].command("web", "acme", "enable", "--agree-tos", "--name", NAME, "--directory", pebble.directory));
@@ -178,4 +180,13 @@ test("with a CA that fails or hangs, restarts cause no extra order", async (t) =
     assert.ok((await server.command("web", "show")).acme.next_attempt_ms > Date.now() + waitMs);
     assert.equal(orders, 1);
   }
+});
+
+test("neither a malformed directory nor a dead order blocks the certificate", async (t) => {
+  const { pebble, servers, enable } = await startSite(t, 1, { env: QUICK_RETRY });
+  pebble.intercept = (_, response) => response.end('{"newNonce":"a b","newAccount":"a b","newOrder":"a b"}');
+  await assert.rejects(enable(), /malformed/);
+  let dead;
+  pebble.intercept = ({ url }, response) => url.includes("my-order") && url === (dead ??= url) && response.writeHead(404).end();
+  await sharedSerial(servers, pebble.root);
 });

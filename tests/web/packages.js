@@ -175,7 +175,7 @@ test("three blank machines become a cluster", async (t) => {
     const printed = await Promise.all(machines.map((it) => it.shell("cd /packages; cp lego /usr/bin; cp server.toml lego.env /etc/samira; sudo samira-node setup")));
     assert.deepEqual(printed.map((text) => /keep it secret.*WRITE DOWN/s.test(text)), [true, false, false]);
     for (const machine of machines) await machine.shell("systemctl enable --now samira-certificate.timer && systemctl start samira-certificate");
-    assert.match(await third.shell("samira-node web show"), /from `web install`/);
+    assert.match(await third.shell("samira-node web show"), /from a public CA/);
     assert.equal(pebble.issued(), 2);
   });
 });

@@ -490,7 +490,8 @@ pub struct RunArgs {
     /// PEM file with the key of that certificate
     #[arg(long, env = "SAMIRA_WEB_KEY", value_name = "FILE", help_heading = "Browsers")]
     pub web_key: Option<PathBuf>,
-    /// Further TCP addresses to listen on, like `[::]:443,[::]:80`. Links use the first port that is not 80 [default: none]
+    /// Further TCP addresses to listen on, like `[::]:443,[::]:80`. Links with the shared name use the first port
+    /// that is not 80 [default: none]
     #[arg(long, env = "SAMIRA_WEB_LISTEN", value_name = "ADDR:PORT", value_delimiter = ',', help_heading = "Browsers")]
     pub web_listen: Option<Vec<SocketAddr>>,
     /// URL at which browsers reach this server, like `https://n1.example.org:5555` [default: from its address]
@@ -529,7 +530,7 @@ pub struct RunArgs {
     /// Who may sign up in a new cluster; `policy set` changes it later [default: open]
     #[arg(long, env = "SAMIRA_SIGNUP", value_enum, help_heading = "Policy of a new cluster")]
     pub signup: Option<Signup>,
-    /// File with a password. A new cluster then gets the administrator `admin`, in place of a link [default: none]
+    /// File with a password of at least 16 characters, for the administrator `admin` of a new cluster [default: none]
     #[arg(long, env = "SAMIRA_ADMIN_PASSWORD_FILE", value_name = "FILE", help_heading = "Policy of a new cluster")]
     pub admin_password_file: Option<PathBuf>,
     /// How a legacy gRPC caller without a token is recognised: by the connection on which it logged in, and on this machine also

@@ -126,7 +126,7 @@ pub enum ConfigError {
     /// `--backup-passphrase-file` is standard input, which can be read only once.
     #[error("--backup-passphrase-file must name a file, because it is read for every backup")]
     PassphraseTyped,
-    /// `--admin-http` is no address, or other machines could read it without a token.
+    /// `--admin-http` is no address.
     #[error("--admin-http {value:?} is not an IP address with a port, like 127.0.0.1:9555")]
     Monitoring {
         /// Value as given.

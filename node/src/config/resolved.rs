@@ -306,7 +306,8 @@ impl Config {
             cluster_secret::read(path).map_err(ConfigError::ClusterSecret)?;
         }
         let admin_password_file = args.admin_password_file.or(file.admin_password_file);
-        if let Some(path) = admin_password_file.as_ref().filter(|_| !data_dir.join(IDENTITY).exists()) {
+        // A server must start, also without its data, after the file was deleted.
+        if let Some(path) = admin_password_file.as_ref().filter(|path| path.exists()) {
             admin_password(path)?;
         }
         let bootstrap_expect = args.bootstrap_expect.or(file.bootstrap_expect);

@@ -21,12 +21,12 @@ use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use sha2::{Digest as _, Sha256};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
+use tokio::task::JoinHandle;
 
 use crate::config::resolved::Token;
 use crate::task;
 
-/// Connections for monitoring that are served at once. Further ones wait.
+/// Connections for monitoring. A further one evicts the oldest of its address, so that a flood fails no probe.
 const MONITORING_CONNECTIONS_MAX: usize = 64;
 
 /// Timeout for the request on a monitoring connection. Programs send it at once, and a silent connection must not
@@ -91,20 +91,21 @@ impl Monitored for Joining {
 /// Serves monitoring until the future is dropped. Without a `listener` it only waits.
 pub async fn serve(listener: Option<&TcpListener>, token: Option<&Token>, node: Arc<impl Monitored>) -> Infallible {
     let Some(listener) = listener else { return std::future::pending().await };
-    let (slots, token) = (Arc::new(Semaphore::new(MONITORING_CONNECTIONS_MAX)), token.map(|token| token.sha256));
+    let (mut open, token) = (Vec::<(IpAddr, JoinHandle<_>)>::new(), token.map(|token| token.sha256));
     loop {
-        let slot = slots.clone().acquire_owned().await.expect("it is never closed");
-        let Ok((socket, _)) = listener.accept().await else {
+        let Ok((socket, peer)) = listener.accept().await else {
             // Out of file descriptors; retrying at once would fail again.
             tokio::time::sleep(MONITORING_ACCEPT_BACKOFF).await;
             continue;
         };
-        let node = node.clone();
-        task::spawn(async move {
-            // Timeouts and aborted connections are ignored.
-            let _ = tokio::time::timeout(MONITORING_TIMEOUT, converse(socket, token, node)).await;
-            drop(slot);
-        });
+        open.retain(|(_, task)| !task.is_finished());
+        if open.len() >= MONITORING_CONNECTIONS_MAX {
+            open.remove(open.iter().position(|(ip, _)| *ip == peer.ip()).unwrap_or(0)).1.abort();
+        }
+        open.push((
+            peer.ip(),
+            task::spawn(tokio::time::timeout(MONITORING_TIMEOUT, converse(socket, token, node.clone()))),
+        ));
     }
 }
 

@@ -283,8 +283,15 @@ impl RunningNode {
         if !is_on || !self.identity.bootstrapped {
             return None;
         }
-        let made = self.operator().ok()?.first_run(admin_password_file.as_deref()).await;
-        made.inspect_err(|error| tracing::warn!(error, "cannot prepare the first administrator")).ok()?
+        // The other servers join at this moment, which may fail a write.
+        for _ in 0..3 {
+            match self.operator().ok()?.first_run(admin_password_file.as_deref()).await {
+                Ok(link) => return link,
+                Err(error) => tracing::warn!(error, "cannot prepare the first administrator"),
+            }
+            self.consensus.is_current().await;
+        }
+        None
     }
 
     /// Commits a new join code. `valid` is its lifetime, if that is not the default.

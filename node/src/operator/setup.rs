@@ -91,8 +91,8 @@ pub struct Ready {
     pub next: Option<NewCode>,
     /// URL and certificate for browsers.
     pub web: WebStatus,
-    /// Why `--domain` has got no certificate. Everything else is set up.
-    pub certificate_error: Option<String>,
+    /// Why a public server lacks its certificate or its ports. Everything else is set up.
+    pub web_error: Option<String>,
     /// Whether the cluster has no administrator.
     pub needs_administrator: bool,
     /// The link that creates the first one. A joining server makes none, because that would replace the first server's.
@@ -133,22 +133,22 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
     let status = wait_until_ready()?;
 
     let ask = Path::new(DATA_DIR);
-    let mut certificate_error = None;
+    let mut web_error = None;
     if args.domain.is_some() {
         let SetupArgs { domain: name, acme_directory: directory, contact, .. } = args.clone();
         match web::run(ask, WebCommand::Acme(AcmeCommand::Enable { agree_tos: true, name, directory, contact }), false)
         {
             Ok(web) => done(format_args!("the certificate is {}", web::certificate(&web))),
             // The recovery passphrase must still be printed.
-            Err(error) => certificate_error = Some(causes(&*error)),
+            Err(error) => web_error = Some(causes(&*error)),
         }
     } else if args.join.is_some()
         && config.web.listen.is_empty()
         && admin::ask::<WebStatus>(ask, &Request::Web)?.acme.is_some()
     {
         // A server learns only as a member that its cluster is public.
-        check_web_ports()?;
-        service::start(configure(true)?)?;
+        web_error = check_web_ports().err().map(|error| causes(&*error));
+        service::start(configure(web_error.is_none())?)?;
         wait_until_ready()?;
     }
     let set_up = || admin::ask::<Link>(ask, &Request::Manage(Action::SetUp { valid_s: ADMIN_LINK_VALID_S }));
@@ -160,7 +160,7 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
             .map(|new| new.link),
         next: (status.quorum.voters < 3 && !config.bootstrap_with_peers).then(join_code).transpose()?,
         web: admin::ask(ask, &Request::Web)?,
-        certificate_error,
+        web_error,
         recovery_passphrase,
         passphrase_file,
         name: status.name,

@@ -98,7 +98,8 @@ fn rotate(directory: &Path, yes: bool) -> Result<WebStatus, Failure> {
 
 /// Output of `node web due`.
 pub fn due(status: &WebStatus) -> String {
-    let answer = if status.due { "A new certificate is due" } else { "This server has nothing to renew" };
+    let answer =
+        if status.due { "A new certificate is due" } else { "This server does not lead, or has nothing to renew" };
     format!("{answer}. The present one: {}", certificate(status))
 }
 
@@ -118,7 +119,7 @@ pub(super) fn certificate(status: &WebStatus) -> String {
     let (source, remedy) = match status.source {
         Some(Source::WebCa) | None => ("the cluster's web CA, which renews it", "--web-name or --web-network"),
         Some(Source::File) => ("--web-cert", "--web-url"),
-        Some(Source::Installed) => ("`web install`", "--web-url"),
+        Some(Source::Installed) => ("a public CA. Renew it with `web install`", "--web-url"),
         Some(Source::Acme) => ("ACME, which renews it", "--web-url"),
     };
     let Some(expires_ms) = status.expires_ms else {

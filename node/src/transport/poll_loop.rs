@@ -73,7 +73,7 @@ pub(super) struct PollLoop {
     pub(super) shared: Arc<PollShared>,
     poll: Poll,
     events: Events,
-    /// Listening socket; `None` once the server stops.
+    /// Listening socket; empty once the server stops.
     listeners: Vec<TcpListener>,
     /// Whether connections may wait to be accepted.
     accept_ready: bool,

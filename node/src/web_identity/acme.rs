@@ -4,12 +4,14 @@
 //! the backoff, on which the CA's rate limits depend. Any node answers the challenge, from the account's thumbprint.
 
 use std::collections::BTreeSet;
+use std::panic::AssertUnwindSafe;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use http::Request;
 use http::header::RETRY_AFTER;
 use http_body_util::{BodyExt as _, Full};
@@ -24,7 +26,7 @@ use rustls::pki_types::pem::PemObject as _;
 use tower::BoxError;
 use wire::limits::CLUSTER_RECORD_BYTES_MAX;
 
-use super::record::{Acme, Public, PublicKeys};
+use super::record::{Acme, CertificateKeys, PublicCertificate};
 use super::view::{View, is_due};
 use crate::cluster_records::Records;
 use crate::host::{dns_name, url_host};
@@ -48,9 +50,8 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The names to order, if the cluster needs a new certificate.
 pub(super) fn names_to_order(view: &View) -> Option<BTreeSet<String>> {
-    let (Public { name, .. }, acme) = view.public.public.as_ref().zip(view.acme())?;
-    let leaf = view.public_leaf().filter(|_| acme.has_issued && view.acme_thumbprint().is_some());
-    let is_covered = |host: &str| leaf.is_some_and(|leaf| covers(leaf, host));
+    let (PublicCertificate { name, .. }, acme) = view.public.value.as_ref().zip(view.acme())?;
+    let is_covered = |host: &str| view.public_leaf().is_some_and(|leaf| covers(leaf, host));
     let is_urgent = !is_covered(name) || view.is_due();
     // An advertised name may be an internal one, so only those in the domain of the shared name count.
     let domain = name.split_once('.').map(|(_, parent)| parent).filter(|it| it.contains('.')).unwrap_or(name);
@@ -74,17 +75,17 @@ pub(super) struct Attempt {
     http: Http,
     names: BTreeSet<String>,
     revision: u64,
-    public: Public,
+    public: PublicCertificate,
     acme: Acme,
-    keys: PublicKeys,
+    keys: CertificateKeys,
 }
 
 impl Attempt {
     /// The attempt that this node should begin or continue now.
     pub(super) fn due(view: &View, records: &Arc<Records>, outbound: &Arc<Outbound>) -> Option<Attempt> {
         let (names, cluster_ca) = (names_to_order(view).filter(|_| view.is_leader)?, view.cluster_ca?.0);
-        let keys = view.public.secret.clone().or_else(|| view.public.is_secret_lost.then(PublicKeys::default))?;
-        let (public, mut acme) = (view.public.public.clone()?, view.acme()?.clone());
+        let keys = view.public.secret.clone().or_else(|| view.public.is_secret_lost.then(CertificateKeys::default))?;
+        let (public, mut acme) = (view.public.value.clone()?, view.acme()?.clone());
         // A longer wait was computed from a wrong clock.
         let is_waiting = (1..=2 * RETRY_AFTER_MS_MAX).contains(&acme.next_attempt_ms.saturating_sub(view.now_ms));
         if !is_waiting {
@@ -95,7 +96,7 @@ impl Attempt {
             return None;
         }
         if view.acme_thumbprint().is_none() {
-            acme = Acme { cluster_ca, thumbprint: None, has_issued: false, order: None, ..acme };
+            acme = Acme { cluster_ca, thumbprint: None, order: None, ..acme };
         }
         let http = Http { outbound: outbound.clone(), now_ms: view.now_ms, retry_after_ms: Arc::default() };
         Some(Attempt { records: records.clone(), http, names, revision: view.public.revision, public, acme, keys })
@@ -108,12 +109,21 @@ impl Attempt {
     pub(super) async fn run(mut self) -> Result<(), String> {
         self.commit().await?;
         tracing::info!(names = ?self.names, directory = self.acme.directory, "ordering a certificate");
-        let ordered = tokio::time::timeout(ATTEMPT_TIMEOUT, self.order_with_retries()).await;
+        // The library panics on a malformed URL in the directory.
+        let order = AssertUnwindSafe(self.order_with_retries())
+            .catch_unwind()
+            .map(|result| result.unwrap_or_else(|_| Err("the CA's answer is malformed".into())));
+        let ordered = tokio::time::timeout(ATTEMPT_TIMEOUT, order).await;
         match ordered.unwrap_or_else(|_| Err("the CA has not finished the order in time".into())) {
             Ok(()) => tracing::info!("installing the new certificate"),
             Err(error) => {
                 let error = printable(error.to_string().trim_start_matches("API error: "));
                 tracing::warn!(error, "cannot get a certificate");
+                // Whatever has failed twice, a new order with only the shared name is the likeliest to work.
+                if self.acme.attempts >= 2 {
+                    self.acme.order = None;
+                    self.acme.refused.extend(self.names.iter().cloned());
+                }
                 let asked_ms = self.http.now_ms + self.http.retry_after_ms.load(Relaxed);
                 (self.acme.next_attempt_ms, self.acme.error) = (self.acme.next_attempt_ms.max(asked_ms), Some(error));
             }
@@ -131,17 +141,16 @@ impl Attempt {
     async fn order_with_retries(&mut self) -> Result<(), BoxError> {
         loop {
             let Err(error) = self.order().await else { return Ok(()) };
-            let Some(Error::Api(problem)) = error.downcast_ref() else { return Err(error) };
-            match problem.r#type.as_deref().and_then(|urn| urn.rsplit(':').next()) {
+            match error.downcast_ref().and_then(problem_type) {
                 // The library gives up after three in a row.
                 Some("badNonce") => {
                     tokio::time::sleep(POLL_INTERVAL).await;
                     continue;
                 }
-                Some("rateLimited" | "serverInternal") => {}
-                Some("accountDoesNotExist" | "unauthorized") => self.acme.thumbprint = None,
-                Some("rejectedIdentifier") => self.acme.refused = self.names.clone(),
-                _ => self.acme.order = None,
+                Some("accountDoesNotExist" | "unauthorized") if self.acme.order.is_none() => {
+                    self.acme.thumbprint = None
+                }
+                _ => {}
             }
             return Err(error);
         }
@@ -184,13 +193,16 @@ impl Attempt {
     async fn account(&mut self) -> Result<Account, BoxError> {
         let builder = || Account::builder_with_http(Box::new(self.http.clone()));
         if let Ok(credentials) = serde_json::from_str(&self.keys.account) {
-            let old = builder().from_credentials(credentials).await;
+            let old = builder().from_credentials(credentials).await?;
             if self.acme.thumbprint.is_some() {
-                return Ok(old?);
+                return Ok(old);
             }
-            // The CA remembers its authorizations for weeks. But a former CA may be gone, which must not block the new one.
-            if let Err(error) = async { old?.deactivate().await }.await {
-                tracing::warn!(error = printable(&error.to_string()), "cannot deactivate the former ACME account");
+            // The CA remembers its authorizations for weeks.
+            match old.deactivate().await {
+                Err(error) if !matches!(problem_type(&error), Some("accountDoesNotExist" | "unauthorized")) => {
+                    return Err(error.into());
+                }
+                _ => {}
             }
         }
         let contact = self.acme.contact.as_ref().map(|address| format!("mailto:{address}"));
@@ -238,24 +250,36 @@ impl Attempt {
             return Err("the CA's certificate is too long".into());
         }
         let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).map(|der| der.map(|der| der.to_vec()));
-        let new = Public { chain: chain.collect::<Result<_, _>>()?, ..self.public.clone() };
-        let keys = PublicKeys { leaf: std::mem::take(&mut self.keys.next_leaf), ..self.keys.clone() };
+        let new = PublicCertificate {
+            chain: chain.collect::<Result<_, _>>()?,
+            issued_under: Some(self.acme.cluster_ca),
+            ..self.public.clone()
+        };
+        let keys = CertificateKeys { leaf: std::mem::take(&mut self.keys.next_leaf), ..self.keys.clone() };
         let leaf = new.certified_key(&keys).and(new.chain.first()).ok_or("the CA has sent an unusable certificate")?;
         // Such a certificate would be replaced at once, and again without end.
         if !names.iter().chain([&new.name]).all(|name| covers(leaf, name)) {
             return Err("the CA's certificate lacks a name".into());
         }
-        if validity_ms(leaf).is_none_or(|valid| is_due(&valid, self.http.now_ms)) {
-            return Err("the CA's certificate is nearly expired: check the servers' clocks".into());
+        if validity_ms(leaf)
+            .is_none_or(|valid| is_due(&valid, self.http.now_ms) || valid.start > self.http.now_ms + BACKOFF_MS_MIN)
+        {
+            return Err("the CA's certificate is not valid yet, or nearly expired: check the servers' clocks".into());
         }
         // If a name is still missing, the backoff goes on.
         if self.acme.refused.iter().chain(&self.names).all(|name| covers(leaf, name)) {
             (self.acme.attempts, self.acme.next_attempt_ms) = (0, 0);
         }
-        (self.acme.has_issued, self.acme.refused) = (true, BTreeSet::new());
+        self.acme.refused.clear();
         (self.public, self.keys) = (new, keys);
         Ok(())
     }
+}
+
+/// The type of an error of the CA (RFC 8555, section 6.7).
+fn problem_type(error: &Error) -> Option<&str> {
+    let Error::Api(problem) = error else { return None };
+    problem.r#type.as_deref()?.rsplit(':').next()
 }
 
 /// Gives the library our HTTP client.
@@ -280,13 +304,14 @@ impl HttpClient for Http {
             if head.uri.scheme_str() != Some("https") {
                 return Err(failed("the CA has sent a URL without HTTPS".into()));
             }
+            let url = head.uri.clone();
             let mut response = outbound.send(Request::from_parts(head, body.to_bytes())).await.map_err(failed)?;
             let delay_ms = retry_after(response.headers(), now_ms).unwrap_or_default().as_millis();
             retry_after_ms.store(delay_ms.min(RETRY_AFTER_MS_MAX.into()) as u64, Relaxed);
             // The library panics on a huge value.
             response.headers_mut().remove(RETRY_AFTER);
             if !response.status().is_success() && !response.body().starts_with(b"{") {
-                return Err(failed(format!("the CA has answered {}", response.status())));
+                return Err(failed(format!("{url} has answered {}", response.status())));
             }
             Ok(response.map(Full::new).into())
         })

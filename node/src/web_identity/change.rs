@@ -7,10 +7,10 @@ use node_base::program::NODE;
 use serde::{Deserialize, Serialize};
 
 use super::provided::{self, CertificateError};
-use super::record::{Acme, Public, PublicKeys};
+use super::record::{Acme, CertificateKeys, PublicCertificate};
 use super::view::View;
 use crate::env::day;
-use crate::trust::web_ca::{covers, validity_ms};
+use crate::trust::web_ca::{covers, is_for_servers, validity_ms};
 
 /// A change to the certificate. Without a `name`, the cluster keeps its shared name.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -68,7 +68,7 @@ impl fmt::Debug for Certificate {
 /// The result of a change.
 pub(super) struct Plan {
     /// The new record; `None` deletes it.
-    pub(super) record: Option<(Public, PublicKeys)>,
+    pub(super) record: Option<(PublicCertificate, CertificateKeys)>,
     /// What the operator has to confirm.
     pub(super) consequences: Vec<String>,
 }
@@ -76,13 +76,14 @@ pub(super) struct Plan {
 impl Change {
     /// Checks the change, and returns its result or the reason for refusing it.
     pub(super) fn plan(self, view: &View) -> Result<Plan, String> {
-        let (old, keys) = (view.public.public.clone(), view.public.secret.clone().unwrap_or_default());
+        let cluster_ca = view.cluster_ca.ok_or("run this command on a voter")?;
+        let (old, mut keys) = (view.public.value.clone(), view.public.secret.clone().unwrap_or_default());
         let old_end_ms = view.public_leaf().and_then(validity_ms).map_or(0, |valid| valid.end);
         let mut consequences = Vec::new();
         let mut shared_name = |given: Option<String>| {
             let name = given.or_else(|| view.dns_name().cloned()).or_else(|| view.config.names.first().cloned());
             let name = name.ok_or("add --name with the DNS name that leads to all servers, like chat.example.org")?;
-            consequences.extend(old.iter().filter(|old| old.name != name).map(|Public { name: old, .. }| {
+            consequences.extend(old.iter().filter(|old| old.name != name).map(|PublicCertificate { name: old, .. }| {
                 format!("This moves the chat from {old} to {name}. People must log in again there, and old links stop working.")
             }));
             Ok::<_, String>(name)
@@ -98,6 +99,9 @@ impl Change {
                 if !covers(leaf, &name) {
                     return Err(format!("the certificate is not valid for {name}"));
                 }
+                if !is_for_servers(leaf) {
+                    return Err("the certificate is not for TLS servers".into());
+                }
                 if valid.end < old_end_ms {
                     consequences.push(format!(
                         "This certificate expires on {until}, before the installed one ({}).",
@@ -105,7 +109,10 @@ impl Change {
                     ));
                 }
                 consequences.extend(view.acme().map(|_| "This turns the automatic renewal by ACME off.".into()));
-                Some((Public { name, chain, acme: None }, PublicKeys { leaf: key, ..PublicKeys::default() }))
+                Some((
+                    PublicCertificate { name, chain, issued_under: Some(cluster_ca.0), acme: None },
+                    CertificateKeys { leaf: key, ..CertificateKeys::default() },
+                ))
             }
             Change::Uninstall => {
                 let name = old.ok_or_else(|| format!("no certificate is installed. See `{NODE} web show`"))?.name;
@@ -116,18 +123,25 @@ impl Change {
             }
             Change::EnableAcme { name, directory, contact } => {
                 let name = shared_name(name)?;
-                let Public { chain, acme, name: old_name } = old.unwrap_or_default();
+                let PublicCertificate { chain, mut issued_under, acme, name: old_name } = old.unwrap_or_default();
                 let directory =
                     directory.or_else(|| Some(acme.as_ref()?.directory.clone())).unwrap_or(LETS_ENCRYPT.into());
-                let same = acme.filter(|old| old.directory == directory).unwrap_or_default();
-                let (contact, order) = (contact.or(same.contact), same.order.filter(|_| old_name == name));
+                let same = acme.filter(|old| old.directory == directory).unwrap_or_else(|| {
+                    consequences.extend(
+                        chain.first().map(|_| format!("This replaces the certificate by one from {directory}.")),
+                    );
+                    (issued_under, keys.account) = (None, String::new());
+                    Acme::default()
+                });
+                let (contact, order) =
+                    (contact.or(same.contact), same.order.filter(|_| old_name == name && same.error.is_none()));
                 let acme = Acme { directory, contact, order, attempts: 0, next_attempt_ms: 0, error: None, ..same };
-                Some((Public { name, chain, acme: Some(acme) }, keys))
+                Some((PublicCertificate { name, chain, issued_under, acme: Some(acme) }, keys))
             }
             Change::DisableAcme => {
                 let old = old.filter(|old| old.acme.is_some()).ok_or("ACME is not turned on")?;
-                let keys = PublicKeys { leaf: keys.leaf, ..PublicKeys::default() };
-                view.public_leaf().map(|_| (Public { acme: None, ..old }, keys))
+                let keys = CertificateKeys { leaf: keys.leaf, ..CertificateKeys::default() };
+                view.public_leaf().map(|_| (PublicCertificate { acme: None, ..old }, keys))
             }
         };
         Ok(Plan { record, consequences })

@@ -29,7 +29,7 @@ use tokio::task::JoinSet;
 
 use self::acme::Attempt;
 use self::change::Plan;
-use self::record::{Acme, Public};
+use self::record::{Acme, PublicCertificate};
 use self::view::View;
 use crate::cluster::identity::Identity;
 use crate::cluster_records::{RETRY_INTERVAL, Records};
@@ -39,7 +39,6 @@ use crate::limits::CALL_TIMEOUT;
 use crate::outbound::Outbound;
 use crate::raft::Consensus;
 use crate::storage::fault::FaultLatch;
-use crate::task;
 use crate::trust::web_ca::{WebCa, covers, sha256, validity_ms};
 pub use change::{Certificate, Change};
 pub use provided::{CertificateError, Settings};
@@ -54,12 +53,14 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 pub struct Parts {
     /// Clock for the timers of mDNS.
     pub clock: Clock,
-    /// Source of the members and of the record.
+    /// Source of the members and of the cluster time.
     pub consensus: Arc<Consensus>,
     /// The certificates and URLs that all nodes share.
     pub records: Arc<Records>,
     /// Client for the ACME server.
     pub outbound: Arc<Outbound>,
+    /// Addresses of the servers that are expected to join.
+    pub peers: Vec<String>,
     /// Identity of this node.
     pub identity: Arc<Identity>,
 }
@@ -186,7 +187,7 @@ impl Web {
             acme: acme_status(&view),
             due: view.is_leader && view.acme().is_none() && view.is_due(),
             root_sha256: root.as_deref().map(sha256),
-            trust_url: root.filter(|_| view.public.public.is_none()).map(|_| view.trust_url()),
+            trust_url: root.filter(|_| view.public.value.is_none()).map(|_| view.trust_url()),
             permitted: view.ca().map(|ca| ca.constraints.list()).unwrap_or_default(),
             configured: view.new_constraints().list(),
             warnings: self.warnings(),
@@ -232,7 +233,7 @@ impl Web {
         match record {
             _ if !is_confirmed && !consequences.is_empty() => return Ok(Changed::Unconfirmed(consequences.join("\n"))),
             Some((public, keys)) => records.write(view.public.revision, &public, &keys).await?,
-            None => records.delete::<Public>(view.public.revision).await?,
+            None => records.delete::<PublicCertificate>(view.public.revision).await?,
         }
         Ok(Changed::Done(Box::new(self.status())))
     }
@@ -242,13 +243,11 @@ impl Web {
         let mut site = self.site();
         // The site is published after every change and at every check.
         while site.changed().await.is_ok() {
-            let view = self.view();
-            if view.is_leader && view.acme().is_some() && consensus.clocks.now().await.is_some()
-&& let Some(attempt) = Attempt::due(&self.view(), records, outbound)
-// In a task of its own, because the library panics on a malformed directory.
-&& !matches!(task::spawn(attempt.run()).await, Ok(Ok(())))
+            let Some(attempt) = Attempt::due(&self.view(), records, outbound) else { continue };
+            if consensus.clocks.known().is_some()
+                && let Err(reason) = attempt.run().await
             {
-                tokio::time::sleep(CHECK_INTERVAL).await;
+                tracing::warn!(reason, "the order of a certificate was interrupted");
             }
         }
     }
@@ -333,9 +332,10 @@ impl Web {
             cluster_name: identity.cluster_name.clone(),
             local_name: mdns::local_name(&identity.cluster_id),
             is_leader: consensus.leadership.leader() == Some(identity.node),
-            now_ms: now_ms(consensus, web_ca.public.as_ref()),
+            now_ms: now_ms(consensus, web_ca.value.as_ref()),
             reachable: addresses.keys().copied().filter(|&node| consensus.leadership.reaches(node)).collect(),
             addresses,
+            peers: self.parts.peers.clone(),
             config,
             provided,
             web_ca,

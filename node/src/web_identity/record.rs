@@ -25,11 +25,13 @@ impl Record for Urls {
 
 /// The cluster's certificate from a public CA.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(super) struct Public {
+pub(super) struct PublicCertificate {
     /// The DNS name that all nodes share.
     pub(super) name: String,
     /// DER certificates, the leaf first. It is empty until the first order has succeeded.
     pub(super) chain: Vec<Vec<u8>>,
+    /// Pin of the cluster CA at the time of the chain. With another, it is renewed, because a thief may have its key.
+    pub(super) issued_under: Option<[u8; 16]>,
     /// `None` if the operator renews it.
     pub(super) acme: Option<Acme>,
 }
@@ -44,8 +46,6 @@ pub(super) struct Acme {
     pub(super) thumbprint: Option<String>,
     /// Pin of the cluster CA under which the account was made. A thief of that CA's key has the account too.
     pub(super) cluster_ca: [u8; 16],
-    /// Whether this account has ordered the present chain.
-    pub(super) has_issued: bool,
     /// URL of the order in progress.
     pub(super) order: Option<String>,
     /// Attempts since the last success.
@@ -60,7 +60,7 @@ pub(super) struct Acme {
 
 /// Private keys are DER, and empty while there is none.
 #[derive(Clone, Default, Serialize, Deserialize)]
-pub(super) struct PublicKeys {
+pub(super) struct CertificateKeys {
     pub(super) leaf: Vec<u8>,
     /// The ACME account's URL and key, as JSON.
     pub(super) account: String,
@@ -68,14 +68,14 @@ pub(super) struct PublicKeys {
     pub(super) next_leaf: Vec<u8>,
 }
 
-impl Record for Public {
+impl Record for PublicCertificate {
     const ID: RecordId = RecordId::PublicCertificate;
-    type Secret = PublicKeys;
+    type Secret = CertificateKeys;
 }
 
-impl Public {
+impl PublicCertificate {
     /// The chain with its key; `None` if they do not belong together.
-    pub(super) fn certified_key(&self, keys: &PublicKeys) -> Option<CertifiedKey> {
+    pub(super) fn certified_key(&self, keys: &CertificateKeys) -> Option<CertifiedKey> {
         let chain = self.chain.iter().cloned().map(Into::into).collect();
         CertifiedKey::from_der(chain, keys.leaf.clone().try_into().ok()?, &provider()).ok()
     }

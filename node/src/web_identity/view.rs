@@ -10,7 +10,7 @@ use rustls::sign::CertifiedKey;
 use serde::{Deserialize, Serialize};
 
 use super::mdns::Announcement;
-use super::record::{Acme, Public, Urls};
+use super::record::{Acme, PublicCertificate, Urls};
 use super::site::Site;
 use crate::cluster_records::Stored;
 use crate::config::web::WebConfig;
@@ -51,11 +51,13 @@ pub(super) struct View {
     pub(super) addresses: BTreeMap<u64, String>,
     /// The members to which this node has a link, and itself.
     pub(super) reachable: BTreeSet<u64>,
+    /// `--peers`, which may not have joined yet.
+    pub(super) peers: Vec<String>,
     pub(super) config: WebConfig,
     /// The operator's certificate.
     pub(super) provided: Option<Arc<CertifiedKey>>,
     pub(super) web_ca: Stored<WebCa>,
-    pub(super) public: Stored<Public>,
+    pub(super) public: Stored<PublicCertificate>,
     pub(super) urls: Stored<Urls>,
     /// Pin of the newest active cluster CA, if this node has its key.
     pub(super) cluster_ca: Option<Pin>,
@@ -70,7 +72,7 @@ impl View {
 
     /// The members' URLs, if this node wants them changed.
     pub(super) fn next_urls(&self) -> Option<Urls> {
-        let Urls(old) = self.urls.public.clone().unwrap_or_default();
+        let Urls(old) = self.urls.value.clone().unwrap_or_default();
         let mut new = old.clone();
         new.retain(|&node, _| node != self.node && (!self.is_leader || self.addresses.contains_key(&node)));
         new.extend(self.config.url.clone().map(|url| (self.node, url)));
@@ -80,7 +82,7 @@ impl View {
     /// The web CA, if this node wants it changed. Only the leader renews, so that there is one new leaf.
     pub(super) fn next_ca(&self) -> Option<Result<(WebCa, WebKeys), CaError>> {
         let hosts = self.member_hosts();
-        match (&self.web_ca.public, &self.web_ca.secret) {
+        match (&self.web_ca.value, &self.web_ca.secret) {
             _ if self.cluster_ca.is_none() => None,
             (None, _) if self.wants_ca() => Some(self.generate()),
             _ if !self.is_leader => None,
@@ -96,15 +98,22 @@ impl View {
         WebCa::generate(&self.cluster_name, self.new_constraints(), &self.member_hosts(), self.now_ms)
     }
 
-    /// The configured constraints, and this node's own name.
+    /// The configured constraints, and the DNS names of the servers.
     pub(super) fn new_constraints(&self) -> Constraints {
         let mut constraints = self.configured_constraints();
         let own = self.member_url(self.node);
-        // A name without a dot could be a top-level domain.
-        if let Some(name) =
-            url_host(&own).filter(|&host| self.is_direct() && (host == "localhost" || dns_name(host).is_ok()))
-        {
-            constraints.permit(name);
+        let members = self.addresses.values().chain(&self.peers).map(|address| host_of(address));
+        let hosts = url_host(&own)
+            .into_iter()
+            .chain(members.filter(|_| self.config.url.is_none()))
+            .filter(|_| self.is_direct());
+        // A single label could be a top-level domain, unless it ends in a digit.
+        let is_machine = |host: &str| {
+            host == "localhost"
+                || (host.ends_with(char::is_numeric) && !host.contains(['.', ':']) && !host.starts_with("xn--"))
+        };
+        for host in hosts.filter(|host| host.is_ascii() && (is_machine(host) || dns_name(host).is_ok())) {
+            constraints.permit(&host.to_ascii_lowercase());
         }
         constraints
     }
@@ -115,22 +124,24 @@ impl View {
 
     /// The web CA, unless this node presents the operator's certificate.
     pub(super) fn ca(&self) -> Option<&WebCa> {
-        self.web_ca.public.as_ref().filter(|_| self.provided.is_none())
+        self.web_ca.value.as_ref().filter(|_| self.provided.is_none())
     }
 
     /// The leaf of the cluster's public certificate, if its key exists.
     pub(super) fn public_leaf(&self) -> Option<&[u8]> {
         self.public.secret.as_ref().filter(|keys| !keys.leaf.is_empty())?;
-        self.public.public.as_ref()?.chain.first().map(Vec::as_slice)
+        self.public.value.as_ref()?.chain.first().map(Vec::as_slice)
     }
 
     /// Whether the public certificate is missing, or should be renewed.
     pub(super) fn is_due(&self) -> bool {
-        self.public_leaf().and_then(validity_ms).is_none_or(|valid| is_due(&valid, self.now_ms))
+        let is_outdated = |public: &PublicCertificate| public.issued_under != self.cluster_ca.map(|pin| pin.0);
+        self.public.value.as_ref().is_some_and(is_outdated)
+            || self.public_leaf().and_then(validity_ms).is_none_or(|valid| is_due(&valid, self.now_ms))
     }
 
     pub(super) fn acme(&self) -> Option<&Acme> {
-        self.public.public.as_ref()?.acme.as_ref()
+        self.public.value.as_ref()?.acme.as_ref()
     }
 
     /// Thumbprint of the ACME account, unless the cluster CA was replaced since.
@@ -141,23 +152,23 @@ impl View {
     /// The DNS name that all nodes share.
     pub(super) fn dns_name(&self) -> Option<&String> {
         let names = self.ca().map_or(&self.config.names[..], |ca| ca.constraints.names());
-        let public = self.public.public.as_ref().map(|public| &public.name).filter(|name| dns_name(name).is_ok());
+        let public = self.public.value.as_ref().map(|public| &public.name).filter(|name| dns_name(name).is_ok());
         public.or(names.first().filter(|name| **name != self.local_name))
     }
 
     pub(super) fn site(&self) -> Site {
         let mut names = BTreeSet::from_iter(self.config.names.iter().cloned());
-        names.extend(self.web_ca.public.iter().flat_map(|ca| ca.constraints.names()).cloned());
+        names.extend(self.web_ca.value.iter().flat_map(|ca| ca.constraints.names()).cloned());
         names.extend(self.config.url.as_deref().and_then(url_host).map(str::to_ascii_lowercase));
         names.extend(self.dns_name().cloned());
-        let public = || self.public.public.as_ref()?.certified_key(self.public.secret.as_ref()?).map(Arc::new);
+        let public = || self.public.value.as_ref()?.certified_key(self.public.secret.as_ref()?).map(Arc::new);
         let urls = BTreeSet::from_iter(self.addresses.keys().map(|&node| self.member_url(node)));
         let is_balanced = urls.len() == 1 && self.addresses.len() > 1;
         let issued = || self.ca()?.certified_key(self.web_ca.secret.as_ref()?).map(Arc::new);
         Site {
             url: self.url(),
             trust_url: self.needs_root().then(|| self.trust_url()),
-            shared_address: (self.is_direct() && (is_balanced || self.public.public.is_some()))
+            shared_address: (self.is_direct() && (is_balanced || self.public.value.is_some()))
                 .then(|| address_of(&self.url())),
             urls: urls.into_iter().collect(),
             public: public().filter(|_| self.provided.is_none()),
@@ -202,7 +213,7 @@ impl View {
 
     /// Whether browsers get the web CA's certificate.
     fn needs_root(&self) -> bool {
-        self.ca().is_some() && self.is_direct() && self.public.public.is_none()
+        self.ca().is_some() && self.is_direct() && self.public.value.is_none()
     }
 
     /// Plain HTTP URL of the trust page. It avoids the mDNS name, which not every device resolves, and a proxy, which
@@ -230,7 +241,7 @@ impl View {
         let url = self.url();
         let host = url_host(&url)?;
         let leaf = self.leaf(host);
-        if self.public.public.is_some() && leaf.is_none_or(|(source, _)| source == Source::WebCa) {
+        if self.public.value.is_some() && leaf.is_none_or(|(source, _)| source == Source::WebCa) {
             return Some(match self.acme() {
                 Some(_) => format!("there is no certificate for {host} yet"),
                 None => format!(
@@ -256,7 +267,11 @@ impl View {
         // A proxy may know this node by any of its names.
         let hosts =
             if self.is_direct() { vec![host.to_owned()] } else { self.provided.as_ref().map(|_| self.site().hosts)? };
-        let remedy = if self.provided.is_some() { "--web-cert and --web-url" } else { "--web-name and --web-network" };
+        let remedy = if self.provided.is_some() {
+            "--web-cert and --web-url"
+        } else {
+            "--web-name and --web-network, then run `web rotate`"
+        };
         (!hosts.iter().any(|host| covers(leaf, host)))
             .then(|| format!("the web certificate is not valid for {}. Check {remedy}", hosts.join(" or ")))
     }
@@ -264,7 +279,7 @@ impl View {
     /// Faults that an operator has to fix, each with its remedy.
     pub(super) fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::from_iter(self.leaf_fault(true));
-        let permitted = self.ca().filter(|_| self.public.public.is_none()).map(|ca| ca.constraints.list());
+        let permitted = self.ca().filter(|_| self.public.value.is_none()).map(|ca| ca.constraints.list());
         let mut missing = self.configured_constraints().list();
         missing.retain(|wanted| permitted.as_ref().is_some_and(|permitted| !permitted.contains(wanted)));
         if !missing.is_empty() {
@@ -281,7 +296,7 @@ impl View {
     }
 
     pub(super) fn configured_url(&self, node: u64) -> Option<&String> {
-        let replicated = || self.urls.public.as_ref()?.0.get(&node).filter(|url| url_host(url).is_some());
+        let replicated = || self.urls.value.as_ref()?.0.get(&node).filter(|url| url_host(url).is_some());
         if node == self.node { self.config.url.as_ref() } else { replicated() }
     }
 
@@ -303,7 +318,7 @@ impl View {
         let is_announced = self.config.url.is_none() && self.ca().is_some() && !self.announced().is_empty();
         let name = self.dns_name().or(is_announced.then_some(&self.local_name));
         let port = match &self.config.url {
-            Some(url) if url.starts_with("http:") => return url.clone(),
+            Some(url) if url.starts_with("http:") || !self.config.proxies.is_empty() => return url.clone(),
             Some(url) => port_of(&address_of(url)),
             None => self.config.listen.iter().map(SocketAddr::port).find(|&port| port != 80).unwrap_or(self.port()),
         };
@@ -348,15 +363,16 @@ mod tests {
             urls: Stored::default(),
             public: Stored::default(),
             reachable: [1].into(),
+            peers: Vec::new(),
             cluster_ca: Some(Pin([1; 16])),
         }
     }
 
     /// Commits the records that the node wants, and returns the root. One change must be enough.
     fn commit(view: &mut View) -> Vec<u8> {
-        view.urls.public = view.next_urls().or(view.urls.public.take());
+        view.urls.value = view.next_urls().or(view.urls.value.take());
         if let Some((ca, keys)) = view.next_ca().transpose().unwrap() {
-            view.web_ca = Stored { public: Some(ca), secret: Some(keys), ..Stored::default() };
+            view.web_ca = Stored { value: Some(ca), secret: Some(keys), ..Stored::default() };
         }
         assert!(is_settled(view) && view.site().certificate.is_some());
         view.ca().unwrap().root.clone()
@@ -404,6 +420,13 @@ mod tests {
         assert_eq!(view.site().url, "https://chat.example");
         (view.node, view.config.url) = (2, None);
         assert_eq!(view.site().urls, ["https://[fd00::2]:5555", "https://chat.example"]);
+    }
+
+    #[test]
+    fn root_permits_the_names_of_peers_that_are_no_top_level_domains() {
+        let mut view = view(&["a.lab:5555"]);
+        view.peers = ["B.lab:5555", "n3:5555", "org:5555", "192.0.2.1:5555"].map(Into::into).into();
+        assert_eq!(view.new_constraints().names(), ["samira-0123.local", "a.lab", "b.lab", "n3"]);
     }
 
     #[test]

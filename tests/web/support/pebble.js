@@ -48,10 +48,11 @@ export async function startPebble(t, host, { lifetimeS = 45 * 86_400, badNonces 
     },
   };
   const front = createServer({ cert, key }, async (incoming, response) => {
+    const body = await text(incoming);
     if (await pebble.intercept(incoming, response)) return;
     const { method, headers, url: path } = incoming;
     const relay = (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers));
-    incoming.pipe(request({ host, port: 14001, ca, method, path, headers }, relay).on("error", () => response.destroy()));
+    request({ host, port: 14001, ca, method, path, headers }, relay).on("error", () => response.destroy()).end(body);
   });
   await once(front.listen(14000), "listening");
   defer(t, () => front.close().closeAllConnections());

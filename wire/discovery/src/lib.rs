@@ -19,8 +19,9 @@ const GROUP: (Ipv4Addr, u16) = (Ipv4Addr::new(224, 0, 0, 251), 5353);
 /// Time for the answers.
 const TIMEOUT: Duration = Duration::from_millis(400);
 
-/// Answers that are kept.
+/// Answers that are kept. One machine has one for each cluster, and cannot crowd the others out.
 const SERVERS_MAX: usize = 64;
+const CLUSTERS_PER_MACHINE_MAX: usize = 4;
 
 /// The answer of one server.
 #[derive(Debug)]
@@ -52,7 +53,12 @@ pub fn browse() -> io::Result<Vec<Server>> {
     let (mut found, mut datagram, begun) = (Vec::<Server>::new(), [0; 1500], Instant::now());
     while begun.elapsed() < TIMEOUT && found.len() < SERVERS_MAX {
         let server = socket.recv_from(&mut datagram).ok().and_then(|(len, from)| parse(&datagram[..len], from.ip()));
-        found.extend(server.filter(|new| found.iter().all(|known| known.address != new.address)));
+        let same_machine = |new: &Server| {
+            Vec::from_iter(found.iter().filter(|it| it.address.ip() == new.address.ip()).map(|it| &it.host))
+        };
+        found.extend(server.filter(|new| {
+            same_machine(new).len() < CLUSTERS_PER_MACHINE_MAX && !same_machine(new).contains(&&new.host)
+        }));
     }
     Ok(found)
 }

@@ -20,8 +20,10 @@ pub struct Id(u64);
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lookup {
     id: Id,
-    /// Host and port to resolve. Port 0 asks for the servers that announce this `.local` name, with their own ports.
+    /// Host and port to resolve.
     pub address: Address,
+    /// Whether to ask for the servers that announce this host by DNS-SD. They have their own ports.
+    pub is_discovery: bool,
 }
 
 /// Answer to a [`Lookup`]: IP addresses, or a human-readable error.
@@ -77,11 +79,18 @@ impl Actions {
     }
 
     pub(super) fn resolve(&mut self, addresses: impl IntoIterator<Item = Address>) -> Vec<Lookup> {
-        let lookups: Vec<_> = addresses.into_iter().map(|address| Lookup { id: self.next_id(), address }).collect();
+        let lookups: Vec<_> =
+            addresses.into_iter().map(|address| Lookup { id: self.next_id(), address, is_discovery: false }).collect();
         if !lookups.is_empty() {
             self.queue.push_back(Action::Resolve(lookups.clone()));
         }
         lookups
+    }
+
+    pub(super) fn discover(&mut self, host: String) -> Lookup {
+        let lookup = Lookup { id: self.next_id(), address: Address { host, port: 0 }, is_discovery: true };
+        self.queue.push_back(Action::Resolve(vec![lookup.clone()]));
+        lookup
     }
 
     pub(super) fn fetch(&mut self, address: Address) -> Id {

@@ -343,9 +343,8 @@ impl Dialler {
         let text = match engine.candidates().next(now.monotonic, random) {
             Next::Try(address) => address.to_owned(),
             Next::WaitUntil(until) => {
-                if let Some(address) = engine.local_name().filter(|_| now.monotonic >= self.discover_at) {
-                    let (lookup, deadline) =
-                        (self.actions.resolve([address]).remove(0), now.monotonic.after(DISCOVERY_MS_MAX));
+                if let Some(name) = engine.local_name().filter(|_| now.monotonic >= self.discover_at) {
+                    let (lookup, deadline) = (self.actions.discover(name), now.monotonic.after(DISCOVERY_MS_MAX));
                     (self.phase, self.discover_at) =
                         (Phase::Discovering { lookup, deadline }, now.monotonic.after(DISCOVERY_INTERVAL_MS));
                     return false;

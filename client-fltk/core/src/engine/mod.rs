@@ -340,14 +340,14 @@ impl Engine {
     }
 
     /// The cluster's multicast DNS name, if a server that is found by it can be verified and may be on this network.
-    pub(crate) fn local_name(&self) -> Option<Address> {
+    pub(crate) fn local_name(&self) -> Option<String> {
         let Identity { pin, cluster, .. } = self.identity();
         let is_remote = |text: &str| text.parse::<std::net::SocketAddr>().is_ok_and(|at| !at.ip().is_loopback());
         let may_search = pin.is_some()
             && !cluster.is_empty()
             && !self.in_browser()
             && self.addresses.candidates.addresses().any(is_remote);
-        may_search.then(|| Address { host: format!("samira-{cluster:.4}.local"), port: 0 })
+        may_search.then(|| format!("samira-{cluster:.4}.local"))
     }
 
     /// Tries the addresses that were found under that name.

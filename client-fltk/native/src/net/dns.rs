@@ -19,15 +19,7 @@ pub(super) type ResolveFn = Arc<dyn Fn(&str, u16) -> io::Result<Vec<SocketAddr>>
 
 /// Returns the lookup function of the system.
 pub(super) fn system() -> ResolveFn {
-    Arc::new(|host, port| {
-        // Many systems resolve no `.local` name.
-        let found = if host.starts_with("samira-") && host.ends_with(".local") {
-            lan_discovery::find(host)
-        } else {
-            Vec::new()
-        };
-        if found.is_empty() && port != 0 { (host, port).to_socket_addrs().map(Iterator::collect) } else { Ok(found) }
-    })
+    Arc::new(|host, port| (host, port).to_socket_addrs().map(Iterator::collect))
 }
 
 /// Runs lookups on at most [`LOOKUPS_MAX`] threads at once.
@@ -57,7 +49,12 @@ impl Resolver {
         // Sending and waking fail only if the driver has ended, and then the names are not needed.
         let run = move || {
             for lookup in lookups {
-                let found = look_up(&lookup.address.host, lookup.address.port).map_err(|error| error.to_string());
+                let Address { host, port } = &lookup.address;
+                let found = if lookup.is_discovery {
+                    Ok(lan_discovery::find(host))
+                } else {
+                    look_up(host, *port).map_err(|error| error.to_string())
+                };
                 let found =
                     found.map(|ips| ips.iter().filter_map(|ip| ip.to_string().parse::<Address>().ok()).collect());
                 let _ = sender.send((lookup, found));

@@ -200,6 +200,12 @@ pub fn covers(certificate: &[u8], host: &str) -> bool {
     EndEntityCert::try_from(&certificate).is_ok_and(|parsed| parsed.verify_is_valid_for_subject_name(&host).is_ok())
 }
 
+/// Whether the extended key usage of a certificate, if it has one, permits TLS servers.
+pub fn is_for_servers(certificate: &[u8]) -> bool {
+    let Ok((_, parsed)) = x509_parser::parse_x509_certificate(certificate) else { return false };
+    parsed.extended_key_usage().is_ok_and(|usage| usage.is_none_or(|usage| usage.value.server_auth))
+}
+
 /// Period in which a certificate is valid, in milliseconds since 1970. `None` if it cannot be parsed.
 pub fn validity_ms(certificate: &[u8]) -> Option<Range<u64>> {
     let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;

@@ -22,7 +22,7 @@ const CREDENTIALS: [(&str, &str); 7] = [
 ];
 
 /// Keys of servers, which `members remove`, `ca rotate` and `web rotate` replace.
-const SERVER_KEYS: &str = "node_keys.key authorities.certificate web.value";
+const SERVER_KEYS: &str = "node_keys.key authorities.certificate cluster_records.value";
 
 /// The other columns that are long enough for a secret.
 const NO_CREDENTIALS: &str = "audit.room_name conversations.legacy_id details.counts details.files details.mentions
