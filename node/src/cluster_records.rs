@@ -35,6 +35,10 @@ pub enum RecordId {
     WebUrls = 1,
     /// The certificate from a public CA, and the ACME account.
     PublicCertificate = 2,
+    /// Settings and keys for push notifications.
+    Push = 3,
+    /// The change up to which they were sent.
+    PushCursor = 4,
 }
 
 /// The public part of a record. After a release, another layout needs another cluster version.

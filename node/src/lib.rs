@@ -18,7 +18,7 @@
 //! * [`trust`]: keys, certificates and pins, for peer links and for clients.
 //! * [`cluster_records`]: settings and encrypted keys that all nodes share.
 //! * [`web_identity`]: names and certificates for browsers.
-//! * [`outbound`]: HTTP requests to other services.
+//! * [`outbound`], [`push`]: HTTP requests to other services; notifications for locked phones.
 //! * [`operator`], [`config`], [`telemetry`], [`histogram`]: admin commands, configuration, logs and metrics.
 //! * [`os::terminal`], [`os::signals`], [`os::systemd`], [`os::arguments`]: standard streams, signals, systemd and re-execution.
 //! * [`listen`], [`host`], [`origin`], [`causes`]: listening sockets, address validation, request origins, error
@@ -45,6 +45,7 @@ pub mod origin;
 pub mod os;
 pub mod outbound;
 pub mod payload;
+pub mod push;
 pub mod rejoin;
 mod replayed;
 pub mod run;

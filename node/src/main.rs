@@ -26,7 +26,7 @@ use node::files::census::counted;
 use node::import_export::report::Imported;
 use node::operator::admin::{self, AskError, Barrier, Readiness, Request, Rotated, Status};
 use node::operator::manage::Manager;
-use node::operator::{commands, confirm, doctor, files, manual, remote, report, setup, web};
+use node::operator::{commands, confirm, doctor, files, manual, push, remote, report, setup, web};
 use node::os::{arguments, service, terminal};
 use node::storage::files::Directory;
 use node::storage::query::StateReader;
@@ -223,6 +223,10 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Invite { command, node } => print(&Manager::from(node).run(invitations::run, command)?),
         AdminCommand::Policy { command, node } => print(&Manager::from(node).run(policy::run, command)?),
         AdminCommand::Audit { args, node } => print(&Manager::from(node).run(audit::run, args)?),
+        AdminCommand::Push { command, node } => {
+            let status = push::run(&data_dir(node.data_dir), command).map_err(|error| Failure::new(&*error, FAILED))?;
+            show_sanitized(node.json, &status, push::report)
+        }
         AdminCommand::Web { command, yes, node } => {
             let is_question = matches!(command, WebCommand::Due);
             let status =
@@ -447,7 +451,7 @@ fn show_sanitized<T: Serialize + DeserializeOwned>(json: bool, answer: &T, text:
 /// Runs the server.
 fn serve(args: RunArgs) -> Outcome {
     arguments::hide_join_code();
-    if program::is_packaged() && std::env::args_os().len() == 1 && service::runs_in(&data_dir(args.data_dir.clone())) {
+    if program::is_packaged() && std::env::args_os().len() == 1 && args.data_dir.is_none() {
         let reason = format!(
             "the server runs as a system service. `{NODE} setup` installs it, and `{NODE} --help` lists all commands"
         );

@@ -52,7 +52,7 @@ use crate::storage::search::start_indexer;
 use crate::storage::tables::usage::Quota;
 use crate::trust::chains::{Chains, TlsError};
 use crate::trust::setup;
-use crate::{grpc, http, serial, service, task, transport, tunables, web_identity};
+use crate::{grpc, http, push, serial, service, task, transport, tunables, web_identity};
 
 /// Interval between checks that the data directory is still in place.
 const DIRECTORY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -444,6 +444,15 @@ async fn serve(
         identity: identity.clone(),
     };
     let web = web_identity::Web::start(parts, web_identity::Settings::load(&config.web)?, &fault_latch);
+    let parts = push::Parts {
+        clock,
+        consensus: consensus.clone(),
+        records: records.clone(),
+        outbound: config.outbound.clone(),
+        site: web.site(),
+        state: data.file("state.db"),
+    };
+    let push = push::Push::start(parts, &fault_latch);
     let queries = consensus.queries.clone();
     let (disk, removed_texts) = (consensus.space.disk().clone(), consensus.removed_texts.clone());
     let _indexer =
@@ -477,6 +486,7 @@ async fn serve(
         call_replies: call_replies.clone(),
         chains: chains.clone(),
         site: web.site(),
+        push: push.clone(),
         quota,
         node_names: node_names.clone(),
         answers: answers.clone(),
@@ -543,6 +553,7 @@ async fn serve(
         chains,
         records,
         web,
+        push,
         schedule,
         admin_http: admin_http.as_ref().and_then(|listener| listener.local_addr().ok()),
         leaving: AtomicBool::new(false),

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use client_core::app::{notifications, strings};
+use client_core::app::{notifications, quiet_hours, strings};
 use client_core::command::{Answer, Command, MessageSearch};
 use client_core::model::{LinkState, Message};
 use client_core::{emoji, mentions};
@@ -79,6 +79,15 @@ pub(crate) enum MessagingCommand {
         /// Mute it for so many minutes; 0 unmutes
         #[arg(long, value_name = "MINUTES")]
         mute: Option<u32>,
+    },
+    /// Show or set the daily time in which none of your devices notifies
+    Quiet {
+        /// Its beginning and end in local time, such as 22:00 07:00
+        #[arg(num_args = 2, value_names = ["FROM", "UNTIL"], value_parser = |text: &str| quiet_hours::parse(text).ok_or("expected a time such as 22:00"))]
+        times: Vec<u64>,
+        /// Turn quiet hours off
+        #[arg(long, conflicts_with = "times")]
+        off: bool,
     },
 }
 
@@ -166,6 +175,18 @@ pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Outpu
             }
             out.done("changed");
         }
+        MessagingCommand::Quiet { times, off } => match times.try_into().ok().or(off.then_some([0, 0])) {
+            Some(times) => {
+                client.write(quiet_hours::set(times, client_native::env::Clock::start().unix_ms()))?;
+                out.done("changed");
+            }
+            None => {
+                let (start, end) = quiet_hours::of(&client.model)
+                    .map(|it| (quiet_hours::clock(it.start), quiet_hours::clock(it.end)))
+                    .unzip();
+                out.either(&json!({"type": "quiet", "start": start, "end": end}), &quiet_hours::summary(&client.model));
+            }
+        },
         MessagingCommand::Search(wanted) => search(client, &wanted, out)?,
         MessagingCommand::Notify { who, level, mute } => notify(client, &who, level, mute, out)?,
     }

@@ -341,6 +341,8 @@ pub enum Answer {
     About(About),
     /// Bytes of the picture of a person or a room; empty if it was replaced.
     Image(Vec<u8>),
+    /// The state of push notifications for this device.
+    Push(wire::v2::reply::OwnedPush),
     /// Settings of the cluster.
     Policy(Policy),
     /// Accounts that a search found.

@@ -237,6 +237,12 @@ impl Command {
     pub fn remove_picture(user: u64) -> Self {
         Self::write(Request::SetPicture(request::SetPicture { user, ..Default::default() }), None)
     }
+
+    /// Sets the user's quiet hours.
+    #[must_use]
+    pub fn set_quiet_hours(hours: request::QuietHours) -> Self {
+        Self::write(Request::QuietHours(hours), None)
+    }
 }
 
 /// Digest of what a bot sends as its password. The outbox stores it, and it is not enough to log in.

@@ -52,7 +52,7 @@
     // As above.
   }
 
-  Promise.all([import("{{base}}/web.js"), fetch("{{base}}/web_bg.wasm"), import("{{base}}/files.js"), import("{{base}}/media.js")])
+  Promise.all([import("{{base}}/web.js"), fetch("{{base}}/web_bg.wasm"), import("{{base}}/files.js"), import("{{base}}/media.js"), import("{{base}}/push.js")])
     .then(function (loaded) {
       return loaded[0].default({ module_or_path: loaded[1] }).then(function () {
         return new Promise(whenLoaded).then(function () {

@@ -1,4 +1,4 @@
-// Service worker: serves the page from the cache, so that it starts while every node is down.
+// Service worker: serves the page from the cache, so that it starts while every node is down, and shows pushes.
 //
 // Any script of this origin can write to the cache, so nothing in it is trusted: no content, header or name.
 
@@ -83,10 +83,25 @@ async function respond(event, url) {
   return response;
 }
 
+// It always shows something, or Safari would end the subscription. It uses only the payload: the phone may be away from
+// the servers, and using the device's token beside the page would log it out.
+async function announce(data) {
+  const { conversation, number, title = "Samira", body = "New message", silent } = await (async () => ({ ...data.json() }))().catch(() => ({}));
+  const [tag, shown] = [`${conversation ?? ""}`, await self.registration.getNotifications().catch(() => [])];
+  // The page, or the leader before a failover, may have announced this message already.
+  const isRepeat = shown.some((it) => it.tag === tag && (it.data?.number ?? it.data) === number);
+  const options = { body, tag, silent, renotify: Boolean(tag) && !isRepeat, icon: `${CACHE}/icon-192.png`, data: { number, isPushed: Boolean(tag) } };
+  await self.registration.showNotification(title, options);
+  // Only the page knows the number of unread messages, and this many conversations have some.
+  if (tag && (await self.clients.matchAll({ type: "window" })).every((tab) => tab.visibilityState === "hidden")) {
+    await navigator.setAppBadge?.(new Set([tag, ...shown.map((it) => it.tag).filter(Boolean)]).size).catch(() => {});
+  }
+}
+
 /** Shows the conversation whose id is the notification's tag. */
 async function open({ tag }) {
   const [tab] = await self.clients.matchAll({ type: "window" });
-  if (!tab) return self.clients.openWindow(`${PAGE}?c=${tag}`);
+  if (!tab) return self.clients.openWindow(tag ? `${PAGE}?c=${tag}` : PAGE);
   tab.postMessage({ open: tag });
   return tab.focus();
 }
@@ -106,6 +121,7 @@ self.addEventListener("fetch", (event) => {
   if (origin === self.origin && event.request.method === "GET" && FILES.has(pathname)) event.respondWith(respond(event, pathname));
 });
 
+self.addEventListener("push", (event) => event.waitUntil(announce(event.data)));
 self.addEventListener("notificationclick", (event) => {
   event.notification.close();
   event.waitUntil(open(event.notification));

@@ -42,12 +42,9 @@ pub async fn start_page(worker_url: String, worker: Option<web_sys::SharedWorker
         browser::window::attach(ui);
         browser::files::attach(ui);
         browser::history::follow(ui, session.is_shared);
-        shell::view(
-            ui,
-            session,
-            browser::install::register(ui),
-            browser::alerts::Alerts::start(ui, session.connection()),
-        )
+        let alerts = browser::alerts::Alerts::start(ui, session.connection());
+        browser::push::start(ui, alerts, session.is_shared, session.certificate);
+        shell::view(ui, session, browser::install::register(ui), alerts)
     });
     std::mem::forget(page);
 }

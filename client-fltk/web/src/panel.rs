@@ -136,6 +136,8 @@ fn text_field(ui: Ui, shown: Memo<Form>, at: usize) -> AnyView {
             panel::Field::Reason => ("panel-reason", Kind::Text),
             panel::Field::Password => ("panel-password", Kind::Password),
             panel::Field::Date => ("panel-date", Kind::Date),
+            panel::Field::Start => ("panel-start", Kind::Text),
+            panel::Field::End => ("panel-end", Kind::Text),
             panel::Field::Filter => ("panel-filter", Kind::Search),
             panel::Field::Uses => ("panel-uses", Kind::Number),
             panel::Field::Days => ("panel-days", Kind::Number),

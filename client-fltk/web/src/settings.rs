@@ -1,7 +1,7 @@
 //! Page for the settings of the account and of this browser.
 
 use client_core::app::panel::{AdminScreen, Input, Screen};
-use client_core::app::{App, Avatar, Cmd, Msg, Setting, Theme};
+use client_core::app::{App, Avatar, Cmd, Msg, Setting, Theme, quiet_hours};
 
 use crate::browser::alerts::{Alerts, Permission};
 use crate::leptos::prelude::*;
@@ -33,7 +33,13 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
         section(strings::PROFILE, vec![portrait(ui), nickname(ui)]),
         section(strings::NOTIFICATIONS, vec![notifications(ui, alerts)]),
         section(strings::APPEARANCE, vec![themes(ui)]),
-        section(strings::MESSAGES, vec![view_limit(ui), blocked(ui)]),
+        section(
+            strings::MESSAGES,
+            vec![
+                view_limit(ui),
+                opener(ui, strings::BLOCKED_PEOPLE, |app| strings::blocked(&app.model), AdminScreen::Blocked.into()),
+            ],
+        ),
         section(strings::PASSWORD, vec![password(ui)]),
         section(strings::DEVICES, vec![devices(ui)]),
         section(strings::LOG_OUT, vec![log_out(ui)]),
@@ -153,15 +159,18 @@ fn notifications(ui: Ui, alerts: Alerts) -> AnyView {
             switch(label, detail, is_on, move |_| ui.post(untrack(switch_at).3))
         })
     });
-    [notify].into_iter().chain(others).collect::<Vec<_>>().into_any()
+    let push = opener(ui, strings::LOCKED_PHONE, |app| app.push.summary().to_owned(), Screen::Push);
+    let quiet = opener(ui, strings::QUIET_HOURS, |app| quiet_hours::summary(&app.model), Screen::QuietHours);
+    [notify, push].into_iter().chain(others).chain([quiet]).collect::<Vec<_>>().into_any()
 }
 
-fn blocked(ui: Ui) -> AnyView {
-    let detail = ui.memo(|app| strings::blocked(&app.model));
+/// Row that opens a screen of the panel.
+fn opener(ui: Ui, label: &'static str, detail: fn(&App) -> String, screen: Screen) -> AnyView {
+    let detail = ui.memo(detail);
     html::button()
         .class("row")
-        .on(ev::click, move |_| ui.post(Msg::Panel(Input::Show(AdminScreen::Blocked.into()))))
-        .child(block("lines", vec![text("", strings::BLOCKED_PEOPLE), show(move || text("detail", detail.get()))]))
+        .on(ev::click, move |_| ui.post(Msg::Panel(Input::Show(screen.clone()))))
+        .child(block("lines", vec![text("", label), show(move || text("detail", detail.get()))]))
         .child(icon(Icon::Forward))
         .into_any()
 }

@@ -243,7 +243,10 @@ fn notification_offer(ui: Ui, alerts: Alerts) -> AnyView {
         move || {
             let accept = button(Style::Link, strings::TURN_ON, move || alerts.set_notifies(true));
             let decline = icon_button(Icon::Close, strings::NOT_NOW, move |_| alerts.set_notifies(false));
-            banner("banner offer", strings::NOTIFICATIONS_OFFER, vec![accept, decline])
+            match install::needs_installation() {
+                true => banner("banner offer", strings::PUSH_INSTALL, vec![decline]),
+                false => banner("banner offer", strings::NOTIFICATIONS_OFFER, vec![accept, decline]),
+            }
         },
     )
 }

@@ -27,7 +27,6 @@ pub(crate) const SET_UP: &str = "Set up";
 pub(crate) const MAY_BE_EVICTED: &str = "This browser may delete unsent messages if it runs out of space.";
 pub(crate) const QUEUED_IN_MEMORY: &str = "Keep this tab open. On a shared computer, unsent messages are lost with it.";
 pub(crate) const NOTIFICATIONS_OFFER: &str = "Get notified of new messages?";
-pub(crate) const TURN_ON: &str = "Turn on";
 pub(crate) const NOT_NOW: &str = "Not now";
 pub(crate) const USE_HERE: &str = "Use here";
 pub(crate) const CONTINUE_WITHOUT_SAVING: &str = "Continue without saving";
@@ -57,7 +56,16 @@ pub(crate) const DARK: &str = "Dark";
 pub(crate) const LIGHT: &str = "Light";
 pub(crate) const HIGH_CONTRAST: &str = "High contrast";
 pub(crate) const SHOW_NOTIFICATIONS: &str = "Show notifications";
-pub(crate) const SHOW_NOTIFICATIONS_ABOUT: &str = "While Samira is open. A locked phone may get none.";
+pub(crate) const SHOW_NOTIFICATIONS_ABOUT: &str = "For new messages, on this device.";
+pub(crate) const PUSH_INSTALL: &str =
+    "For notifications, tap Share, then Add to Home Screen, and open Samira from there.";
+pub(crate) const PUSH_SHARED: &str = "A shared computer is notified only while Samira is open.";
+pub(crate) const PUSH_UNAVAILABLE: &str =
+    "This browser cannot notify you while Samira is closed. That needs HTTPS with a trusted certificate.";
+pub(crate) const PUSH_TURN_ON: &str = "First turn on Show notifications in Settings.";
+pub(crate) const PUSH_CHECKING: &str = "Connecting…";
+pub(crate) const PUSH_FAILED: &str =
+    "This browser cannot reach its push service. Connect to the internet, and open Samira again.";
 pub(crate) const NOTIFICATIONS_DENIED: &str = "Blocked. Allow them in the browser's settings for this site.";
 pub(crate) const NOTIFICATIONS_UNAVAILABLE: &str =
     "Not available here. They need HTTPS, and on an iPhone the home screen.";

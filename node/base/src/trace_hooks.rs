@@ -38,6 +38,17 @@ pub enum Step<'a> {
     FileHeld(u64),
     /// This node is about to delete its copies of the file with this id.
     FileRemoved(u64),
+    /// This node begins the read barrier for its next pushes.
+    PushBarrier,
+    /// This node pushes a message.
+    Pushed {
+        /// Id of the receiving device.
+        device: u64,
+        /// Id of its user.
+        user: u64,
+        /// Id of the conversation, and number of the message.
+        message: (u64, u64),
+    },
 }
 
 static HOOK: OnceLock<fn(Step<'_>)> = OnceLock::new();

@@ -53,6 +53,8 @@ pub struct Tunables {
     pub maintenance_poll_ms: u64,
     /// Changes that wait before the search index is updated, and the most messages in one of its transactions.
     pub search_batch: u64,
+    /// Milliseconds from a commit to its push, in which it may be read elsewhere. The other times of push are multiples of it.
+    pub push_delay_ms: u64,
     /// Interval at which the scrub reads one slice of the files.
     pub scrub_interval_ms: u64,
     /// Number of slices into which the scrub divides the files.
@@ -81,6 +83,9 @@ pub fn tunables() -> &'static Tunables {
         if test_switch("PASSWORDS").is_some_and(|given| given == "insecure") {
             tunables.password_cost = (8, 1, 1);
         }
+        if let Some(given) = test_switch("PUSH_DELAY_MS").and_then(|given| given.parse().ok()) {
+            tunables.push_delay_ms = given;
+        }
         tunables
     })
 }
@@ -108,6 +113,7 @@ impl Tunables {
         maintenance_poll_ms: 5_000,
         // A search scans so many unindexed messages in about a millisecond.
         search_batch: 2048,
+        push_delay_ms: 3000,
         scrub_interval_ms: 60 * 60 * 1000,
         // 30 days of hours. With a prime, a machine that is off every night does not always miss the same slices.
         scrub_slices: 719,

@@ -357,6 +357,8 @@ impl Effects {
             | Change::ReportAdded(_)
             | Change::ReportDropped(_)
             | Change::Audited(_)
+            | Change::PushSet { .. }
+            | Change::PushExpired(_)
             | Change::PictureSet { .. }
             | Change::UserRenamed { .. }
             | Change::OrganisationNamed(_)

@@ -46,6 +46,7 @@ pub mod features;
 pub mod file;
 pub mod message;
 pub mod op;
+pub mod push;
 pub mod records;
 pub mod resolve;
 pub mod room;

@@ -16,6 +16,7 @@ use wire::v2::admin::SignupMode;
 
 use super::import::ImportArgs;
 use super::manage::AccountCommand;
+use super::push_command::PushCommand;
 use super::serial::Serial;
 use super::size::Size;
 use super::web_command::{WebCommand, email, https_url};
@@ -163,6 +164,15 @@ pub enum AdminCommand {
         /// Do not ask for confirmation
         #[arg(long, global = true, display_order = LAST_OPTION)]
         yes: bool,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Show or set up notifications for locked phones
+    Push {
+        /// Without one, it shows the settings.
+        #[command(subcommand)]
+        command: Option<PushCommand>,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,
@@ -345,7 +355,7 @@ pub struct SetupArgs {
     /// Serve this DNS name on ports 443 and 80, with a certificate from Let's Encrypt, whose terms you accept by this
     #[arg(long, value_name = "NAME", value_parser = dns_name, conflicts_with = "join")]
     pub domain: Option<String>,
-    /// Email address of whoever runs the server, for the CA
+    /// Email address of whoever runs the server, for the CA and the push services
     #[arg(long, value_name = "ADDRESS", value_parser = email, requires = "domain")]
     pub contact: Option<String>,
     /// ACME directory of another CA

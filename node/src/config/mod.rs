@@ -14,6 +14,7 @@ pub mod error;
 pub mod import;
 pub mod listed;
 pub mod manage;
+pub mod push_command;
 pub mod resolved;
 pub mod serial;
 pub mod size;

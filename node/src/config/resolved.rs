@@ -153,7 +153,8 @@ pub fn admin_password(path: &Path) -> Result<String, ConfigError> {
     read_token(path).map_err(|source| ConfigError::Token { flag: "--admin-password-file", path: path.into(), source })
 }
 
-fn read_token(path: &Path) -> io::Result<String> {
+/// Reads a file with one token.
+pub(crate) fn read_token(path: &Path) -> io::Result<String> {
     let token = Some(read_start(path)?.trim().to_owned()).filter(|token| token.len() >= TOKEN_BYTES_MIN);
     token.ok_or_else(|| io::Error::other(format!("it needs at least {TOKEN_BYTES_MIN} characters")))
 }

@@ -86,6 +86,13 @@ pub enum Request {
     Web,
     /// Replaces the web CA. The answer is a [`WebStatus`](crate::web_identity::WebStatus).
     RotateWeb,
+    /// Shows or changes the settings of push notifications. The answer is a [`PushStatus`](crate::push::PushStatus).
+    Push {
+        /// The change.
+        change: Option<crate::push::Change>,
+    },
+    /// Contacts the push services. The answer is an [`Examined`].
+    CheckPush,
     /// Changes the public certificate. The answer is a [`Changed`](crate::web_identity::Changed).
     ChangeWeb {
         /// The change.

@@ -24,6 +24,7 @@ use crate::backup::schedule::BackupStatus;
 use crate::causes::causes;
 use crate::env::{Clock, day};
 use crate::limits::REMOTE_TIMEOUT;
+use crate::push::PushStatus;
 use crate::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
 use crate::storage::free_space;
 use crate::web_identity::WebStatus;
@@ -82,6 +83,15 @@ pub fn examine(directory: &Path) -> Examination {
         let behind = if status.waiting_for.is_none() { findings.of_test_write(directory) } else { Vec::new() };
         status.members.iter().for_each(|member| findings.of_member(status, member, behind.contains(&member.id)));
         findings.of_backups(status);
+        if admin::ask::<PushStatus>(directory, &Request::Push { change: None }).is_ok_and(|push| push.settings.is_on())
+        {
+            let faults = admin::ask(directory, &Request::CheckPush)
+                .map_or_else(|error| vec![causes(&error)], |it: Examined| it.faults);
+            findings.add(
+                "push",
+                if faults.is_empty() { Ok("this server reaches the services".into()) } else { Err(faults.join("; ")) },
+            );
+        }
         // Its warnings, such as a clock outside of the certificate's validity, are among those of the status.
         match admin::ask::<WebStatus>(directory, &Request::Web) {
             Ok(web) if !web.warnings.is_empty() => {}

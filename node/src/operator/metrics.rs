@@ -27,6 +27,8 @@ pub(super) struct Measured {
     pub(super) disk: Option<Disk>,
     /// Whether the disks of all voters have free space for new messages.
     pub(super) has_free_space: bool,
+    /// Push notifications.
+    pub(super) push: crate::push::Counts,
 }
 
 type Float = Gauge<f64, AtomicU64>;
@@ -37,7 +39,7 @@ pub(super) fn text(status: &Status, measured: &Measured) -> String {
     let version = Info::new(vec![("version", env!("CARGO_PKG_VERSION"))]);
     registry.register("samira_build", "release of this server", version);
     gauges(&mut registry, status, measured);
-    counters(&mut registry, status);
+    counters(&mut registry, status, measured);
     members(&mut registry, &status.members);
     let (writes, fsyncs) = (measured.writes.clone(), measured.fsyncs.clone());
     registry.register("samira_write_seconds", "time until the outcome of a write is known", writes);
@@ -90,6 +92,7 @@ fn gauges(registry: &mut Registry, status: &Status, measured: &Measured) {
             files.file_bytes_to_copy as f64,
         );
     }
+    gauge("samira_pushes_queued", "push notifications that wait", measured.push.queued as f64);
     gauge("samira_clients", "client connections", status.clients as f64);
     gauge(
         "samira_buffered_bytes",
@@ -126,7 +129,7 @@ fn resident_kib() -> Option<f64> {
     status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?.trim().strip_suffix(" kB")?.parse().ok()
 }
 
-fn counters(registry: &mut Registry, status: &Status) {
+fn counters(registry: &mut Registry, status: &Status, measured: &Measured) {
     let mut counter = |name: &str, help: &str, value: u64| {
         let counter = Counter::<u64>::default();
         counter.inc_by(value);
@@ -141,6 +144,9 @@ fn counters(registry: &mut Registry, status: &Status) {
         "login attempts throttled after too many wrong passwords",
         status.passwords.refused,
     );
+    counter("samira_pushes_sent", "push notifications that a service has accepted", measured.push.sent);
+    counter("samira_pushes_failed", "attempts to push that have failed", measured.push.failed);
+    counter("samira_pushes_dropped", "push notifications that were given up", measured.push.dropped);
 }
 
 fn members(registry: &mut Registry, members: &[MemberStatus]) {

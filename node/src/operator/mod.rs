@@ -28,6 +28,7 @@ pub mod manual;
 mod metrics;
 pub mod monitoring;
 pub mod notice;
+pub mod push;
 pub mod remote;
 pub mod report;
 pub mod running;

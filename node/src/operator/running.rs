@@ -21,8 +21,8 @@ use wire::replication::entry::Member;
 use wire::replication::op::Auth;
 
 use super::admin::{
-    Administration, Barrier, DISK_HANGS, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus, Members,
-    NewCode, Readiness, Reloaded, Request, Rotated, Status, WriteChecked, to_line,
+    Administration, Barrier, DISK_HANGS, Examined, FormerMember, Logged, LoggedOut, MemberRemoved, MemberStatus,
+    Members, NewCode, Readiness, Reloaded, Request, Rotated, Status, WriteChecked, to_line,
 };
 use super::banner::{Banner, client_link};
 use super::metrics::{self, Measured};
@@ -40,6 +40,7 @@ use crate::files::census::{Census, NOT_COUNTED};
 use crate::limits::{JOIN_CODE_LIFETIME, JOIN_CODE_LIFETIME_MAX};
 use crate::listen;
 use crate::os::{systemd, terminal};
+use crate::push::Push;
 use crate::query_pool::Queries;
 use crate::raft::Consensus;
 use crate::raft::membership::ca_rotation::Rotation;
@@ -74,6 +75,7 @@ pub struct RunningNode {
     pub(crate) managed: AdminHandle,
     pub(crate) chains: Arc<Chains>,
     pub(crate) records: Arc<Records>,
+    pub(crate) push: Arc<Push>,
     pub(crate) web: Arc<Web>,
     /// Scheduled backups, if they are configured.
     pub(crate) schedule: Option<Schedule>,
@@ -98,6 +100,8 @@ impl Administration for RunningNode {
             Request::CheckWrite => to_line(self.check_write().await),
             Request::RotateCa { finish, replaces } => to_line(self.rotate_ca(finish, replaces).await),
             Request::Web => to_line(Ok(self.web.status())),
+            Request::Push { change } => to_line(self.push.manage(change).await),
+            Request::CheckPush => to_line(Ok(Examined { faults: self.push.check_access().await })),
             Request::RotateWeb => to_line(self.web.rotate().await),
             Request::ChangeWeb { change, confirm } => to_line(self.web.change(change, confirm).await),
             Request::Log { filter } => to_line(set_log_filter(filter)),
@@ -204,6 +208,7 @@ impl RunningNode {
                 .chain(self.consensus.rollback_guard.older_releases())
                 .chain(self.ca_rotation_warning())
                 .chain(self.web.warnings())
+                .chain(self.push.warnings())
                 .chain(settings_warnings)
                 .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))
                 .collect(),
@@ -394,6 +399,7 @@ impl Monitored for RunningNode {
 
     async fn metrics(&self) -> Result<String, String> {
         let measured = Measured {
+            push: self.push.counts(),
             writes: self.consensus.proposer.times().clone(),
             fsyncs: self.consensus.fsync_times(),
             buffered_bytes: self.stats.buffered_bytes(),

@@ -23,7 +23,7 @@ use wire::v2::file::Size;
 
 use super::admin::{self, NewCode, Readiness, Request, Status};
 use super::notice::Notice;
-use super::{banner, doctor, manual, remote, report, web};
+use super::{banner, doctor, manual, push, remote, report, web};
 use crate::backup::chown_to_directory_owner;
 use crate::bootstrap::bootstrap_or_join;
 use crate::causes::causes;
@@ -31,6 +31,7 @@ use crate::cluster::export::identity;
 use crate::cluster::identity::{DataDir, IDENTITY, Identity};
 use crate::cluster::passphrase;
 use crate::config::args::{RunArgs, SetupArgs};
+use crate::config::push_command::contact;
 use crate::config::resolved::{CodeSource, Config};
 use crate::config::web_command::{AcmeCommand, WebCommand};
 use crate::env::{Clock, Entropy, utc};
@@ -39,6 +40,7 @@ use crate::host::url_host;
 use crate::listen::{self, Bound};
 use crate::os::service::{self, BACKUP_DIR, CONFIG, DATA_DIR};
 use crate::os::terminal;
+use crate::push::{Change, PushStatus, WebPush};
 use crate::service::admin::protocol::Action;
 use crate::trust::join_code::JoinLink;
 use crate::web_identity::WebStatus;
@@ -134,7 +136,15 @@ pub fn run(args: &SetupArgs) -> Result<Ready, Failure> {
 
     let ask = Path::new(DATA_DIR);
     let mut web_error = None;
-    if args.domain.is_some() {
+    if let Some(domain) = &args.domain {
+        // Only once, so that running this again does not undo `push off`.
+        if push::run(ask, None)?.settings.vapid.is_empty()
+            && let Ok(contact) = contact(&args.contact.clone().unwrap_or_else(|| format!("https://{domain}")))
+        {
+            let change = Some(Change::Web(Some(WebPush { contact, allowed: Vec::new() })));
+            admin::ask::<PushStatus>(ask, &Request::Push { change })?;
+            done("locked phones get notifications, through their vendor's push service");
+        }
         let SetupArgs { domain: name, acme_directory: directory, contact, .. } = args.clone();
         match web::run(ask, WebCommand::Acme(AcmeCommand::Enable { agree_tos: true, name, directory, contact }), false)
         {

@@ -5,6 +5,7 @@ use std::future::Future;
 use chat_state::features::accounts::{Rehash, password_digest};
 use chat_state::file::File;
 use chat_state::op::{Cost, EncodedOp};
+use chat_state::push::Subscription;
 use chat_state::state::Lookup;
 use tokio::sync::{oneshot, watch};
 use wire::limits::ROOM_MEMBERS_MAX;
@@ -22,6 +23,7 @@ use crate::bridge::{Answers, Origin};
 use crate::env::{Clock, Entropy};
 use crate::files::replicate::Progress;
 use crate::files::ticket::Grant;
+use crate::push;
 use crate::query_pool::Queries;
 use crate::raft::io::propose::{ProposeError, Ticket};
 use crate::raft::io::read::Freshness;
@@ -74,6 +76,12 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
 
     /// See [`crate::files::ticket::Tickets::url`].
     fn file_url(&self, grant: Grant) -> String;
+
+    /// See [`push::Push::settings`].
+    fn push_settings(&self) -> push::Settings;
+
+    /// See [`push::Push::send_test`].
+    fn send_test_push(&self, to: &Subscription) -> impl Future<Output = Result<(), String>> + Send;
 }
 
 /// Member of the cluster, as clients receive it.

@@ -50,6 +50,7 @@ use std::time::{Duration, Instant};
 
 use chat_state::effect::Audience;
 use chat_state::file::File;
+use chat_state::push::Subscription;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::MissedTickBehavior;
@@ -70,6 +71,7 @@ use crate::fairness::rate::Rates;
 use crate::files::replicate::Progress;
 use crate::files::ticket::Grant;
 use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
+use crate::push;
 use crate::query_pool::Queries;
 use crate::raft::Consensus;
 use crate::raft::election::leader::Leadership;
@@ -110,6 +112,8 @@ pub struct Parts {
     pub chains: Arc<Chains>,
     /// Source of the URL for links.
     pub site: watch::Receiver<Arc<Site>>,
+    /// Push notifications.
+    pub push: Arc<push::Push>,
     /// Accounts that have stored as much text as one account may.
     pub quota: Quota,
     /// Names that clients receive in the greeting.
@@ -146,7 +150,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
         look_alikes: auth::look_alikes::LookAlikeLogins::default(),
         clock: parts.clock,
         entropy: parts.entropy,
-        cluster: RealCluster { consensus: parts.consensus, chains: parts.chains, site: parts.site },
+        cluster: RealCluster { consensus: parts.consensus, chains: parts.chains, site: parts.site, push: parts.push },
         queries: parts.queries,
         passwords: Passwords::start(parts.clock, parts.entropy)?,
         rate_limits: RateLimits::new(parts.rates, parts.clock),
@@ -198,6 +202,7 @@ pub struct Verifier(pub(crate) Backend<RealCluster>);
 pub(crate) struct RealCluster {
     consensus: Arc<Consensus>,
     chains: Arc<Chains>,
+    push: Arc<push::Push>,
     site: watch::Receiver<Arc<Site>>,
 }
 
@@ -289,6 +294,14 @@ impl Cluster for RealCluster {
 
     async fn file_progress(&self, file: File) -> Progress {
         self.consensus.files.progress(file).await
+    }
+
+    fn push_settings(&self) -> push::Settings {
+        self.push.settings()
+    }
+
+    async fn send_test_push(&self, to: &Subscription) -> Result<(), String> {
+        self.push.send_test(to).await
     }
 
     fn file_url(&self, grant: Grant) -> String {

@@ -14,6 +14,7 @@ pub mod export;
 mod files;
 pub mod maintenance;
 pub mod people;
+pub mod push;
 pub mod revisions;
 pub mod rooms;
 pub mod sync;

@@ -148,6 +148,18 @@ CREATE TABLE device_tokens (
 ) WITHOUT ROWID;
 CREATE INDEX device_tokens_by_device ON device_tokens (device);
 
+-- A `chat_state::push::Subscription` (docs/adr/0066). It is deleted when its device is logged out.
+CREATE TABLE push_subscriptions (
+    device    INTEGER PRIMARY KEY REFERENCES devices (id),
+    user      INTEGER NOT NULL REFERENCES users (id),
+    paused    INTEGER NOT NULL,
+    silent    INTEGER NOT NULL,
+    hide_text INTEGER NOT NULL,
+    keys      BLOB,
+    endpoint  TEXT NOT NULL UNIQUE
+);
+CREATE INDEX push_subscriptions_by_user ON push_subscriptions (user, paused);
+
 -- Addresses from which legacy clients may act for a user without a password.
 CREATE TABLE bound_addresses (
     user      INTEGER NOT NULL REFERENCES users (id),
@@ -251,6 +263,9 @@ CREATE TABLE details (
     changed       INTEGER NOT NULL DEFAULT 0,
     edited        INTEGER NOT NULL DEFAULT 0,
     edited_ms     INTEGER NOT NULL DEFAULT 0,
+    -- Number of the last edit that has added mentions, and those, for push notifications.
+    mentioned    INTEGER NOT NULL DEFAULT 0,
+    new_mentions BLOB,
     -- Each emoji with its number of rows in `reactions`, in the order of first use, postcard; NULL for none.
     counts        BLOB,
     -- Attachments, postcard; NULL for none.

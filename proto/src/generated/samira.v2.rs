@@ -1378,6 +1378,68 @@ pub struct Image {
 #[serde(default)]
 #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
 #[prost(skip_debug)]
+pub struct SetQuietHoursRequest {
+    #[prost(uint64, tag = "1")]
+    pub start: u64,
+    #[prost(uint64, tag = "2")]
+    pub end: u64,
+    #[prost(uint64, tag = "3")]
+    pub offset: u64,
+    #[prost(uint64, tag = "4")]
+    pub seq: u64,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct GetPushRequest {
+    #[prost(bool, tag = "1")]
+    pub test: bool,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct SetPushRequest {
+    #[prost(string, tag = "1")]
+    pub endpoint: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub p256dh: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub auth: ::prost::alloc::string::String,
+    #[prost(bool, tag = "4")]
+    pub ntfy: bool,
+    #[prost(bool, tag = "5")]
+    pub paused: bool,
+    #[prost(bool, tag = "6")]
+    pub silent: bool,
+    #[prost(bool, tag = "7")]
+    pub hide_text: bool,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
+pub struct Push {
+    #[prost(string, tag = "1")]
+    pub vapid: ::prost::alloc::string::String,
+    #[prost(bool, tag = "2")]
+    pub ntfy: bool,
+    #[prost(string, tag = "3")]
+    pub endpoint: ::prost::alloc::string::String,
+    #[prost(string, tag = "4")]
+    pub topic: ::prost::alloc::string::String,
+    #[prost(bool, tag = "5")]
+    pub paused: bool,
+    #[prost(bool, tag = "6")]
+    pub silent: bool,
+    #[prost(bool, tag = "7")]
+    pub hide_text: bool,
+}
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+#[prost(skip_debug)]
 pub struct GetHealthRequest {}
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1641,7 +1703,7 @@ pub struct Lost {
 pub struct WriteRequest {
     #[prost(
         oneof = "write_request::Write",
-        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27"
+        tags = "1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28"
     )]
     pub write: ::core::option::Option<write_request::Write>,
 }
@@ -1705,6 +1767,8 @@ pub mod write_request {
         SetStatus(super::SetStatusRequest),
         #[prost(message, tag = "27")]
         SetPicture(super::SetPictureRequest),
+        #[prost(message, tag = "28")]
+        SetQuietHours(super::SetQuietHoursRequest),
     }
 }
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -3140,6 +3204,63 @@ pub mod chat_client {
             req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetHealth"));
             self.inner.unary(req, path, codec).await
         }
+        pub async fn get_push(
+            &mut self,
+            request: impl tonic::IntoRequest<super::GetPushRequest>,
+        ) -> std::result::Result<tonic::Response<super::Push>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/GetPush");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "GetPush"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn set_push(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetPushRequest>,
+        ) -> std::result::Result<tonic::Response<super::Push>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static("/samira.v2.Chat/SetPush");
+            let mut req = request.into_request();
+            req.extensions_mut().insert(GrpcMethod::new("samira.v2.Chat", "SetPush"));
+            self.inner.unary(req, path, codec).await
+        }
+        pub async fn set_quiet_hours(
+            &mut self,
+            request: impl tonic::IntoRequest<super::SetQuietHoursRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status> {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/samira.v2.Chat/SetQuietHours",
+            );
+            let mut req = request.into_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("samira.v2.Chat", "SetQuietHours"));
+            self.inner.unary(req, path, codec).await
+        }
         pub async fn get_picture(
             &mut self,
             request: impl tonic::IntoRequest<super::GetPictureRequest>,
@@ -3599,6 +3720,18 @@ pub mod chat_server {
             &self,
             request: tonic::Request<super::GetHealthRequest>,
         ) -> std::result::Result<tonic::Response<super::Health>, tonic::Status>;
+        async fn get_push(
+            &self,
+            request: tonic::Request<super::GetPushRequest>,
+        ) -> std::result::Result<tonic::Response<super::Push>, tonic::Status>;
+        async fn set_push(
+            &self,
+            request: tonic::Request<super::SetPushRequest>,
+        ) -> std::result::Result<tonic::Response<super::Push>, tonic::Status>;
+        async fn set_quiet_hours(
+            &self,
+            request: tonic::Request<super::SetQuietHoursRequest>,
+        ) -> std::result::Result<tonic::Response<super::Done>, tonic::Status>;
         async fn get_picture(
             &self,
             request: tonic::Request<super::GetPictureRequest>,
@@ -5936,6 +6069,137 @@ pub mod chat_server {
                     let inner = self.inner.clone();
                     let fut = async move {
                         let method = GetHealthSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/GetPush" => {
+                    #[allow(non_camel_case_types)]
+                    struct GetPushSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::GetPushRequest>
+                    for GetPushSvc<T> {
+                        type Response = super::Push;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::GetPushRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::get_push(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = GetPushSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/SetPush" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetPushSvc<T: Chat>(pub Arc<T>);
+                    impl<T: Chat> tonic::server::UnaryService<super::SetPushRequest>
+                    for SetPushSvc<T> {
+                        type Response = super::Push;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetPushRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::set_push(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetPushSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/samira.v2.Chat/SetQuietHours" => {
+                    #[allow(non_camel_case_types)]
+                    struct SetQuietHoursSvc<T: Chat>(pub Arc<T>);
+                    impl<
+                        T: Chat,
+                    > tonic::server::UnaryService<super::SetQuietHoursRequest>
+                    for SetQuietHoursSvc<T> {
+                        type Response = super::Done;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::Response>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<super::SetQuietHoursRequest>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Chat>::set_quiet_hours(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = SetQuietHoursSvc(inner);
                         let codec = tonic_prost::ProstCodec::default();
                         let mut grpc = tonic::server::Grpc::new(codec)
                             .apply_compression_config(

@@ -98,6 +98,9 @@ fn grpc_messages_have_the_v2_keys() {
         set_status SetStatusRequest,
         set_picture SetPictureRequest,
         picture GetPictureRequest,
+        quiet_hours SetQuietHoursRequest,
+        push GetPushRequest,
+        set_push SetPushRequest,
         accounts ListAccountsRequest,
         reports ListReportsRequest,
         audit GetAuditLogRequest,
@@ -142,6 +145,7 @@ fn grpc_messages_have_the_v2_keys() {
         reacted Reacted,
         annotated Annotated,
         image Image,
+        push Push,
     }
 }
 

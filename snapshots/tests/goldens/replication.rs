@@ -7,6 +7,7 @@ use chat_state::features::*;
 use chat_state::file::{Attachment, Blob};
 use chat_state::message::{Details, Message, References};
 use chat_state::op::EncodedOp;
+use chat_state::push::Subscription;
 use chat_state::resolve::Chat;
 use chat_state::room::Notice;
 use chat_state::state::NameKeys;
@@ -119,6 +120,8 @@ fn ops_match_the_goldens() {
         hide: Hide { conversation: 9, on: true },
         set_status: SetStatus { status: "At sea" },
         set_picture: SetPicture::Room(9, vec![0xff, 0xd8]),
+        quiet_hours: SetQuietHours { value: 2_737_756_860 },
+        set_push: SetPush::Own(7, Some(Subscription { endpoint: "topic".into(), is_silent: true, ..Default::default() })),
         rename_organisation: Rename::Organisation("Fjord School"),
         rename_account: Rename::Account { user: 300, username: signup.username, keys: signup.keys, nickname: SetNickname { nickname: "Al", search: "al" } },
             delete_account: DeleteAccount,

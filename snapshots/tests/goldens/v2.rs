@@ -320,6 +320,17 @@ fn requests() -> Vec<Request<'static>> {
         Request::SetStatus(request::SetStatus { status: "At sea", seq: 96 }),
         Request::SetPicture(request::SetPicture { conversation: 8, user: 5, jpeg: "/9j/", seq: 97 }),
         Request::Picture(request::Picture { picture: 4712 }),
+        Request::QuietHours(request::QuietHours { start: 1320, end: 420, offset: 60, seq: 98 }),
+        Request::Push(request::Push { test: true }),
+        Request::SetPush(request::SetPush {
+            endpoint: "https://push.example/1",
+            p256dh: "BCVx",
+            auth: "BTBZ",
+            ntfy: true,
+            paused: true,
+            silent: true,
+            hide_text: true,
+        }),
     ]
 }
 
@@ -582,6 +593,15 @@ fn replies_match_the_goldens() {
             Reply::Transfer(transfer),
             Reply::About(reply::About { name: "Fjord School", signup: 2, password_length: 8 }),
             Reply::Image(reply::Image { jpeg: "/9j/" }),
+            Reply::Push(reply::Push {
+                vapid: "BP4z",
+                ntfy: true,
+                endpoint: "https://push.example/1",
+                topic: "http://ntfy.lab/t",
+                paused: true,
+                silent: true,
+                hide_text: true,
+            }),
         ],
     ]
     .concat();

@@ -399,6 +399,7 @@ fn small_tunables(rng: &mut Rng, has_admin: bool) -> Tunables {
         silence_ms_max: pick(rng, &[2000, 5000, Tunables::DEFAULT.silence_ms_max]),
         password_cost: (8, 1, 1),
         search_batch: run_commands_max as u64,
+        push_delay_ms: 150,
         maintenance_poll_ms: if has_admin { 500 } else { Tunables::DEFAULT.maintenance_poll_ms },
         ..Tunables::DEFAULT
     }

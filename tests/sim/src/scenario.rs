@@ -20,6 +20,7 @@ use crate::servers::{self, Server};
 use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
+use crate::users::push;
 use crate::users::workload::{self, PEOPLE};
 use crate::users::{admin, bot, files, legacy, lifecycle, rooms, test_client, webhooks};
 use crate::watch::{self, messages};
@@ -60,6 +61,9 @@ pub(crate) fn run(cluster: Cluster, plans: Vec<Plan>, filter: Targets) -> RunOut
         let devices = require(create_accounts(&mut Rng::with_seed(cluster.seed).fork()).context("people can sign up"));
         if cluster.rooms {
             require(rooms::set_up(servers::all()[0].address()).context("people can create rooms"));
+        }
+        if cluster.scale.push_delay_ms < 1000 && cluster.rooms {
+            require(push::set_up(Rng::with_seed(cluster.seed)).context("an operator can turn push on"));
         }
         if cluster.admin {
             require(admin::set_up(cluster).context("an administrator can set a cluster up"));

@@ -6,6 +6,7 @@ use std::sync::mpsc::{Sender, channel};
 use std::sync::{LazyLock, Mutex, MutexGuard};
 use std::time::Duration;
 
+use anyhow::Context as _;
 use anyhow::Result;
 use chat_state::state::Change;
 use node::trace_hooks::Step;
@@ -20,6 +21,7 @@ use crate::checks::clocks::Clocks;
 use crate::checks::consensus::Consensus;
 use crate::checks::files::{FileChange, Files};
 use crate::checks::messages::Messages;
+use crate::checks::push::Pushes;
 use crate::checks::rooms::Rooms;
 use crate::checks::rows::{Commands, Row, audits, groups};
 use crate::copies;
@@ -46,6 +48,7 @@ struct Watch {
     stale: BTreeSet<Machine>,
     has_ended: bool,
     has_bootstrapped: bool,
+    pushes: Pushes,
 }
 
 struct Trigger {
@@ -95,6 +98,7 @@ pub(crate) fn note_rot(machine: Machine, id: u64) {
 
 pub(crate) fn changed(change: &Change<'_>) {
     let mut watch = lock(&WATCH);
+    watch.pushes.record(change);
     watch.rows.entry(Machine::current()).or_default().extend(Row::of(change));
     watch.file_changes.entry(Machine::current()).or_default().extend(FileChange::of(change));
 }
@@ -162,6 +166,12 @@ pub(crate) fn step(step: Step<'_>) {
         Step::SnapshotReceived => Moment::SnapshotReceived,
         Step::Installed(..) => return count("snapshots installed", 1),
         Step::FileHeld(_) => Moment::FileHeld,
+        Step::PushBarrier => return watch.pushes.barrier(machine, &rooms()),
+        Step::Pushed { device, user, message } => {
+            return require(
+                watch.pushes.check(machine, &rooms(), (device, user), message).context("a push reveals nothing"),
+            );
+        }
         Step::Voted(_) | Step::Led(_) | Step::Applied(..) | Step::FileRemoved(_) | Step::Bootstrapped => return,
     };
     count(&format!("step {moment:?}"), 1);

@@ -264,6 +264,20 @@ pub const KEYS: &[&str] = &[
     "jpeg",
     "picture",
     "image",
+    "quiet_hours",
+    "start",
+    "end",
+    "push",
+    "set_push",
+    "test",
+    "endpoint",
+    "p256dh",
+    "auth",
+    "ntfy",
+    "paused",
+    "silent",
+    "hide_text",
+    "vapid",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

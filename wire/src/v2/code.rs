@@ -154,6 +154,10 @@ codes! {
     PasswordNeeded = 232 GiveUp,
     /// The new password is a common one, or the name of its account.
     WeakPassword = 233 GiveUp,
+    /// Push is off, or does not go to this endpoint.
+    PushRefused = 234 GiveUp,
+    /// The push service has not accepted a test notification.
+    PushFailed = 235 GiveUp,
 }
 
 impl Code {

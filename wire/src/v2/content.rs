@@ -92,10 +92,10 @@ pub(crate) use numbered;
 pub(crate) fn is_private(message: &str, key: &str) -> bool {
     matches!(
         (message, key),
-        (_, "password" | "new_password" | "invitation" | "reason" | "jpeg" | "status")
+        (_, "password" | "new_password" | "invitation" | "reason" | "jpeg" | "status" | "endpoint" | "auth")
             | ("Send" | "Message" | "Report" | "Edit" | "Edited", "text")
             | ("Search", "pattern")
-            | ("Room", "topic")
+            | ("Room" | "Push", "topic")
             | ("Bot", "digest")
             | ("Attachment", "name")
             | ("Transfer", "url")

@@ -66,6 +66,8 @@ super::frame::bodies! {
         about: About(About<'a>),
         /// The picture of a person or a room.
         image: Image(Image<'a>),
+        /// The state of push notifications for this device.
+        push: Push(Push<'a>),
     }
 }
 
@@ -418,6 +420,24 @@ messages! {
     Image<'a> {
         /// The bytes in base64, which no node has decoded. Empty if the picture was replaced, or the user may not see it.
         jpeg: &'a str,
+    }
+
+    /// Content of [`Reply::Push`].
+    Push<'a> as OwnedPush {
+        /// The cluster's public key for Web Push, in base64url; empty while that is off.
+        vapid: &'a str,
+        /// Whether the cluster has an ntfy server.
+        ntfy: bool,
+        /// The device's Web Push endpoint; empty for none.
+        endpoint: &'a str,
+        /// The URL of the device's ntfy topic; empty for none.
+        topic: &'a str,
+        /// Whether the device gets no pushes for now.
+        paused: bool,
+        /// Whether they make no sound.
+        silent: bool,
+        /// Whether they leave out the text.
+        hide_text: bool,
     }
 }
 

@@ -3,9 +3,11 @@
 
 mod admin;
 mod profiles;
+mod push;
 
 pub use self::admin::*;
 pub use self::profiles::*;
+pub use self::push::*;
 use super::List;
 use super::content::{listing, messages};
 use super::file::{Attachment, Blob};
@@ -257,6 +259,12 @@ requests! {
     set_picture: SetPicture(SetPicture<'a>) => done, LoggedIn open IdempotentWrite, SetPicture, log 39;
     /// Returns the picture of a person or a room.
     picture: Picture(Picture) => image, LoggedIn open None, GetPicture;
+    /// Sets the daily time in which none of the user's devices notifies.
+    quiet_hours: QuietHours(QuietHours) => done, LoggedIn open IdempotentWrite, SetQuietHours, log 40;
+    /// Returns the state of push notifications for this device.
+    push: Push(Push) => push, LoggedIn open None, GetPush;
+    /// Sets or removes the push subscription of this device.
+    set_push: SetPush(SetPush<'a>) => push, LoggedIn secret Write, SetPush, log 41;
 }
 
 /// One row of the table of requests.

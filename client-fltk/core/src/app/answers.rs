@@ -5,6 +5,7 @@ use wire::v2::Code;
 use super::navigation::{jump, open};
 use super::panel::state::{Input, Screen};
 use super::panel::update::{self as panel, Outcome};
+use super::push;
 use super::{App, Cmd, Purpose, Setting, completion, files, login, messages, route, sending, settings, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::model::is_orphaned;
@@ -57,6 +58,7 @@ pub(super) fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, 
         }
         (Purpose::Login, Err(failure)) => app.login.refused(&failure),
         (Purpose::Invitation, outcome) => return login::looked_up(app, outcome),
+        (Purpose::Push(step), outcome) => return Vec::from_iter(push::answered(app, step, outcome)),
         (Purpose::About, outcome) => return login::described(app, outcome),
         (Purpose::Policy, Ok(Answer::Policy(policy))) => app.policy = Some(policy),
         (Purpose::ReportCount, Ok(Answer::Reports(page))) => app.report_count.set(&page),

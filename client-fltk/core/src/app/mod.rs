@@ -26,6 +26,8 @@ pub mod msg;
 mod navigation;
 pub mod notifications;
 pub mod panel;
+pub mod push;
+pub mod quiet_hours;
 mod report_count;
 pub mod rooms;
 pub mod route;
@@ -105,6 +107,8 @@ pub struct App {
     /// Number of open reports, if the user is an administrator.
     pub report_count: ReportCount,
     alerts: alerts::Alerts,
+    /// Notifications for a locked phone.
+    pub push: push::Push,
     /// Texts that were typed and not sent.
     pub drafts: Drafts,
     /// Messages that wait until their files are read.

@@ -181,6 +181,8 @@ pub enum Msg {
     Reconnect,
     /// The user has read the warning about failed logins.
     FailedLoginsSeen,
+    /// An input about push notifications.
+    Push(super::push::Input),
 }
 
 /// What is on the screen, as one entry in the history of a browser; see [`super::route`].
@@ -375,6 +377,8 @@ pub enum Purpose {
         /// Id of the user.
         user: u64,
     },
+    /// A request about push notifications.
+    Push(super::push::Step),
 }
 
 /// Setting whose result is shown under its field.

@@ -10,7 +10,7 @@ use wire::v2::item::is_mentioned;
 use wire::v2::notify::NotifyLevel;
 use wire::v2::request::Notify;
 
-use super::{App, Cmd, Msg, Page, Tab, strings};
+use super::{App, Cmd, Msg, Page, Tab, quiet_hours, strings};
 use crate::model::{Conversation, Delta, Model, Revision, Text};
 
 /// The choices that belong to a device.
@@ -81,8 +81,13 @@ pub fn choice(model: &Model, conversation: u64) -> (NotifyLevel, u64) {
 
 /// The level in effect now.
 pub fn level(app: &App, conversation: u64) -> NotifyLevel {
-    let (level, until_ms) = choice(&app.model, conversation);
-    if app.now_ms < until_ms { NotifyLevel::Nothing } else { level }
+    Notify::from_record(conversation, app.model.record(Notify::TABLE, conversation)).level(app.now_ms)
+}
+
+/// Whether nothing notifies now.
+pub(super) fn is_paused(app: &App) -> bool {
+    app.settings.notifications.do_not_disturb
+        || quiet_hours::of(&app.model).is_some_and(|hours| hours.contain(app.now_ms))
 }
 
 /// Number of unread messages that may notify, for the title of the window and the icon of the app.
@@ -199,14 +204,12 @@ impl Notifier {
             });
         }
         let preferences = app.settings.notifications;
-        let is_on = self.is_armed && !preferences.do_not_disturb && app.page() == Page::Main;
+        let is_on = self.is_armed && !is_paused(app) && app.page() == Page::Main;
         self.is_armed |= model.synced;
         for (conversation, (number, is_mention)) in due.into_iter().filter(|&(id, _)| is_on && !is_in_view(app, id)) {
             let Some(found) = model.conversations.get(&conversation) else { continue };
-            match level(app, conversation) {
-                NotifyLevel::All => {}
-                NotifyLevel::Mentions if is_mention => {}
-                NotifyLevel::Mentions | NotifyLevel::Nothing => continue,
+            if !level(app, conversation).admits(is_mention) {
+                continue;
             }
             let held = found.messages.get(&number).or(found.newest().filter(|newest| newest.number == number));
             let edited = edited_text.filter(|(which, _)| *which == (conversation, number)).map(|(_, content)| content);

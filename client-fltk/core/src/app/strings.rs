@@ -11,6 +11,7 @@ mod files;
 mod login;
 mod messaging;
 mod people;
+mod push;
 mod rooms;
 mod timeline;
 
@@ -26,6 +27,7 @@ pub use files::*;
 pub use login::*;
 pub use messaging::*;
 pub use people::*;
+pub use push::*;
 pub use rooms::*;
 pub use timeline::*;
 

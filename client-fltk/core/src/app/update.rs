@@ -13,6 +13,7 @@ use super::navigation::{ask_people, end_search, jump, open, poll_submitted, sear
 use super::panel::admin::AdminScreen;
 use super::panel::state::{Input, Scope, Screen};
 use super::panel::update::{self as panel};
+use super::push;
 use super::route::{back, show_tab};
 use super::{
     App, Chat, Cmd, Confirmation, Drafts, Msg, Page, Purpose, Search, Settings, TYPING_REPEAT_MS, Tab, Top, completion,
@@ -60,6 +61,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     cmds.extend(app.drafts.save_due(now_ms));
     cmds.extend(app.report_count.poll(&app.model, now_ms));
     cmds.extend(app.alerts.poll(&app.model, now_ms));
+    cmds.extend(push::poll(app));
     let viewed = app.chat.as_ref().map(|chat| chat.id).filter(|&id| rooms::joined(&app.model, id).is_some());
     let is_other_view = std::mem::replace(&mut app.viewed, viewed) != viewed;
     if is_other_view {
@@ -75,7 +77,7 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     let mut notifier = std::mem::take(&mut app.notifier);
     cmds.extend(notifier.poll_withdrawn(app));
     app.notifier = notifier;
-    let is_wanted = page == Page::Main && !app.settings.notifications.do_not_disturb;
+    let is_wanted = page == Page::Main && !notifications::is_paused(app);
     let arrived = is_model_change && is_wanted && notifications::unread_total(app) > unread;
     if app.has_focus == app.wants_attention && (app.has_focus || arrived) {
         app.wants_attention = !app.has_focus;
@@ -193,7 +195,9 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
             app.settings.theme = theme;
             cmds.push(Cmd::SaveTheme(theme));
         }
+        Msg::Push(input) => cmds.extend(push::input(app, input)),
         Msg::Notifications(preferences) => {
+            cmds.extend(push::compare(app));
             app.settings.notifications = preferences;
             cmds.push(Cmd::SaveNotifications(preferences));
         }

@@ -282,6 +282,7 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         Reply::Reports(list) => Answer::Reports(Page::of(&list.reports, list.more, list.stale)),
         Reply::Audit(list) => Answer::Audit(Page::of(&list.audit, list.more, list.stale)),
         Reply::Health(health) => Answer::Health(health.into()),
+        Reply::Push(push) => Answer::Push(push.into()),
         // These answer the engine's own requests.
         Reply::Welcome(_)
         | Reply::Session(_)
@@ -321,10 +322,11 @@ fn page(conversation: u64, messages: &reply::Messages<'_>) -> Answer {
     Answer::Messages { conversation, messages: list, more: messages.more, stale: messages.stale }
 }
 
-/// Whether a request changes neither the cluster nor the session.
+/// Whether a request can be repeated at any time, and does not change the session.
 pub(super) fn is_read(request: &Request<'_>) -> bool {
     let Rule { stage, effect, .. } = request.rule();
-    (stage, effect) == (Stage::LoggedIn, Effect::None)
+    stage == Stage::LoggedIn
+        && (effect == Effect::None || matches!(request, Request::SetPush(_)))
         && !matches!(request, Request::Sync(_) | Request::Next(_) | Request::Watch(_) | Request::Typing(_))
 }
 

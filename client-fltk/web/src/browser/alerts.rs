@@ -14,7 +14,7 @@ use web_sys::{
 };
 use web_worker::Connection;
 
-use super::install::service_workers;
+use super::install::{needs_installation, service_workers};
 use super::{asset_url, has, listen, preferences};
 use crate::leptos::prelude::*;
 use crate::ui::Ui;
@@ -102,7 +102,7 @@ impl Alerts {
 
     /// Whether the user has neither been asked for the permission nor declined the offer.
     pub(crate) fn is_worth_asking(self) -> bool {
-        self.permission() == Permission::Undecided && self.notifies.get()
+        (self.permission() == Permission::Undecided || needs_installation()) && self.notifies.get()
     }
 
     pub(crate) fn notifies(self) -> bool {
@@ -138,7 +138,7 @@ impl Alerts {
             if is_first.await {
                 has_sound |= one.has_sound;
                 if self.notifies() {
-                    _ = notify(ui, one.conversation, &one.title, &one.body).await;
+                    _ = notify(ui, &one).await;
                 }
             }
         }
@@ -197,8 +197,10 @@ fn open(ui: Ui, conversation: u64) {
 }
 
 /// Shows a notification, which replaces the last one of the same conversation.
-async fn notify(ui: Ui, conversation: u64, title: &str, body: &str) -> Result<(), JsValue> {
-    let options = NotificationOptions::new();
+async fn notify(ui: Ui, one: &notifications::Notification) -> Result<(), JsValue> {
+    let (&notifications::Notification { conversation, number, ref title, ref body, .. }, options) =
+        (one, NotificationOptions::new());
+    options.set_data(&(number as f64).into());
     options.set_body(body);
     options.set_tag(&conversation.to_string());
     // The sound is the page's own, and has its own switch.

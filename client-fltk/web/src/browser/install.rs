@@ -1,6 +1,7 @@
 //! Registers the service worker, which keeps the page available while no node answers.
 
 use client_core::model::LinkState;
+use js_sys::Reflect;
 use wasm_bindgen_futures::{JsFuture, spawn_local};
 use web_sys::{ServiceWorkerContainer, ServiceWorkerRegistration};
 
@@ -54,4 +55,10 @@ pub(crate) fn register(ui: Ui) -> Installation {
         }
     });
     found
+}
+
+/// Whether this is a tab on an iPhone or iPad, where only an installed app gets notifications.
+pub(crate) fn needs_installation() -> bool {
+    Reflect::get(&window().navigator(), &"standalone".into()).is_ok_and(|is_app| is_app == false)
+        && !has(&window(), "PushManager")
 }

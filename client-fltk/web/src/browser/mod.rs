@@ -6,6 +6,7 @@ pub(crate) mod files;
 pub(crate) mod history;
 pub(crate) mod install;
 pub(crate) mod preferences;
+pub(crate) mod push;
 pub(crate) mod window;
 
 use js_sys::Reflect;

@@ -22,6 +22,7 @@ pub(crate) mod nodes;
 pub mod notifications;
 pub mod pins;
 pub mod profiles;
+pub mod push;
 pub mod reauthentication;
 pub mod receipts;
 pub mod retention;
@@ -85,4 +86,6 @@ crate::op::ops! {
     hide: hidden::Hide,
     set_status: profiles::SetStatus<'a>,
     set_picture: profiles::SetPicture,
+    quiet_hours: notifications::SetQuietHours,
+    set_push: push::SetPush,
 }

@@ -1,11 +1,11 @@
-//! A user's choice of when a conversation notifies. Only their clients interpret it.
+//! A user's choices of when to be notified. Apply does not interpret them.
 
 use serde::{Deserialize, Serialize};
 use wire::replication::command::Outcome;
 use wire::replication::op::Auth;
 use wire::v2::Code;
 use wire::v2::notify::NotifyLevel;
-use wire::v2::request::Notify;
+use wire::v2::request::{Notify, QuietHours};
 
 use super::pins::check_own_conversation;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
@@ -14,6 +14,7 @@ use crate::rule::{Context, RuleResult};
 use crate::state::{Rows, State};
 
 pub(super) const CHOICES: Table = Table::new(Notify::TABLE);
+const QUIET_HOURS: Table = Table::new(QuietHours::TABLE);
 
 /// Sets the notification level and the mute time of one of the user's conversations.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +50,45 @@ impl Op for SetNotify {
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         check_own_conversation(state, self.conversation, at.user)?;
         CHOICES.put(state, at.user, self.conversation, self.value)?;
+        Ok(Outcome::Done)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, first: &Outcome) -> Result<bool, R::Error> {
+        Ok(*first == Outcome::Done)
+    }
+}
+
+/// Sets the user's quiet hours.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SetQuietHours {
+    /// Result of [`QuietHours::value`].
+    pub value: u64,
+}
+
+impl Prepare for QuietHours {
+    fn prepare(&self) -> Result<EncodedOp, Invalid> {
+        if self.start.max(self.end).max(self.offset) >= QuietHours::DAY {
+            return Err(Invalid::new(Code::Malformed, "start, end and offset must be below 1440"));
+        }
+        Ok(EncodedOp::new(&SetQuietHours { value: self.value() }))
+    }
+}
+
+impl Op for SetQuietHours {
+    fn cost(&self) -> Cost {
+        Cost::SMALL
+    }
+
+    fn authorize(&self, auth: Auth) -> bool {
+        matches!(auth, Auth::Sequenced { .. })
+    }
+
+    fn validate(&self) -> bool {
+        true
+    }
+
+    fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        QUIET_HOURS.put(state, at.user, 0, self.value)?;
         Ok(Outcome::Done)
     }
 

@@ -7,6 +7,7 @@ use wire::v2::admin::Setting;
 use super::rows::{NameKeys, NextIds, Revocation, TokenRole};
 use crate::admin::{AuditRow, Flags, ImportProgress, Invitation, InvitationFilter, Report};
 use crate::message::References;
+use crate::push::Subscription;
 use crate::room::{Membership, Notice, Room, Webhook};
 
 /// One change of the state, with the row as it is afterwards.
@@ -579,4 +580,15 @@ pub enum Change<'a> {
         /// Number of this change.
         changed: u64,
     },
+    /// The push subscription of a device is set or removed. Another device with its endpoint loses that.
+    PushSet {
+        /// Id of the device.
+        device: u64,
+        /// Id of its user.
+        user: u64,
+        /// The new one.
+        subscription: Option<&'a Subscription>,
+    },
+    /// The subscription with this endpoint is removed, if there is one.
+    PushExpired(&'a Subscription),
 }

@@ -212,6 +212,8 @@ pub struct Consensus {
     pub files: Arc<Files>,
     /// Issuer of join codes.
     pub join_codes: JoinCodes,
+    /// Index of the last applied entry.
+    pub applied: watch::Receiver<Option<u64>>,
     raft: Raft,
     log: RaftLog,
     peers: Arc<Peers>,
@@ -558,6 +560,7 @@ impl Consensus {
             peers,
             remover,
             rotator,
+            applied: applied.subscribe(),
             own,
             hashes,
             received_hashes,

@@ -375,6 +375,18 @@ impl pb::chat_server::Chat for Service {
         self.ask("picture", request, |reply| reply.image).await
     }
 
+    async fn set_quiet_hours(&self, request: Request<pb::SetQuietHoursRequest>) -> Answer<pb::Done> {
+        self.ask("quiet_hours", request, |reply| reply.done).await
+    }
+
+    async fn get_push(&self, request: Request<pb::GetPushRequest>) -> Answer<pb::Push> {
+        self.ask("push", request, |reply| reply.push).await
+    }
+
+    async fn set_push(&self, request: Request<pb::SetPushRequest>) -> Answer<pb::Push> {
+        self.ask("set_push", request, |reply| reply.push).await
+    }
+
     async fn get_health(&self, request: Request<pb::GetHealthRequest>) -> Answer<pb::Health> {
         self.ask("health", request, |reply| reply.health).await
     }

@@ -21,6 +21,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
 
+use chat_state::push::Subscription;
 use chat_state::resolve::Chat;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -32,6 +33,7 @@ use wire::replication::op::Auth;
 use super::*;
 use crate::bridge::{ConnId, ConnKey, Security};
 use crate::fairness::rate::Rates;
+use crate::push;
 use crate::storage::fault::FaultLatch;
 use crate::storage::machine::state::StateDb;
 use crate::storage::query::{Page, StateReader};
@@ -91,6 +93,14 @@ impl Inner {
 impl Cluster for FakeCluster {
     async fn file_progress(&self, _: chat_state::file::File) -> crate::files::replicate::Progress {
         crate::files::replicate::Progress::Bytes(0)
+    }
+
+    fn push_settings(&self) -> push::Settings {
+        push::Settings::default()
+    }
+
+    async fn send_test_push(&self, _: &Subscription) -> Result<(), String> {
+        unreachable!("push is off")
     }
 
     fn file_url(&self, grant: crate::files::ticket::Grant) -> String {

@@ -12,6 +12,7 @@ use super::accounts::{AccountJob, Authenticate};
 use super::admin::{AdminJob, CodeDigest};
 use super::files::FileJob;
 use super::job::V2Job;
+use super::push_subscription::PushJob;
 use super::queries::{QueryJob, at_most, pattern};
 use super::rejection::Rejection;
 
@@ -183,5 +184,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
         Request::Upload(blob) => file(FileJob::upload(blob)?),
         Request::Discard(discard) => file(FileJob::Discard(DiscardFile { key: discard.key })),
         Request::Fetch(fetch) => file(FileJob::Fetch(fetch.file)),
+        Request::Push(push) => Ok(Plan::Job(V2Job::Push(PushJob::Show { sends_test: push.test }))),
+        Request::SetPush(new) => Ok(Plan::Job(V2Job::Push(PushJob::set(new)?))),
     }
 }

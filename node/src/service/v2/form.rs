@@ -213,6 +213,7 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         reply!(Reply::Members(page)) => page.members.iter_mut().for_each(|member| person(&mut member.person)),
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
         reply!(Reply::Image(image)) => image.jpeg = "",
+        reply!(Reply::Push(push)) => push.endpoint = "",
         reply!(Reply::About(about)) => about.name = "",
         reply!(Reply::Users(page)) => page.people.iter_mut().for_each(person),
         reply!(Reply::Accounts(page)) => page.accounts.iter_mut().for_each(|account| {

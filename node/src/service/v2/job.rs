@@ -22,6 +22,7 @@ use super::admin::{self, AdminJob, CodeDigest};
 use super::answer;
 use super::feed::{Found, From};
 use super::files::{self, FileJob};
+use super::push_subscription::{self, PushJob};
 use super::queries::{self, QueryJob, at_most};
 use super::rejection::Rejection;
 use super::render;
@@ -52,6 +53,7 @@ pub(super) enum V2Job {
     Query(QueryJob),
     Admin(AdminJob),
     File(FileJob),
+    Push(PushJob),
     Policy(request::Policy),
     /// Looks up an invitation or a reset link.
     Invitation(CodeDigest),
@@ -152,6 +154,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
         V2Job::Query(job) => queries::run(&backend, job, requester).await,
         V2Job::Admin(job) => admin::run(&backend, job, requester).await,
         V2Job::File(job) => files::run(&backend, job, requester).await,
+        V2Job::Push(job) => push_subscription::run(&backend, job, requester).await,
         V2Job::Policy(policy) => admin::policy(&backend, policy, requester).await,
         V2Job::Sync { from, rooms, limit } => sync(&backend, requester, from, rooms, limit).await,
         V2Job::Conversations(page) => conversations(&backend, requester, page).await,

@@ -31,6 +31,7 @@ mod form;
 mod job;
 mod presence;
 mod push;
+mod push_subscription;
 mod queries;
 mod receipts;
 mod recent;

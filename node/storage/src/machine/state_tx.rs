@@ -26,6 +26,7 @@ use wire::v2::admin::Setting;
 use super::progress::Progress;
 use super::room_cache::RoomCache;
 use crate::tables::new_messages::NewMessages;
+use crate::tables::push;
 use crate::tables::rows::{Prepared as _, capped, sql};
 use crate::tables::usage::Changes;
 use crate::tables::writers::{KeptOutcomes, Writers};
@@ -510,8 +511,9 @@ impl Rows for Tx<'_> {
                     details::add(db, (conversation, number), sender, references)?;
                 }
             }
-            Change::MessageEdited { conversation, number, sender, text, mentions, time_ms, changed, added: _ } => {
-                self.edit_message((conversation, number), sender, text, mentions, time_ms, changed)?
+            Change::MessageEdited { conversation, number, sender, text, mentions, time_ms, changed, added } => {
+                self.edit_message((conversation, number), sender, text, mentions, time_ms, changed)?;
+                details::add_mentions(db, (conversation, number), added)?
             }
             Change::ReactionSet { conversation, number, user, emoji, on, count, changed } => {
                 details::set_reaction(db, (conversation, number), (emoji, user, on), count, changed)?;
@@ -578,6 +580,10 @@ impl Rows for Tx<'_> {
             }
             Change::PictureSet { user, room, id, jpeg } => self.set_picture([user, room], id, jpeg)?,
             Change::ProfileSet { id, picture, status, changed } => self.set_profile(id, picture, status, changed)?,
+            Change::PushSet { device, user, subscription } => {
+                push::set(db, device, subscription.map(|new| (user, new)))?
+            }
+            Change::PushExpired(subscription) => push::expire(db, &subscription.endpoint)?,
             Change::Audited(row) => admin::add_audit_row(db, row)?,
             Change::ImportAdvanced { digest, progress } => self.advance_import(digest, progress)?,
             Change::MessageDeleted { conversation, number, changed } => {

@@ -134,3 +134,13 @@ pub(crate) fn remove(
     let statement = "DELETE FROM reactions WHERE conversation = ?1 AND number BETWEEN ?2 AND ?3 RETURNING user";
     connection.find_all(statement, range, |row| u64_at(row, 0))
 }
+
+/// Records the mentions that the last edit has added, if there are any.
+pub(crate) fn add_mentions(
+    connection: &Connection,
+    (conversation, number): Key,
+    added: &[u64],
+) -> rusqlite::Result<()> {
+    let statement = "UPDATE details SET mentioned = edited, new_mentions = ?3 WHERE conversation = ?1 AND number = ?2";
+    encode(added).map_or(Ok(()), |added| connection.write(statement, params![sql(conversation), sql(number), added]))
+}

@@ -8,6 +8,7 @@ pub(super) mod files;
 pub(crate) mod imports;
 pub(super) mod name_keys;
 pub(super) mod new_messages;
+pub(crate) mod push;
 pub mod records;
 pub(super) mod rooms;
 pub mod roster;

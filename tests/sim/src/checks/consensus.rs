@@ -80,6 +80,8 @@ impl Consensus {
             | Step::SnapshotReceived
             | Step::FileHeld(_)
             | Step::FileRemoved(_)
+            | Step::PushBarrier
+            | Step::Pushed { .. }
             | Step::Bootstrapped => {}
         }
         Ok(())

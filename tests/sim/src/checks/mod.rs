@@ -9,6 +9,7 @@ pub(crate) mod clocks;
 pub(crate) mod consensus;
 pub(crate) mod files;
 pub(crate) mod messages;
+pub(crate) mod push;
 pub(crate) mod revisions;
 pub(crate) mod rooms;
 pub(crate) mod rows;

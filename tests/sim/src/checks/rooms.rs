@@ -56,6 +56,11 @@ impl RoomHistory {
         self.messages[self.membership(user).floor as usize..].iter().filter(|message| message.deleted.is_none())
     }
 
+    /// Number of the last change of the settings or of a membership.
+    pub(crate) fn last_access_change(&self) -> u64 {
+        self.memberships.values().flatten().map(|(changed, _)| *changed).fold(self.row.changed, u64::max)
+    }
+
     /// Whether `user` was a member with a floor below `number` at some change number in `from..until`.
     pub(crate) fn could_see(&self, user: u64, number: u64, from: u64, until: u64) -> bool {
         let until = if self.is_gone() { until.min(self.row.changed) } else { until };

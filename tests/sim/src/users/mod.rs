@@ -18,6 +18,7 @@ pub(crate) mod device;
 pub(crate) mod files;
 pub(crate) mod legacy;
 pub(crate) mod lifecycle;
+pub(crate) mod push;
 pub(crate) mod rooms;
 pub(crate) mod test_client;
 pub(crate) mod webhooks;

@@ -5,6 +5,7 @@ mod admin;
 mod invitations;
 mod lists;
 mod messaging;
+mod notifications;
 mod people;
 mod policy;
 mod reports;
@@ -191,6 +192,8 @@ pub fn title(app: &App) -> Option<String> {
         Screen::Person(_) => strings::PROFILE.to_owned(),
         Screen::Profile => strings::PICTURE_AND_STATUS.to_owned(),
         Screen::RemovePicture(_) => strings::REMOVE_PROFILE_TITLE.to_owned(),
+        Screen::Push => strings::LOCKED_PHONE.to_owned(),
+        Screen::QuietHours => strings::QUIET_HOURS.to_owned(),
         Screen::Help => strings::HELP.to_owned(),
         Screen::Emoji(None, None) => strings::EMOJI.to_owned(),
         Screen::Emoji(_, group) => {
@@ -229,7 +232,9 @@ pub fn form(app: &App) -> Option<Form> {
         (&Screen::Search(scope), _) => (search(strings::SEARCH_HINT), lists::hits(app, page, scope == Scope::Here)),
         (Screen::Date, _) => messaging::date(app, page),
         (Screen::Notify, _) => (Vec::new(), messaging::notify(app)),
-        (Screen::NotificationSettings, _) => (Vec::new(), messaging::notification_settings(app)),
+        (Screen::NotificationSettings, _) => (Vec::new(), notifications::settings(app)),
+        (Screen::Push, _) => (Vec::new(), notifications::push(app)),
+        (Screen::QuietHours, _) => notifications::quiet_hours(model, page),
         (_, None) => return None,
         (Screen::Members, Some(room)) => (search(strings::SEARCH_MEMBERS), members(model, page, room)),
         (Screen::Member(person, role), Some(room)) => (Vec::new(), member(app, room, person, *role)),
@@ -268,11 +273,21 @@ pub fn form(app: &App) -> Option<Form> {
         fields,
         submits: matches!(
             page.screen,
-            Screen::Create | Screen::Settings | Screen::Add | Screen::Group | Screen::Date | Screen::Profile
+            Screen::Create
+                | Screen::Settings
+                | Screen::Add
+                | Screen::Group
+                | Screen::Date
+                | Screen::Profile
+                | Screen::QuietHours
         ) || (matches!(page.screen, Screen::Emoji(..)) && !page.filter.trim().is_empty())
             || page.edits.password.is_some()
             || matches!(&page.screen, Screen::Admin(screen) if admin::submits(screen)),
-        status: page.status.clone().or(waiting),
+        status: match app.push.note.clone().filter(|_| page.screen == Screen::Push) {
+            Some(note) => Some(note.map_or_else(|text| Status::error(text, None), Status::info)),
+            None => page.status.clone(),
+        }
+        .or(waiting),
         rows,
     })
 }
@@ -496,6 +511,7 @@ fn confirmation(change: &Change, room: &str) -> Confirmation {
         Change::CreateGroup
         | Change::Forward(..)
         | Change::SetStatus
+        | Change::QuietHours(_)
         | Change::SetPicture(_)
         | Change::RemovePicture(_)
         | Change::Create

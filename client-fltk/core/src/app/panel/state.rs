@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use super::admin::{Action, AdminScreen, Fetched};
 use crate::admin::Invitation;
+use crate::app::quiet_hours;
 use crate::command::{ListedMember, ListedRoom};
+use crate::model::Model;
 use crate::model::{Attachment, Message, Person, Role, RoomSettings, Text};
 use crate::secret::Secret;
 
@@ -59,6 +61,10 @@ pub enum Screen {
     Notify,
     /// How this device notifies.
     NotificationSettings,
+    /// Notifications for a locked phone.
+    Push,
+    /// The daily time without notifications.
+    QuietHours,
 }
 
 impl From<AdminScreen> for Screen {
@@ -114,6 +120,8 @@ impl Screen {
             Self::Directory
             | Self::Create
             | Self::NotificationSettings
+            | Self::Push
+            | Self::QuietHours
             | Self::Group
             | Self::Profile
             | Self::RemovePicture(_)
@@ -168,6 +176,8 @@ pub enum Change {
     SetPicture(Vec<u8>),
     /// Removes the picture and status of the user with this id.
     RemovePicture(u64),
+    /// Set the quiet hours in the form (true), or remove them.
+    QuietHours(bool),
 }
 
 /// Text field of a form.
@@ -193,6 +203,10 @@ pub enum Field {
     Password,
     /// Day to jump to.
     Date,
+    /// Beginning of the quiet hours.
+    Start,
+    /// Their end.
+    End,
 }
 
 /// Setting of a room that is on or off.
@@ -292,9 +306,16 @@ pub(super) struct Edits {
     pub(super) people: Vec<Person>,
     /// Where the message was forwarded to.
     pub(super) forwarded: BTreeSet<(u64, u64)>,
+    pub(super) quiet_hours: [Option<String>; 2],
 }
 
 impl Edits {
+    /// The two times in the form for quiet hours. It suggests the night.
+    pub(super) fn quiet_hours(&self, model: &Model) -> [String; 2] {
+        let saved = quiet_hours::of(model).map_or([22 * 60, 7 * 60], |hours| [hours.start, hours.end]);
+        [0, 1].map(|at| self.quiet_hours[at].clone().unwrap_or_else(|| quiet_hours::clock(saved[at])))
+    }
+
     /// Applies the edits to the settings of a room, or to those of a new one for `None`.
     pub(super) fn apply(&self, room: Option<&RoomSettings>) -> RoomSettings {
         let old = room.cloned().unwrap_or_default();

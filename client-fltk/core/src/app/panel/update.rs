@@ -10,7 +10,7 @@ use wire::v2::{Request, request};
 
 use super::admin::AdminScreen;
 use super::state::{Change, Field, Input, List, Listing, Scope, Screen, Status, Switch};
-use crate::app::{App, Chat, Cmd, Msg, Purpose, Tab, Top, messages, rooms, strings};
+use crate::app::{App, Chat, Cmd, Msg, Purpose, Tab, Top, messages, quiet_hours, rooms, strings};
 use crate::command::{Answer, Command, Failure};
 use crate::emoji;
 use crate::model::{Role, RoomSettings};
@@ -64,6 +64,8 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
                 Field::Days => page.edits.days = Some(text),
                 Field::Reason => page.edits.reason = text,
                 Field::Password => page.edits.password = Some(text.into()),
+                Field::Start => page.edits.quiet_hours[0] = Some(text),
+                Field::End => page.edits.quiet_hours[1] = Some(text),
                 Field::Date => page.filter = text,
                 Field::Filter => {
                     page.filter = text;
@@ -86,6 +88,7 @@ pub(in crate::app) fn input(app: &mut App, input: Input) -> Vec<Cmd> {
             Some(Screen::Settings) => apply(app, Change::Save),
             Some(Screen::Add | Screen::Group) => add_typed(app),
             Some(Screen::Date) => search::jump_to_typed(app),
+            Some(Screen::QuietHours) => apply(app, Change::QuietHours(true)),
             Some(Screen::Profile) => apply(app, Change::SetStatus),
             Some(&Screen::Emoji(number, _)) => {
                 let typed = app.panel.pages.last().map_or("", |page| page.filter.trim());
@@ -177,7 +180,12 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
     // These are a part of the settings, and return there.
     let is_setting = matches!(
         screen,
-        Screen::NotificationSettings | Screen::Profile | Screen::Help | Screen::Admin(AdminScreen::Blocked)
+        Screen::NotificationSettings
+            | Screen::Push
+            | Screen::QuietHours
+            | Screen::Profile
+            | Screen::Help
+            | Screen::Admin(AdminScreen::Blocked)
     );
     if app.tab == Tab::Settings && !is_setting && app.panel.screen().is_none() {
         app.tab = Tab::Chats;
@@ -268,6 +276,8 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
         }
         Screen::Search(_) if let Some(search) = search => vec![search],
         Screen::Person(_)
+        | Screen::Push
+        | Screen::QuietHours
         | Screen::Profile
         | Screen::RemovePicture(_)
         | Screen::Help
@@ -409,6 +419,18 @@ fn command(app: &App, change: &Change) -> Option<Result<Command, Status>> {
             }
             status => Command::set_status(status),
         },
+        Change::QuietHours(false) => quiet_hours::set([0, 0], app.now_ms),
+        Change::QuietHours(true) => {
+            match app.panel.pages.last()?.edits.quiet_hours(&app.model).map(|time| quiet_hours::parse(&time)) {
+                [Some(start), Some(end)] if start != end => quiet_hours::set([start, end], app.now_ms),
+                [start, _] => {
+                    return Some(Err(Status::error(
+                        strings::ENTER_TWO_TIMES,
+                        Some(start.map_or(Field::Start, |_| Field::End)),
+                    )));
+                }
+            }
+        }
         // The user may have left the screen while a picture was read.
         Change::SetPicture(jpeg) => match app.panel.screen()? {
             Screen::Settings => Command::set_picture(Some(id), jpeg),
@@ -437,7 +459,7 @@ fn apply(app: &mut App, change: Change) -> Vec<Cmd> {
     let is_add = matches!(change, Change::Add(_));
     let is_repeated = match change {
         Change::Forward(_, to) => !page.edits.forwarded.insert(to),
-        Change::Add(_) | Change::SetStatus | Change::SetPicture(_) => false,
+        Change::Add(_) | Change::SetStatus | Change::QuietHours(_) | Change::SetPicture(_) => false,
         _ => page.is_writing,
     };
     if is_repeated || (is_too_soon && matches!(page.screen, Screen::Confirm(_) | Screen::RemovePicture(_))) {
@@ -468,7 +490,7 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
     let mut page = app.panel.pages.iter_mut().find(|page| page.id == id);
     page.iter_mut().for_each(|page| page.is_writing = false);
     let answer = match (outcome, page.filter(|_| is_on_top)) {
-        (Ok(_), Some(page)) if matches!(change, Change::SetStatus | Change::SetPicture(_)) => {
+        (Ok(_), Some(page)) if matches!(change, Change::SetStatus | Change::QuietHours(_) | Change::SetPicture(_)) => {
             page.status = Some(Status::info(strings::SAVED));
             return Outcome::Cmds(Vec::new());
         }
@@ -498,7 +520,7 @@ pub(in crate::app) fn applied(app: &mut App, id: u64, change: Change, outcome: R
         (Change::Create | Change::CreateGroup | Change::Leave | Change::Archive(_) | Change::Delete, _) => {
             return Outcome::Cmds(input(app, Input::Close));
         }
-        (Change::Save | Change::SetStatus, _) => strings::SAVED.to_owned(),
+        (Change::Save | Change::SetStatus | Change::QuietHours(_), _) => strings::SAVED.to_owned(),
         (Change::SetPicture(_), _) => strings::PICTURE_CHANGED.to_owned(),
         (Change::Add(person), _) => strings::member_added(&person.nickname),
         (Change::Unban(person), _) => strings::member_unbanned(&person.nickname),

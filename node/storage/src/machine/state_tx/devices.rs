@@ -5,6 +5,7 @@ use rusqlite::params;
 use wire::replication::command::Writer;
 
 use super::Tx;
+use crate::tables::push;
 use crate::tables::rows::{Prepared as _, capped, sql};
 
 impl Tx<'_> {
@@ -39,6 +40,7 @@ impl Tx<'_> {
 
     pub(super) fn revoke_device(&mut self, id: u64, time_ms: u64, why: Revocation) -> rusqlite::Result<()> {
         self.connection.write("UPDATE devices SET revoked_ms = ?2 WHERE id = ?1", params![sql(id), sql(time_ms)])?;
+        push::set(self.connection, id, None)?;
         if !why.is_deliberate() {
             self.connection.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
         }

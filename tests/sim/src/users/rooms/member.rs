@@ -12,6 +12,7 @@ use client_core::model::{Account, Delta, Model, Revision, RoomChange, Summary, d
 use contract::expect_reply;
 use fastrand::Rng;
 use wire::v2::item::Mark;
+use wire::v2::request::SetPush;
 use wire::v2::request::{self, History, Members, Page, Receipts, Revisions, Search};
 use wire::v2::{Code, Reply, Request};
 
@@ -39,6 +40,7 @@ pub(super) fn visit(index: usize, address: SocketAddr, rng: &mut Rng) -> Result<
         *lock(&MODELS[index]) = Model::default();
     }
     let mut member = Member::connect(index, address, pick(rng, &[0, 1, 3]))?;
+    member.session.ask(Request::SetPush(SetPush { ntfy: true, ..SetPush::default() }), |_| Ok(()))?;
     loop {
         member.poll_events()?;
         rng.shuffle(&mut member.late);

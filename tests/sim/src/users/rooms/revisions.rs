@@ -6,6 +6,7 @@ use fastrand::Rng;
 use wire::v2::Request;
 use wire::v2::item::MENTION_ALL;
 use wire::v2::notify::NotifyLevel;
+use wire::v2::request::QuietHours;
 use wire::v2::request::Search;
 
 use super::actions::{ACCOUNTS, Actor};
@@ -40,6 +41,9 @@ impl Actor {
         let mentions = (0..rng.u8(..4)).map(|_| mention(rng)).collect();
         Some(match rng.u8(..22) {
             16 | 17 => Command::pin_message(id, number, !version.pinned),
+            18 if rng.u8(..4) == 0 => {
+                Command::set_quiet_hours(QuietHours { start: 0, end: rng.u64(..600), ..Default::default() })
+            }
             18 => Command::hide(id, rng.bool()),
             19 => match rng.u8(..3) {
                 0 => Command::set_status(pick(rng, &["", "away"])),

@@ -111,22 +111,6 @@ pub(super) fn notify(app: &App) -> Vec<Row> {
     rows
 }
 
-/// Rows for how this device notifies.
-pub(super) fn notification_settings(app: &App) -> Vec<Row> {
-    let switch = |(label, detail, is_on, msg): (&str, &str, _, _)| Row {
-        detail: detail.to_owned(),
-        msg: Some(msg),
-        ..Row::new(RowKind::Switch(is_on), label)
-    };
-    app.settings
-        .notifications
-        .switches()
-        .map(switch)
-        .into_iter()
-        .chain([Row::text(strings::NOTIFICATIONS_ABOUT)])
-        .collect()
-}
-
 /// Rows about formatting and the keyboard.
 pub(super) fn help() -> Vec<Row> {
     let item = |&(label, tag): &(&str, &str)| Row::new(RowKind::Item { tag: tag.to_owned(), is_alert: false }, label);

@@ -14,6 +14,7 @@ use crate::app::panel::admin::{
     USES_DEFAULT,
 };
 use crate::app::panel::state::{Edits, Field, Listing, Screen, Status};
+use crate::app::push;
 use crate::app::{App, Cmd, Purpose, blocks, files, rooms, strings};
 use crate::command::{Answer, Command, Failure, Password};
 use crate::limits::DAY_MS;
@@ -46,7 +47,9 @@ pub(super) fn prefetch(app: &App) -> Vec<Cmd> {
             unknown.chunks(PEOPLE_PER_REPLY_MAX).map(ask).collect()
         }
         Screen::Admin(screen) => Vec::from_iter(screen.needs_policy().then(ask_policy)),
-        Screen::Emoji(..)
+        Screen::Push => Vec::from_iter(push::compare(app)),
+        Screen::QuietHours
+        | Screen::Emoji(..)
         | Screen::Messages(_)
         | Screen::Forward(_)
         | Screen::Group
@@ -152,6 +155,7 @@ pub(super) fn store(listing: &mut Listing, answer: Answer, is_next: bool) {
         | Answer::Location(_)
         | Answer::About(_)
         | Answer::Image(_)
+        | Answer::Push(_)
         | Answer::Lost(_)
         | Answer::Invitation(_) => {}
     }

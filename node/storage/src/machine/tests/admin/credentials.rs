@@ -3,15 +3,20 @@
 use std::collections::BTreeSet;
 
 use chat_state::features::Invite;
+use chat_state::features::SetPush;
 use chat_state::op::Prepare as _;
+use chat_state::push::Subscription;
 use wire::replication::command::Command;
+use wire::replication::op::Auth;
 use wire::v2::request;
 
 use super::super::rooms::PRIVATE;
 use super::*;
 
 /// Each column that holds credentials, with the condition for a row that still grants access.
-const CREDENTIALS: [(&str, &str); 7] = [
+const CREDENTIALS: [(&str, &str); 9] = [
+    ("push_subscriptions.endpoint", "true"),
+    ("push_subscriptions.keys", "true"),
     ("users.password_hash", "NOT bot AND password_hash <> '$sha256$'"),
     ("users.password_hash", "bot AND password_hash <> '$sha256$'"),
     ("device_tokens.hash", "device IN (SELECT id FROM devices WHERE revoked_ms IS NULL)"),
@@ -32,7 +37,7 @@ const NO_CREDENTIALS: &str = "audit.room_name conversations.legacy_id details.co
     progress.applied progress.membership progress.membership_log_id progress.state_hash reactions.emoji records.name
     removed_nodes.by removed_nodes.name reports.reason reports.text reports.webhook rooms.name rooms.search rooms.topic
     skipped_numbers.life users.fold users.name users.nickname users.nickname_search users.search users.skeleton
-    users.status pictures.jpeg
+    users.status pictures.jpeg details.new_mentions
     webhook_keys.key";
 
 /// A state with every kind of credential.
@@ -52,6 +57,10 @@ fn with_credentials() -> Fixture {
         }));
     }
     m.apply(with_password(bob, ops::add_device(77, "phone", Some([7; 32]))));
+    m.apply(
+        op(SetPush::Own(77, Some(Subscription { endpoint: "topic".into(), ..Default::default() })))
+            .command(Auth::Device { device: 77 }),
+    );
     m.apply(with_password(bob, ops::bind([1; 16], 1 << 40)));
     m.apply(Command::AddJoinCode { hash: [1; 32], expires_ms: 1 << 60 });
     assert_eq!(valid(&m), CREDENTIALS);

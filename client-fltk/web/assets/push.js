@@ -1,0 +1,30 @@
+// The browser's side of Web Push. `src/browser/push.rs` decides when.
+
+/** Without the internet, Chromium never answers. */
+const SUBSCRIBE_MS = 15_000;
+
+const base64url = (bytes) => btoa(String.fromCharCode(...new Uint8Array(bytes))).replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "");
+const installed = async () => navigator.serviceWorker?.getRegistration();
+
+/** Resolves to the endpoint and the two keys of the subscription for a cluster's key. */
+export function subscribe(applicationServerKey) {
+  const subscribed = navigator.serviceWorker.ready.then(async ({ pushManager }) => {
+    const old = await pushManager.getSubscription();
+    const isCurrent = old && base64url(old.options.applicationServerKey) === applicationServerKey;
+    if (!isCurrent) await old?.unsubscribe();
+    const { endpoint, keys } = (isCurrent ? old : await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey })).toJSON();
+    return [endpoint, keys.p256dh, keys.auth];
+  });
+  return Promise.race([subscribed, new Promise((_, reject) => setTimeout(reject, SUBSCRIBE_MS))]);
+}
+
+export function unsubscribe() {
+  installed().then((it) => it?.pushManager.getSubscription()).then((it) => it?.unsubscribe()).catch(() => {});
+}
+
+/** Sets the badge of the app, and closes the pushed notifications of all conversations but the `unread` ones. */
+export function showUnread(count, unread) {
+  navigator.setAppBadge?.(count).catch(() => {});
+  const close = (shown = []) => shown.filter(({ data, tag }) => data?.isPushed && !unread.split(" ").includes(tag)).forEach((it) => it.close());
+  installed().then((it) => it?.getNotifications()).then(close, () => {});
+}

@@ -1,0 +1,74 @@
+//! Keeps the browser's push subscription and the badge of the app in step with the view model.
+
+use client_core::app::push::{Browser, Input};
+use client_core::app::{Msg, Page, notifications};
+use js_sys::Array;
+use wasm_bindgen::prelude::*;
+use wasm_bindgen_futures::spawn_local;
+
+use super::alerts::Alerts;
+use super::certificate::Certificate;
+use super::has;
+use super::install::needs_installation;
+use crate::leptos::prelude::*;
+use crate::ui::Ui;
+use crate::{strings, widgets};
+
+#[wasm_bindgen(raw_module = "./push.js")]
+extern "C" {
+    #[wasm_bindgen(catch)]
+    async fn subscribe(key: &str) -> Result<JsValue, JsValue>;
+    fn unsubscribe();
+    #[wasm_bindgen(js_name = showUnread)]
+    fn show_unread(count: f64, conversations: &str);
+}
+
+/// Starts for the lifetime of the page.
+pub(crate) fn start(ui: Ui, alerts: Alerts, is_shared: RwSignal<bool>, certificate: RwSignal<Certificate>) {
+    // Each new connection is a chance to repair the subscription.
+    let state = ui.memo(|app| {
+        let key = app.push.cluster.as_ref().map(|cluster| cluster.vapid.clone()).filter(|key| !key.is_empty());
+        (app.page() == Page::Login, key.filter(|_| app.model.link.has_majority()))
+    });
+    let (report, attempts) = (move |browser| ui.post(Msg::Push(Input::Browser(browser))), StoredValue::new(0_u32));
+    widgets::effect(move || {
+        let ((is_logged_out, key), attempt) = (state.get(), attempts.get_value() + 1);
+        attempts.set_value(attempt);
+        if is_shared.get() {
+            // A subscription here is that of another login.
+            report(Browser::Off(strings::PUSH_SHARED));
+        } else if needs_installation() {
+            report(Browser::Off(strings::PUSH_INSTALL));
+        } else if !has(&window(), "PushManager") || certificate.get_untracked() == Certificate::Accepted {
+            report(Browser::Off(strings::PUSH_UNAVAILABLE));
+        } else if is_logged_out || !alerts.notifies() {
+            unsubscribe();
+            report(Browser::Off(strings::PUSH_TURN_ON));
+        } else {
+            report(Browser::Unknown(strings::PUSH_CHECKING));
+            let Some(key) = key else { return };
+            spawn_local(async move {
+                let parts = |found: JsValue| {
+                    [0, 1, 2].map(|at| Array::from(&found).get(at).as_string().unwrap_or_default().into())
+                };
+                let found = subscribe(&key).await.map(parts);
+                if attempts.get_value() == attempt {
+                    report(found.map_or(Browser::Unknown(strings::PUSH_FAILED), Browser::On));
+                }
+            });
+        }
+    });
+
+    let unread = ui.memo(|app| {
+        let ids = app.model.conversations.keys().filter(|&&id| app.model.unread(id) > 0);
+        let is_known = app.page() == Page::Login || (app.model.synced && app.model.link.has_majority());
+        is_known.then(|| {
+            (notifications::unread_total(app), ids.map(|id| format!("{id} ")).collect::<String>(), app.has_focus)
+        })
+    });
+    widgets::effect(move || {
+        if let Some((count, conversations, _)) = unread.get().filter(|_| !is_shared.get()) {
+            show_unread(count as f64, &conversations);
+        }
+    });
+}
