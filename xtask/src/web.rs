@@ -124,6 +124,14 @@ pub(crate) fn install_packages() -> Result<()> {
 pub(crate) fn prepare_tests() -> Result<()> {
     [BROWSERS, DESKTOP, SCREEN].iter().try_for_each(|needs| needs.require())?;
     add_target(WASM)?;
+    // Debian 12 has no ntfy. Without conda, its one test says how to provide it.
+    let prefix = target_dir().join("ntfy");
+    for conda in ["micromamba", "conda"].into_iter().filter(|_| !prefix.join("bin/ntfy").exists()) {
+        _ = Command::new(conda)
+            .args(["create", "--yes", "--quiet", "--channel", "conda-forge", "ntfy", "--prefix"])
+            .arg(&prefix)
+            .status();
+    }
     install_packages()
 }
 

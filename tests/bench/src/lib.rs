@@ -10,6 +10,7 @@
 //! * [`growth`]: the same requests against a growing state.
 //! * [`latency`]: the time until a message reaches another client.
 //! * [`links`]: a cluster over slow, narrow and lossy links.
+//! * [`push`]: what push notifications cost the writers, and how long they take.
 //! * [`rolling`]: the effect of a rolling restart or upgrade on users.
 //! * [`rooms`]: rooms, beside ejabberd and ngIRCd. [`fan_out`] is the load on one room.
 //! * [`search`]: searches for messages and people, and the cost of the index.
@@ -35,6 +36,7 @@ pub mod latency;
 pub mod links;
 mod plot;
 mod producer;
+pub mod push;
 pub mod rolling;
 pub mod rooms;
 pub mod search;

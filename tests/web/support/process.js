@@ -19,9 +19,9 @@ export function program(name) {
   return found;
 }
 
-/** Path of a program of the system: the value of the environment variable, or else `name` on the search path. */
+/** Path of a program of the system: the value of the environment variable, or else `name` from xtask or the search path. */
 export function installed(name, variable) {
-  const found = process.env[variable] ?? findIn(process.env.PATH.split(delimiter), name);
+  const found = process.env[variable] ?? findIn([join(TARGET, name, "bin"), ...process.env.PATH.split(delimiter)], name);
   if (!found) throw new Error(`${name} is missing: install it, or set ${variable} to its path`);
   return found;
 }

@@ -77,6 +77,15 @@ enum Bench {
     },
     /// Fan-out in rooms, beside ejabberd and ngIRCd where they are installed; reconnection and idle syncs
     Rooms(rooms::Args),
+    /// Push notifications for a busy room, while one push service hangs
+    Push {
+        /// Members of the room
+        #[arg(long, default_value_t = 5000, value_parser = clap::value_parser!(u16).range(1..=5000))]
+        subscribers: u16,
+        /// Measurements with and without push
+        #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
+        rounds: u16,
+    },
     /// Memory of a node per idle connection
     Connections {
         /// Protocol of the clients
@@ -195,6 +204,11 @@ fn main() -> Result<()> {
         Bench::Latency { protocol, seconds } => ("latency", latency(protocol, secs(seconds))?),
         Bench::Connections { protocol, idle } => ("connections", connections(protocol, idle as usize)?),
         Bench::Rooms(args) => ("rooms", rooms::run(&args)?),
+        Bench::Push { subscribers, rounds } => {
+            let found = json!(bench::push::run(subscribers.into(), rounds.into())?);
+            Table::start("messages_per_s while_pushing while_merging direct_ms idle_entries").row(&found);
+            ("push", found)
+        }
         Bench::Rolling { rounds, from } => ("rolling", rolling(rounds.into(), from.as_deref())?),
         Bench::Backup { messages, seconds } => ("backup", backup(messages, secs(seconds))?),
         Bench::Growth { messages, accounts } => ("growth", growth(&messages, accounts as usize)?),
