@@ -141,7 +141,7 @@ test("an idle desktop suppresses no push, but reading, deleting, muting, blockin
     const channel = await service.subscribe(phone);
     const { conversation, number } = await bob.send(await bob.createRoom(name, [desktop]), "hello");
     await act(desktop, { conversation, number }, phone, channel);
-    [received[name], expected[name]] = [channel.received, isPushed ? [{ conversation, number, title: name, body: "bob: hello", silent: false }] : []];
+    [received[name], expected[name]] = [channel.received, isPushed ? [{ conversation, number, title: `#${name}`, body: "bob: hello", silent: false }] : []];
   }
   await settle();
   assert.deepEqual(received, expected);
@@ -176,9 +176,13 @@ test("bad subscriptions, redirects, expiry and outages affect nobody else", asyn
     assert.deepEqual([(await phone.next()).body, (await hidden.next()).body, phone.sizes.size], [body, "New message", 1]);
   }
 
+  const note = await bob.send("bob", "forwarded");
+  await bob.write("forward", { source: note.conversation, number: note.number, user: ann.id });
+  assert.deepEqual([(await phone.next()).body, (await hidden.next()).body], ["forwarded", "New message"]);
+
   phone.failure = [307, { location: hidden.request.endpoint }];
   await assert.rejects(ann.ask("push", { test: true }), /307 Temporary/);
-  assert.equal(hidden.attempts, 2);
+  assert.equal(hidden.attempts, 3);
   [phone.failure, hidden.failure, phone.attempts] = [[503], [410], 0];
   await bob.send("ann", "first");
   await subscriptions(node, 2);

@@ -176,9 +176,16 @@ pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Outpu
             out.done("changed");
         }
         MessagingCommand::Quiet { times, off } => match times.try_into().ok().or(off.then_some([0, 0])) {
+            Some([start, end]) if start == end && !off => {
+                return Err(CliError::Usage("give two different times, or --off".to_owned()));
+            }
             Some(times) => {
                 client.write(quiet_hours::set(times, client_native::env::Clock::start().unix_ms()))?;
-                out.done("changed");
+                out.done(&if off {
+                    "off".to_owned()
+                } else {
+                    format!("quiet from {}", times.map(quiet_hours::clock).join(" to "))
+                });
             }
             None => {
                 let (start, end) = quiet_hours::of(&client.model)

@@ -88,8 +88,8 @@ async function respond(event, url) {
 async function announce(data) {
   const { conversation, number, title = "Samira", body = "New message", silent } = await (async () => ({ ...data.json() }))().catch(() => ({}));
   const [tag, shown] = [`${conversation ?? ""}`, await self.registration.getNotifications().catch(() => [])];
-  // The page, or the leader before a failover, may have announced this message already.
-  const isRepeat = shown.some((it) => it.tag === tag && (it.data?.number ?? it.data) === number);
+  // The leader before a failover may have announced this message. The page's own notifications make no sound.
+  const isRepeat = shown.some((it) => it.tag === tag && it.data?.number === number);
   const options = { body, tag, silent, renotify: Boolean(tag) && !isRepeat, icon: `${CACHE}/icon-192.png`, data: { number, isPushed: Boolean(tag) } };
   await self.registration.showNotification(title, options);
   // Only the page knows the number of unread messages, and this many conversations have some.

@@ -32,7 +32,7 @@ pub enum PushCommand {
         #[arg(long)]
         with_text: bool,
     },
-    /// Stop sending. The subscriptions stay, and work again when it is turned on
+    /// Stop sending. The subscriptions stay, except in browsers that change from ntfy to Web Push
     Off {
         /// Which kind
         kind: PushKind,

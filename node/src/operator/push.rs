@@ -33,12 +33,22 @@ pub fn run(directory: &Path, command: Option<PushCommand>) -> Result<PushStatus,
     if turns_on {
         status.warnings.extend(admin::ask::<Examined>(directory, &Request::CheckPush)?.faults);
     }
+    if let Some(Ntfy { url, with_text, .. }) = &status.settings.ntfy {
+        let is_local = ["//localhost", "//127.", "//[::1]"].iter().any(|host| url.contains(host));
+        status
+            .warnings
+            .extend(is_local.then(|| format!("phones cannot reach {url}: give the address of that machine")));
+        status.warnings.extend(
+            (*with_text && url.starts_with("http:"))
+                .then(|| "names and text cross the network without encryption".into()),
+        );
+    }
     Ok(status)
 }
 
 fn origin(url: String) -> Result<String, &'static str> {
     let origin = origin_of(&url).filter(|_| url.trim_end_matches('/').matches('/').count() == 2);
-    origin.ok_or("nothing was changed: expected a URL without a path or a password, like https://push.example.org")
+    origin.ok_or("nothing was changed: expected only a scheme, a host and a port, like https://push.example.org or http://192.168.1.9:2586")
 }
 
 fn token(file: PathBuf) -> Result<String, String> {

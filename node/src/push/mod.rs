@@ -129,9 +129,7 @@ impl Push {
     pub async fn check_access(&self) -> Vec<String> {
         let check = |url: String| async {
             let error = self.outbound.send(Request::head(url).body(Default::default()).ok()?).await.err()?;
-            Some(format!(
-                "this server cannot send push notifications: {error}. Check its firewall and --outbound-proxy"
-            ))
+            Some(format!("this server {error}. Check that address, the firewall and --outbound-proxy"))
         };
         join_all(self.settings().services().map(check)).await.into_iter().flatten().collect()
     }
@@ -148,7 +146,9 @@ impl Push {
         match request::send(&self.outbound, request.ok_or("this kind of push is turned off")?, now_ms).await {
             Outcome::Sent => Ok(()),
             Outcome::Expired => Err("the subscription has expired; turn notifications off and on again".into()),
-            Outcome::Refused(reason) | Outcome::Retry { reason, .. } => Err(reason),
+            Outcome::Refused(reason) | Outcome::Retry { reason, .. } => {
+                Err(format!("{reason}. Tell whoever runs the chat"))
+            }
         }
     }
 

@@ -17,6 +17,9 @@ const ENTRIES_MAX: usize = 100_000;
 const REQUESTS_PER_SERVICE_MAX: usize = 8;
 const REQUESTS_MAX: usize = 64;
 
+/// Requests in flight for one user, so that nobody's backlog takes all those of a service.
+const REQUESTS_PER_USER_MAX: usize = 2;
+
 /// Mentions that an entry remembers, in case the last ones are deleted or from a blocked sender.
 pub(super) const MENTIONS_MAX: usize = 8;
 
@@ -102,8 +105,8 @@ impl Service {
 pub(super) struct Queue {
     entries: BTreeMap<Key, Entry>,
     services: BTreeMap<Arc<str>, Service>,
-    /// The cursor of each request in flight.
-    in_flight: Vec<Option<u64>>,
+    /// The user and the cursor of each request in flight.
+    in_flight: Vec<(u64, Option<u64>)>,
     /// Time of the last attempt, while it delays the next push.
     attempted: BTreeMap<Key, Instant>,
     /// Pushes that were given up. The caller resets it.
@@ -147,17 +150,23 @@ impl Queue {
 
     /// Takes the most urgent entry that may be sent now.
     pub(super) fn pop(&mut self, now: Instant) -> Option<Entry> {
-        let (_, key) = self
-            .next()
-            .filter(|&(due, _)| due <= now)
-            .min_by_key(|(due, key)| (self.entries[key].pending.priority, *due))?;
-        self.remove(key)
+        loop {
+            let (_, key) = self
+                .next()
+                .filter(|&(due, _)| due <= now)
+                .min_by_key(|(due, key)| (self.entries[key].pending.priority, *due))?;
+            let entry = self.remove(key)?;
+            if self.in_flight.iter().filter(|request| request.0 == entry.pending.user).count() < REQUESTS_PER_USER_MAX {
+                return Some(entry);
+            }
+            self.insert(Entry { due: now + seconds(1), ..entry });
+        }
     }
 
     /// Records that the request for an entry has begun.
     pub(super) fn handle_started(&mut self, entry: &Entry, now: Instant) {
         self.services.entry(entry.service.clone()).or_default().requests += 1;
-        self.in_flight.push(entry.pending.cursor);
+        self.in_flight.push((entry.pending.user, entry.pending.cursor));
         self.attempted.insert(entry.key, now);
     }
 
@@ -165,8 +174,8 @@ impl Queue {
     pub(super) fn handle_ended(&mut self, mut entry: Entry, retry_after: Option<Duration>, now: Instant) {
         let (service, cursor) = (self.services.entry(entry.service.clone()).or_default(), entry.pending.cursor.take());
         service.requests -= 1;
-        self.in_flight.extract_if(.., |other| *other == cursor).next();
-        let Some(asked) = retry_after else { return service.failing = None };
+        self.in_flight.extract_if(.., |other| *other == (entry.pending.user, cursor)).next();
+        let Some(asked) = retry_after else { return (service.failing, service.paused_until) = (None, None) };
         // Waiting for as long as it has failed doubles the interval.
         let backoff = |since: Instant| {
             (now - since).clamp(seconds(1), seconds(BACKOFF_S_MAX)).max(asked.min(seconds(RETRY_S_MAX)))
@@ -196,7 +205,7 @@ impl Queue {
         first_attempts
             .filter(is_up)
             .map(|entry| entry.pending.cursor)
-            .chain(self.in_flight.iter().copied())
+            .chain(self.in_flight.iter().map(|request| request.1))
             .flatten()
             .min()
     }
@@ -298,6 +307,14 @@ mod tests {
         (100..200).for_each(|user| queue.add(user, Room, 1, "works"));
         queue.add(200, Personal, 2, "works");
         assert_eq!(queue.start()[0].pending.user, 200);
+    }
+
+    #[test]
+    fn backlog_of_one_user_delays_nobody_else() {
+        let mut queue = Fixture::new();
+        (0..=100).for_each(|device| queue.add(device, Room, 1, "a"));
+        queue.0.entries.values_mut().take(100).for_each(|entry| entry.pending.user = 0);
+        assert_eq!(Vec::from_iter(queue.start().iter().map(|entry| entry.pending.user)), [0, 0, 100]);
     }
 
     #[test]

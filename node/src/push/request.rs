@@ -62,7 +62,7 @@ impl Content {
         };
         let (name, text) = (line(&name), line(&message.text));
         let (title, text) = match room {
-            Some(room) => (line(room), line(&format!("{name}: {text}"))),
+            Some(room) => (line(&format!("#{room}")), line(&format!("{name}: {text}"))),
             None => (name, text),
         };
         let summary = if is_mentioned(&message.details.references.mentions, *user) {

@@ -171,16 +171,18 @@ impl Sender<'_> {
             if !has_subscriptions {
                 scanned = last;
             } else if now >= save_at {
+                save_at = now + seconds(CURSOR_INTERVAL_S);
                 self.queue.borrow_mut().prune(now);
                 let cursor = self.queue.borrow().cursor().unwrap_or(scanned);
                 if saved().value.is_none_or(|saved| saved.0 != cursor) {
-                    save_at = now + seconds(CURSOR_INTERVAL_S);
                     // A failure is made up for by the next write.
                     _ = records.write(saved().revision, &Cursor(cursor), &()).await;
                 }
             }
             sleep_until(now + seconds(1) / 2).await;
-            if !has_subscriptions || saved().value.is_some_and(|saved| saved.0 == last) {
+            if !has_subscriptions
+                || (self.queue.borrow().len() == 0 && saved().value.is_some_and(|saved| saved.0 == last))
+            {
                 _ = applied.changed().await;
             }
         }
@@ -200,7 +202,8 @@ impl Sender<'_> {
             for Subscriber { device, user, read, level, .. } in self.reader.subscribers(conversation, None, now_ms)? {
                 let lists =
                     [MENTION_ALL, user].into_iter().filter_map(|who| mentions.get(&who)?.rchunks(MENTIONS_MAX).next());
-                let mentions = Vec::from_iter(lists.flatten().copied().filter(|it| it.is_edit || it.number > read));
+                let mut mentions = Vec::from_iter(lists.flatten().copied().filter(|it| it.is_edit || it.number > read));
+                mentions.sort_unstable_by_key(|it| (it.is_edit, it.number));
                 let (numbers, is_mention) =
                     (numbers.clone().filter(|numbers| *numbers.end() > read), !mentions.is_empty());
                 if level.admits(is_mention) && (is_mention || numbers.is_some()) {

@@ -55,6 +55,7 @@ pub struct Push {
     /// Progress or failure of the last action.
     pub note: Option<Result<&'static str, String>>,
     is_online: bool,
+    has_focus: bool,
 }
 
 impl Push {
@@ -80,13 +81,14 @@ fn ask(step: Step) -> Cmd {
     Cmd::Ask(Command::read(Request::Push(request::Push { test: step == Step::Test })), Purpose::Push(step))
 }
 
-/// Returns the requests that are due when the device has connected.
+/// Returns the requests that are due when the device has connected, or the user has returned to it.
 pub(super) fn poll(app: &mut App) -> Vec<Cmd> {
     if app.page() != Page::Main {
         app.push.cluster = None;
     }
     let is_online = app.page() == Page::Main && app.model.synced && app.model.link.has_majority();
-    if std::mem::replace(&mut app.push.is_online, is_online) || !is_online {
+    let has_returned = !std::mem::replace(&mut app.push.has_focus, app.has_focus) && app.has_focus;
+    if (std::mem::replace(&mut app.push.is_online, is_online) && !has_returned) || !is_online {
         return Vec::new();
     }
     compare(app).into_iter().chain(quiet_hours::follow_time_zone(app)).collect()

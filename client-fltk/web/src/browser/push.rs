@@ -28,8 +28,12 @@ pub(crate) fn start(ui: Ui, alerts: Alerts, is_shared: RwSignal<bool>, certifica
     // Each new connection is a chance to repair the subscription.
     let state = ui.memo(|app| {
         let key = app.push.cluster.as_ref().map(|cluster| cluster.vapid.clone()).filter(|key| !key.is_empty());
-        (app.page() == Page::Login, key.filter(|_| app.model.link.has_majority()))
+        (
+            app.page() == Page::Login && (app.model.account.is_none() || app.is_logged_out()),
+            key.filter(|_| app.model.link.has_majority()),
+        )
     });
+    let notifies = Memo::new(move |_| alerts.notifies());
     let (report, attempts) = (move |browser| ui.post(Msg::Push(Input::Browser(browser))), StoredValue::new(0_u32));
     widgets::effect(move || {
         let ((is_logged_out, key), attempt) = (state.get(), attempts.get_value() + 1);
@@ -41,7 +45,7 @@ pub(crate) fn start(ui: Ui, alerts: Alerts, is_shared: RwSignal<bool>, certifica
             report(Browser::Off(strings::PUSH_INSTALL));
         } else if !has(&window(), "PushManager") || certificate.get_untracked() == Certificate::Accepted {
             report(Browser::Off(strings::PUSH_UNAVAILABLE));
-        } else if is_logged_out || !alerts.notifies() {
+        } else if is_logged_out || !notifies.get() {
             unsubscribe();
             report(Browser::Off(strings::PUSH_TURN_ON));
         } else {

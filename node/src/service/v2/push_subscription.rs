@@ -84,12 +84,13 @@ pub(super) async fn run<C: Cluster>(
             }
         }
     }
-    let ntfy = settings.ntfy.as_ref().zip(own.as_ref().filter(|own| own.keys.is_none()));
+    let server = settings.ntfy.as_ref().filter(|ntfy| !ntfy.is_suspended);
+    let ntfy = server.zip(own.as_ref().filter(|own| own.keys.is_none()));
     let topic = ntfy.map(|(server, own)| format!("{}/{}", server.url, own.endpoint)).unwrap_or_default();
     let Subscription { endpoint, keys, is_paused, is_silent, hides_text } = own.unwrap_or_default();
     Ok(requester.reply(Reply::Push(reply::Push {
         vapid: if settings.web.is_some() { &settings.vapid } else { "" },
-        ntfy: settings.ntfy.is_some(),
+        ntfy: server.is_some(),
         endpoint: if keys.is_some() { &endpoint } else { "" },
         topic: &topic,
         paused: is_paused,

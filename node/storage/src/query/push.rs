@@ -86,7 +86,7 @@ impl StateReader {
         Ok(self.connection.count("SELECT count(*) FROM push_subscriptions", [])?)
     }
 
-    /// The activity by conversation in the changes above `after`, without notices, imports and whatever is older than
+    /// The activity by conversation in the changes above `after`, without notices and whatever is older than
     /// `since_ms`. Also returns the last change that was read, which is `upto` unless the batch is full.
     pub fn activity(&self, after: u64, upto: u64, since_ms: u64) -> Result<(BTreeMap<u64, Activity>, u64), QueryError> {
         let (db, mut found) = (&self.connection, BTreeMap::<u64, Activity>::new());
@@ -94,7 +94,7 @@ impl StateReader {
         let upto = db.find_one(end, [after, upto, BATCH_MESSAGES_MAX].map(sql), |row| u64_at(row, 0))?.unwrap_or(upto);
         let bounds = [after, upto, since_ms].map(sql);
         let messages = "SELECT conversation, number FROM messages
-            WHERE id > ?1 AND id <= ?2 AND time_ms >= ?3 AND sender <> 0 AND device <> 0 ORDER BY id";
+            WHERE id > ?1 AND id <= ?2 AND time_ms >= ?3 AND sender <> 0 ORDER BY id";
         for (conversation, number) in db.find_all(messages, bounds, |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)))? {
             let numbers = &mut found.entry(conversation).or_default().numbers;
             *numbers = Some(numbers.as_ref().map_or(number, |known| *known.start())..=number);

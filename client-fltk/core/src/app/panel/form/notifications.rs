@@ -4,7 +4,7 @@ use super::{FormField, Row, RowKind};
 use crate::app::panel::admin::QrCode;
 use crate::app::panel::state::{Change, Field, Input, Page, Screen};
 use crate::app::push::{self, Browser};
-use crate::app::{App, Msg, quiet_hours, strings};
+use crate::app::{App, Msg, notifications, quiet_hours, strings};
 use crate::model::Model;
 use crate::qr;
 
@@ -50,27 +50,25 @@ pub(super) fn push(app: &App) -> Vec<Row> {
     let mut rows = vec![Row::new(RowKind::Text { is_dim: false }, state)];
     let toggle = Msg::Push(push::Input::UseNtfy(!has_topic));
     rows.extend(cluster.ntfy.then(|| switch((strings::USE_NTFY, strings::USE_NTFY_ABOUT, has_topic, toggle))));
+    if app.push.is_on() {
+        rows.extend(notifications::is_paused(app).then(|| Row::new(RowKind::Warning, strings::PUSH_PAUSED)));
+        rows.push(Row {
+            msg: Some(Msg::Push(push::Input::Test)),
+            ..Row::new(RowKind::Button { is_danger: false }, strings::SEND_TEST)
+        });
+    }
     if let Some((scheme, address)) = cluster.topic.split_once("://")
         && let Some((server, topic)) = cluster.topic.rsplit_once('/')
     {
         let link = format!("ntfy://{address}?display=Samira{}", if scheme == "http" { "&secure=false" } else { "" });
         rows.push(Row::text(strings::NTFY_STEPS));
+        rows.extend(is_browser.then(|| Row::msg_link(strings::OPEN_IN_NTFY, Msg::OpenUrl(link.clone()))));
         rows.extend(qr::matrix(&link).map(|code| Row::new(RowKind::Qr(QrCode(code)), strings::NTFY_CODE)));
-        rows.extend(is_browser.then(|| Row::msg_link(strings::OPEN_IN_NTFY, Msg::OpenUrl(link))));
         rows.extend([
             Row::text(strings::ntfy_by_hand(&server)),
             Row::new(RowKind::Quote(topic.into()), strings::TOPIC),
             Row::msg_link(strings::COPY_TOPIC, Msg::Copy(topic.into())),
         ]);
-    }
-    if app.push.is_on() {
-        rows.extend(
-            app.settings.notifications.do_not_disturb.then(|| Row::new(RowKind::Warning, strings::PUSH_PAUSED)),
-        );
-        rows.push(Row {
-            msg: Some(Msg::Push(push::Input::Test)),
-            ..Row::new(RowKind::Button { is_danger: false }, strings::SEND_TEST)
-        });
     }
     rows
 }
