@@ -29,7 +29,6 @@ use tower::util::BoxCloneSyncService;
 use tower::{BoxError, ServiceExt as _, service_fn};
 
 use crate::causes::causes;
-use crate::trust::chains::provider;
 
 /// Timeout of a whole request.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -128,7 +127,10 @@ impl Outbound {
     async fn build(&self) -> Result<Client<HttpsConnector<Connector>, Full<Bytes>>, BoxError> {
         let mut roots = self.settings.roots()?;
         roots.add_parsable_certificates(on_thread(rustls_native_certs::load_native_certs).await?.certs);
-        let tls = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions()?;
+        // With all groups, because many servers lack X25519.
+        #[expect(deprecated, reason = "ring builds with a C compiler alone")]
+        let provider = rustls::crypto::ring::default_provider();
+        let tls = ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions()?;
         let tls = tls.with_root_certificates(roots).with_no_client_auth();
         let (mut tcp, proxies) =
             (HttpConnector::new_with_resolver(service_fn(resolve)), Arc::new(self.settings.matcher()));
