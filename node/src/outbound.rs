@@ -128,7 +128,7 @@ impl Outbound {
         let mut roots = self.settings.roots()?;
         roots.add_parsable_certificates(on_thread(rustls_native_certs::load_native_certs).await?.certs);
         // With all groups, because many servers lack X25519.
-        #[expect(deprecated, reason = "ring builds with a C compiler alone")]
+        #[expect(deprecated, reason = "ring has no post-quantum keys; docs/dependencies.md says why it stays")]
         let provider = rustls::crypto::ring::default_provider();
         let tls = ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions()?;
         let tls = tls.with_root_certificates(roots).with_no_client_auth();

@@ -16,7 +16,9 @@ await enterLan();
 const MANUAL = await readFile(new URL("../../docs/operations/containers.md", import.meta.url), "utf8");
 const podman = (...words) => run("podman", words);
 const node = (name) => ({ command: async (...words) => JSON.parse(await podman("exec", name, "samira-node", ...words, "--json")) });
-const healthy = (name) => waitFor(`${name} to be healthy`, () => podman("healthcheck", "run", name).then(() => true, () => false));
+const healthy = (name) => waitFor(`${name} to be healthy`, () => podman("healthcheck", "run", name).then(() => true, () => false)).catch(async ({ message }) => {
+  throw new Error(`${message}\n${await run("sh", ["-c", `(podman logs ${name}; podman exec ${name} samira-node status) 2>&1; true`])}`);
+});
 
 /** Gives podman a storage of its own, in which it needs neither systemd nor a registry. */
 async function prepare(t) {

@@ -62,7 +62,7 @@ pub(super) fn names_to_order(view: &View) -> Option<BTreeSet<String>> {
         let is_wanted = view.configured_url(node).is_some() || host.ends_with(&format!(".{domain}"));
         // One refused name fails the whole order, which must not cost the cluster its certificate.
         let is_risk = is_urgent && acme.refused.contains(host);
-        if is_wanted && !is_risk && (view.reachable.contains(&node) || is_covered(host)) {
+        if is_wanted && !is_risk && (view.reachable.contains(&node) || (is_covered(host) && !is_urgent)) {
             names.insert(host.to_owned());
         }
     }
