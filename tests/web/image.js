@@ -39,6 +39,13 @@ async function prepare(t) {
   await setNames([]);
 }
 
+/** netavark 1.4 lets a bridge change its MAC address with its ports, which cuts the other containers off from DNS and the host. */
+async function createNetwork(name) {
+  await podman("network", "create", name);
+  const [{ network_interface: bridge, subnets: [{ gateway }] }] = JSON.parse(await podman("network", "inspect", name));
+  await run("sh", ["-ec", `ip link add ${bridge} address 02:00:00:00:00:02 type bridge; ip address add ${gateway}/24 dev ${bridge}; ip link set ${bridge} up`]);
+}
+
 test("containers", async (t) => {
   await prepare(t);
 
@@ -49,6 +56,7 @@ test("containers", async (t) => {
   });
 
   await t.test("Compose serves a browser, and loses nothing when each volume is deleted", async (t) => {
+    await createNetwork("chat_default");
     const [steps] = MANUAL.match(/echo CHAT_HOST[^`]*/);
     await run("sh", ["-ec", steps.replace("192.168.1.5", ROUTER).replace("docker compose", "podman-compose")]);
     const names = ["n1", "n2", "n3"].map((name) => `chat_${name}_1`);
@@ -91,7 +99,7 @@ test("containers", async (t) => {
       const { containerPort } = container.ports.find(({ name }) => name === httpGet.port);
       return fetch(`http://${IPAddress}:${containerPort}${httpGet.path}`).then(({ ok }) => ok, () => false);
     };
-    await podman("network", "create", "pods");
+    await createNetwork("pods");
     await run("chmod", ["755", "secrets"]);
     const names = Array.from({ length: spec.replicas }, (_, index) => `${metadata.name}-${index}`);
     for (const name of names) {
