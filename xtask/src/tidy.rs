@@ -49,6 +49,7 @@ const OWNED: &[Owned] = &[
             "node/src/http",
             "node/src/web_identity",
             "node/src/outbound.rs",
+            "node/sign-in",
             "node/src/bootstrap",
             "node/src/rejoin.rs",
             "node/src/backup",
