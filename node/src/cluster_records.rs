@@ -39,6 +39,12 @@ pub enum RecordId {
     Push = 3,
     /// The change up to which they were sent.
     PushCursor = 4,
+    /// The LDAP directory.
+    Directory = 5,
+    /// The OpenID Connect provider.
+    Provider = 6,
+    /// The key for the users' TOTP secrets.
+    FactorKey = 7,
 }
 
 /// The public part of a record. After a release, another layout needs another cluster version.

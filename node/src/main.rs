@@ -223,6 +223,7 @@ fn administer(command: AdminCommand) -> Outcome {
         AdminCommand::Invite { command, node } => print(&Manager::from(node).run(invitations::run, command)?),
         AdminCommand::Policy { command, node } => print(&Manager::from(node).run(policy::run, command)?),
         AdminCommand::Audit { args, node } => print(&Manager::from(node).run(audit::run, args)?),
+        AdminCommand::SignIn { command, node } => print(&Manager::from(node).run(Manager::sign_in_command, command)?),
         AdminCommand::Push { command, node } => {
             let status = push::run(&data_dir(node.data_dir), command).map_err(|error| Failure::new(&*error, FAILED))?;
             show_sanitized(node.json, &status, push::report)

@@ -487,6 +487,8 @@ async fn serve(
         chains: chains.clone(),
         site: web.site(),
         push: push.clone(),
+        records: records.clone(),
+        outbound: crate::outbound::Outbound::new(config.outbound.clone()),
         quota,
         node_names: node_names.clone(),
         answers: answers.clone(),

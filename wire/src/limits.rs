@@ -253,6 +253,9 @@ pub const RESET_VALID_MS_MAX: u64 = 4 * 60 * 60 * 1000;
 /// How long an entered password permits the actions that need a recent one, in milliseconds.
 pub const RECENT_PASSWORD_MS: u64 = 10 * 60 * 1000;
 
+/// Validity of a login link that a device has made.
+pub const LOGIN_LINK_VALID_MS: u64 = 2 * 60 * 1000;
+
 /// Longest retention period, and longest time for which a device may be unused, in days: a hundred years.
 pub const POLICY_DAYS_MAX: u64 = 36_500;
 

@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::thread;
 use std::time::Duration;
 
+use client_core::command::Credentials;
 use client_core::command::{Answer, Command, Event, Failure, Ticket};
 use client_core::model::{Conversation, Delta, LinkState, Message, Model, Person, Target};
 use client_core::sanitize::for_line;
@@ -13,6 +14,8 @@ use client_native::net::sharing::Attached;
 use client_native::profile::ProfileError;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::v2::Code;
+use wire::v2::reply::OwnedSecurity;
+use wire::v2::request::Method;
 use wire::v2::{Request, request};
 
 use crate::CliError;
@@ -259,11 +262,31 @@ impl Client {
         let mut ticket = self.write_unchecked(command.clone())?;
         if self.is_refused_with(ticket, Code::PasswordNeeded) {
             warn("this needs your password again");
-            let password = self.passwords.known("Password: ", "SAMIRA_PASSWORD")?;
+            let password = self.own_credentials()?.password;
             self.ask(Command::Reauthenticate(password.wire().into()))?;
             ticket = self.write_unchecked(command)?;
         }
         self.answer(ticket)
+    }
+
+    /// How the user logs in.
+    pub(crate) fn security(&mut self) -> Result<OwnedSecurity, CliError> {
+        if let Answer::Security(found) = self.ask(Command::security())? { Ok(found) } else { Err(unexpected_answer()) }
+    }
+
+    /// Asks for the password of the user who is logged in.
+    pub(crate) fn own_credentials(&mut self) -> Result<Box<Credentials>, CliError> {
+        let method = Method::from_number(self.security()?.method).unwrap_or_default();
+        if method == Method::Provider {
+            return Err(CliError::Refused(format!(
+                "this account has no password here. For a recent login, run `{CHAT} login` with a new link from your browser"
+            )));
+        }
+        Ok(Credentials::new(
+            method,
+            self.model.account.as_ref().map_or("", |own| &own.username),
+            &self.passwords.read("Password: ", "SAMIRA_PASSWORD")?,
+        ))
     }
 
     /// Like [`Client::write`], but leaves the answer, which may be a refusal, for [`Client::answer`].
@@ -306,7 +329,13 @@ impl Client {
         self.answer(ticket)
     }
 
-    pub(crate) fn answer(&mut self, ticket: Ticket) -> Result<Answer, CliError> {
+    /// Like [`Client::ask`], but leaves the answer, which may be a refusal, for [`Client::answer`].
+    pub(crate) fn ask_unchecked(&mut self, command: Command) -> Result<Ticket, CliError> {
+        let ticket = self.send(command)?;
+        self.wait_for_answer(ticket).map(|()| ticket)
+    }
+
+    fn wait_for_answer(&mut self, ticket: Ticket) -> Result<(), CliError> {
         let mut timeouts = 0;
         while !self.wait(|client| Ok(client.has_answer(ticket)))? {
             timeouts += 1;
@@ -320,6 +349,11 @@ impl Client {
                 warn(format_args!("{} (retrying)", for_line(why)));
             }
         }
+        Ok(())
+    }
+
+    pub(crate) fn answer(&mut self, ticket: Ticket) -> Result<Answer, CliError> {
+        self.wait_for_answer(ticket)?;
         match self.take_answer(ticket).expect("it was there") {
             Ok(answer) => Ok(answer),
             Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials && !self.model.is_empty() => {

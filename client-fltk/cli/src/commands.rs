@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal, Write as _};
 use std::time::Duration;
 
 use client_core::app::conversations::{in_order, is_begun, is_pinned, pin};
+use client_core::command::Credentials;
 use client_core::command::{Answer, Command, ListedDevice, Lost};
 use client_core::format::mention_starts;
 use client_core::link::Link;
@@ -16,6 +17,7 @@ use client_native::net::driver::Settings;
 use client_native::net::files::Outbox;
 use wire::limits::{MESSAGES_PER_REPLY_MAX, VIEW_LIMIT_MAX};
 use wire::v2::Code;
+use wire::v2::request::Method;
 
 use crate::client::Client;
 use crate::output::CHAT;
@@ -25,7 +27,7 @@ use crate::show::{self, Screen, listed, local};
 use crate::who::{Who, room_hint};
 use crate::{
     AccountCommand, ChatCommand, CliError, DevicesCommand, OutboxCommand, admin, blocks, files, input, invited, json,
-    messaging, room, tail,
+    messaging, room, sign_in, tail,
 };
 
 /// Time to wait for the echo of a stored message. If the connection breaks, the echo arrives on the next one.
@@ -39,7 +41,10 @@ pub(crate) fn run(
     out: &mut Output,
 ) -> Result<(), CliError> {
     let has_code = settings.link.as_ref().is_some_and(|link| link.code.is_some());
-    if matches!(command, ChatCommand::Reset) && !has_code && io::stdin().is_terminal() {
+    if matches!(command, ChatCommand::Reset | ChatCommand::Login { name: None, .. })
+        && !has_code
+        && io::stdin().is_terminal()
+    {
         settings.link = Some(invited::prompt_for_link()?);
     }
     if settings.plaintext_any && settings.link.as_ref().is_some_and(is_readable_by_others) {
@@ -52,7 +57,11 @@ pub(crate) fn run(
         client.connect()?;
         Ok::<_, CliError>(client)
     };
-    let exclusive = || Client::open_exclusive(settings.clone(), timeout);
+    let exclusive = || {
+        let mut client = Client::open_exclusive(settings.clone(), timeout)?;
+        client.passwords.stdin = secrets.stdin;
+        Ok::<_, CliError>(client)
+    };
     let attach =
         |paths: &[_]| files::attach(&Outbox::of_profile(&settings.directory.clone().unwrap_or_default()), paths);
     let code = settings.link.as_ref().and_then(|link| link.code.as_ref());
@@ -74,7 +83,29 @@ pub(crate) fn run(
             let password = secrets.new_one("SAMIRA_PASSWORD", invited::password_length(&mut exclusive()?)?)?;
             enter(exclusive()?, Command::Reset { code: code.clone(), username, password }, out)?;
         }
-        ChatCommand::Login { name } => {
+        ChatCommand::Login { name: None, .. } => {
+            let code =
+                code.ok_or_else(|| CliError::Usage("give a user name, or a login link with --connect".to_owned()))?;
+            enter(exclusive()?, Command::SignIn(Credentials::new(Method::Link, "", code.as_str())), out)?;
+        }
+        ChatCommand::Login { name: Some(name), directory: true, own_name } => {
+            let mut credentials =
+                Credentials::new(Method::Directory, &name, &secrets.read("Directory password: ", "SAMIRA_PASSWORD")?);
+            credentials.name = own_name.unwrap_or_default();
+            if let Some(code) = code
+                && invited::look_up(&mut exclusive()?, code)?.person.is_some()
+            {
+                credentials.invitation = code.as_str().to_owned();
+            }
+            enter(exclusive()?, Command::SignIn(credentials), out)?;
+        }
+        ChatCommand::TwoFactor { state } => {
+            let mut client = exclusive()?;
+            client.connect()?;
+            sign_in::two_factor(client, state.map(|state| state == "on"), out)?;
+        }
+        ChatCommand::Devices { command: Some(DevicesCommand::Link) } => sign_in::link(connected()?, out)?,
+        ChatCommand::Login { name: Some(name), .. } => {
             let password = secrets.known("Password: ", "SAMIRA_PASSWORD")?;
             enter(exclusive()?, Command::LogIn { username: name, password }, out)?;
         }
@@ -198,10 +229,15 @@ pub(crate) fn run(
         ChatCommand::Passwd => {
             let mut client = exclusive()?;
             client.connect()?;
+            let has_factor = client.security()?.second_factor;
             let old = secrets.known("Password: ", "SAMIRA_PASSWORD")?;
             let new = secrets.new_one("SAMIRA_NEW_PASSWORD", invited::password_length(&mut client)?)?;
             client.ask(Command::ChangePassword { old, new })?;
-            out.done("changed; all other devices were logged out, and this one has a new login");
+            out.done(if has_factor {
+                "changed; all devices were logged out, so log in again"
+            } else {
+                "changed; all other devices were logged out, and this one has a new login"
+            });
         }
         ChatCommand::Account { command: AccountCommand::Delete { yes } } => {
             let mut client = exclusive()?;
@@ -292,7 +328,7 @@ fn is_readable_by_others(link: &Link) -> bool {
 fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliError> {
     let before = client.model.account.as_ref().map(|account| account.user);
     let signs_up = matches!(ask, Command::SignUp { .. });
-    client.ask(ask).map_err(|error| match error {
+    sign_in::log_in(&mut client, ask, out).map_err(|error| match error {
         // A node was reached, so the request may still commit.
         CliError::Unreachable(why) if signs_up && !client.model.link.address.is_empty() => CliError::Unreachable(
             format!("{why}. The account may still be created: if its name is taken next time, use `{CHAT} login`"),

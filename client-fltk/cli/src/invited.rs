@@ -22,9 +22,9 @@ pub(crate) fn check_invitation(client: &mut Client, code: &Secret) -> Result<(),
     }
 }
 
-/// Asks for a reset link on the terminal. As an argument, it would be in the process list and the shell's history.
+/// Asks for a reset link or login link on the terminal. As an argument, it would be in the process list and the shell's history.
 pub(crate) fn prompt_for_link() -> Result<Link, CliError> {
-    let typed = rpassword::prompt_password("Reset link (not shown): ");
+    let typed = rpassword::prompt_password("Link (not shown): ");
     let typed = typed.map_err(|error| CliError::Usage(format!("cannot ask for the link: {error}")))?;
     typed.parse().map_err(|error: LinkError| CliError::Usage(error.to_string()))
 }

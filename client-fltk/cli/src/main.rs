@@ -24,6 +24,7 @@ mod remote;
 mod room;
 mod secrets;
 mod show;
+mod sign_in;
 mod tail;
 mod who;
 
@@ -76,10 +77,22 @@ enum ChatCommand {
         #[arg(long)]
         nickname: Option<String>,
     },
-    /// Log in with a password
+    /// Log in with a password, or without NAME with a login link, which is prompted for
     Login {
         /// The user name
-        name: String,
+        name: Option<String>,
+        /// Use your account in the organisation's directory
+        #[arg(long, requires = "name")]
+        directory: bool,
+        /// User name for this chat, if that of the directory is taken
+        #[arg(long = "as", value_name = "NAME", requires = "directory")]
+        own_name: Option<String>,
+    },
+    /// Show, turn on or turn off two-factor authentication
+    TwoFactor {
+        /// The new state
+        #[arg(value_parser = ["on", "off"])]
+        state: Option<String>,
     },
     /// Set a new password with a reset link, which is prompted for, and log in
     Reset,
@@ -268,6 +281,8 @@ enum DevicesCommand {
         #[arg(long, default_value = "board")]
         name: String,
     },
+    /// Print a link that logs another device in
+    Link,
     /// Log a device out
     Revoke {
         /// Id of the device

@@ -32,7 +32,8 @@ impl Source {
         Ok(Password::of(&typed))
     }
 
-    fn read(&self, prompt: &str, variable: &str) -> Result<Zeroizing<String>, CliError> {
+    /// Reads any secret as it is typed.
+    pub(crate) fn read(&self, prompt: &str, variable: &str) -> Result<Zeroizing<String>, CliError> {
         if self.stdin {
             let mut line = Zeroizing::new(String::new());
             let got = io::stdin().lock().read_line(&mut line);

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use wire::v2::Request;
 pub use wire::v2::item::OwnedDevice as ListedDevice;
 pub use wire::v2::reply::OwnedLost as Lost;
+use wire::v2::request::Method;
 pub use wire::v2::request::OwnedSearch as MessageSearch;
 use zeroize::Zeroizing;
 
@@ -16,7 +17,7 @@ use crate::model::{Delta, EncodedRequest, Message, Model, Person, Refusal, Role,
 use crate::secret::{Secret, hex_sha256};
 
 /// Lowercase hex SHA-256 of a password, as sent on the wire. Redacted in debug output and zeroized on drop.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, Default, PartialEq, Eq)]
 #[cfg_attr(feature = "serde-secrets", derive(Serialize, Deserialize))]
 pub struct Password(Zeroizing<String>);
 
@@ -29,6 +30,12 @@ impl Password {
         Self(Zeroizing::new(hex_sha256(&typed)))
     }
 
+    /// Hashes only a password of the cluster. A directory needs the text itself, and the other methods have codes.
+    #[must_use]
+    pub fn for_method(method: Method, typed: &str) -> Self {
+        if method == Method::Password { Self::of(typed) } else { Self(typed.to_owned().into()) }
+    }
+
     /// The digest as it is sent to a node.
     pub fn wire(&self) -> &str {
         &self.0
@@ -38,6 +45,42 @@ impl Password {
 impl fmt::Debug for Password {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Password(..)")
+    }
+}
+
+/// Content of [`Command::SignIn`]. Redacted in debug output.
+#[derive(Clone, Default, PartialEq, Eq)]
+#[cfg_attr(feature = "serde-secrets", derive(Serialize, Deserialize))]
+#[expect(missing_docs, reason = "the fields are those of the request `sign_in`")]
+pub struct Credentials {
+    pub method: Method,
+    pub username: String,
+    pub password: Password,
+    pub verifier: String,
+    pub url: String,
+    pub name: String,
+    pub invitation: String,
+    pub otp: String,
+    pub secret: String,
+    pub remove: bool,
+}
+
+impl Credentials {
+    /// The first step of a login.
+    #[must_use]
+    pub fn new(method: Method, username: &str, typed: &str) -> Box<Self> {
+        Box::new(Self {
+            method,
+            username: username.to_owned(),
+            password: Password::for_method(method, typed),
+            ..Self::default()
+        })
+    }
+}
+
+impl fmt::Debug for Credentials {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("Credentials(..)")
     }
 }
 
@@ -86,6 +129,18 @@ pub enum Command {
         /// Password of the account.
         password: Password,
     },
+    /// Logs in by any method, or again if this device is logged in. Answered with [`Answer::Done`].
+    #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
+    SignIn(Box<Credentials>),
+    /// Begins a login at the provider or the enrolment of a second factor. Answered with [`Answer::Challenge`].
+    Challenge {
+        /// The redirect URI; empty for a second factor.
+        url: String,
+        /// Whether the provider should ask for the credentials again.
+        reauthenticate: bool,
+    },
+    /// Creates a link that logs another device in. Answered with [`Answer::Challenge`].
+    LoginLink,
     /// Logs this device out and deletes everything it holds of the account, the outbox included. Answered with
     /// [`Answer::Done`].
     #[cfg_attr(not(feature = "serde-secrets"), serde(skip))]
@@ -251,7 +306,7 @@ impl Command {
     /// Whether the command logs in when it succeeds.
     #[must_use]
     pub fn is_login(&self) -> bool {
-        matches!(self, Self::LogIn { .. } | Self::SignUp { .. } | Self::Reset { .. })
+        matches!(self, Self::SignIn(_) | Self::LogIn { .. } | Self::SignUp { .. } | Self::Reset { .. })
     }
 }
 
@@ -343,6 +398,10 @@ pub enum Answer {
     Image(Vec<u8>),
     /// The state of push notifications for this device.
     Push(wire::v2::reply::OwnedPush),
+    /// Random values from a node.
+    Challenge(Box<wire::v2::reply::OwnedChallenge>),
+    /// How the user logs in.
+    Security(wire::v2::reply::OwnedSecurity),
     /// Settings of the cluster.
     Policy(Policy),
     /// Accounts that a search found.

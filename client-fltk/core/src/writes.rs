@@ -243,6 +243,12 @@ impl Command {
     pub fn set_quiet_hours(hours: request::QuietHours) -> Self {
         Self::write(Request::QuietHours(hours), None)
     }
+
+    /// Asks how the user logs in.
+    #[must_use]
+    pub fn security() -> Self {
+        Self::read(Request::Security(request::Nothing {}))
+    }
 }
 
 /// Digest of what a bot sends as its password. The outbox stores it, and it is not enough to log in.

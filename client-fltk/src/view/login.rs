@@ -1,11 +1,13 @@
 //! Page for logging in and signing up.
 
 use accesskit::Role;
+use client_core::app::login::steps::Input;
 use client_core::app::{App, LoginField, Msg, strings};
 use fltk::enums::FrameType;
 use fltk::group::Group;
 use fltk::prelude::*;
 use fltk::widget::Widget;
+use wire::v2::request::Method;
 
 use super::accessibility::AccessibleText;
 use super::button::{Button, Style};
@@ -30,6 +32,10 @@ const UNDER: i32 = 26;
 const UNDER_MIN: i32 = 0;
 /// Height of the button and everything below it.
 const FOOT: i32 = 144;
+/// Height for the button of another method.
+const METHOD: i32 = FIELD + 8;
+/// Pixels of one module of a QR code.
+const QR_SCALE: i32 = 4;
 
 pub(super) struct LoginPage {
     pub(super) group: Group,
@@ -44,8 +50,9 @@ pub(super) struct LoginPage {
     server: Button,
     reveal: Button,
     forgot: Button,
-    /// Whether the form signed up, and whether it had a username, at the last sync.
-    mode: (bool, bool),
+    methods: [Button; 2],
+    /// What the last field was for at the last sync.
+    mode: (bool, &'static str, Method),
 }
 
 /// Positions of the form's parts, which depend on how many lines an error takes.
@@ -58,6 +65,8 @@ struct Form {
     nickname: i32,
     password: i32,
     send: i32,
+    /// Top of the last wide button.
+    last: i32,
 }
 
 impl Form {
@@ -70,18 +79,24 @@ impl Form {
         let (wrong_name, wrong_password) = (error(LoginField::Username), error(LoginField::Password));
         let username = HEAD + paint::height_of_lines(&view.head, w, PLAIN);
         let username = username + if page.h < LOW { UNDER_HEAD_MIN } else { UNDER_HEAD };
+        let username = username + view.qr.as_ref().map_or(0, |code| code.0.len() as i32 * QR_SCALE);
+        let methods = view.methods.len() as i32 * METHOD;
         let tops = |under: i32| {
             let nickname = username + if view.has_username { LABEL + FIELD + wrong_name.max(under) } else { 0 };
             let password = if view.has_nickname { nickname + LABEL + FIELD + under } else { nickname };
-            (nickname, password, password + LABEL + FIELD + wrong_password.max(under))
+            (
+                nickname,
+                password,
+                password + if view.has_password { LABEL + FIELD + wrong_password.max(under) } else { wrong_password },
+            )
         };
-        let available = page.h - 2 * sizes::PAD - FOOT;
+        let available = page.h - 2 * sizes::PAD - FOOT - methods;
         let under = (UNDER_MIN..=UNDER).rev().find(|&under| tops(under).2 <= available).unwrap_or(UNDER_MIN);
         let (nickname, password, send) = tops(under);
         // The form looks centred if it is half a line above the middle.
-        let title = page.y + ((page.h - send - FOOT) / 2 - UNDER / 2).max(sizes::PAD);
+        let title = page.y + ((page.h - send - FOOT - methods) / 2 - UNDER / 2).max(sizes::PAD);
         let [username, nickname, password, send] = [username, nickname, password, send].map(|top| title + top);
-        Self { x: page.x + (page.w - w) / 2, w, title, username, nickname, password, send }
+        Self { x: page.x + (page.w - w) / 2, w, title, username, nickname, password, send, last: send + methods }
     }
 }
 
@@ -119,6 +134,11 @@ impl LoginPage {
             field.on_enter(ui, form.clone());
         }
         let send = Button::new(ui, Style::Primary, "Log in", form);
+        let methods = [0, 1].map(|at| {
+            Button::with_state(ui, Style::Plain, "", move |app: &App| {
+                app.login_view().methods.get(at).map_or(Msg::Tick, |it| Msg::SignIn(Input::Choose(it.0)))
+            })
+        });
         let switch = Button::new(ui, Style::Link, "Sign up", || Msg::SwitchLoginForm);
         let read = Button::new(ui, Style::Link, "Read offline", || Msg::ReadOffline);
         let forget = |app: &App| if app.prompt.is_some() { Msg::Confirm } else { Msg::LogOut };
@@ -140,28 +160,33 @@ impl LoginPage {
             server,
             reveal,
             forgot,
-            mode: (false, true),
+            methods,
+            mode: Default::default(),
         }
     }
 
     pub(super) fn place(&mut self, ui: &Ui, page: Rect) {
         self.group.widget_resize(page.x, page.y, page.w, page.h);
         self.page.resize(page.x, page.y, page.w, page.h);
-        let Form { x, w, username, nickname, password, send, .. } = Form::of(&ui.app(), page);
+        let Form { x, w, username, nickname, password, send, last, .. } = Form::of(&ui.app(), page);
         self.username.place(x, username + LABEL, w, FIELD);
         self.nickname.place(x, nickname + LABEL, w, FIELD);
         self.password.place(x, password + LABEL, w, FIELD);
         let reveal = self.reveal.text_width() - 24;
         self.reveal.resize(x + w - reveal, password - 1, reveal, LABEL);
         self.send.resize(x, send + 4, w, FIELD);
-        let switch = self.switch.text_width();
-        self.switch.resize(x + (w + 110 - switch) / 2, send + 48, switch, 30);
+        for (button, at) in self.methods.iter_mut().zip(1..) {
+            button.resize(x, send + 4 + at * METHOD, w, FIELD);
+        }
+        let (switch, question) =
+            (self.switch.text_width(), if ui.app().login_view().switch.0.is_empty() { 0 } else { 110 });
+        self.switch.resize(x + (w + question - switch) / 2, last + 48, switch, 30);
         let (read, forget) = (self.read.text_width(), self.forget.text_width());
-        self.read.resize(x, send + 48, read, 30);
-        self.forget.resize(x + w - forget, send + 48, forget, 30);
+        self.read.resize(if ui.app().login_view().may_delete() { x } else { x + (w - read) / 2 }, last + 48, read, 30);
+        self.forget.resize(x + w - forget, last + 48, forget, 30);
         let forgot = self.forgot.text_width();
-        self.forgot.resize(x + (w - forgot) / 2, send + 76, forgot, 26);
-        self.server.resize(x + w - 112, send + 116, 112, 28);
+        self.forgot.resize(x + (w - forgot) / 2, last + 76, forgot, 26);
+        self.server.resize(x + w - 112, last + 116, 112, 28);
     }
 
     pub(super) fn sync(&mut self, ui: &Ui) {
@@ -173,11 +198,17 @@ impl LoginPage {
         self.password.set_wrong(wrong(LoginField::Password));
         let view = app.login_view();
         // What was typed for another purpose would become the unseen beginning of a new password.
-        let mode = (login.is_signup, view.has_username);
+        let mode = (view.is_new_password, view.password, app.login_method());
         if std::mem::replace(&mut self.mode, mode) != mode {
             self.forget();
         }
-        self.password.conceal(!login.shows_password);
+        self.password.conceal(view.is_concealed && !login.shows_password);
+        self.password.shown(view.has_password);
+        show(&mut *self.reveal, view.has_password && view.is_concealed);
+        for (at, button) in self.methods.iter_mut().enumerate() {
+            button.set_text(view.methods.get(at).map_or("", |it| &it.1));
+            show(&mut **button, at < view.methods.len());
+        }
         self.reveal.set_text(if login.shows_password { "Hide password" } else { "Show password" });
         self.username.shown(view.has_username);
         self.nickname.shown(view.has_nickname);
@@ -190,7 +221,7 @@ impl LoginPage {
         show(&mut *self.switch, !is_held && view.switch.1.is_some());
         show(&mut *self.forgot, view.forgot.is_some());
         show(&mut *self.read, is_held && view.leave.is_some());
-        show(&mut *self.forget, is_held && view.has_username);
+        show(&mut *self.forget, is_held && view.may_delete());
         self.forget.set_text(if app.prompt.is_some() { "Delete now" } else { "Delete data…" });
         self.page.redraw();
     }
@@ -202,6 +233,9 @@ impl LoginPage {
             && let Some(known) = known
         {
             self.username.set_value(&known);
+        }
+        if !ui.app().login_view().has_password {
+            return drop(self.send.take_focus());
         }
         let needs_name = self.username.value().is_empty() && ui.app().login_view().has_username;
         if needs_name { self.username.focus() } else { self.password.focus() }
@@ -218,7 +252,7 @@ fn draw(page: &Widget, ui: &Ui) {
     let rect = Rect::of(page);
     paint::fill(rect, palette.surface);
     let login = &app.login;
-    let Form { x, w, title, username, nickname, password, send } = Form::of(&app, rect);
+    let Form { x, w, title, username, nickname, password, last, .. } = Form::of(&app, rect);
     let bold = Face { bold: true, size: sizes::TITLE };
     paint::line(app.organisation(), Rect::new(x, title, w, 32), bold, palette.text);
     let view = app.login_view();
@@ -238,23 +272,29 @@ fn draw(page: &Widget, ui: &Ui) {
     if view.has_nickname {
         label(nickname, "Display name");
     }
-    label(password, view.password);
+    if view.has_password {
+        label(password, view.password);
+    }
+    if let Some(code) = &view.qr {
+        let side = code.0.len() as i32 * QR_SCALE;
+        paint::qr_code(&code.0, (x + (w - side) / 2, username - side - UNDER_HEAD_MIN), QR_SCALE);
+    }
     if let Some((field, error)) = &login.error {
         let top = if under(*field) == LoginField::Username { username } else { password };
-        let colour = if error == strings::FORGOT_PASSWORD_HELP { palette.text } else { palette.danger_text };
-        paint::lines(error, (x, top + LABEL + FIELD + 2), w, SMALL, colour);
+        let colour = if login.is_advice() { palette.text } else { palette.danger_text };
+        paint::lines(error, (x, top + if view.has_password { LABEL + FIELD + 2 } else { 0 }), w, SMALL, colour);
     }
     if !is_held(&app) {
         let prompt = view.switch.0;
         let width = PLAIN.width(prompt).ceil() as i32;
         paint::line(
             prompt,
-            Rect::new(x + (w - view.switch.1.map_or(0, |_| 70) - width) / 2, send + 48, width + 4, 30),
+            Rect::new(x + (w - view.switch.1.map_or(0, |_| 70) - width) / 2, last + 48, width + 4, 30),
             PLAIN,
             palette.text_dim,
         );
     }
-    paint::horizontal(x, send + 104, w, palette.line);
-    let server = Rect::new(x, send + 116, w - 120, 28);
+    paint::horizontal(x, last + 104, w, palette.line);
+    let server = Rect::new(x, last + 116, w - 120, 28);
     paint::line(&strings::server(&app.model.link, &app.wanted), server, SMALL, palette.text_dim);
 }

@@ -6,6 +6,8 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use accesskit::Role;
+use client_core::app::login::steps;
+use client_core::app::panel::SecurityScreen;
 use client_core::app::panel::{AdminScreen, Input, Screen};
 use client_core::app::{App, Confirmation, Msg, Setting, Theme, strings};
 use client_core::icon::Icon;
@@ -51,6 +53,8 @@ pub(super) struct Settings {
     again: Field,
     save_password: Button,
     open_link: Button,
+    two_factor: Button,
+    link_device: Button,
     revoke: Vec<Button>,
     blocked: Button,
     notifications: Button,
@@ -121,6 +125,10 @@ impl Settings {
         }
         let save_password = Button::new(ui, Style::Plain, "Change password", saved);
         let open_link = Button::new(ui, Style::Row, "Open a link…", || Msg::ChangeServer);
+        let two_factor = Button::new(ui, Style::Row, strings::TWO_FACTOR, || {
+            Msg::Panel(Input::Show(Screen::Security(SecurityScreen::TwoFactor)))
+        });
+        let link_device = Button::new(ui, Style::Row, strings::LINK_A_DEVICE, || Msg::SignIn(steps::Input::LinkDevice));
         let revoke = |at: usize| {
             let pressed =
                 move |app: &App| app.settings.devices.get(at).map_or(Msg::Tick, |one| Msg::Revoke(one.device));
@@ -165,6 +173,8 @@ impl Settings {
             again,
             save_password,
             open_link,
+            two_factor,
+            link_device,
             revoke,
             blocked,
             notifications,
@@ -268,16 +278,31 @@ impl Settings {
             card.field(&mut self.limit, &mut [&mut self.save_limit], settings.under(Setting::ViewLimit));
             card.note("How many to load at once when you return.");
         });
+        let is_local = app.has_local_account();
+        for field in [&mut self.old, &mut self.new, &mut self.again, &mut self.delete_password] {
+            field.shown(is_local);
+        }
+        for button in [&mut self.save_password, &mut self.delete] {
+            show(&mut **button, is_local);
+        }
         column.card("Password", |card| {
-            card.field(&mut self.old, &mut [], None);
-            card.field(&mut self.new, &mut [], None);
-            card.field(&mut self.again, &mut [], None);
-            card.result(settings.under(Setting::Password));
-            card.note("Other devices have to log in again. If you forgot it, ask an administrator for a reset link.");
-            card.buttons(&mut [&mut self.save_password]);
+            if is_local {
+                card.field(&mut self.old, &mut [], None);
+                card.field(&mut self.new, &mut [], None);
+                card.field(&mut self.again, &mut [], None);
+                card.result(settings.under(Setting::Password));
+                card.note(
+                    "Other devices have to log in again. If you forgot it, ask an administrator for a reset link.",
+                );
+                card.buttons(&mut [&mut self.save_password]);
+            } else {
+                card.note(strings::MANAGED_ACCOUNT);
+            }
             card.row(&mut self.open_link);
+            card.row(&mut self.two_factor);
         });
         column.card("Devices", |card| {
+            card.row(&mut self.link_device);
             if settings.devices.is_empty() {
                 card.note("Not available offline.");
             }
@@ -306,6 +331,9 @@ impl Settings {
             card.note(&leaving(app));
             card.buttons(&mut [&mut self.stay, &mut self.log_out]);
         });
+        if !is_local {
+            return;
+        }
         self.delete.set_text(if settings.loss.is_some() { "Delete forever" } else { "Delete account…" });
         column.card("Delete account", |card| {
             let rgb = if settings.loss.is_some() { palette.danger_text } else { palette.text_dim };

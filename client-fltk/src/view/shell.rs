@@ -267,6 +267,7 @@ impl Shell {
             | Cmd::Connect(_)
             | Cmd::NewSecret(_)
             | Cmd::Copy(_)
+            | Cmd::Redirect(..)
             | Cmd::OpenUrl(_)
             | Cmd::SaveTheme(_)
             | Cmd::SaveNotifications(_)

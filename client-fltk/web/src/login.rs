@@ -1,5 +1,6 @@
 //! Page for logging in and signing up, also with an invitation or a password reset link.
 
+use client_core::app::login::steps::Input;
 use client_core::app::{Cmd, LoginField, Msg};
 
 use crate::browser::{asset_url, preferences};
@@ -50,12 +51,28 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
         field::result("login-error".to_owned(), error(ui, LoginField::Form)),
         field::submit(Style::Primary, submit),
     ];
+    let methods = ui.memo(|app| app.login_view().methods);
     let (title, forgot) = (ui.memo(|app| app.login_view().title), ui.memo(|app| app.login_view().forgot));
     titled_card(
         show(move || title.get()),
         vec![
             field::result("purpose".to_owned(), head),
+            widgets::show_some(ui.memo(|app| app.login_view().qr), |code| {
+                widgets::qr_code(&code, strings::AUTHENTICATOR_QR.into())
+            }),
             field::form("stack", enter, form),
+            show(move || {
+                block(
+                    "stack methods",
+                    methods
+                        .get()
+                        .into_iter()
+                        .map(|(method, label)| {
+                            button(Style::Plain, label, move || ui.post(Msg::SignIn(Input::Choose(method))))
+                        })
+                        .collect(),
+                )
+            }),
             widgets::show_some(forgot, move |label| {
                 block("alternatives", vec![button(Style::Link, label, move || ui.post(Msg::ForgotPassword))])
             }),
@@ -67,11 +84,7 @@ pub(crate) fn view(ui: Ui, session: Session) -> AnyView {
 
 fn error(ui: Ui, field: LoginField) -> Memo<Feedback> {
     ui.memo(move |app| {
-        app.login
-            .error
-            .clone()
-            .filter(|(at, _)| *at == field)
-            .map(|(_, text)| (text == strings::FORGOT_PASSWORD_HELP, text))
+        app.login.error.clone().filter(|(at, _)| *at == field).map(|(_, text)| (app.login.is_advice(), text))
     })
 }
 
@@ -82,11 +95,16 @@ fn fields(ui: Ui) -> AnyView {
     // A new field for each purpose: what was typed for another would become the unseen beginning of a new password.
     let purpose = ui.memo(|app| {
         let view = app.login_view();
-        (view.password, if app.login.is_signup || !view.has_username { Kind::NewPassword } else { Kind::Password })
+        let kind = match (view.is_concealed, view.is_new_password) {
+            (false, _) => Kind::Code,
+            (_, true) => Kind::NewPassword,
+            _ => Kind::Password,
+        };
+        view.has_password.then_some((view.password, kind, app.login_method()))
     });
     let wrong_password = error(ui, LoginField::Password);
     let password = show(move || {
-        let (label, kind) = purpose.get();
+        let Some((label, kind, _)) = purpose.get() else { return ().into_any() };
         PASSWORD.set("");
         Field { label, kind, ..PASSWORD }.view(wrong_password)
     });
@@ -121,7 +139,7 @@ fn shared_computer(ui: Ui, session: Session) -> AnyView {
 fn alternatives(ui: Ui) -> AnyView {
     let state = ui.memo(|app| {
         let view = app.login_view();
-        (app.model.account.is_some(), view.switch, view.leave, view.has_username)
+        (app.model.account.is_some(), view.switch, view.leave, view.may_delete())
     });
     show(move || {
         let (is_held, (question, switch), leave, may_delete) = state.get();

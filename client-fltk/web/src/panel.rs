@@ -1,9 +1,6 @@
 //! The panel for rooms and administration. It shows whatever [`form()`] describes: a few fields, a status and rows.
 
-use std::fmt::Write;
-
 use client_core::app::files::missing_previews;
-use client_core::app::panel::admin::QrCode;
 use client_core::app::panel::form::FormField;
 use client_core::app::panel::state::Status;
 use client_core::app::panel::{self, Input, RowKind, form};
@@ -12,7 +9,7 @@ use wasm_bindgen::JsCast;
 
 use crate::browser::files::picture_url;
 use crate::leptos::prelude::*;
-use crate::leptos::{ev, html, svg};
+use crate::leptos::{ev, html};
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets::field::{self, Field, Kind};
@@ -170,7 +167,7 @@ fn row(ui: Ui, at: usize, Row { kind, label, detail, is_enabled }: Row) -> AnyVi
                 vec![avatar(&picture), widgets::name(&label, picture.is_bot()), paragraph("about", &detail)],
             );
         }
-        RowKind::Qr(code) => return qr_code(&code, label),
+        RowKind::Qr(code) => return widgets::qr_code(&code, label),
         RowKind::Button { is_danger: true } => (Style::Danger.class(), None, vec![text("", &label)]),
         RowKind::Button { is_danger: false } => (Style::Primary.class(), None, vec![text("", &label)]),
         RowKind::Emoji(emoji) => {
@@ -218,16 +215,4 @@ fn row(ui: Ui, at: usize, Row { kind, label, detail, is_enabled }: Row) -> AnyVi
         .on(ev::click, choose)
         .child(content)
         .into_any()
-}
-
-/// Draws a QR code as one path, with a unit square for each dark module.
-fn qr_code(QrCode(rows): &QrCode, label: String) -> AnyView {
-    let mut path = String::new();
-    for (y, row) in rows.iter().enumerate() {
-        for (x, _) in row.iter().enumerate().filter(|(_, is_dark)| **is_dark) {
-            _ = write!(path, "M{x} {y}h1v1h-1z");
-        }
-    }
-    let picture = svg::svg().attr("class", "qr").attr("viewBox", format!("0 0 {0} {0}", rows.len()));
-    picture.attr("role", "img").attr("aria-label", label).child(svg::path().attr("d", path)).into_any()
 }

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use client_core::app::login::steps::Input;
 use client_core::app::notifications::Preferences;
 use client_core::app::route::Route;
 use client_core::app::{App, Cmd, Msg, Page, Purpose, Theme};
@@ -17,6 +18,9 @@ use crate::leptos::prelude::*;
 use crate::strings;
 use crate::ui::Ui;
 use crate::widgets;
+
+/// Key in `sessionStorage` of what a login needs after the visit to the provider.
+const SIGN_IN: &str = "sign-in";
 
 /// State of the engine that the view model does not have, because only a browser knows it.
 #[derive(Clone, Copy)]
@@ -45,6 +49,7 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
     let mut app = App::default();
     (app.settings.theme, app.settings.notifications) = (saved_theme(), saved_notifications());
     app.wanted = window().location().host().unwrap_or_default();
+    app.page_url = window().location().origin().ok().map(|origin| origin + "/");
     browser::history::restore(&mut app);
     let ui = Ui::new(app, move |ui, cmd| session.perform(ui, cmd));
     let may_share = certificate == Certificate::Unknown;
@@ -53,7 +58,7 @@ pub(crate) fn start(worker_url: &str, worker: Option<SharedWorker>, certificate:
     session.connection.set_value(Some(connection));
     preferences::on_change(preferences::THEME, move || ui.post(Msg::Theme(saved_theme())));
     preferences::on_change(preferences::NOTIFICATION_STYLE, move || ui.post(Msg::Notifications(saved_notifications())));
-    open_links(ui);
+    open_links(ui, session);
     (ui, session)
 }
 
@@ -112,6 +117,13 @@ impl Session {
             Cmd::OpenUrl(url) => {
                 _ = window().open_with_url_and_target_and_features(&url, "_blank", "noopener,noreferrer")
             }
+            Cmd::Redirect(url, kept) => {
+                _ = window()
+                    .session_storage()
+                    .ok()??
+                    .set_item(SIGN_IN, &format!("{} {kept}", self.is_shared.get_untracked()));
+                _ = window().location().assign(&url);
+            }
             Cmd::SaveTheme(theme) => preferences::set(preferences::THEME, theme.name()),
             Cmd::SaveNotifications(chosen) => preferences::set(preferences::NOTIFICATION_STYLE, &chosen.to_words()),
             // The page's address decides the cluster, and notifications take the place of the urgency hint.
@@ -145,8 +157,8 @@ fn secret() -> Result<Secret, String> {
 /// Posts the code of an invitation or reset link in the address, once the engine runs.
 ///
 /// The address keeps it until the login, so that it survives a reload and "Open in browser".
-fn open_links(ui: Ui) {
-    let pending = RwSignal::new(link());
+fn open_links(ui: Ui, session: Session) {
+    let pending = RwSignal::new(returned(session).or_else(link));
     // A link that is opened in a tab that shows the page already does not load it again.
     listen(&window(), "hashchange", move |_| pending.set(link()));
     let page = ui.memo(App::page);
@@ -159,6 +171,25 @@ fn open_links(ui: Ui) {
             browser::history::set_url(&ui.with(Route::of).url());
         }
     });
+}
+
+/// The input for a provider's answer in the address bar, which is cleared.
+fn returned(session: Session) -> Option<Msg> {
+    let query = window().location().search().ok()?;
+    let value = |name| {
+        js_sys::decode_uri_component(query.split(['?', '&']).find_map(|pair| pair.strip_prefix(name))?)
+            .ok()
+            .map(String::from)
+    };
+    let (state, storage) = (value("state=")?, window().session_storage().ok()??);
+    let stored = storage.get_item(SIGN_IN).ok()?.unwrap_or_default();
+    let (is_shared, kept) = stored.split_once(' ').unwrap_or_default();
+    _ = storage.remove_item(SIGN_IN);
+    browser::history::set_url("/");
+    if is_shared == "true" {
+        session.set_shared(true);
+    }
+    Some(Msg::SignIn(Input::Returned([kept.into(), state, value("code=").unwrap_or_default()])))
 }
 
 /// The input for the link in the address bar, if that has a code.

@@ -1,6 +1,7 @@
 //! Page for the settings of the account and of this browser.
 
-use client_core::app::panel::{AdminScreen, Input, Screen};
+use client_core::app::login::steps;
+use client_core::app::panel::{AdminScreen, Input, Screen, SecurityScreen};
 use client_core::app::{App, Avatar, Cmd, Msg, Setting, Theme, quiet_hours};
 
 use crate::browser::alerts::{Alerts, Permission};
@@ -40,10 +41,32 @@ pub(crate) fn view(ui: Ui, alerts: Alerts) -> AnyView {
                 opener(ui, strings::BLOCKED_PEOPLE, |app| strings::blocked(&app.model), AdminScreen::Blocked.into()),
             ],
         ),
-        section(strings::PASSWORD, vec![password(ui)]),
-        section(strings::DEVICES, vec![devices(ui)]),
+        section(
+            strings::PASSWORD,
+            vec![
+                if_local(ui, password),
+                opener(
+                    ui,
+                    strings::TWO_FACTOR,
+                    |app| app.security.map_or("", |it| if it.second_factor { "On" } else { "" }).into(),
+                    Screen::Security(SecurityScreen::TwoFactor),
+                ),
+            ],
+        ),
+        section(
+            strings::DEVICES,
+            vec![
+                devices(ui),
+                block(
+                    "row",
+                    vec![button(Style::Plain, strings::LINK_A_DEVICE, move || {
+                        ui.post(Msg::SignIn(steps::Input::LinkDevice))
+                    })],
+                ),
+            ],
+        ),
         section(strings::LOG_OUT, vec![log_out(ui)]),
-        section(strings::DELETE_ACCOUNT, vec![delete_account(ui)]),
+        section(strings::DELETE_ACCOUNT, vec![if_local(ui, delete_account)]),
     ];
     let title = html::h2().attr("tabindex", "-1").child(strings::SETTINGS).into_any();
     let back = icon_button(Icon::Back, strings::BACK, move |_| ui.post(Msg::Back));
@@ -173,6 +196,11 @@ fn opener(ui: Ui, label: &'static str, detail: fn(&App) -> String, screen: Scree
         .child(block("lines", vec![text("", label), show(move || text("detail", detail.get()))]))
         .child(icon(Icon::Forward))
         .into_any()
+}
+
+fn if_local(ui: Ui, form: fn(Ui) -> AnyView) -> AnyView {
+    let is_local = ui.memo(App::has_local_account);
+    show(move || if is_local.get() { form(ui) } else { block("row", vec![text("detail", strings::MANAGED_ACCOUNT)]) })
 }
 
 fn password(ui: Ui) -> AnyView {

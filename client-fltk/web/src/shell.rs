@@ -221,11 +221,11 @@ fn certificate(ui: Ui, Session { certificate, is_shared, .. }: Session) -> AnyVi
                         click.prevent_default();
                     }
                 });
-            banner("banner info", &cause(strings::REFUSED_CERTIFICATE), vec![check.into_any()])
+            banner("banner info", cause(strings::REFUSED_CERTIFICATE), vec![check.into_any()])
         }
         _ if !is_alone.get() => ().into_any(),
         (Certificate::Unknown, true, _) => {
-            banner("banner info", &cause(strings::SUSPECT_CERTIFICATE), vec![trust_link(strings::CHECK)])
+            banner("banner info", cause(strings::SUSPECT_CERTIFICATE), vec![trust_link(strings::CHECK)])
         }
         (Certificate::Accepted, _, true) => {
             let actions = vec![trust_link(strings::SET_UP), icon_button(Icon::Close, strings::DISMISS, dismiss)];

@@ -45,7 +45,7 @@ impl Output {
     }
 
     /// A secret. It is alone on standard output, so that a script can capture it, except for a QR code in a terminal.
-    pub(crate) fn secret(object: Value, secret: &str, note: &str) -> Output {
+    pub fn secret(object: Value, secret: &str, note: &str) -> Output {
         let (has_qr_code, secret) = (object["type"] == "link" && io::stdout().is_terminal(), escaped(secret));
         let text = if has_qr_code { qr::with_link(&secret) } else { secret };
         Output { text, note: format!("{} It is shown only now.", escaped(note)), objects: vec![object], list: None }

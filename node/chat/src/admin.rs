@@ -20,6 +20,15 @@ pub struct Flags {
     pub reset_ms: u64,
     /// Time of the promotion in milliseconds since 1970, which ranks administrators; 0 for the first one.
     pub promoted_ms: u64,
+    /// Whether the suspension ends when the directory has the person again.
+    pub left_directory: bool,
+}
+
+impl Flags {
+    /// Whether the suspension changes when the directory has the person or not. One by an administrator never does.
+    pub fn follows(self, is_listed: bool) -> bool {
+        if is_listed { self.left_directory } else { !self.suspended }
+    }
 }
 
 /// An invitation to sign up, or a password reset link. It is stored under the SHA-256 of its code.
@@ -41,12 +50,19 @@ pub struct Invitation {
     pub rooms: Vec<u64>,
     /// What administrators call it.
     pub label: String,
+    /// Unless it is 0, the link logs `user` in instead, who counts as having entered the password at this time.
+    pub login_ms: u64,
 }
 
 impl Invitation {
     /// Whether it can be used at this time, in milliseconds since 1970.
     pub fn is_valid(&self, time_ms: u64) -> bool {
         self.uses > 0 && time_ms < self.expires_ms
+    }
+
+    /// Whether it is a password reset link.
+    pub fn is_reset(&self) -> bool {
+        self.user != 0 && self.login_ms == 0
     }
 }
 
@@ -55,7 +71,7 @@ impl Invitation {
 pub enum InvitationFilter<'a> {
     /// The one with this digest.
     Digest(&'a [u8; 32]),
-    /// The reset link for the user with this id.
+    /// The reset link and the login link for the user with this id.
     ResetOf(u64),
     /// Those that the administrator with this id has made.
     MadeBy(u64),
@@ -63,6 +79,8 @@ pub enum InvitationFilter<'a> {
     FirstAdmin,
     /// Those that are no longer valid at this time, in milliseconds since 1970.
     Expired(u64),
+    /// The login link for the user with this id.
+    LoginOf(u64),
 }
 
 /// A copy of what a user has reported: a message, a room or a person.

@@ -11,6 +11,7 @@ use crate::dedup::{self, SeqCheck};
 use crate::features::accounts::{self, password_digest};
 use crate::features::{AnyOp, admin, credentials, files, gaps, join_codes, nodes, retention, rooms, sessions};
 use crate::rule::{Context, Rejection, RuleResult, live, refuse};
+use crate::state::Lookup;
 use crate::state::{Change, Rows, State};
 
 /// Epoch of all devices. A device never restarts its sequence numbers.

@@ -51,4 +51,5 @@ pub mod records;
 pub mod resolve;
 pub mod room;
 pub mod rule;
+pub mod sign_in;
 pub mod state;

@@ -10,7 +10,9 @@ mod rows;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use wire::replication::command::AdminRefusal;
 use wire::v2::admin::Setting;
+use wire::v2::request::Method;
 
 pub use self::change::Change;
 pub use self::rows::*;
@@ -18,6 +20,8 @@ use crate::admin::{ImportProgress, Invitation, Report};
 use crate::file::File;
 use crate::message::Details;
 use crate::room::{Membership, Room, Webhook, WebhookFilter};
+use crate::sign_in::SecondFactor;
+use crate::sign_in::method;
 
 /// Lookups that both the rules and queries need. They return an error only if storage fails.
 pub trait Lookup {
@@ -29,6 +33,30 @@ pub trait Lookup {
 
     /// Id of the live account with this name.
     fn user_named(&self, name: &str) -> Result<Option<u64>, Self::Error>;
+
+    /// Password hash of a live account.
+    fn password_hash(&self, user: u64) -> Result<Option<String>, Self::Error>;
+
+    /// Id of the account with this [`external_hash`](crate::sign_in::external_hash).
+    fn user_linked(&self, hash: &str) -> Result<Option<u64>, Self::Error>;
+
+    /// The second factor of an account.
+    fn second_factor(&self, user: u64) -> Result<Option<SecondFactor>, Self::Error>;
+
+    /// Whether the policy requires a second factor of an account. A provider has its own, and a bot cannot type one.
+    fn must_have_factor(&self, user: u64) -> Result<bool, Self::Error> {
+        let level = self.setting(Setting::TwoFactor)?;
+        Ok(self.user(user)?.is_some_and(|it| !it.flags.bot && (level == 2 || (level == 1 && it.flags.admin)))
+            && self.password_hash(user)?.is_some_and(|hash| method(&hash) != Method::Provider))
+    }
+
+    /// Why a password alone does not log an account in, if it does not.
+    fn factor_needed(&self, user: u64) -> Result<Option<AdminRefusal>, Self::Error> {
+        Ok(self
+            .second_factor(user)?
+            .map(|_| AdminRefusal::NeedsOtp)
+            .or(self.must_have_factor(user)?.then_some(AdminRefusal::NeedsEnrolment)))
+    }
 
     /// Id of the live account with this folded name; `None` if there are several.
     fn user_folded(&self, fold: &str) -> Result<Option<u64>, Self::Error>;
@@ -131,9 +159,6 @@ pub trait Rows: Lookup + Sized {
 
     /// Id of the user's legacy-client device with this name, if it is not logged out.
     fn legacy_device(&self, user: u64, name: &str) -> Result<Option<u64>, Self::Error>;
-
-    /// Password hash of a live account.
-    fn password_hash(&self, user: u64) -> Result<Option<String>, Self::Error>;
 
     /// Ids of a user's devices that are logged out, except the newest `kept`. The oldest logout comes first, and there
     /// are `at_once` at most.

@@ -18,6 +18,7 @@ use super::import::ImportArgs;
 use super::manage::AccountCommand;
 use super::push_command::PushCommand;
 use super::serial::Serial;
+use super::sign_in_command::SignInCommand;
 use super::size::Size;
 use super::web_command::{WebCommand, email, https_url};
 use crate::fairness::rate::Rate;
@@ -164,6 +165,15 @@ pub enum AdminCommand {
         /// Do not ask for confirmation
         #[arg(long, global = true, display_order = LAST_OPTION)]
         yes: bool,
+        /// Data directory of the node to ask.
+        #[command(flatten)]
+        node: RunningNode,
+    },
+    /// Show or set up logins with the organisation's accounts: LDAP and OpenID Connect
+    SignIn {
+        /// Without one, it shows the settings.
+        #[command(subcommand)]
+        command: Option<SignInCommand>,
         /// Data directory of the node to ask.
         #[command(flatten)]
         node: RunningNode,

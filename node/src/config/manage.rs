@@ -32,6 +32,42 @@ pub enum AccountCommand {
         #[arg(value_name = "NAME")]
         account: String,
     },
+    /// Link accounts to the directory or provider. They keep their history, and lose their passwords and logins
+    Link {
+        /// Each user name here, with the name in the directory if that differs
+        #[arg(value_name = "NAME[=THERE]", required = true)]
+        accounts: Vec<String>,
+        /// Link to the provider. THERE is then the claim `sub`
+        #[arg(long)]
+        oidc: bool,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Make a linked account a local one, log it out, and print a link with which its owner chooses a password
+    Unlink {
+        /// User name of the account
+        #[arg(value_name = "NAME")]
+        account: String,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Print a link that logs one device in, even while the directory or provider is down
+    LoginLink {
+        /// User name of the account
+        #[arg(value_name = "NAME")]
+        account: String,
+    },
+    /// Turn off two-factor authentication for somebody who has lost their phone, and log them out
+    ResetTwoFactor {
+        /// User name of the account
+        #[arg(value_name = "NAME")]
+        account: String,
+        /// Do not ask for confirmation
+        #[arg(long)]
+        yes: bool,
+    },
     /// After a theft: revoke all logins, passwords, links, bot tokens, webhooks and join codes, and print reset links
     RevokeAll {
         /// Keep the passwords of people. The thief has their hashes, and may have set some

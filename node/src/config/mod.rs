@@ -17,6 +17,7 @@ pub mod manage;
 pub mod push_command;
 pub mod resolved;
 pub mod serial;
+pub mod sign_in_command;
 pub mod size;
 pub mod web;
 pub mod web_command;

@@ -160,7 +160,7 @@ pub(crate) fn read_token(path: &Path) -> io::Result<String> {
 }
 
 /// Reads only the first bytes of a file with a secret, because a device file may have no end.
-fn read_start(path: &Path) -> io::Result<String> {
+pub(crate) fn read_start(path: &Path) -> io::Result<String> {
     io::read_to_string(std::fs::File::open(path)?.take(SECRET_FILE_BYTES_MAX))
 }
 

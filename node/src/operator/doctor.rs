@@ -26,6 +26,7 @@ use crate::env::{Clock, day};
 use crate::limits::REMOTE_TIMEOUT;
 use crate::push::PushStatus;
 use crate::raft::monitor::write_check::WRITE_CHECK_TIMEOUT;
+use crate::service::admin::protocol::{Action, SignIn, Steps};
 use crate::storage::free_space;
 use crate::web_identity::WebStatus;
 
@@ -91,6 +92,13 @@ pub fn examine(directory: &Path) -> Examination {
                 "push",
                 if faults.is_empty() { Ok("this server reaches the services".into()) } else { Err(faults.join("; ")) },
             );
+        }
+        // Without a majority there is no answer, which is reported above.
+        if let Ok(Steps { steps, error, .. }) =
+            admin::ask(directory, &Request::Manage(Action::SignIn { request: SignIn::TestAll.into() }))
+            && (!steps.is_empty() || error.is_some())
+        {
+            findings.add("sign-in", error.map_or(Ok("this server can log people in".into()), Err));
         }
         // Its warnings, such as a clock outside of the certificate's validity, are among those of the status.
         match admin::ask::<WebStatus>(directory, &Request::Web) {

@@ -1,6 +1,8 @@
 //! `node account`, `node invite`, `node policy` and `node audit`, as they run in the operator's own process.
 //! [`admin_cli`] has the commands that `chat admin` shares.
 
+mod sign_in;
+
 use std::io::{self, BufRead as _, IsTerminal as _, Read as _};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -22,7 +24,7 @@ use crate::config::manage::AccountCommand;
 use crate::config::resolved::data_dir;
 use crate::os::terminal;
 use crate::service::admin::WEEK_S;
-use crate::service::admin::protocol::{Action, NewAccount, Secret};
+use crate::service::admin::protocol::{Action, NewAccount, Secret, SignIn};
 
 /// Longest password that is read from standard input, in bytes.
 const PASSWORD_BYTES_MAX: u64 = 1024;
@@ -88,6 +90,29 @@ impl Manager {
                 let account = self.account(&account)?.person.username;
                 Ok(accounts::credential(&account, &self.ask(Action::TemporaryPassword { account: account.clone() })?))
             }
+            AccountCommand::Link { accounts, oidc, yes } => self.link(&accounts, oidc, yes),
+            AccountCommand::Unlink { account, yes } => {
+                confirm::ask(
+                    &format!("If {} is linked, this ends that, and logs out all its devices.", escaped(&account)),
+                    yes,
+                )?;
+                self.take_steps(SignIn::Unlink(account.clone()))?;
+                Ok(accounts::credential(
+                    &account,
+                    &self.ask(Action::Reset { account: account.clone(), valid_s: WEEK_S })?,
+                ))
+            }
+            AccountCommand::LoginLink { account } => self.take_steps(SignIn::LoginLink(account)),
+            AccountCommand::ResetTwoFactor { account, yes } => {
+                confirm::ask(
+                    &format!(
+                        "This removes the second factor of {}, and logs out all its devices. Make sure that its owner has asked.",
+                        escaped(&account)
+                    ),
+                    yes,
+                )?;
+                self.take_steps(SignIn::ResetSecondFactor(account))
+            }
             AccountCommand::RevokeAll { keep_passwords, yes } => self.revoke_all(keep_passwords, yes),
             AccountCommand::LogoutAll { yes } => {
                 let log_out = |confirm| admin::ask::<LoggedOut>(&self.directory, &Request::LogoutAll { confirm });
@@ -101,7 +126,15 @@ impl Manager {
     }
 
     fn revoke_all(&mut self, keep_passwords: bool, yes: bool) -> Result<Output, CommandError> {
-        confirm::ask(&revocation_warning(&self.accounts("")?, keep_passwords), yes)?;
+        let unlinked =
+            if keep_passwords { "" } else { ", and all accounts are unlinked from the directory and the provider" };
+        confirm::ask(
+            &format!(
+                "{}\nAll second factors are removed{unlinked}.",
+                revocation_warning(&self.accounts("")?, keep_passwords)
+            ),
+            yes,
+        )?;
         self.ask::<()>(Action::RevokeAll { keep_passwords })?;
         let (mut administrators, mut bots, mut links) = (Vec::new(), Vec::new(), Vec::new());
         for Account { person: Person { username, bot, .. }, admin, suspended, .. } in self.accounts("")? {

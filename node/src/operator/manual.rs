@@ -17,7 +17,7 @@ const OF_ONE_START: [&str; 4] = ["config", "join-code", "trust-data", "yes"];
 /// Headings of `--help`, with their commands.
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Install", &["setup", "init", "check", "manual"]),
-    ("People and policy", &["account", "invite", "policy", "push", "audit"]),
+    ("People and policy", &["account", "invite", "policy", "sign-in", "push", "audit"]),
     ("Monitor", &["status", "ready", "doctor", "log-level"]),
     ("Servers and certificates", &["join-code", "members", "reload", "ca", "web"]),
     ("Data", &["backup", "restore", "recover", "files", "export", "import"]),

@@ -2,12 +2,14 @@
 //!
 //! * [`protocol`]: the requests.
 //! * [`accounts`], [`invitations`]: their handlers, which propose the same ops as an administrator's requests.
+//! * [`sources`]: the directory, the provider and second factors.
 //! * [`import`]: the batches of `node import`.
 
 mod accounts;
 pub mod import;
 mod invitations;
 pub mod protocol;
+mod sources;
 
 use admin_cli::Rooms;
 use chat_state::op::{EncodedOp, Prepare};
@@ -23,6 +25,7 @@ use wire::v2::owned::Twin as _;
 use wire::v2::request;
 
 use self::protocol::{Action, Secret};
+use super::auth::sources::FactorKey;
 use super::backend::{Backend, Cluster};
 use super::v2::render;
 use super::{LoginFailureCounts, RealCluster};
@@ -48,6 +51,11 @@ impl AdminHandle {
     /// Counts of wrong passwords and refused attempts.
     pub(crate) fn login_failures(&self) -> LoginFailureCounts {
         self.0.login_throttle.counts()
+    }
+
+    /// A recent failure of the directory or the provider.
+    pub(crate) fn source_warning(&self) -> Option<String> {
+        self.0.cluster.sources.warning()
     }
 
     /// Replaces the rate limits.
@@ -113,6 +121,18 @@ fn explain(refusal: &Refusal) -> String {
         Refusal::Admin(AdminRefusal::TooManyInvitations) => {
             return format!("there are {INVITATIONS_MAX} invitations; revoke some first");
         }
+        Refusal::Admin(AdminRefusal::IsExternal) => {
+            return format!(
+                "this account has no password here; see `{NODE} account login-link` and `{NODE} account unlink`"
+            );
+        }
+        Refusal::Admin(AdminRefusal::IdentityTaken) => {
+            "another account is linked to this person; unlink or delete it first"
+        }
+        Refusal::Admin(AdminRefusal::LastLocalAdmin) => {
+            "one administrator must keep a local account, for when the source is down"
+        }
+        Refusal::Admin(AdminRefusal::Suspended) => "the account is suspended",
         Refusal::Room(RoomRefusal::Archived) => "the room is archived",
         // The others need a concurrent change, or a request that no command sends.
         other => return format!("the cluster refused it ({other:?})"),
@@ -139,9 +159,11 @@ impl Operator<'_> {
         Ok(match action {
             Action::RevokeAll { keep_passwords } => {
                 self.backend.manage(&Command::RevokeAll { keep_passwords }).await?;
+                self.replace::<FactorKey>(None).await?;
                 tracing::warn!(keep_passwords, "an operator has revoked all credentials");
                 Value::Null
             }
+            Action::SignIn { request } => json(Box::pin(self.sign_in(*request)).await),
             Action::ListAccounts { pattern, skip } => json(self.accounts(&pattern, skip).await?),
             Action::ShowAccount { account } => json(self.account(&account).await?),
             Action::AddAccount(new) => json(self.add_account(new).await?),

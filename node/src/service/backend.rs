@@ -6,6 +6,7 @@ use chat_state::features::accounts::{Rehash, password_digest};
 use chat_state::file::File;
 use chat_state::op::{Cost, EncodedOp};
 use chat_state::push::Subscription;
+use chat_state::sign_in::external;
 use chat_state::state::Lookup;
 use tokio::sync::{oneshot, watch};
 use wire::limits::ROOM_MEMBERS_MAX;
@@ -18,6 +19,7 @@ use zeroize::Zeroizing;
 use super::auth::login_throttle::{AccountHash, AttemptSource, LoginAttempt, LoginThrottle};
 use super::auth::look_alikes::LookAlikeLogins;
 use super::auth::passwords::{PasswordError, Passwords, is_weak};
+use super::auth::sources::Sources;
 use super::rate_limits::{Offenders, RateLimits};
 use crate::bridge::{Answers, Origin};
 use crate::env::{Clock, Entropy};
@@ -82,6 +84,11 @@ pub(crate) trait Cluster: Clone + Send + Sync + 'static {
 
     /// See [`push::Push::send_test`].
     fn send_test_push(&self, to: &Subscription) -> impl Future<Output = Result<(), String>> + Send;
+
+    /// The directory and the provider; `None` without cluster records.
+    fn sources(&self) -> Option<&Sources> {
+        None
+    }
 }
 
 /// Member of the cluster, as clients receive it.
@@ -203,7 +210,8 @@ impl<C: Cluster> Backend<C> {
         // Throttling goes by the typed name, so that it does not depend on whether an account exists.
         let mut attempt = self.login_attempt(name, if is_own { device } else { 0 });
         attempt.name = account.as_ref().map(|account| account.name.as_str().into());
-        let hash = account.as_ref().map(|account| account.password_hash.clone());
+        let hash =
+            account.as_ref().map(|account| account.password_hash.clone()).filter(|hash| external(hash).is_none());
         let needs_rehash =
             !stale && account.as_ref().is_some_and(|it| !it.bot && !it.suspended && is_weak(&it.password_hash));
         let kept = needs_rehash.then(|| Zeroizing::new(password.clone()));

@@ -59,6 +59,7 @@ use wire::replication::command::{Command, Writer};
 use wire::replication::rpc::GossipEvent;
 
 pub use self::applied::{AppliedQueue, applied_queue};
+use self::auth::sources::Sources;
 pub use self::backend::NodeNames;
 use self::backend::{Backend, Cluster, Health, MemberHealth, NodeAddress};
 use self::legacy::Legacy;
@@ -66,11 +67,13 @@ use self::sessions::{Session, Sessions};
 use self::v2::V2;
 use self::work::{Client, SessionTicket};
 use crate::bridge::{Answers, CallReplies, ConnId, Event, InputBatch, Origin, Outgoing, Replies, Security};
+use crate::cluster_records::Records;
 use crate::env::{Clock, Entropy};
 use crate::fairness::rate::Rates;
 use crate::files::replicate::Progress;
 use crate::files::ticket::Grant;
 use crate::limits::{DEVICE_EXPIRY_INTERVAL, FRAMES_PER_PASS};
+use crate::outbound::Outbound;
 use crate::push;
 use crate::query_pool::Queries;
 use crate::raft::Consensus;
@@ -114,6 +117,10 @@ pub struct Parts {
     pub site: watch::Receiver<Arc<Site>>,
     /// Push notifications.
     pub push: Arc<push::Push>,
+    /// Settings of the directory and the provider.
+    pub records: Arc<Records>,
+    /// Client for the provider.
+    pub outbound: Arc<Outbound>,
     /// Accounts that have stored as much text as one account may.
     pub quota: Quota,
     /// Names that clients receive in the greeting.
@@ -146,11 +153,18 @@ pub struct Inputs {
 /// Fails when the operating system cannot start the password thread.
 pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     let leadership = parts.consensus.leadership.clone();
+    let sources = Arc::new(Sources::new(parts.clock, parts.records, parts.outbound, parts.site.clone()));
     let backend = Backend {
         look_alikes: auth::look_alikes::LookAlikeLogins::default(),
         clock: parts.clock,
         entropy: parts.entropy,
-        cluster: RealCluster { consensus: parts.consensus, chains: parts.chains, site: parts.site, push: parts.push },
+        cluster: RealCluster {
+            consensus: parts.consensus,
+            chains: parts.chains,
+            site: parts.site,
+            push: parts.push,
+            sources,
+        },
         queries: parts.queries,
         passwords: Passwords::start(parts.clock, parts.entropy)?,
         rate_limits: RateLimits::new(parts.rates, parts.clock),
@@ -162,6 +176,7 @@ pub fn start(parts: Parts, inputs: Inputs) -> io::Result<Started> {
     task::spawn(maintenance::device_expiry::expire_idle_devices(backend.clone()));
     task::spawn(maintenance::retention::enforce_retention(backend.clone()));
     task::spawn(maintenance::purge::purge_deleted(backend.clone()));
+    task::spawn(maintenance::sources::follow_sources(backend.clone(), leadership.clone()));
     let legacy_calls = LegacyCalls(legacy::calls::Calls::new(backend.clone()));
     let verifier = Verifier(backend.clone());
     let managed = AdminHandle(backend.clone());
@@ -202,6 +217,7 @@ pub struct Verifier(pub(crate) Backend<RealCluster>);
 pub(crate) struct RealCluster {
     consensus: Arc<Consensus>,
     chains: Arc<Chains>,
+    sources: Arc<Sources>,
     push: Arc<push::Push>,
     site: watch::Receiver<Arc<Site>>,
 }
@@ -296,6 +312,10 @@ impl Cluster for RealCluster {
         self.consensus.files.progress(file).await
     }
 
+    fn sources(&self) -> Option<&Sources> {
+        Some(&self.sources)
+    }
+
     fn push_settings(&self) -> push::Settings {
         self.push.settings()
     }
@@ -378,7 +398,7 @@ impl<C: Cluster, S: Fn(Vec<Outgoing>) + Send> Service<C, S> {
                 }
                 Some((node, gossip)) = gossip_rx.recv() => {
                     self.v2.handle_gossip(&mut self.sessions, node, &gossip);
-                    self.backend.login_throttle.handle_gossip(&gossip);
+                    self.backend.login_throttle.handle_gossip(&gossip); self.backend.cluster.sources().inspect(|sources| sources.handle_gossip(&gossip));
                 }
             }
             let mut gossip = self.v2.take_gossip(&mut self.sessions);

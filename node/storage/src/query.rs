@@ -17,6 +17,7 @@ pub mod people;
 pub mod push;
 pub mod revisions;
 pub mod rooms;
+pub mod sign_in;
 pub mod sync;
 pub mod timeline;
 
@@ -26,6 +27,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use chat_state::admin::Invitation;
+use chat_state::sign_in::SecondFactor;
 use chat_state::state::{Conversation, Lookup, User};
 use rusqlite::{Connection, params};
 use wire::replication::entry::LogId;
@@ -34,6 +36,7 @@ use wire::v2::admin::Setting;
 use super::machine::progress::Progress;
 use super::schema::{self, OpenError};
 use super::tables::rows::{self, Prepared, sql, u64_at};
+use crate::tables::device_rows;
 
 /// Errors of a query.
 #[derive(Debug, thiserror::Error)]
@@ -361,5 +364,17 @@ impl Lookup for StateReader {
 
     fn admins(&self) -> Result<Vec<u64>, QueryError> {
         Ok(super::tables::admin::admins(&self.connection)?)
+    }
+
+    fn password_hash(&self, user: u64) -> Result<Option<String>, QueryError> {
+        Ok(device_rows::password_hash(&self.connection, user)?)
+    }
+
+    fn user_linked(&self, hash: &str) -> Result<Option<u64>, QueryError> {
+        Ok(device_rows::user_linked(&self.connection, hash)?)
+    }
+
+    fn second_factor(&self, user: u64) -> Result<Option<SecondFactor>, QueryError> {
+        Ok(device_rows::second_factor(&self.connection, user)?)
     }
 }

@@ -56,7 +56,7 @@ CREATE TABLE users (
     id               INTEGER PRIMARY KEY,
     name             TEXT    NOT NULL,
     nickname         TEXT    NOT NULL,
-    -- Argon2id, PHC text; NULL once deleted.
+    -- Argon2id in PHC text, or an external identity (`chat_state::sign_in`); NULL once deleted.
     password_hash    TEXT,
     view_limit       INTEGER NOT NULL,
     created_ms       INTEGER NOT NULL,
@@ -77,11 +77,14 @@ CREATE TABLE users (
     bot              INTEGER NOT NULL DEFAULT 0,
     erasing          INTEGER NOT NULL DEFAULT 0,
     reset_ms         INTEGER NOT NULL DEFAULT 0,
-    promoted_ms     INTEGER NOT NULL DEFAULT 0,
+    promoted_ms      INTEGER NOT NULL DEFAULT 0,
+    left_directory   INTEGER NOT NULL DEFAULT 0,
     -- The user who has added this webhook; 0 for other accounts. It stays when the webhook is revoked.
     creator          INTEGER NOT NULL DEFAULT 0,
     picture          INTEGER NOT NULL DEFAULT 0,
-    status           TEXT    NOT NULL DEFAULT ''
+    status           TEXT    NOT NULL DEFAULT '',
+    -- A `chat_state::sign_in::SecondFactor`, postcard.
+    second_factor    BLOB
 );
 CREATE UNIQUE INDEX users_by_name ON users (name) WHERE deleted_ms IS NULL;
 -- These two include deleted accounts, whose names stay reserved for a while.
@@ -92,6 +95,7 @@ CREATE INDEX users_searched ON users (name, search, nickname_search, nickname, b
     WHERE deleted_ms IS NULL;
 -- Members of rooms sync the names of everybody.
 CREATE INDEX users_by_shown ON users (shown) WHERE shown > 0;
+CREATE INDEX users_linked ON users (password_hash) WHERE substr(password_hash, 2, 8) = 'external';
 CREATE INDEX users_admins ON users (id) WHERE admin;
 CREATE INDEX users_erasing ON users (id) WHERE erasing;
 CREATE INDEX users_by_creator ON users (creator) WHERE creator > 0;
@@ -435,7 +439,9 @@ CREATE TABLE invitations (
     expires_ms  INTEGER NOT NULL,
     -- Ids of the rooms to join, postcard.
     rooms       BLOB    NOT NULL,
-    label       TEXT    NOT NULL DEFAULT ''
+    label       TEXT    NOT NULL DEFAULT '',
+    -- Not 0 for a login link.
+    login_ms    INTEGER NOT NULL DEFAULT 0
 ) WITHOUT ROWID;
 CREATE INDEX invitations_by_user ON invitations (user);
 CREATE INDEX invitations_by_end ON invitations (expires_ms);

@@ -929,6 +929,8 @@ pub struct Invitation {
     pub count: u64,
     #[prost(string, repeated, tag = "11")]
     pub usernames: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(bool, tag = "12")]
+    pub login_link: bool,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1089,6 +1091,8 @@ pub struct Policy {
     pub sole_admin: u64,
     #[prost(uint64, tag = "13")]
     pub password_length: u64,
+    #[prost(uint64, tag = "14")]
+    pub two_factor: u64,
 }
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(default)]
@@ -1947,6 +1951,7 @@ pub enum Setting {
     Webhooks = 8,
     DirectMessages = 9,
     PasswordLength = 10,
+    TwoFactor = 11,
 }
 impl Setting {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -1966,6 +1971,7 @@ impl Setting {
             Self::Webhooks => "SETTING_WEBHOOKS",
             Self::DirectMessages => "SETTING_DIRECT_MESSAGES",
             Self::PasswordLength => "SETTING_PASSWORD_LENGTH",
+            Self::TwoFactor => "SETTING_TWO_FACTOR",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -1982,6 +1988,7 @@ impl Setting {
             "SETTING_WEBHOOKS" => Some(Self::Webhooks),
             "SETTING_DIRECT_MESSAGES" => Some(Self::DirectMessages),
             "SETTING_PASSWORD_LENGTH" => Some(Self::PasswordLength),
+            "SETTING_TWO_FACTOR" => Some(Self::TwoFactor),
             _ => None,
         }
     }
@@ -2052,6 +2059,13 @@ pub enum AdminAct {
     RemoveWebhook = 26,
     Rename = 27,
     RemovePicture = 28,
+    LinkAccount = 29,
+    UnlinkAccount = 30,
+    CreateLoginLink = 31,
+    ResetSecondFactor = 32,
+    LeaveDirectory = 33,
+    ReturnToDirectory = 34,
+    SetSource = 35,
 }
 impl AdminAct {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -2089,6 +2103,13 @@ impl AdminAct {
             Self::RemoveWebhook => "ADMIN_ACT_REMOVE_WEBHOOK",
             Self::Rename => "ADMIN_ACT_RENAME",
             Self::RemovePicture => "ADMIN_ACT_REMOVE_PICTURE",
+            Self::LinkAccount => "ADMIN_ACT_LINK_ACCOUNT",
+            Self::UnlinkAccount => "ADMIN_ACT_UNLINK_ACCOUNT",
+            Self::CreateLoginLink => "ADMIN_ACT_CREATE_LOGIN_LINK",
+            Self::ResetSecondFactor => "ADMIN_ACT_RESET_SECOND_FACTOR",
+            Self::LeaveDirectory => "ADMIN_ACT_LEAVE_DIRECTORY",
+            Self::ReturnToDirectory => "ADMIN_ACT_RETURN_TO_DIRECTORY",
+            Self::SetSource => "ADMIN_ACT_SET_SOURCE",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -2123,6 +2144,13 @@ impl AdminAct {
             "ADMIN_ACT_REMOVE_WEBHOOK" => Some(Self::RemoveWebhook),
             "ADMIN_ACT_RENAME" => Some(Self::Rename),
             "ADMIN_ACT_REMOVE_PICTURE" => Some(Self::RemovePicture),
+            "ADMIN_ACT_LINK_ACCOUNT" => Some(Self::LinkAccount),
+            "ADMIN_ACT_UNLINK_ACCOUNT" => Some(Self::UnlinkAccount),
+            "ADMIN_ACT_CREATE_LOGIN_LINK" => Some(Self::CreateLoginLink),
+            "ADMIN_ACT_RESET_SECOND_FACTOR" => Some(Self::ResetSecondFactor),
+            "ADMIN_ACT_LEAVE_DIRECTORY" => Some(Self::LeaveDirectory),
+            "ADMIN_ACT_RETURN_TO_DIRECTORY" => Some(Self::ReturnToDirectory),
+            "ADMIN_ACT_SET_SOURCE" => Some(Self::SetSource),
             _ => None,
         }
     }

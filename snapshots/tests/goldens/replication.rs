@@ -122,6 +122,10 @@ fn ops_match_the_goldens() {
         set_picture: SetPicture::Room(9, vec![0xff, 0xd8]),
         quiet_hours: SetQuietHours { value: 2_737_756_860 },
         set_push: SetPush::Own(7, Some(Subscription { endpoint: "topic".into(), is_silent: true, ..Default::default() })),
+        sign_in: SignIn { former: 7, new: AddDevice { device: 8, name: "phone", token_hash: None }, proof: sign_in::Proof::Otp(sign_in::Otp::Step(300)) },
+        login_link: MakeLoginLink { digest: [7; 32], user: 300, device: 7, valid_ms: 120_000 },
+        reset_second_factor: ResetSecondFactor(300),
+        external: External::Link(300, "$external$1$0a0b"),
         rename_organisation: Rename::Organisation("Fjord School"),
         rename_account: Rename::Account { user: 300, username: signup.username, keys: signup.keys, nickname: SetNickname { nickname: "Al", search: "al" } },
             delete_account: DeleteAccount,
@@ -396,6 +400,14 @@ fn admin_refusals_match_the_goldens() {
         ("refusal_admin_too_many_reports", AdminRefusal::TooManyReports),
         ("refusal_admin_default_room_private", AdminRefusal::DefaultRoomPrivate),
         ("refusal_admin_room_creation", AdminRefusal::RoomCreation),
+        ("refusal_admin_has_factor", AdminRefusal::HasFactor),
+        ("refusal_admin_last_local_admin", AdminRefusal::LastLocalAdmin),
+        ("refusal_admin_identity_taken", AdminRefusal::IdentityTaken),
+        ("refusal_admin_is_external", AdminRefusal::IsExternal),
+        ("refusal_admin_needs_enrolment", AdminRefusal::NeedsEnrolment),
+        ("refusal_admin_otp_locked", AdminRefusal::OtpLocked),
+        ("refusal_admin_wrong_otp", AdminRefusal::WrongOtp),
+        ("refusal_admin_needs_otp", AdminRefusal::NeedsOtp),
         ("refusal_admin_own_account", AdminRefusal::OwnAccount),
         ("refusal_admin_needs_password", AdminRefusal::NeedsPassword),
         ("refusal_admin_direct_messages", AdminRefusal::DirectMessages),
@@ -410,7 +422,7 @@ fn admin_refusals_match_the_goldens() {
 fn settings_keep_their_index_in_the_log() {
     assert_eq!(
         Setting::ALL.map(|setting| encode(&setting)),
-        [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].map(|index| vec![VERSION, index])
+        [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map(|index| vec![VERSION, index])
     );
 }
 
@@ -461,6 +473,7 @@ fn peer_requests_match_the_goldens() {
         GossipEvent::Typing { conversation: 3, user: 7, on: true, audience: vec![7, 8] },
         GossipEvent::LoginFailed { account: 71, network, device: 0 },
         GossipEvent::Notified { account: 71 },
+        GossipEvent::Bound { entry: 71, is_right: true },
     ];
     let room_typing = vec![GossipEvent::RoomTyping { room: 9, user: 7, on: true }];
     for (name, request) in [

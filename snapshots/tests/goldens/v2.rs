@@ -331,6 +331,24 @@ fn requests() -> Vec<Request<'static>> {
             silent: true,
             hide_text: true,
         }),
+        Request::SignIn(request::SignIn {
+            method: 1,
+            username: "al",
+            password: "secret",
+            verifier: "dBj",
+            url: "https://chat.example/",
+            name: "al2",
+            invitation: "abc",
+            otp: "081804",
+            secret: "GEZD",
+            remove: true,
+            user: 5,
+            device: 70,
+            device_name: "phone",
+        }),
+        Request::Challenge(request::Challenge { url: "https://chat.example/", reauthenticate: true }),
+        Request::Security(request::Nothing {}),
+        Request::LoginLink(request::Nothing {}),
     ]
 }
 
@@ -462,6 +480,7 @@ fn admin_replies() -> Vec<Reply<'static>> {
     let (act, key) = (AdminAct::SetPolicy.number(), Setting::MessageDays.number());
     vec![
         Reply::Policy(reply::Policy {
+            two_factor: 1,
             signup: SignupMode::Invitation.number(),
             room_creation: 1,
             webhook_creation: 1,
@@ -591,7 +610,13 @@ fn replies_match_the_goldens() {
         vec![
             Reply::Found(found),
             Reply::Transfer(transfer),
-            Reply::About(reply::About { name: "Fjord School", signup: 2, password_length: 8 }),
+            Reply::About(reply::About {
+                name: "Fjord School",
+                signup: 2,
+                password_length: 8,
+                directory: "school",
+                provider: "Google",
+            }),
             Reply::Image(reply::Image { jpeg: "/9j/" }),
             Reply::Push(reply::Push {
                 vapid: "BP4z",
@@ -602,6 +627,13 @@ fn replies_match_the_goldens() {
                 silent: true,
                 hide_text: true,
             }),
+            Reply::Challenge(reply::Challenge {
+                secret: "GEZD",
+                url: "https://id.example",
+                state: "af0",
+                recovery_codes: vec!["abcd"],
+            }),
+            Reply::Security(reply::Security { method: 1, second_factor: true, count: 9, expires_ms: 300 }),
         ],
     ]
     .concat();

@@ -21,6 +21,7 @@ use crate::time::{STAGE_TIMEOUT, retry_until};
 use crate::users::audit::Auditor;
 use crate::users::device::Device;
 use crate::users::push;
+use crate::users::sign_in;
 use crate::users::workload::{self, PEOPLE};
 use crate::users::{admin, bot, files, legacy, lifecycle, rooms, test_client, webhooks};
 use crate::watch::{self, messages};
@@ -182,7 +183,10 @@ fn inject_faults(plan: &Plan, devices: &[Arc<Device>], file_link: Option<String>
         ("reader", test_client::visit_to_read),
         ("sender", bot::visit_to_write),
         ("bot", bot::visit_to_read),
-        ("lifecycle", lifecycle::visit),
+        (
+            "lifecycle",
+            |address, rng| if rng.u8(..3) == 0 { sign_in::visit(address, rng) } else { lifecycle::visit(address, rng) },
+        ),
     ];
     for (name, visit) in visits {
         let mut rng = rng.fork();

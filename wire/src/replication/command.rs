@@ -424,6 +424,22 @@ pub enum AdminRefusal {
     NeedsPassword,
     /// The user has reported themselves.
     OwnAccount,
+    /// The account has a second factor, and no code was given.
+    NeedsOtp,
+    /// The code is wrong or was used.
+    WrongOtp,
+    /// Too many codes were wrong.
+    OtpLocked,
+    /// The policy requires a second factor, and the account has none.
+    NeedsEnrolment,
+    /// The account belongs to a directory or provider.
+    IsExternal,
+    /// Another account is linked to this identity.
+    IdentityTaken,
+    /// No administrator could log in while the source is down.
+    LastLocalAdmin,
+    /// A reset link would bypass the second factor.
+    HasFactor,
 }
 
 /// Reason why a write in a room is refused. Variants are only ever appended.

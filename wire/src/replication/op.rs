@@ -19,6 +19,8 @@ const OTHER_OPS: &[(&str, u16)] = &[
     ("forget_files", 109),
     ("post_webhook", 110),
     ("rehash", 111),
+    ("external", 112),
+    ("reset_second_factor", 113),
 ];
 
 /// Newest cluster version that this build can apply. An entry with a higher version stops the node, which could

@@ -278,6 +278,21 @@ pub const KEYS: &[&str] = &[
     "silent",
     "hide_text",
     "vapid",
+    "sign_in",
+    "challenge",
+    "security",
+    "login_link",
+    "method",
+    "verifier",
+    "otp",
+    "secret",
+    "remove",
+    "state",
+    "recovery_codes",
+    "second_factor",
+    "directory",
+    "provider",
+    "two_factor",
 ];
 
 /// Name for every index after the end of the table. No message has such a key.

@@ -51,6 +51,8 @@ messages! {
         count: u64,
         /// User names of the first 200 of them, in alphabetical order.
         usernames: List<'a, &'a str>,
+        /// Whether it logs `person` in instead.
+        login_link: bool,
     }
 
     /// A message that a user has reported to the administrators.
@@ -184,6 +186,20 @@ numbered! {
         Rename = 27,
         /// The picture and the status line of an account were removed.
         RemovePicture = 28,
+        /// An account was linked to a directory or provider.
+        LinkAccount = 29,
+        /// An operator has made it a local account again.
+        UnlinkAccount = 30,
+        /// An operator has created a login link.
+        CreateLoginLink = 31,
+        /// An operator has removed a second factor.
+        ResetSecondFactor = 32,
+        /// An account was suspended, because the directory no longer has it.
+        LeaveDirectory = 33,
+        /// That suspension has ended.
+        ReturnToDirectory = 34,
+        /// An operator has set a directory or provider, or turned one off.
+        SetSource = 35,
     }
 }
 
@@ -211,6 +227,8 @@ numbered! {
         DirectMessages = 9,
         /// Fewest characters of a new password. Clients enforce it, because nodes see only a digest.
         PasswordLength = 10,
+        /// Who needs a second factor at login: 0 nobody, 1 administrators, 2 everybody.
+        TwoFactor = 11,
     }
 }
 
@@ -241,7 +259,7 @@ impl OwnedNodeHealth {
 
 impl Setting {
     /// All settings, in the order of their numbers.
-    pub const ALL: [Setting; 10] = [
+    pub const ALL: [Setting; 11] = [
         Setting::Signup,
         Setting::RoomCreation,
         Setting::MessageDays,
@@ -252,6 +270,7 @@ impl Setting {
         Setting::Webhooks,
         Setting::DirectMessages,
         Setting::PasswordLength,
+        Setting::TwoFactor,
     ];
 
     /// Name of the setting on command lines and in exports.
@@ -268,6 +287,7 @@ impl Setting {
             Setting::Webhooks => "webhooks",
             Setting::DirectMessages => "direct-messages",
             Setting::PasswordLength => "password-length",
+            Setting::TwoFactor => "two-factor",
         }
     }
 
@@ -280,6 +300,7 @@ impl Setting {
             | Setting::Webhooks
             | Setting::DirectMessages
             | Setting::MessageDays
+            | Setting::TwoFactor
             | Setting::DefaultRoom => 0,
             Setting::DeviceDays => 90,
             Setting::PasswordLength => 8,
@@ -301,6 +322,7 @@ impl Setting {
     #[must_use]
     pub const fn named_values(self) -> &'static [(&'static str, u64)] {
         match self {
+            Setting::TwoFactor => &[("optional", 0), ("administrators", 1), ("everybody", 2)],
             Setting::Signup => &[
                 ("open", SignupMode::Open as u64),
                 ("invitation", SignupMode::Invitation as u64),
@@ -328,6 +350,7 @@ impl Setting {
             Setting::DeviceDays => "a number from 7 to 36500, or 0 for no limit",
             Setting::DefaultRoom => "the name or id of a public room, or 0 for none",
             Setting::PasswordLength => "a number from 1 to 64",
+            Setting::TwoFactor => "optional, administrators or everybody",
             Setting::FileMaxMb => "a number of MiB, or 0 for no files",
             Setting::FileQuotaMb => "a number of MiB, or 0 for no limit",
         }
@@ -337,9 +360,11 @@ impl Setting {
     #[must_use]
     pub fn accepts(self, value: u64) -> bool {
         match self {
-            Setting::Signup | Setting::RoomCreation | Setting::Webhooks | Setting::DirectMessages => {
-                self.named_values().iter().any(|named| named.1 == value)
-            }
+            Setting::Signup
+            | Setting::TwoFactor
+            | Setting::RoomCreation
+            | Setting::Webhooks
+            | Setting::DirectMessages => self.named_values().iter().any(|named| named.1 == value),
             Setting::MessageDays => value <= crate::limits::POLICY_DAYS_MAX,
             // A shorter time would log out everybody who is away for a few days.
             Setting::DeviceDays => value == 0 || (7..=crate::limits::POLICY_DAYS_MAX).contains(&value),
@@ -417,6 +442,13 @@ impl fmt::Display for AuditEntry<'_> {
             AdminAct::DeleteRoom => write!(f, "{by} deleted the room {room}"),
             AdminAct::LogOutAll => write!(f, "{by} logged out all devices"),
             AdminAct::RevokeAll => write!(f, "{by} revoked all credentials"),
+            AdminAct::SetSource => write!(f, "{by} changed the directory or sign-in provider"),
+            AdminAct::LinkAccount => write!(f, "{by} linked the account of {user} to the organisation"),
+            AdminAct::UnlinkAccount => write!(f, "{by} unlinked the account of {user}"),
+            AdminAct::CreateLoginLink => write!(f, "{by} created a login link for {user}"),
+            AdminAct::ResetSecondFactor => write!(f, "{by} turned off two-factor authentication for {user}"),
+            AdminAct::LeaveDirectory => write!(f, "{user} left the directory, and was suspended"),
+            AdminAct::ReturnToDirectory => write!(f, "{user} is in the directory again, and no longer suspended"),
             AdminAct::AddWebhook => write!(f, "{by} added the webhook {user} to {room}"),
             AdminAct::RemoveWebhook => {
                 let name = self.person.map_or("", |person| person.nickname);
@@ -462,6 +494,10 @@ impl AuditEntry<'_> {
             (Some(Setting::DirectMessages), 0) => write!(f, "{by} allowed direct messages between everybody"),
             (Some(Setting::DirectMessages), _) => {
                 write!(f, "{by} limited direct messages to those with an administrator")
+            }
+            (Some(Setting::TwoFactor), 0) => write!(f, "{by} made two-factor authentication optional"),
+            (Some(Setting::TwoFactor), _) => {
+                write!(f, "{by} required two-factor authentication of {}", Setting::TwoFactor.display(value))
             }
             (Some(Setting::PasswordLength), _) => write!(f, "{by} set the minimum length of passwords to {value}"),
             (None, _) => write!(f, "{by} changed a setting"),

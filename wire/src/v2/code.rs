@@ -158,6 +158,12 @@ codes! {
     PushRefused = 234 GiveUp,
     /// The push service has not accepted a test notification.
     PushFailed = 235 GiveUp,
+    /// The password is right, and the account needs `sign_in` with a valid one-time code.
+    OtpNeeded = 236 GiveUp,
+    /// The password is right, and the policy requires a second factor that the account lacks.
+    EnrolmentNeeded = 237 GiveUp,
+    /// The directory or provider is off, does not answer, or has sent something invalid.
+    SourceFailed = 238 GiveUp,
 }
 
 impl Code {

@@ -68,6 +68,10 @@ super::frame::bodies! {
         image: Image(Image<'a>),
         /// The state of push notifications for this device.
         push: Push(Push<'a>),
+        /// Answers `challenge` and `login_link`.
+        challenge: Challenge(Challenge<'a>),
+        /// Answers `security`.
+        security: Security(Security),
     }
 }
 
@@ -352,6 +356,8 @@ messages! {
         stale: bool,
         /// Fewest characters of a new password.
         password_length: u64,
+        /// Who needs a second factor: 0 nobody, 1 administrators, 2 everybody.
+        two_factor: u64,
     }
 
     /// Content of [`Reply::Accounts`].
@@ -414,6 +420,10 @@ messages! {
         signup: u64,
         /// Fewest characters of a new password.
         password_length: u64,
+        /// Name of the LDAP directory; empty for none.
+        directory: &'a str,
+        /// Name of the OpenID Connect provider; empty for none.
+        provider: &'a str,
     }
 
     /// Content of [`Reply::Image`].
@@ -439,6 +449,31 @@ messages! {
         /// Whether they leave out the text.
         hide_text: bool,
     }
+
+    /// Content of [`Reply::Challenge`].
+    Challenge<'a> as OwnedChallenge {
+        /// The PKCE verifier, the TOTP secret in base32, or the code of a login link.
+        secret: &'a str,
+        /// Where the browser logs in at the provider.
+        url: &'a str,
+        /// The `state` with which it must return.
+        state: &'a str,
+        /// The recovery codes for the TOTP secret.
+        recovery_codes: List<'a, &'a str>,
+    }
+
+    /// Content of [`Reply::Security`].
+    #[derive(Copy, Eq)]
+    Security as OwnedSecurity {
+        /// Number of the [`Method`](super::request::Method) of the account.
+        method: u64,
+        /// Whether it has a second factor.
+        second_factor: bool,
+        /// Number of recovery codes that are left.
+        count: u64,
+        /// Time at which this device has to log in again, in milliseconds since 1970, UTC; 0 for never.
+        expires_ms: u64,
+    }
 }
 
 impl Policy {
@@ -455,6 +490,7 @@ impl Policy {
             Setting::Webhooks => &mut self.webhook_creation,
             Setting::DirectMessages => &mut self.direct_messages,
             Setting::PasswordLength => &mut self.password_length,
+            Setting::TwoFactor => &mut self.two_factor,
         }
     }
 }
@@ -477,3 +513,6 @@ impl OwnedPolicy {
 pub fn member<'c, 'a>(conversation: &'c Summary<'a>, user: u64) -> Option<&'c Member<'a>> {
     conversation.members.iter().find(|member| member.person.user == user)
 }
+
+#[cfg(feature = "alloc")]
+impl Copy for OwnedSecurity {}

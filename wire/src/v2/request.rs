@@ -4,10 +4,12 @@
 mod admin;
 mod profiles;
 mod push;
+mod sign_in;
 
 pub use self::admin::*;
 pub use self::profiles::*;
 pub use self::push::*;
+pub use self::sign_in::*;
 use super::List;
 use super::content::{listing, messages};
 use super::file::{Attachment, Blob};
@@ -265,6 +267,14 @@ requests! {
     push: Push(Push) => push, LoggedIn open None, GetPush;
     /// Sets or removes the push subscription of this device.
     set_push: SetPush(SetPush<'a>) => push, LoggedIn secret Write, SetPush, log 41;
+    /// Logs in by any [`Method`], with a second factor if one is needed. It needs a majority.
+    sign_in: SignIn(SignIn<'a>) => session, Login secret Write, _, log 42;
+    /// Returns the random values for a login at the provider, or for a new second factor. Nothing is stored.
+    challenge: Challenge(Challenge<'a>) => challenge, Greeted secret None;
+    /// Returns how the user logs in.
+    security: Security(Nothing) => security, LoggedIn open None;
+    /// Creates a link that logs another device in, once and within two minutes. It needs a recent login.
+    login_link: LoginLink(Nothing) => challenge, LoggedIn secret Write, _, log 43;
 }
 
 /// One row of the table of requests.
@@ -538,7 +548,7 @@ messages! {
 
     /// Content of [`Request::Reauthenticate`].
     Reauthenticate<'a> {
-        /// Password, as the lowercase hexadecimal form of its SHA-256.
+        /// Password, as the lowercase hexadecimal form of its SHA-256; for a directory account, as it was typed.
         password: &'a str,
     }
 

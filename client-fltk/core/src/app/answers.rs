@@ -50,6 +50,10 @@ pub(super) fn answered(app: &mut App, purpose: Purpose, outcome: Result<Answer, 
         }
         (Purpose::Locating(_), Err(failure)) => panel::search::fail(app, strings::failure(&failure)),
         (Purpose::Editing { .. } | Purpose::Completion { .. } | Purpose::Locating(_), _) => {}
+        (Purpose::Login, ref outcome) if let Some(next) = login::steps::advance(app, outcome) => return vec![next],
+        (purpose @ (Purpose::Challenge | Purpose::LoginLink | Purpose::Security), outcome) => {
+            return Vec::from_iter(login::steps::answered(app, &purpose, outcome));
+        }
         (Purpose::Login, Ok(_)) => {
             let is_new = app.login.is_signup && app.login.reset_of().is_none();
             login::entered(app);

@@ -1,9 +1,12 @@
 //! Form for logging in and signing up, also with an invitation or a password reset link.
 
+pub mod steps;
+
 use wire::limits::NAME_CHARS_MAX;
 use wire::v2::Code;
+use wire::v2::request::Method;
 
-use super::panel::admin::{Action, AdminScreen};
+use super::panel::admin::{Action, AdminScreen, QrCode};
 use super::panel::state::Input;
 use super::{App, Cmd, Msg, Page, Purpose, rooms, strings};
 use crate::admin::{Invitation, Setting, SignupMode, password_too_short};
@@ -36,6 +39,7 @@ pub struct LoginForm {
     /// True until the server has said whether sign-up is open, which decides the form.
     pub is_loading: bool,
     link: Lookup,
+    pub(super) steps: steps::Steps,
 }
 
 /// What is known about the code in the link that the user has opened.
@@ -53,7 +57,7 @@ enum Lookup {
 }
 
 /// Texts and fields of the login page.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq)]
 pub struct LoginView {
     /// Name of the organisation, or else of the product.
     pub title: String,
@@ -65,7 +69,17 @@ pub struct LoginView {
     pub has_username: bool,
     /// True if the form asks for a nickname.
     pub has_nickname: bool,
-    /// Label of the password field.
+    /// A code to scan, under that text.
+    pub qr: Option<QrCode>,
+    /// The other ways to log in, at most two, each with its label.
+    pub methods: Vec<(Method, String)>,
+    /// True if the form has its last field. That is for the password, and in a later step for a code or a name.
+    pub has_password: bool,
+    /// True if that field is for a password.
+    pub is_concealed: bool,
+    /// True if that is a new one.
+    pub is_new_password: bool,
+    /// Label of the last field.
     pub password: &'static str,
     /// Label of the button that submits the form.
     pub submit: &'static str,
@@ -77,6 +91,13 @@ pub struct LoginView {
     pub forgot: Option<&'static str>,
     /// Label of the link that returns to the messages on this device; `None` if they were erased.
     pub leave: Option<&'static str>,
+}
+
+impl LoginView {
+    /// Whether the page offers to delete the data of the account that was logged out.
+    pub fn may_delete(&self) -> bool {
+        self.leave != Some(strings::CANCEL)
+    }
 }
 
 impl LoginForm {
@@ -91,8 +112,11 @@ impl LoginForm {
         if self.waiting {
             return;
         }
-        if self.reset_of().is_some() {
-            return self.restart(false);
+        if self.reset_of().is_some() || !self.steps.is_first() {
+            let chosen = self.steps.chosen.filter(|&method| method != Method::Link);
+            self.restart(false);
+            self.steps.chosen = chosen;
+            return;
         }
         if !matches!(self.link, Lookup::Valid(..)) {
             self.link = Lookup::None;
@@ -102,7 +126,7 @@ impl LoginForm {
 
     /// Asks what the code of a link is for.
     pub(super) fn look_up(&mut self, code: Secret) -> Cmd {
-        self.link = Lookup::Pending(code.clone());
+        (self.link, self.steps) = (Lookup::Pending(code.clone()), steps::Steps::default());
         Cmd::Ask(Command::Invitation(code), Purpose::Invitation)
     }
 
@@ -121,7 +145,7 @@ impl LoginForm {
         if let Lookup::Valid(_, invitation) = &self.link { Some(invitation) } else { None }
     }
 
-    /// User whose password the form resets.
+    /// User whose reset link or login link was opened.
     pub(super) fn reset_of(&self) -> Option<&Person> {
         self.invitation()?.person.as_ref()
     }
@@ -159,6 +183,9 @@ impl LoginForm {
         let (field, text) = match code {
             Some(Code::NameTaken) => (LoginField::Username, strings::USERNAME_TAKEN),
             Some(Code::NameRefused | Code::NoSuchUser) => (LoginField::Username, &*other),
+            Some(Code::BadCredentials) if self.steps.intent.is_some() => {
+                (LoginField::Password, strings::INCORRECT_PASSWORD)
+            }
             Some(Code::BadCredentials | Code::WrongPassword) => {
                 (LoginField::Password, strings::WRONG_USERNAME_OR_PASSWORD)
             }
@@ -169,7 +196,15 @@ impl LoginForm {
             Some(Code::BadInvitation) => (LoginField::Form, strings::INVALID_LINK),
             _ => (LoginField::Form, &*other),
         };
-        self.error = Some((field, text.to_owned()));
+        self.error = Some((if self.steps.is_first() { field } else { LoginField::Password }, text.to_owned()));
+    }
+
+    /// Whether [`LoginForm::error`] is advice, and no fault.
+    pub fn is_advice(&self) -> bool {
+        self.error.as_ref().is_some_and(|(_, text)| {
+            [strings::FORGOT_PASSWORD_HELP, strings::FORGOT_DIRECTORY_PASSWORD, strings::LOG_IN_BY_BROWSER]
+                .contains(&&**text)
+        })
     }
 }
 
@@ -238,6 +273,9 @@ pub(super) fn entered(app: &mut App) {
 
 /// The next step of an invitation, once the user is logged in: the offer to join its rooms, or the first of them.
 pub(super) fn poll_invitation(app: &mut App) -> Option<Msg> {
+    if app.page() == Page::Main && app.after_login.is_some() {
+        return app.after_login.take();
+    }
     if app.page() != Page::Main || !app.model.synced || app.login.waiting {
         return None;
     }
@@ -297,7 +335,8 @@ impl App {
 
     /// Describes the login page.
     pub fn login_view(&self) -> LoginView {
-        let (form, unavailable) = (&self.login, self.why_login_unavailable());
+        let (form, unavailable) =
+            (&self.login, self.why_login_unavailable().filter(|_| self.login.steps.intent.is_none()));
         let is_reset = form.reset_of().is_some();
         let submit = match (&form.link, form.waiting) {
             (Lookup::Pending(_), _) => strings::CHECKING_THE_LINK,
@@ -321,7 +360,12 @@ impl App {
             _ if form.is_signup => (strings::CREATE_ACCOUNT.to_owned(), false),
             _ => (self.why_login().unwrap_or_else(|| strings::LOG_IN.to_owned()), false),
         };
-        LoginView {
+        let mut view = LoginView {
+            qr: None,
+            methods: Vec::new(),
+            has_password: true,
+            is_concealed: true,
+            is_new_password: is_reset || form.is_signup,
             title: self.organisation().to_owned(),
             forgot: (!is_reset && !form.is_signup).then_some(strings::FORGOT_PASSWORD),
             head,
@@ -342,7 +386,9 @@ impl App {
             } else {
                 (!self.model.is_revoked()).then_some(strings::READ_OFFLINE)
             },
-        }
+        };
+        steps::adapt(self, &mut view);
+        view
     }
 
     /// Why a user who was logged in has to log in again.

@@ -20,7 +20,7 @@ pub mod conversations;
 mod drafts;
 pub mod files;
 mod list;
-mod login;
+pub mod login;
 pub mod messages;
 pub mod msg;
 mod navigation;
@@ -109,6 +109,14 @@ pub struct App {
     alerts: alerts::Alerts,
     /// Notifications for a locked phone.
     pub push: push::Push,
+    /// How the user logs in, once a node has said so.
+    pub security: Option<wire::v2::reply::OwnedSecurity>,
+    /// Whether the user needs no further warning that the login expires.
+    is_expiry_known: bool,
+    /// What happens once the main page is shown.
+    after_login: Option<Msg>,
+    /// In a browser, the URL to which a sign-in provider returns.
+    pub page_url: Option<String>,
     /// Texts that were typed and not sent.
     pub drafts: Drafts,
     /// Messages that wait until their files are read.
@@ -379,7 +387,11 @@ impl App {
         }
         match self.model.account {
             None => Page::Login,
-            Some(_) if self.model.is_revoked() || self.login.reset_of().is_some() => Page::Login,
+            Some(_)
+                if self.model.is_revoked() || self.login.reset_of().is_some() || self.login.steps.intent.is_some() =>
+            {
+                Page::Login
+            }
             Some(_) if self.is_logged_out() && self.wants_login => Page::Login,
             Some(_) => Page::Main,
         }
@@ -511,6 +523,9 @@ impl App {
 
     /// Title of the window, with the number of unread messages.
     pub fn window_title(&self) -> String {
+        if self.page() == Page::Login {
+            return self.organisation().to_owned();
+        }
         let unread = match notifications::unread_total(self) {
             0 => String::new(),
             unread => format!("({unread}) "),

@@ -183,6 +183,8 @@ pub enum Msg {
     FailedLoginsSeen,
     /// An input about push notifications.
     Push(super::push::Input),
+    /// An input about the ways to log in.
+    SignIn(super::login::steps::Input),
 }
 
 /// What is on the screen, as one entry in the history of a browser; see [`super::route`].
@@ -250,6 +252,8 @@ pub enum Cmd {
     Withdraw(u64),
     /// Stores how this device notifies.
     SaveNotifications(Preferences),
+    /// Leave the page for this URL, and keep this text for the return.
+    Redirect(String, String),
 }
 
 /// Purpose of a command, which decides what happens with the answer.
@@ -379,6 +383,12 @@ pub enum Purpose {
     },
     /// A request about push notifications.
     Push(super::push::Step),
+    /// The values for the next step of a login.
+    Challenge,
+    /// A new login link.
+    LoginLink,
+    /// How the user logs in.
+    Security,
 }
 
 /// Setting whose result is shown under its field.

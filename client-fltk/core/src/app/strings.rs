@@ -13,6 +13,7 @@ mod messaging;
 mod people;
 mod push;
 mod rooms;
+mod sign_in;
 mod timeline;
 
 use chrono::{DateTime, Datelike, Days, Local, NaiveDate, TimeZone};
@@ -29,6 +30,7 @@ pub use messaging::*;
 pub use people::*;
 pub use push::*;
 pub use rooms::*;
+pub use sign_in::*;
 pub use timeline::*;
 
 /// Converts milliseconds since 1970 to local time. A time that no calendar has becomes the beginning of 1970.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use wire::limits::{ITEMS_PER_REQUEST_MAX, WATCHED_MAX};
+use wire::v2::request::Method;
 
 use super::answers::answered;
 use super::chat::{Composing, Missing};
@@ -19,7 +20,7 @@ use super::{
     App, Chat, Cmd, Confirmation, Drafts, Msg, Page, Purpose, Search, Settings, TYPING_REPEAT_MS, Tab, Top, completion,
     conversations, files, login, notifications, rooms, route, sending, settings, strings,
 };
-use crate::command::{Command, Password};
+use crate::command::{Command, Credentials, Password};
 use crate::model::{Delta, LinkState, Message, MessageSource, Model, Role, Summary, Write, is_orphaned};
 
 /// Applies one input to the state. `now_ms` is the time in Unix milliseconds.
@@ -37,13 +38,18 @@ pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     if app.page() != page {
         app.prompt = None;
         app.notice = None;
-        app.login.error = None;
-        app.login.waiting = false;
+        // The return from a provider opens the login page, with a request or an error.
+        if app.login.steps.intent.is_none() {
+            (app.login.error, app.login.waiting) = (None, false);
+        }
+        cmds.extend(
+            (app.page() == Page::Login && app.about.is_none() && app.model.account.is_some()).then(login::ask_about),
+        );
         app.login.shows_password = false;
         app.panel.close();
         cmds.push(Cmd::FocusFirst);
     }
-    if is_first_admin {
+    if is_first_admin && app.after_login.is_none() {
         cmds.extend(panel::input(app, Input::Show(AdminScreen::Home.into())));
     }
     // A banner would not do, because it is visible only in a conversation.
@@ -103,12 +109,22 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
         Msg::Answered(purpose, outcome) => cmds.extend(answered(app, purpose, outcome)),
         Msg::Broken(why) => app.broken = Some(strings::sentence(&why)),
         Msg::Tick => {}
-        Msg::Focus(has) => app.has_focus = has,
+        Msg::Focus(has) => {
+            app.has_focus = has;
+            cmds.extend(
+                (has && app.method() == Method::Provider).then(|| Cmd::Ask(Command::security(), Purpose::Security)),
+            );
+        }
         Msg::Wide(is_wide) => app.is_wide = is_wide,
         Msg::Connect(link) => connect(app, link, cmds),
         Msg::Code(code) => cmds.push(app.login.look_up(code)),
         Msg::ForgotPassword => {
-            app.login.error = Some((login::LoginField::Form, strings::FORGOT_PASSWORD_HELP.to_owned()))
+            let help = if app.login_method() == Method::Directory {
+                strings::FORGOT_DIRECTORY_PASSWORD
+            } else {
+                strings::FORGOT_PASSWORD_HELP
+            };
+            app.login.error = Some((login::LoginField::Form, help.to_owned()))
         }
         Msg::LinkRefused(why) => {
             app.wanted.clear();
@@ -195,6 +211,7 @@ fn handle(app: &mut App, msg: Msg, cmds: &mut Vec<Cmd>) {
             app.settings.theme = theme;
             cmds.push(Cmd::SaveTheme(theme));
         }
+        Msg::SignIn(input) => cmds.extend(login::steps::input(app, input)),
         Msg::Push(input) => cmds.extend(push::input(app, input)),
         Msg::Notifications(preferences) => {
             cmds.extend(push::compare(app));
@@ -434,6 +451,9 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
     if let Some(retry) = app.login.retry_lookup() {
         return Some(retry);
     }
+    if login::steps::applies(app) {
+        return login::steps::submit(app, username, password);
+    }
     let reset = app.login.reset_of().map(|person| person.username.clone());
     let username = reset.as_deref().unwrap_or(username.trim());
     app.login.error = app.login.check(username, password, app.password_length());
@@ -441,6 +461,7 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
         return None;
     }
     app.login.waiting = true;
+    app.login.steps.entered = Credentials::new(Method::Password, username, password);
     let (username, password) = (username.to_owned(), Password::of(password));
     let command = match (app.login.code(), app.login.is_signup) {
         (Some(code), _) if reset.is_some() => Command::Reset { code, username, password },
@@ -452,7 +473,8 @@ fn enter(app: &mut App, username: &str, nickname: String, password: &str) -> Opt
 
 /// Repeats requests for what is on the screen, if they failed without a connection.
 fn ask_again(app: &mut App) -> Vec<Cmd> {
-    let mut cmds = vec![panel::admin::ask_policy(), login::ask_about()];
+    let mut cmds =
+        vec![panel::admin::ask_policy(), login::ask_about(), Cmd::Ask(Command::security(), Purpose::Security)];
     cmds.extend(files::retry_offline(app));
     if app.search.failure.is_some() {
         cmds.extend(search(app));

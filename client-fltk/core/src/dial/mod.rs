@@ -172,7 +172,9 @@ impl Dialler {
 
     /// Resets the backoff if the user waits for a connection. Call it before the engine gets the command.
     pub fn handle_command(&mut self, engine: &mut Engine, command: &Command) {
-        if matches!(command, Command::ConnectNow | Command::Invitation(_)) || command.is_login() {
+        if matches!(command, Command::ConnectNow | Command::Invitation(_) | Command::Challenge { .. })
+            || command.is_login()
+        {
             self.reset_backoff(engine);
         }
     }

@@ -10,7 +10,7 @@ use wire::time::Millis;
 use wire::v2::reply::Session;
 use wire::v2::{Code, Request, request};
 
-use crate::command::{Password, Ticket};
+use crate::command::{Credentials, Password, Ticket};
 use crate::model::{Account, Model, Refusal};
 use crate::secret::Secret;
 use crate::store::Identity;
@@ -48,8 +48,8 @@ struct LoginRequest {
     username: String,
     password: Password,
     kind: LoginKind,
-    /// True for a reset, also after `kind` became a plain login.
-    is_reset: bool,
+    /// [`LoginKind::interrupts`], also after `kind` became a plain login.
+    interrupts: bool,
     /// True if it follows a password change on this device.
     is_renewal: bool,
     /// Refusal of a repeated sign-up or reset, after which `kind` became a plain login.
@@ -68,6 +68,20 @@ pub(super) enum LoginKind {
     SignUp { nickname: String, invitation: Option<Secret> },
     /// The password is set with the code of a reset link.
     Reset(Secret),
+    /// The request `sign_in`, which has its own name and password.
+    SignIn(Box<Credentials>),
+}
+
+impl LoginKind {
+    /// Whether it may be sent although the device is logged in. If it is refused, that login goes on.
+    pub(super) fn interrupts(&self) -> bool {
+        matches!(self, Self::Reset(_) | Self::SignIn(_))
+    }
+
+    /// Whether it uses a password that the account has already.
+    fn is_plain(&self) -> bool {
+        matches!(self, Self::Plain | Self::SignIn(_))
+    }
 }
 
 /// Progress of a login that the user asked for.
@@ -96,25 +110,25 @@ impl Login {
         self.wanted.is_some()
     }
 
-    /// Whether the user has asked for a reset that is still pending.
-    pub(super) fn is_reset(&self) -> bool {
-        self.wanted.as_ref().is_some_and(|wanted| wanted.is_reset)
+    /// Whether the pending login [interrupts](LoginKind::interrupts).
+    pub(super) fn interrupts(&self) -> bool {
+        self.wanted.as_ref().is_some_and(|wanted| wanted.interrupts)
     }
 
     /// Whether the pending login uses a password that the user did not set just now.
     pub(super) fn is_plain(&self) -> bool {
-        self.wanted.as_ref().is_some_and(|wanted| wanted.kind == LoginKind::Plain && wanted.refusal.is_none())
+        self.wanted.as_ref().is_some_and(|wanted| wanted.kind.is_plain() && wanted.refusal.is_none())
     }
 
     /// Records a login that the user asks for.
     pub(super) fn want(&mut self, ticket: Ticket, username: String, password: Password, kind: LoginKind) {
-        let (attempt, refusal, is_reset) = (Attempt::None, None, matches!(kind, LoginKind::Reset(_)));
+        let (attempt, refusal, interrupts) = (Attempt::None, None, kind.interrupts());
         self.wanted = Some(LoginRequest {
             ticket,
             username,
             password,
             kind,
-            is_reset,
+            interrupts,
             is_renewal: false,
             refusal,
             attempt,
@@ -157,6 +171,25 @@ impl Login {
                 let (invitation, new_password) = (code.as_str(), password.wire());
                 return Some(Request::Reset(request::Reset { invitation, new_password, device_name }));
             }
+            (Some(LoginRequest { kind: LoginKind::SignIn(credentials), .. }), _, _) => {
+                let Credentials { method, username, password, verifier, url, name, invitation, otp, secret, remove } =
+                    &**credentials;
+                return Some(Request::SignIn(request::SignIn {
+                    method: method.number(),
+                    username,
+                    password: password.wire(),
+                    verifier,
+                    url,
+                    name,
+                    invitation,
+                    otp,
+                    secret,
+                    remove: *remove,
+                    user: own.map_or(0, |own| own.user),
+                    device: identity.device,
+                    device_name,
+                }));
+            }
             (Some(wanted), _, _) => (&wanted.username, &wanted.password),
             (None, Some(token), _) => {
                 let resume = request::Resume { device: identity.device, token: Some(token), life: self.incarnation };
@@ -176,13 +209,14 @@ impl Login {
         self.logout_reason = None;
         self.may_have_changed_password &= session.stale;
         // The `resume` that was in flight when the user asked has not changed the password.
-        let is_open =
-            |wanted: &LoginRequest| wanted.attempt == Attempt::None && matches!(wanted.kind, LoginKind::Reset(_));
+        let is_open = |wanted: &LoginRequest| wanted.attempt == Attempt::None && wanted.kind.interrupts();
         let wanted = self.wanted.take_if(|wanted| !is_open(wanted));
         let ticket = wanted.as_ref().map(|wanted| wanted.ticket);
         if session.token.is_some() {
             self.kept_password = None;
-        } else if let Some(LoginRequest { username, password, .. }) = wanted {
+        } else if let Some(LoginRequest { username, password, kind, .. }) = wanted
+            && !matches!(kind, LoginKind::SignIn(_))
+        {
             self.kept_password = Some((username, password));
         }
         ticket
@@ -197,7 +231,7 @@ impl Login {
             Attempt::None => true,
             // The attempt whose answer was lost may have taken the name or used the link. A login shows whether the
             // password is the same.
-            Attempt::Unanswered if may_have_applied && wanted.kind != LoginKind::Plain => {
+            Attempt::Unanswered if may_have_applied && !wanted.kind.is_plain() => {
                 (wanted.kind, wanted.refusal) = (LoginKind::Plain, Some(refusal.clone()));
                 true
             }
@@ -217,7 +251,7 @@ impl Login {
         let Some(wanted) = &mut self.wanted else { return false };
         let is_known = wanted.unconfirmed_at.as_deref() == Some(address);
         wanted.unconfirmed_at.get_or_insert_with(|| address.to_owned());
-        is_known && wanted.kind == LoginKind::Plain
+        is_known && wanted.kind.is_plain()
     }
 
     /// Backs off from logging in at `address` for `retry_ms`.
@@ -290,7 +324,7 @@ pub(super) fn logged_out(code: Code, text: &str) -> &str {
         Code::Revoked => "this device was logged out from elsewhere: log in again",
         // The node gives no reason for an invalid token, because its sender is not authenticated.
         Code::BadToken => {
-            "this device was logged out, for example because it was not used for a long time, or the servers were restored: log in again"
+            "this device was logged out, for example because it was not used for a long time, its login has expired, or the servers were restored: log in again"
         }
         Code::BadCredentials => "the user name or password is no longer valid: log in again",
         _ => "log in again",

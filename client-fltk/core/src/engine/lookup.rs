@@ -1,4 +1,4 @@
-//! The requests that are sent without a login: `about`, and the lookup of an invitation or reset link.
+//! The requests that are sent without a login: `about`, `challenge`, and the lookup of an invitation or reset link.
 
 use std::collections::VecDeque;
 
@@ -9,8 +9,7 @@ use wire::v2::{Reply, Request, request};
 
 use super::local::Local;
 use super::wire::Wire;
-use crate::command::{Answer, Failure, Ticket};
-use crate::secret::Secret;
+use crate::command::{Answer, Command, Failure, Ticket};
 
 /// Lookups that may wait, one for each tab of a browser that is restored.
 const WAITING_MAX: usize = 32;
@@ -18,8 +17,7 @@ const WAITING_MAX: usize = 32;
 /// The lookups that commands have asked for. They are sent one at a time.
 #[derive(Debug, Default)]
 pub(super) struct Lookups {
-    /// Each with the code of its link; `None` for `about`.
-    wanted: VecDeque<(Ticket, Option<Secret>)>,
+    wanted: VecDeque<(Ticket, Command)>,
     /// Time by which the node must reply; `None` unless the request is in flight.
     pub(super) deadline: Option<Millis>,
 }
@@ -29,20 +27,23 @@ impl Lookups {
         !self.wanted.is_empty()
     }
 
-    pub(super) fn want(&mut self, local: &mut Local, ticket: Ticket, code: Option<Secret>) {
+    pub(super) fn want(&mut self, local: &mut Local, ticket: Ticket, command: Command) {
         match self.wanted.len() {
             WAITING_MAX.. => local.answer(ticket, Err(Failure::Busy("too many lookups are waiting".to_owned()))),
-            _ => self.wanted.push_back((ticket, code)),
+            _ => self.wanted.push_back((ticket, command)),
         }
     }
 
     /// Sends the request if the connection allows it.
     pub(super) fn pump(&mut self, wire: &mut Wire, local: &mut Local) {
         let may_send = matches!(wire.state(), State::Greeted | State::Ready) && wire.hangup.is_none();
-        let Some((_, code)) = self.wanted.front().filter(|_| may_send && self.deadline.is_none()) else { return };
-        wire.request_without_login(match code {
-            Some(code) => Request::Invitation(request::Invitation { invitation: code.as_str() }),
-            None => Request::About(request::Nothing {}),
+        let Some((_, command)) = self.wanted.front().filter(|_| may_send && self.deadline.is_none()) else { return };
+        wire.request_without_login(match command {
+            Command::Invitation(code) => Request::Invitation(request::Invitation { invitation: code.as_str() }),
+            &Command::Challenge { ref url, reauthenticate } => {
+                Request::Challenge(request::Challenge { url, reauthenticate })
+            }
+            _ => Request::About(request::Nothing {}),
         });
         self.deadline = Some(local.now().after(REPLY_TIMEOUT_MS));
     }
@@ -53,6 +54,7 @@ impl Lookups {
         let outcome = match (found, reply) {
             (Some(invitation), _) => Ok(Answer::Invitation(Box::new(invitation.into()))),
             (None, Some(Reply::About(about))) => Ok(Answer::About(about.into())),
+            (None, Some(Reply::Challenge(challenge))) => Ok(Answer::Challenge(Box::new(challenge.into()))),
             (None, Some(Reply::Error(error))) => Err(Failure::Refused(error.into())),
             (None, _) => Err(Failure::NotNow("unexpected reply from the server".to_owned())),
         };

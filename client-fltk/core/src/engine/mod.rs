@@ -58,8 +58,8 @@ use crate::model::delta::of_event;
 use crate::model::{self, Account, Delta, Link, LinkState, Model};
 use crate::store::{Batch, Identity, Storage};
 
-/// Reason to close a connection that is logged in, because `reset` needs one that is not.
-const RESETTING: &str = "the password is being reset";
+/// Reason to close a connection that is logged in, because a login needs one that is not.
+const LOGGING_IN_AGAIN: &str = "logging in again";
 
 /// State of one client: its profile, its connection and its open requests.
 #[derive(Debug)]
@@ -524,9 +524,10 @@ impl Engine {
     /// Handles a command to log in, to sign up or to reset the password.
     fn want_login(&mut self, ticket: Ticket, username: String, password: Password, kind: LoginKind) {
         let own = self.local.model.account.as_ref();
-        let is_own = !matches!(kind, LoginKind::SignUp { .. }) && login::may_be_own(own, &username);
+        let is_own = matches!(kind, LoginKind::SignIn(_))
+            || (!matches!(kind, LoginKind::SignUp { .. }) && login::may_be_own(own, &username));
         // Somebody who has forgotten the password may well be logged in on this device.
-        let refusal = if self.wire.is_ready() && !(is_own && matches!(kind, LoginKind::Reset(_))) {
+        let refusal = if self.wire.is_ready() && !(is_own && kind.interrupts()) {
             let who = own.map_or("somebody", |account| &account.username);
             Some(format!("{who} is logged in: log out first"))
         } else if is_own || kind == LoginKind::Plain {
@@ -541,7 +542,7 @@ impl Engine {
         self.fail_login(Failure::NotNow("superseded by a later login attempt".to_owned()));
         self.login.want(ticket, username, password, kind);
         if self.wire.is_ready() {
-            self.reconnect(RESETTING);
+            self.reconnect(LOGGING_IN_AGAIN);
         }
         self.log_in();
     }
@@ -634,7 +635,7 @@ impl Engine {
         if let Some(ticket) = ticket {
             self.local.answer(ticket, Ok(Answer::Done));
         } else if self.login.is_wanted() {
-            return self.reconnect(RESETTING);
+            return self.reconnect(LOGGING_IN_AGAIN);
         }
         self.sync();
     }
@@ -661,13 +662,16 @@ impl Engine {
             // Another node may accept, or this one later.
             self.wire.hang_up(error.text);
             self.login.unanswered();
+        } else if self.login.is_renewal() && matches!(error.code, Code::OtpNeeded | Code::EnrolmentNeeded) {
+            self.login.give_up().into_iter().for_each(|ticket| self.local.answer(ticket, Ok(Answer::Done)));
+            self.need_login("your password was changed: log in with the new one");
         } else if self.login.refused(&error.into()) {
             self.log_in();
         } else if self.login.is_wanted() {
-            let (refusal, is_reset) = (self.login.cause_of(error.into()), self.login.is_reset());
+            let (refusal, interrupts) = (self.login.cause_of(error.into()), self.login.interrupts());
             self.fail_login(Failure::Refused(refusal.clone()));
-            // A refused reset has logged nobody out.
-            if is_reset && self.login.has_account(self.local.identity()) {
+            // The refusal has logged nobody out.
+            if interrupts && self.login.has_account(self.local.identity()) {
                 return self.log_in();
             }
             self.need_login(&refusal.text);

@@ -203,6 +203,7 @@ fn request_of(command: &Command) -> Option<Request<'_>> {
             Request::History(request::History { conversation, after: 0, before, limit, ..Default::default() })
         }
         Command::Read(request) => request.decode()?,
+        Command::LoginLink => Request::LoginLink(request::Nothing {}),
         &Command::Locate { conversation, time_ms } => {
             Request::History(request::History { conversation, time_ms: time_ms.max(1), limit: 1, ..Default::default() })
         }
@@ -282,6 +283,8 @@ pub(super) fn answer_of(local: &mut Local, command: &Command, reply: Option<&Rep
         Reply::Reports(list) => Answer::Reports(Page::of(&list.reports, list.more, list.stale)),
         Reply::Audit(list) => Answer::Audit(Page::of(&list.audit, list.more, list.stale)),
         Reply::Health(health) => Answer::Health(health.into()),
+        Reply::Challenge(challenge) => Answer::Challenge(Box::new(challenge.into())),
+        Reply::Security(security) => Answer::Security(security.into()),
         Reply::Push(push) => Answer::Push(push.into()),
         // These answer the engine's own requests.
         Reply::Welcome(_)
@@ -340,6 +343,10 @@ pub(super) fn has_long_field(command: &Command) -> bool {
         Command::Send { to: Target::Username(username), .. }
         | Command::Write(Write::Send { to: Target::Username(username), .. })
         | Command::Resend { write: Write::Send { to: Target::Username(username), .. }, .. } => [username, ""],
+        Command::SignIn(it) => {
+            return [&*it.username, it.password.wire(), &it.name, &it.otp].map(str::len).iter().sum::<usize>()
+                > REQUEST_BYTES_MAX / 2;
+        }
         Command::Read(request) => return request.encoded_len() > REQUEST_BYTES_MAX,
         _ => return false,
     };

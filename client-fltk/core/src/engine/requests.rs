@@ -8,6 +8,7 @@ use super::outbox::GONE;
 use super::pending::{self, Purpose};
 use super::uploader::Next;
 use super::{Engine, Now, fetch, sync};
+use crate::command::Password;
 use crate::command::{Answer, Command, Ticket};
 use crate::files::{Put, PutEnded};
 use crate::limits::FIELD_BYTES_MAX;
@@ -41,8 +42,12 @@ impl Engine {
             Command::Reset { code, username, password } => {
                 return self.want_login(ticket, username, password, LoginKind::Reset(code));
             }
-            Command::Invitation(code) => return self.lookup.want(&mut self.local, ticket, Some(code)),
-            Command::About => return self.lookup.want(&mut self.local, ticket, None),
+            Command::SignIn(credentials) => {
+                return self.want_login(ticket, String::new(), Password::default(), LoginKind::SignIn(credentials));
+            }
+            Command::Invitation(_) | Command::About | Command::Challenge { .. } => {
+                return self.lookup.want(&mut self.local, ticket, command);
+            }
             Command::LogOut if !self.wire.is_ready() => return self.log_out(ticket),
             Command::History { conversation, before, limit } => {
                 return self.history(ticket, conversation, before, limit);

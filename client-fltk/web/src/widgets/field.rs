@@ -16,6 +16,7 @@ pub(crate) enum Kind {
     Text,
     Search,
     Number,
+    Code,
     Username,
     Password,
     NewPassword,
@@ -73,6 +74,7 @@ impl Field {
     pub(crate) fn view(self, feedback: Memo<Feedback>) -> AnyView {
         let (kind, autocomplete) = match self.kind {
             Kind::Text | Kind::Number => ("text", "off"),
+            Kind::Code => ("text", "one-time-code"),
             Kind::Date => ("date", "off"),
             Kind::Search => ("search", "off"),
             Kind::Username => ("text", "username"),

@@ -4,14 +4,17 @@ pub(crate) mod field;
 mod icon;
 pub(crate) mod menu;
 
+use std::fmt::Write;
 use std::sync::Arc;
 
+use client_core::app::panel::admin::QrCode;
 use client_core::app::{Avatar, strings as shared};
 use tachys::reactive_graph::OwnedView;
 use wasm_bindgen::JsCast;
 use web_sys::{HtmlElement, MouseEvent};
 
 use crate::leptos::prelude::*;
+use crate::leptos::svg;
 use crate::leptos::{ev, html};
 
 pub(crate) use icon::{Icon, icon};
@@ -163,4 +166,16 @@ pub(crate) fn is_touch() -> bool {
 /// Whether the list and the conversation are side by side. `style.css` has the same width.
 pub(crate) fn is_wide() -> bool {
     matches_media("(min-width: 720px)")
+}
+
+/// Draws a QR code as one path, with a unit square for each dark module.
+pub(crate) fn qr_code(QrCode(rows): &QrCode, label: String) -> AnyView {
+    let mut path = String::new();
+    for (y, row) in rows.iter().enumerate() {
+        for (x, _) in row.iter().enumerate().filter(|(_, is_dark)| **is_dark) {
+            _ = write!(path, "M{x} {y}h1v1h-1z");
+        }
+    }
+    let picture = svg::svg().attr("class", "qr").attr("viewBox", format!("0 0 {0} {0}", rows.len()));
+    picture.attr("role", "img").attr("aria-label", label).child(svg::path().attr("d", path)).into_any()
 }

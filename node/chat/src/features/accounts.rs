@@ -12,6 +12,7 @@ use crate::admin::{Flags, InvitationFilter, Subject};
 use crate::op::{Cost, Op};
 use crate::room::WebhookFilter;
 use crate::rule::{Context, Rejection, RuleResult, change_number, live, require};
+use crate::sign_in::external;
 use crate::state::{Change, Lookup, Revocation, Rows, State};
 
 /// Largest password hash in bytes. An Argon2id PHC text takes about a hundred.
@@ -39,6 +40,7 @@ impl Op for SetPassword<'_> {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         require(!live(state, at.user)?.flags.bot, AdminRefusal::IsBot)?;
+        require_local(state, at.user)?;
         set_password(state, at, at.user, self.password_hash, Revocation::PasswordChanged)?;
         Ok(Outcome::Done)
     }
@@ -99,6 +101,8 @@ impl Op for DeleteAccount {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         require_other_admin(state, at.user)?;
+        // The next login would make a new account, without the blocks and bans of this one.
+        require_local(state, at.user)?;
         delete(state, at, at.user)?;
         Ok(Outcome::Done)
     }
@@ -177,6 +181,11 @@ pub(crate) fn refuse_webhook<S: State>(state: &S, user: u64) -> Result<(), Rejec
     require(state.webhooks(WebhookFilter::User(user))?.is_empty(), RoomRefusal::IsWebhook(bot.name.clone()))
 }
 
+/// Refuses an account of a directory or provider.
+pub(crate) fn require_local<S: State>(state: &S, user: u64) -> Result<(), Rejection<S::Error>> {
+    require(state.password_hash(user)?.and_then(|hash| external(&hash)).is_none(), AdminRefusal::IsExternal)
+}
+
 /// Refuses to take away the last administrator.
 pub(crate) fn require_other_admin<S: State>(state: &S, user: u64) -> Result<(), Rejection<S::Error>> {
     require(state.admins()? != [user], AdminRefusal::LastAdmin)
@@ -219,4 +228,14 @@ pub(crate) fn log_out_everywhere<S: State>(
 /// once it is set again.
 pub fn password_digest(hash: &str) -> [u8; 32] {
     Sha256::digest(hash).into()
+}
+
+/// Suspends an account until somebody ends that, or ends its suspension.
+pub(crate) fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, suspended: bool) -> Result<(), S::Error> {
+    if suspended {
+        log_out_everywhere(state, at, user, Revocation::Suspended)?;
+        state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
+        state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
+    }
+    change_flags(state, user, |flags| (flags.suspended, flags.left_directory) = (suspended, false))
 }

@@ -6,6 +6,7 @@ use wire::limits::ADDRESSES_PER_USER_MAX;
 use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
 
+use super::devices::require_no_factor;
 use crate::op::{Cost, Op};
 use crate::rule::{Context, Rejection, RuleResult};
 use crate::state::{Change, Rows, State};
@@ -41,6 +42,7 @@ impl Op for BindAddress {
             state.write(&Change::AddressFreed { address, user })?;
             return Ok(Outcome::Done);
         }
+        require_no_factor(state, user)?;
         let until_ms = at.time_ms.checked_add(self.for_ms).ok_or(Rejection::Refused(Refusal::Malformed))?;
         state.write(&Change::AddressesExpired { before_ms: at.time_ms })?;
         let bound = state.addresses(user)?;

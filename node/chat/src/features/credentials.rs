@@ -12,11 +12,15 @@ use super::audit;
 use crate::admin::{InvitationFilter, Subject};
 use crate::room::WebhookFilter;
 use crate::rule::{Context, RuleResult, live};
+use crate::state::Lookup;
 use crate::state::{Change, Revocation, Rows, State, TokenRole};
 
 pub(crate) fn revoke_all<S: State>(state: &mut S, at: Context, keep_passwords: bool) -> RuleResult<S> {
     revoke_links(state)?;
     for user in state.live_users()? {
+        if state.second_factor(user)?.is_some() {
+            state.write(&Change::SecondFactorSet(user, None))?;
+        }
         if !state.webhooks(WebhookFilter::User(user))?.is_empty() {
             delete(state, at, user)?;
         } else if keep_passwords && !live(state, user)?.flags.bot {

@@ -22,7 +22,9 @@ use wire::replication::command::{Outcome, Refusal};
 use wire::replication::op::Auth;
 
 use crate::op::{Cost, Op};
+use crate::rule::refuse;
 use crate::rule::{Context, Rejection, RuleResult};
+use crate::state::Lookup;
 use crate::state::{Change, Device, Revocation, Rows, State, Token, TokenRole};
 
 /// Maximum tokens of a device that are valid but not yet used, so this many replies in a row may be lost. With one
@@ -67,6 +69,17 @@ impl Op for AddDevice<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        require_no_factor(state, at.user)?;
+        self.log_in(state, at)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+impl AddDevice<'_> {
+    pub(super) fn log_in<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let AddDevice { device, name, ref token_hash } = *self;
         refuse_known_id(state, device)?;
         refuse_known_token(state, token_hash.as_ref())?;
@@ -76,10 +89,6 @@ impl Op for AddDevice<'_> {
             state.write(&Change::TokenSet { device, hash, role: TokenRole::Current, rank: 1 })?;
         }
         Ok(Outcome::DeviceAdded { device })
-    }
-
-    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
-        Ok(false)
     }
 }
 
@@ -108,6 +117,17 @@ impl Op for LoginDevice<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
+        require_no_factor(state, at.user)?;
+        self.log_in(state, at)
+    }
+
+    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
+        Ok(false)
+    }
+}
+
+impl LoginDevice<'_> {
+    pub(super) fn log_in<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let LoginDevice { device, name, ref token_hash } = *self;
         if own_device(state, at.user, device)?.legacy {
             // The name of such a device holds the address of its legacy clients, which find the device by that name.
@@ -126,10 +146,6 @@ impl Op for LoginDevice<'_> {
             state.write(&Change::PasswordEntered { device, time_ms: at.time_ms })?;
         }
         Ok(Outcome::DeviceAdded { device })
-    }
-
-    fn is_retry_of<R: Rows>(&self, _: &R, _: u64, _: &Outcome) -> Result<bool, R::Error> {
-        Ok(false)
     }
 }
 
@@ -333,4 +349,9 @@ fn refuse_known_token<S: State>(state: &S, hash: Option<&[u8; 32]>) -> Result<()
         Some(hash) if state.is_token(hash)? => Err(Rejection::Refused(Refusal::Malformed)),
         _ => Ok(()),
     }
+}
+
+/// Refuses a login with a password alone, if the account has or needs a second factor.
+pub(super) fn require_no_factor<S: State>(state: &S, user: u64) -> Result<(), Rejection<S::Error>> {
+    state.factor_needed(user)?.map_or(Ok(()), refuse)
 }

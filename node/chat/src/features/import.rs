@@ -449,7 +449,10 @@ impl<S: State> Importer<'_, S> {
                 if self.state.password_hash(id)?.as_deref() != Some(TOKEN_PREFIX) {
                     return Ok(());
                 }
-                self.write(&Change::PasswordSet { id, password_hash })?;
+                // The person may have logged in here already, and keeps that account.
+                if self.state.user_linked(password_hash)?.is_none() {
+                    self.write(&Change::PasswordSet { id, password_hash })?;
+                }
                 self.set_flags(id, admin, suspended, reset_ms, promoted_ms)
             }
         }

@@ -11,6 +11,7 @@ pub mod blocks;
 pub mod conversations;
 pub(crate) mod credentials;
 pub mod devices;
+pub mod external;
 pub mod files;
 pub mod forward;
 pub(crate) mod gaps;
@@ -30,6 +31,7 @@ pub mod revisions;
 pub mod rooms;
 pub(crate) mod sessions;
 pub mod settings;
+pub mod sign_in;
 pub mod signup;
 pub mod unread;
 pub(crate) mod void;
@@ -88,4 +90,8 @@ crate::op::ops! {
     set_picture: profiles::SetPicture,
     quiet_hours: notifications::SetQuietHours,
     set_push: push::SetPush,
+    sign_in: sign_in::SignIn<'a>,
+    login_link: sign_in::MakeLoginLink,
+    reset_second_factor: sign_in::ResetSecondFactor,
+    external: external::External<'a>,
 }

@@ -34,6 +34,7 @@ impl Op for LoginLegacy<'_> {
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
         let LoginLegacy { device, name } = *self;
+        devices::require_no_factor(state, at.user)?;
         if let Some(device) = state.legacy_device(at.user, name)? {
             record_use(state, at, device)?;
             return Ok(Outcome::DeviceAdded { device });

@@ -186,7 +186,7 @@ pub(crate) fn may_invite<S: State>(state: &S, room: u64, by: u64) -> Result<bool
     Ok(by == 0 || moderates || state.room(room)?.is_some_and(|room| room.public))
 }
 
-fn join_default_room<S: State>(state: &mut S, user: u64) -> Result<(), S::Error> {
+pub(super) fn join_default_room<S: State>(state: &mut S, user: u64) -> Result<(), S::Error> {
     let default = state.setting(Setting::DefaultRoom)?;
     // Its owners may have made it private since.
     if state.room(default)?.is_some_and(|room| room.public) {

@@ -9,6 +9,7 @@ use crate::admin::{AuditRow, Flags, ImportProgress, Invitation, InvitationFilter
 use crate::message::References;
 use crate::push::Subscription;
 use crate::room::{Membership, Notice, Room, Webhook};
+use crate::sign_in::SecondFactor;
 
 /// One change of the state, with the row as it is afterwards.
 ///
@@ -591,4 +592,6 @@ pub enum Change<'a> {
     },
     /// The subscription with this endpoint is removed, if there is one.
     PushExpired(&'a Subscription),
+    /// The second factor of the user with this id is set or removed.
+    SecondFactorSet(u64, Option<&'a SecondFactor>),
 }

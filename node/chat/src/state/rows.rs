@@ -122,6 +122,10 @@ pub enum Revocation {
     PasswordReset,
     /// The token of a bot was replaced or revoked.
     BotTokenChanged,
+    /// The account has another method or a new second factor.
+    MethodChanged,
+    /// The last login at the provider is too long ago.
+    Expired,
 }
 
 impl Revocation {
@@ -138,8 +142,9 @@ impl Revocation {
             | Self::Operator
             | Self::Suspended
             | Self::PasswordReset
+            | Self::MethodChanged
             | Self::BotTokenChanged => true,
-            Self::Evicted | Self::TokenReused | Self::Unused => false,
+            Self::Expired | Self::Evicted | Self::TokenReused | Self::Unused => false,
         }
     }
 }

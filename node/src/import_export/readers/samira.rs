@@ -197,7 +197,11 @@ impl Reader {
         let latest_ms =
             person.created_ms.max(person.reset_ms).max(person.promoted_ms).max(person.deleted_ms.unwrap_or(0));
         require(latest_ms <= TIME_MS_MAX, "a time is out of range")?;
-        let is_hash = |hash: &String| hash.starts_with("$argon2id$") || hash.starts_with(TOKEN_PREFIX);
+        let is_hash = |hash: &String| {
+            hash.starts_with("$argon2id$")
+                || hash.starts_with(TOKEN_PREFIX)
+                || chat_state::sign_in::external(hash).is_some()
+        };
         require(person.password_hash.as_ref().is_none_or(is_hash), "password_hash is not an Argon2id hash")?;
         self.data.add_person(person);
         Ok(())

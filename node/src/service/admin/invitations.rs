@@ -80,7 +80,7 @@ impl Operator<'_> {
     }
 
     /// Applies the op that stores the link with this code. The link is read back, because the entry's time sets its expiry.
-    async fn store_link(&self, code: &Secret, op: EncodedOp) -> Result<Link, String> {
+    pub(super) async fn store_link(&self, code: &Secret, op: EncodedOp) -> Result<Link, String> {
         self.write(op).await?;
         let digest = code_digest(&code.0);
         let stored = self.query(move |reader| reader.valid_invitation(&digest, 0)).await?;

@@ -6,6 +6,8 @@ use std::fmt;
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use sign_in::ldap::Directory;
+use sign_in::oidc::Provider;
 use wire::v2::request;
 
 /// A password, token or link. Its `Debug` output omits it.
@@ -109,6 +111,11 @@ pub enum Action {
         #[serde(default)]
         before: u64,
     },
+    /// Manages the ways to log in. The answer is a [`Steps`].
+    SignIn {
+        /// What to do.
+        request: Box<SignIn>,
+    },
 }
 
 /// An account to create.
@@ -125,4 +132,46 @@ pub struct NewAccount {
     pub admin: bool,
     /// Whether the account is a bot. A bot has no password, and is no administrator.
     pub bot: bool,
+}
+
+/// A request about the ways to log in. Accounts are given by their user names.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum SignIn {
+    /// Describes the settings.
+    Show,
+    /// Tests and stores the directory with its password, or turns it off.
+    SetDirectory(Option<(Directory, Secret)>),
+    /// The same for the provider.
+    SetProvider(Option<(Provider, Secret)>),
+    /// Tests the directory, perhaps with a person's name and password.
+    TestDirectory(Option<String>, Option<Secret>),
+    /// Tests the provider.
+    TestProvider,
+    /// Tests whichever is turned on.
+    TestAll,
+    /// Suspends those who have left the directory, even if they are as many as these.
+    Sync(Vec<String>),
+    /// Links an account to the person with this name in the directory.
+    LinkToDirectory(String, String),
+    /// Links an account to this `sub` at the provider.
+    LinkToProvider(String, String),
+    /// Makes an account a local one without a password.
+    Unlink(String),
+    /// Creates a login link.
+    LoginLink(String),
+    /// Removes a second factor.
+    ResetSecondFactor(String),
+}
+
+/// What a [`SignIn`] has done.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Steps {
+    /// Name and result of each step that has succeeded.
+    pub steps: Vec<[String; 2]>,
+    /// Why the next one has failed. The admin socket reserves the key `error`.
+    #[serde(rename = "failure")]
+    pub error: Option<String>,
+    /// Accounts whose suspension needs confirmation.
+    pub unconfirmed: Vec<String>,
 }

@@ -5,3 +5,4 @@ pub(crate) mod blocklist;
 pub(super) mod login_throttle;
 pub(super) mod look_alikes;
 pub(super) mod passwords;
+pub(super) mod sources;

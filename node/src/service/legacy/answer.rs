@@ -128,6 +128,14 @@ pub(super) fn admin_refusal_text(refusal: &AdminRefusal) -> ErrorText {
         | AdminRefusal::DefaultRoomPrivate
         | AdminRefusal::Webhooks
         | AdminRefusal::NeedsPassword
+        | AdminRefusal::NeedsOtp
+        | AdminRefusal::WrongOtp
+        | AdminRefusal::OtpLocked
+        | AdminRefusal::NeedsEnrolment
+        | AdminRefusal::IsExternal
+        | AdminRefusal::IdentityTaken
+        | AdminRefusal::LastLocalAdmin
+        | AdminRefusal::HasFactor
         | AdminRefusal::RoomCreation => text::REFUSED.into(),
     }
 }

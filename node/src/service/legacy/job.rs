@@ -222,6 +222,10 @@ impl<C: Cluster> Backend<C> {
         if account.suspended {
             return Err(refused(SUSPENDED));
         }
+        let user = account.id;
+        if self.queries.run(move |reader| reader.factor_needed(user)).await?.is_some() {
+            return Err(refused("This account needs two-factor authentication. Use a newer client."));
+        }
         // The original client keeps the name as it was typed, and compares it with the sender of each message.
         if account.name != username {
             return Err(refused(text::ExactSpelling(&account.name).to_string()));

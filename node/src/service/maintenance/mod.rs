@@ -3,3 +3,4 @@
 pub(super) mod device_expiry;
 pub(super) mod purge;
 pub(super) mod retention;
+pub(super) mod sources;

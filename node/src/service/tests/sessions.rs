@@ -1,5 +1,6 @@
 //! Tests of legacy sessions: each belongs to a device and ends with it.
 
+use chat_state::state::Lookup;
 use wire::replication::command::Refusal;
 use wire::replication::op::Auth;
 

@@ -5,17 +5,21 @@ use chat_state::features::admin::ResetPassword;
 use chat_state::features::settings::check_nickname;
 use chat_state::features::{AddDevice, DeleteAccount, LoginDevice, Reauthenticate, RevokeDevice, SetPassword};
 use chat_state::op::EncodedOp;
+use chat_state::sign_in::external;
 use chat_state::state::{Lookup, Person, Revocation};
 use sha2::{Digest, Sha256};
+use sign_in::ldap::Key;
 use wire::replication::command::{AdminRefusal, Outcome, Refusal};
 use wire::replication::op::Auth;
 use wire::session::server::Identity;
 use wire::v2::item::Token;
 use wire::v2::reply::{Lost, Session};
+use wire::v2::request::Method;
 use wire::v2::{Code, Reply};
 
 use super::admin::{CodeDigest, find_code};
 use super::answer;
+use super::external::bind;
 use super::rejection::Rejection;
 use super::requester::{Done, Requester, Update};
 use super::{checks, render};
@@ -103,6 +107,16 @@ pub(super) async fn enter<C: Cluster>(
         Authenticate::Resume { device, token, incarnation } => resume(backend, device, token, incarnation).await?,
         Authenticate::SerialLink { device, token } => resume_on_serial_link(backend, device, token).await?,
     };
+    open_session(backend, entered, is_new, requester).await
+}
+
+/// Replies to a successful login.
+pub(super) async fn open_session<C: Cluster>(
+    backend: &Backend<C>,
+    entered: Authenticated,
+    is_new: bool,
+    requester: Requester,
+) -> Result<Done, Rejection> {
     let Authenticated { user, device, token, stale } = entered;
     // The leader may report a write before this node has applied it. After the barrier the read below sees that write.
     let stale = stale || backend.cluster.barrier().await == Freshness::Stale;
@@ -133,12 +147,12 @@ pub(super) async fn enter<C: Cluster>(
 }
 
 /// Account and device that have logged in.
-struct Authenticated {
-    user: u64,
+pub(super) struct Authenticated {
+    pub(super) user: u64,
     /// Device id; 0 without a majority, because no device can be created then.
-    device: u64,
-    token: Option<Token>,
-    stale: bool,
+    pub(super) device: u64,
+    pub(super) token: Option<Token>,
+    pub(super) stale: bool,
 }
 
 /// Checks the invitation, and whether the sign-up mode admits its holder or, without one, anybody.
@@ -175,7 +189,7 @@ async fn sign_up<C: Cluster>(
 
 /// Sets a password with a reset link. Returns the id of the account, and the credential for adding a device.
 async fn reset<C: Cluster>(backend: &Backend<C>, code: CodeDigest, password: String) -> Result<(u64, Auth), Rejection> {
-    let owner = find_code(backend, code, |found| found.person.is_some()).await?.value.person;
+    let owner = find_code(backend, code, |found| found.invitation.is_reset()).await?.value.person;
     check_new_password(backend, &password, names(owner.as_ref())).await?;
     let hash = backend.passwords.hash(password).await?;
     let op = EncodedOp::new(&ResetPassword { digest: code.0, password_hash: &hash });
@@ -206,6 +220,9 @@ async fn log_in<C: Cluster>(
         return Err(Rejection::from(&AdminRefusal::Suspended));
     }
     let user = account.id;
+    if let Some(refusal) = backend.queries.run(move |reader| reader.factor_needed(user)).await? {
+        return Err(Rejection::from(&refusal));
+    }
     let auth = Auth::Password { user, digest: password_digest(&account.password_hash) };
     if stale {
         let known = backend.queries.run(move |reader| reader.device(device)).await?;
@@ -345,7 +362,14 @@ pub(super) async fn run<C: Cluster>(
             Ok(Done { update, ..requester.reply(answer::done()) })
         }
         AccountJob::Reauthenticate { password } => {
-            let auth = prove(backend, who, password, true).await?;
+            let hash = backend.read(who, move |reader, _| reader.password_hash(user)).await?.value.unwrap_or_default();
+            let auth = match external(&hash) {
+                Some((Method::Directory, subject)) => {
+                    bind(backend, Key::Subject(subject), &password).await?.ok_or_else(wrong_password)?;
+                    Auth::Password { user, digest: password_digest(&hash) }
+                }
+                _ => prove(backend, who, password, true).await?,
+            };
             written_with(&backend.write(auth, &EncodedOp::new(&Reauthenticate { device })).await?)?;
             Ok(requester.reply(answer::done()))
         }
@@ -373,7 +397,6 @@ async fn prove<C: Cluster>(
     password: String,
     permits_write: bool,
 ) -> Result<Auth, Rejection> {
-    checks::password(&password)?;
     let read = backend.read(who, move |reader, _| {
         // Both reads see the same state, so the name is the account's current one.
         let Some(user) = reader.user(who.user)? else { return Ok(None) };
@@ -387,6 +410,10 @@ async fn prove<C: Cluster>(
     let account = account.ok_or_else(Rejection::account_unknown)?;
     backend.note_reset(&account);
     let (attempt, digest) = (backend.login_attempt(&account.name, who.device), password_digest(&account.password_hash));
+    if external(&account.password_hash).is_some() {
+        return Err(Rejection::from(&AdminRefusal::IsExternal));
+    }
+    checks::password(&password)?;
     match backend.passwords.verify(attempt, password, Some(account.password_hash)).await? {
         true => Ok(Auth::Password { user: who.user, digest }),
         false if stale => unconfirmed(),
@@ -435,7 +462,7 @@ fn written(outcome: &Outcome) -> Result<(), Rejection> {
 }
 
 /// Creates a token and its stored hash if the connection is `secure`, and nothing otherwise.
-fn token_where(secure: bool, entropy: Entropy) -> Result<(Option<Token>, Option<[u8; 32]>), Rejection> {
+pub(super) fn token_where(secure: bool, entropy: Entropy) -> Result<(Option<Token>, Option<[u8; 32]>), Rejection> {
     let token = secure.then(|| new_token(entropy)).transpose()?;
     Ok((token, token.as_ref().map(token_hash)))
 }
@@ -444,7 +471,7 @@ fn new_token(entropy: Entropy) -> Result<Token, Rejection> {
     Ok(Token(entropy.bytes().map_err(no_randomness)?))
 }
 
-fn no_randomness(error: getrandom::Error) -> Rejection {
+pub(super) fn no_randomness(error: getrandom::Error) -> Rejection {
     tracing::error!(%error, "the system's random number generator failed");
     Rejection::new(Code::ReadFailed, "the system's random source failed")
 }

@@ -3,6 +3,8 @@
 
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::state::Lookup as _;
+use sign_in::ldap::Directory;
+use sign_in::oidc::Provider;
 use wire::limits::PEOPLE_PER_REPLY_MAX;
 use wire::names::Pattern;
 use wire::replication::command::{AdminRefusal, RoomRefusal};
@@ -158,9 +160,18 @@ fn retention_refusal(reader: &StateReader, user: u64, room: u64, stale: bool) ->
 /// # Errors
 /// [`Rejection`] when the read fails.
 pub(super) async fn about<C: Cluster>(backend: &Backend<C>, requester: Requester) -> Result<Done, Rejection> {
+    let sources = backend.cluster.sources();
+    let directory = sources.and_then(|it| it.records.read::<Directory>().value).map(|it| it.name).unwrap_or_default();
+    let provider = sources.and_then(|it| it.records.read::<Provider>().value).map(|it| it.name).unwrap_or_default();
     let read = backend.queries.run(move |reader| {
         let (signup, password_length) = (reader.setting(Setting::Signup)?, reader.setting(Setting::PasswordLength)?);
-        Ok(requester.reply(Reply::About(reply::About { name: &reader.organisation()?, signup, password_length })))
+        Ok(requester.reply(Reply::About(reply::About {
+            name: &reader.organisation()?,
+            signup,
+            password_length,
+            directory: &directory,
+            provider: &provider,
+        })))
     });
     Ok(read.await?)
 }

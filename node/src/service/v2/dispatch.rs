@@ -15,6 +15,7 @@ use super::job::V2Job;
 use super::push_subscription::PushJob;
 use super::queries::{QueryJob, at_most, pattern};
 use super::rejection::Rejection;
+use super::sign_in::SignInJob;
 
 /// Action that answers a request.
 #[derive(Debug)]
@@ -86,6 +87,7 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
     let account = |job| Ok(Plan::Job(V2Job::Account(job)));
     let query = |job| Ok(Plan::Job(V2Job::Query(job)));
     let admin = |job| Ok(Plan::Job(V2Job::Admin(job)));
+    let sign_in = |job| Ok(Plan::Job(V2Job::SignIn(job)));
     let file = |job| Ok(Plan::Job(V2Job::File(job)));
     match request {
         &Request::Hello(request::Hello { frame_max, all, lean, rooms, admin, revisions, .. }) => {
@@ -184,6 +186,12 @@ pub(super) fn plan<'r>(request: &'r Request<'_>, secure: bool) -> Result<Plan<'r
         Request::Upload(blob) => file(FileJob::upload(blob)?),
         Request::Discard(discard) => file(FileJob::Discard(DiscardFile { key: discard.key })),
         Request::Fetch(fetch) => file(FileJob::Fetch(fetch.file)),
+        Request::SignIn(request) => sign_in(SignInJob::SignIn { request: Box::new(request.into()), secure }),
+        Request::Challenge(request) => {
+            sign_in(SignInJob::Challenge { redirect: request.url.into(), is_forced: request.reauthenticate })
+        }
+        Request::Security(_) => sign_in(SignInJob::Security),
+        Request::LoginLink(_) => sign_in(SignInJob::LoginLink),
         Request::Push(push) => Ok(Plan::Job(V2Job::Push(PushJob::Show { sends_test: push.test }))),
         Request::SetPush(new) => Ok(Plan::Job(V2Job::Push(PushJob::set(new)?))),
     }

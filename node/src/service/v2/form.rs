@@ -214,7 +214,8 @@ fn leave_out_names(message: &mut FromNode<'_>) {
         FromNode::Event(Some(Event::Room(changed))) => changed.room.name = "",
         reply!(Reply::Image(image)) => image.jpeg = "",
         reply!(Reply::Push(push)) => push.endpoint = "",
-        reply!(Reply::About(about)) => about.name = "",
+        reply!(Reply::About(about)) => (about.name, about.directory, about.provider) = Default::default(),
+        reply!(Reply::Challenge(challenge)) => (challenge.url, challenge.recovery_codes) = Default::default(),
         reply!(Reply::Users(page)) => page.people.iter_mut().for_each(person),
         reply!(Reply::Accounts(page)) => page.accounts.iter_mut().for_each(|account| {
             person(&mut account.person);
@@ -366,6 +367,7 @@ mod tests {
         };
         let (digest, conversations) = (&*"f".repeat(64), vec![big; wire::limits::INVITATION_ROOMS_MAX]);
         let link = Invitation {
+            login_link: true,
             digest,
             by,
             person: by,

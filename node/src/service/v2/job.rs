@@ -27,6 +27,7 @@ use super::queries::{self, QueryJob, at_most};
 use super::rejection::Rejection;
 use super::render;
 use super::requester::{ANONYMOUS, Done, Opening, Requester, Update, Watchable};
+use super::sign_in::{self, SignInJob};
 use crate::raft::io::read::Freshness;
 use crate::service::backend::{Backend, Cluster, Read, ReadError};
 use crate::storage::query::people::Search;
@@ -54,6 +55,7 @@ pub(super) enum V2Job {
     Admin(AdminJob),
     File(FileJob),
     Push(PushJob),
+    SignIn(SignInJob),
     Policy(request::Policy),
     /// Looks up an invitation or a reset link.
     Invitation(CodeDigest),
@@ -120,13 +122,17 @@ impl V2Job {
         }
     }
 
-    /// Whether the job hashes a password.
+    /// Whether the job hashes a password, or waits for a directory or provider.
     pub(super) fn hashes(&self) -> bool {
         match self {
             V2Job::Authenticate { enter, .. } => {
                 !matches!(enter, Authenticate::Resume { .. } | Authenticate::SerialLink { .. })
             }
-            V2Job::Account(job) => matches!(job, AccountJob::Password { .. } | AccountJob::Delete { .. }),
+            V2Job::SignIn(job) => matches!(job, SignInJob::SignIn { .. } | SignInJob::Challenge { .. }),
+            V2Job::Account(job) => matches!(
+                job,
+                AccountJob::Password { .. } | AccountJob::Reauthenticate { .. } | AccountJob::Delete { .. }
+            ),
             _ => false,
         }
     }
@@ -142,6 +148,7 @@ pub(super) async fn run<C: Cluster>(backend: Backend<C>, job: V2Job, requester: 
     let undone = job.undone();
     let done = match job {
         V2Job::Authenticate { enter, secure } => accounts::enter(&backend, enter, secure, requester).await,
+        V2Job::SignIn(job) => Box::pin(sign_in::run(&backend, job, requester)).await,
         V2Job::About => admin::about(&backend, requester).await,
         V2Job::Invitation(code) => admin::invitation(&backend, code, requester).await,
         _ if requester.who == ANONYMOUS => {

@@ -25,6 +25,7 @@ mod admin;
 mod answer;
 mod checks;
 mod dispatch;
+mod external;
 mod feed;
 mod files;
 mod form;
@@ -41,6 +42,7 @@ mod requester;
 mod retries;
 pub(super) mod session;
 mod shared;
+mod sign_in;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};

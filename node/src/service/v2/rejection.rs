@@ -71,6 +71,8 @@ impl Rejection {
                     "the password was reset with a link: if you did not expect that, tell an administrator".into()
                 }
                 Revocation::BotTokenChanged => "an administrator has replaced or revoked the token of this bot".into(),
+                Revocation::MethodChanged => "the way to log in to this account has changed: log in again".into(),
+                Revocation::Expired => "this login has expired: log in again".into(),
                 Revocation::TokenReused => {
                     "an old token of this device was used again, and somebody may have copied it: log in".into()
                 }
@@ -307,6 +309,22 @@ impl From<&AdminRefusal> for Rejection {
             )),
             AdminRefusal::DefaultRoomPrivate => not_allowed("the room that new accounts join must be public"),
             AdminRefusal::RoomCreation => not_allowed("only administrators can create rooms here"),
+            AdminRefusal::HasFactor => not_allowed("first turn off two-factor authentication for this account"),
+            AdminRefusal::LastLocalAdmin => not_allowed("one administrator must keep a local account"),
+            AdminRefusal::IdentityTaken => {
+                not_allowed("another account here is linked to this person: an administrator can delete it")
+            }
+            AdminRefusal::IsExternal => not_allowed("the organisation manages this account and its password"),
+            AdminRefusal::NeedsEnrolment => {
+                (Code::EnrolmentNeeded, "you need two-factor authentication here: log in to turn it on".into())
+            }
+            AdminRefusal::OtpLocked => {
+                (Code::OtpNeeded, "too many wrong codes: try again later, or use a recovery code".into())
+            }
+            AdminRefusal::WrongOtp => {
+                (Code::OtpNeeded, "this code is wrong or was already used: enter the next one".into())
+            }
+            AdminRefusal::NeedsOtp => (Code::OtpNeeded, "this account needs a code from its authenticator app".into()),
             AdminRefusal::OwnAccount => not_allowed("you cannot report yourself"),
             AdminRefusal::NeedsPassword => (Code::PasswordNeeded, "enter your password again to do this".into()),
             AdminRefusal::DirectMessages => not_allowed("you can send direct messages only to administrators here"),

@@ -183,6 +183,7 @@ pub(crate) fn invitation(row: &ListedInvitation) -> Invitation<'_> {
         by: row.by.as_ref().map(person),
         person: row.person.as_ref().map(person),
         admin: row.invitation.admin,
+        login_link: row.invitation.login_ms != 0,
         uses: row.invitation.uses,
         expires_ms: row.invitation.expires_ms,
         conversations: row.invitation.rooms.clone(),

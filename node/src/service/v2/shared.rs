@@ -157,22 +157,26 @@ impl<C: Cluster> V2<C> {
                     self.answer(session, id, &Err(Rejection::from(limited)));
                 }
             }
-            Plan::Job(V2Job::Authenticate { enter, secure }) if session.serial_device.is_some() => match enter {
-                Authenticate::Resume { device, token, .. } if session.serial_device == Some(device) => {
-                    self.spawn(
-                        session,
-                        Some(id),
-                        V2Job::Authenticate { enter: Authenticate::SerialLink { device, token }, secure },
-                    );
+            Plan::Job(job @ (V2Job::Authenticate { .. } | V2Job::SignIn(_))) if session.serial_device.is_some() => {
+                match job {
+                    V2Job::Authenticate { enter: Authenticate::Resume { device, token, .. }, secure }
+                        if session.serial_device == Some(device) =>
+                    {
+                        self.spawn(
+                            session,
+                            Some(id),
+                            V2Job::Authenticate { enter: Authenticate::SerialLink { device, token }, secure },
+                        );
+                    }
+                    _ => {
+                        let rejection = Rejection::new(
+                            Code::OutOfPlace,
+                            "on a serial link, only the device that owns the key may resume",
+                        );
+                        self.answer(session, id, &Err(rejection));
+                    }
                 }
-                _ => {
-                    let rejection = Rejection::new(
-                        Code::OutOfPlace,
-                        "on a serial link, only the device that owns the key may resume",
-                    );
-                    self.answer(session, id, &Err(rejection));
-                }
-            },
+            }
             Plan::Job(V2Job::Authenticate { enter: Authenticate::Resume { .. }, .. }) if self.may_be_late(session) => {
                 let rejection =
                     Rejection::new(Code::Unavailable, "this request was delayed too long; the token is still valid");

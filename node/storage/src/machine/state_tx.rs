@@ -16,6 +16,7 @@ use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::file::File;
 use chat_state::message::Details;
 use chat_state::room::{self, Room, Webhook, WebhookFilter};
+use chat_state::sign_in::SecondFactor;
 use chat_state::state::{
     Change, Conversation, Device, JoinCode, KeptRun, KnownCa, Lookup, MemberReceipts, MessageLocation, NextIds, Person,
     Position, Rows, Token, User,
@@ -224,6 +225,18 @@ impl Lookup for Tx<'_> {
     fn admins(&self) -> rusqlite::Result<Vec<u64>> {
         admin::admins(self.connection)
     }
+
+    fn password_hash(&self, user: u64) -> rusqlite::Result<Option<String>> {
+        device_rows::password_hash(self.connection, user)
+    }
+
+    fn user_linked(&self, hash: &str) -> rusqlite::Result<Option<u64>> {
+        device_rows::user_linked(self.connection, hash)
+    }
+
+    fn second_factor(&self, user: u64) -> rusqlite::Result<Option<SecondFactor>> {
+        device_rows::second_factor(self.connection, user)
+    }
 }
 
 impl Rows for Tx<'_> {
@@ -328,10 +341,6 @@ impl Rows for Tx<'_> {
 
     fn legacy_device(&self, user: u64, name: &str) -> rusqlite::Result<Option<u64>> {
         device_rows::legacy_device(self.connection, user, name)
-    }
-
-    fn password_hash(&self, user: u64) -> rusqlite::Result<Option<String>> {
-        device_rows::password_hash(self.connection, user)
     }
 
     fn long_revoked_devices(&self, user: u64, kept: usize, at_once: usize) -> rusqlite::Result<Vec<u64>> {
@@ -584,6 +593,7 @@ impl Rows for Tx<'_> {
                 push::set(db, device, subscription.map(|new| (user, new)))?
             }
             Change::PushExpired(subscription) => push::expire(db, &subscription.endpoint)?,
+            Change::SecondFactorSet(user, new) => device_rows::set_second_factor(db, user, new)?,
             Change::Audited(row) => admin::add_audit_row(db, row)?,
             Change::ImportAdvanced { digest, progress } => self.advance_import(digest, progress)?,
             Change::MessageDeleted { conversation, number, changed } => {

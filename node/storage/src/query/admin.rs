@@ -159,7 +159,7 @@ impl StateReader {
     pub fn invitations(&self, now_ms: u64, skip: u64, count: usize) -> Result<Page<ListedInvitation>, QueryError> {
         let rows = self.find_all(
             &format!(
-                "SELECT digest, {INVITATION} FROM invitations WHERE (expires_ms > ?1 AND uses > 0) OR (NOT admin AND {WAS_USED})
+                "SELECT digest, {INVITATION} FROM invitations WHERE (expires_ms > ?1 AND uses > 0 AND login_ms = 0) OR (NOT admin AND {WAS_USED})
                  ORDER BY created_ms DESC, digest LIMIT ?2 OFFSET ?3"
             ),
             [capped(now_ms), one_more(count), capped(skip)],

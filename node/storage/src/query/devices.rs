@@ -67,11 +67,6 @@ impl StateReader {
         )?)
     }
 
-    /// Password hash of a live account.
-    pub fn password_hash(&self, user: u64) -> Result<Option<String>, QueryError> {
-        Ok(device_rows::password_hash(&self.connection, user)?)
-    }
-
     /// Role of a device's token, found by its SHA-256, or `None` if the device has no such token. Used by sessions
     /// without a quorum, which cannot rotate a token.
     pub fn token_role(&self, device: u64, hash: &[u8; 32]) -> Result<Option<TokenRole>, QueryError> {

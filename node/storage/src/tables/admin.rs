@@ -10,7 +10,7 @@ use super::details::{encode, list_at};
 use super::rows::{Prepared as _, capped, postcard_at, sql, u64_at};
 
 /// Columns that [`invitation_at`] reads.
-pub(crate) const INVITATION: &str = "by, user, admin, uses, created_ms, expires_ms, rooms, label";
+pub(crate) const INVITATION: &str = "by, user, admin, uses, created_ms, expires_ms, rooms, label, login_ms";
 
 /// Condition on a row of `invitations`.
 pub(crate) const WAS_USED: &str = "EXISTS (SELECT 1 FROM invitation_uses WHERE digest = invitations.digest)";
@@ -30,6 +30,7 @@ pub(crate) fn invitation_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Invita
         expires_ms: u64_at(row, at + 5)?,
         rooms: postcard_at(row, at + 6)?,
         label: row.get(at + 7)?,
+        login_ms: u64_at(row, at + 8)?,
     })
 }
 
@@ -70,11 +71,21 @@ pub(crate) fn admins(connection: &Connection) -> rusqlite::Result<Vec<u64>> {
 }
 
 pub(crate) fn set_flags(connection: &Connection, user: u64, flags: Flags, changed: u64) -> rusqlite::Result<()> {
-    let Flags { admin, suspended, bot, erasing, reset_ms, promoted_ms } = flags;
+    let Flags { admin, suspended, bot, erasing, reset_ms, promoted_ms, left_directory } = flags;
     connection.write(
         "UPDATE users SET admin = ?2, suspended = ?3, bot = ?4, erasing = ?5, reset_ms = ?6, changed = ?7,
-         promoted_ms = ?8 WHERE id = ?1",
-        params![sql(user), admin, suspended, bot, erasing, sql(reset_ms), sql(changed), sql(promoted_ms)],
+         promoted_ms = ?8, left_directory = ?9 WHERE id = ?1",
+        params![
+            sql(user),
+            admin,
+            suspended,
+            bot,
+            erasing,
+            sql(reset_ms),
+            sql(changed),
+            sql(promoted_ms),
+            left_directory
+        ],
     )
 }
 
@@ -90,11 +101,22 @@ pub(crate) fn invitation_count(connection: &Connection, time_ms: u64) -> rusqlit
 }
 
 pub(crate) fn set_invitation(connection: &Connection, digest: &[u8; 32], new: &Invitation) -> rusqlite::Result<()> {
-    let &Invitation { by, user, admin, uses, created_ms, expires_ms, ref rooms, ref label } = new;
+    let &Invitation { by, user, admin, uses, created_ms, expires_ms, ref rooms, ref label, login_ms } = new;
     let rooms = postcard::to_allocvec(rooms).expect("numbers always encode");
     connection.write(
-        &format!("INSERT OR REPLACE INTO invitations (digest, {INVITATION}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"),
-        params![digest, sql(by), sql(user), admin, sql(uses), sql(created_ms), capped(expires_ms), rooms, label],
+        &format!("INSERT OR REPLACE INTO invitations (digest, {INVITATION}) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"),
+        params![
+            digest,
+            sql(by),
+            sql(user),
+            admin,
+            sql(uses),
+            sql(created_ms),
+            capped(expires_ms),
+            rooms,
+            label,
+            sql(login_ms)
+        ],
     )
 }
 
@@ -107,6 +129,7 @@ pub(crate) fn drop_invitations(connection: &Connection, which: InvitationFilter<
     let (condition, value): (_, Value) = match which {
         InvitationFilter::Digest(digest) => ("digest = ?1", digest.to_vec().into()),
         InvitationFilter::ResetOf(user) => ("user = ?1", sql(user).into()),
+        InvitationFilter::LoginOf(user) => ("user = ?1 AND login_ms <> 0", sql(user).into()),
         InvitationFilter::MadeBy(user) => ("by = ?1", sql(user).into()),
         InvitationFilter::FirstAdmin => ("admin = ?1", true.into()),
         InvitationFilter::Expired(at) => {

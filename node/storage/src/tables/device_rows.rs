@@ -1,9 +1,11 @@
 //! The tables `devices` and `device_tokens`.
 
+use chat_state::sign_in::SecondFactor;
 use chat_state::state::{Device, Token, TokenRole};
 use rusqlite::types::Type;
 use rusqlite::{Connection, params};
 
+use super::rows::postcard_at;
 use super::rows::{Prepared as _, sql, u64_at};
 
 /// Encodes a role for the `role` column.
@@ -127,4 +129,26 @@ pub(crate) fn set_token(
          ON CONFLICT (hash) DO UPDATE SET role = ?3, rank = ?4",
         params![hash, sql(device), role_to_sql(role), sql(rank)],
     )
+}
+
+pub(crate) fn user_linked(connection: &Connection, hash: &str) -> rusqlite::Result<Option<u64>> {
+    let query = "SELECT id FROM users INDEXED BY users_linked WHERE substr(password_hash, 2, 8) = 'external' AND password_hash = ?1";
+    connection.find_one(query, [hash], |row| u64_at(row, 0))
+}
+
+pub(crate) fn second_factor(connection: &Connection, user: u64) -> rusqlite::Result<Option<SecondFactor>> {
+    connection.find_one(
+        "SELECT second_factor FROM users WHERE id = ?1 AND second_factor IS NOT NULL",
+        [sql(user)],
+        |row| postcard_at(row, 0),
+    )
+}
+
+pub(crate) fn set_second_factor(
+    connection: &Connection,
+    user: u64,
+    new: Option<&SecondFactor>,
+) -> rusqlite::Result<()> {
+    let new = new.map(|new| postcard::to_allocvec(new).expect("plain structs always encode"));
+    connection.write("UPDATE users SET second_factor = ?2 WHERE id = ?1", (sql(user), new))
 }

@@ -82,12 +82,20 @@ pub(crate) fn damaged(column: usize, error: impl std::error::Error + Send + Sync
 }
 
 /// Columns of `users` that [`flags_at`] reads.
-pub(crate) const FLAGS: &str = "admin, suspended, bot, erasing, reset_ms, promoted_ms";
+pub(crate) const FLAGS: &str = "admin, suspended, bot, erasing, reset_ms, promoted_ms, left_directory";
 
 /// Reads the columns [`FLAGS`], from column `at` on.
 pub(crate) fn flags_at(row: &Row<'_>, at: usize) -> rusqlite::Result<Flags> {
     let (admin, suspended, bot, erasing) = (row.get(at)?, row.get(at + 1)?, row.get(at + 2)?, row.get(at + 3)?);
-    Ok(Flags { admin, suspended, bot, erasing, reset_ms: u64_at(row, at + 4)?, promoted_ms: u64_at(row, at + 5)? })
+    Ok(Flags {
+        admin,
+        suspended,
+        bot,
+        erasing,
+        reset_ms: u64_at(row, at + 4)?,
+        promoted_ms: u64_at(row, at + 5)?,
+        left_directory: row.get(at + 6)?,
+    })
 }
 
 pub(crate) fn user(connection: &Connection, id: u64) -> rusqlite::Result<Option<User>> {

@@ -159,7 +159,7 @@ impl Row {
             Change::ProfileSet { id, .. } => Row::Profile { id },
             Change::MessagesExpired { conversation, upto, .. } => Row::Expiry { conversation, upto },
             Change::PolicySet { setting, value } => Row::Policy { setting, value },
-            Change::InvitationSet { digest, invitation } => {
+            Change::InvitationSet { digest, invitation } if invitation.login_ms == 0 => {
                 Row::Invitation { digest: *digest, invitation: invitation.clone() }
             }
             // The oracle decides by itself when the other ways void an invitation.

@@ -57,7 +57,7 @@ pub(crate) fn is_served(mut client: Client) -> bool {
 }
 
 /// Opens a session that a majority has confirmed.
-fn enter(address: SocketAddr, request: Request<'_>) -> Result<(Client, Session)> {
+pub(super) fn enter(address: SocketAddr, request: Request<'_>) -> Result<(Client, Session)> {
     let mut client = greet(address)?;
     let session = client.authenticate(request)?.map_err(|code| anyhow!("refused: {code:?}"))?;
     ensure!(!session.stale, "no majority");
@@ -65,13 +65,13 @@ fn enter(address: SocketAddr, request: Request<'_>) -> Result<(Client, Session)>
 }
 
 /// Waits for a think time, and picks the node for the next step.
-fn next_node(rng: &mut Rng) -> Result<SocketAddr> {
+pub(super) fn next_node(rng: &mut Rng) -> Result<SocketAddr> {
     ensure!(think_and_continue(rng), "the workload has ended");
     Ok(pick(rng, &servers::all()).address())
 }
 
 /// Fails the run unless the invariant holds. A rollback of all disks undoes acknowledged writes.
-fn check(holds: bool, invariant: &str) {
+pub(super) fn check(holds: bool, invariant: &str) {
     if !holds && !has_counted("fault Rollback") {
         fail(invariant);
     }

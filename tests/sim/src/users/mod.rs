@@ -20,6 +20,7 @@ pub(crate) mod legacy;
 pub(crate) mod lifecycle;
 pub(crate) mod push;
 pub(crate) mod rooms;
+pub(crate) mod sign_in;
 pub(crate) mod test_client;
 pub(crate) mod webhooks;
 pub(crate) mod workload;

@@ -9,6 +9,7 @@ mod notifications;
 mod people;
 mod policy;
 mod reports;
+mod security;
 
 use std::cmp::Reverse;
 use std::ops::Range;
@@ -192,6 +193,7 @@ pub fn title(app: &App) -> Option<String> {
         Screen::Person(_) => strings::PROFILE.to_owned(),
         Screen::Profile => strings::PICTURE_AND_STATUS.to_owned(),
         Screen::RemovePicture(_) => strings::REMOVE_PROFILE_TITLE.to_owned(),
+        Screen::Security(screen) => security::title(screen).to_owned(),
         Screen::Push => strings::LOCKED_PHONE.to_owned(),
         Screen::QuietHours => strings::QUIET_HOURS.to_owned(),
         Screen::Help => strings::HELP.to_owned(),
@@ -233,6 +235,7 @@ pub fn form(app: &App) -> Option<Form> {
         (Screen::Date, _) => messaging::date(app, page),
         (Screen::Notify, _) => (Vec::new(), messaging::notify(app)),
         (Screen::NotificationSettings, _) => (Vec::new(), notifications::settings(app)),
+        (Screen::Security(screen), _) => (Vec::new(), security::rows(app, screen)),
         (Screen::Push, _) => (Vec::new(), notifications::push(app)),
         (Screen::QuietHours, _) => notifications::quiet_hours(model, page),
         (_, None) => return None,

@@ -14,4 +14,4 @@ pub(super) mod update;
 
 pub use admin::AdminScreen;
 pub use form::{Form, Row, RowKind, form};
-pub use state::{Change, Field, Input, List, Scope, Screen};
+pub use state::{Change, Field, Input, List, Scope, Screen, SecurityScreen};

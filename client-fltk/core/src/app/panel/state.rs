@@ -65,6 +65,21 @@ pub enum Screen {
     Push,
     /// The daily time without notifications.
     QuietHours,
+    /// About the user's login.
+    Security(SecurityScreen),
+}
+
+/// A screen about the user's login.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SecurityScreen {
+    /// Whether the account has a second factor.
+    TwoFactor,
+    /// Its new recovery codes, one in each line.
+    Codes(Text),
+    /// A new login link, or why there is none.
+    Link(Result<Text, String>),
+    /// The warning that the login expires.
+    Expiry,
 }
 
 impl From<AdminScreen> for Screen {
@@ -120,6 +135,7 @@ impl Screen {
             Self::Directory
             | Self::Create
             | Self::NotificationSettings
+            | Self::Security(_)
             | Self::Push
             | Self::QuietHours
             | Self::Group

@@ -181,6 +181,7 @@ fn push(app: &mut App, screen: Screen) -> Vec<Cmd> {
     let is_setting = matches!(
         screen,
         Screen::NotificationSettings
+            | Screen::Security(_)
             | Screen::Push
             | Screen::QuietHours
             | Screen::Profile
@@ -276,6 +277,7 @@ fn load(app: &mut App, is_next: bool) -> Vec<Cmd> {
         }
         Screen::Search(_) if let Some(search) = search => vec![search],
         Screen::Person(_)
+        | Screen::Security(_)
         | Screen::Push
         | Screen::QuietHours
         | Screen::Profile

@@ -11,7 +11,7 @@ use wire::v2::room::Act;
 use wire::v2::{Code, request};
 
 use crate::admin::{Flags, InvitationFilter, Subject};
-use crate::features::accounts::{self, change_flags, log_out_everywhere, require_other_admin};
+use crate::features::accounts::{self, change_flags, require_other_admin};
 use crate::features::annotations::delete_message;
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::reauthentication::require_recent_password;
@@ -19,7 +19,7 @@ use crate::features::rooms::timeline::add_notice;
 use crate::op::{Cost, EncodedOp, Invalid, Op, Prepare};
 use crate::room::{RoomState, WebhookFilter};
 use crate::rule::{Context, Rejection, RuleResult, refuse, require};
-use crate::state::{Change, Lookup, MessageLocation, Revocation, Rows, State, User};
+use crate::state::{Change, Lookup, MessageLocation, Rows, State, User};
 
 /// An action on an account or a report. One that would change nothing succeeds, and is not audited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -162,18 +162,13 @@ fn set_admin<S: State>(state: &mut S, at: Context, user: u64, admin: bool) -> Re
 fn set_suspended<S: State>(state: &mut S, at: Context, user: u64, suspended: bool) -> Result<(), Rejection<S::Error>> {
     let flags = account(state, user)?.flags;
     require(outranks(state, at.user, flags)?, AdminRefusal::NeedsOperator)?;
-    if flags.suspended == suspended {
+    if flags.suspended == suspended && !flags.left_directory {
         return Ok(());
     }
     if flags.admin {
         require_recent_password(state, at)?;
     }
-    if suspended {
-        log_out_everywhere(state, at, user, Revocation::Suspended)?;
-        state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
-        state.write(&Change::InvitationsDropped(InvitationFilter::MadeBy(user)))?;
-    }
-    change_flags(state, user, |flags| flags.suspended = suspended)?;
+    accounts::set_suspended(state, at, user, suspended)?;
     Ok(audit::record(state, at, if suspended { AdminAct::Suspend } else { AdminAct::Unsuspend }, Subject::user(user))?)
 }
 

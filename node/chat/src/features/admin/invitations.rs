@@ -18,7 +18,7 @@ use wire::v2::{Code, request};
 
 use super::accounts::target;
 use crate::admin::{Invitation, InvitationFilter, Subject};
-use crate::features::accounts::{PASSWORD_HASH_BYTES_MAX, set_password};
+use crate::features::accounts::{PASSWORD_HASH_BYTES_MAX, require_local, set_password};
 use crate::features::audit::{self, may_administer, require_admin};
 use crate::features::reauthentication::require_recent_password;
 use crate::features::rooms::roles;
@@ -118,6 +118,7 @@ impl Op for Invite {
         } else {
             let flags = target(state, at, user)?.flags;
             require(!flags.bot, AdminRefusal::IsBot)?;
+            require_local(state, user)?;
             require_recent_password(state, at)?;
             if at.user != 0 {
                 valid_ms = valid_ms.min(RESET_VALID_MS_MAX);
@@ -237,7 +238,7 @@ impl Op for ResetPassword<'_> {
     }
 
     fn apply<S: State>(&self, state: &mut S, at: Context) -> RuleResult<S> {
-        let found = state.invitation(&self.digest)?.filter(|found| found.user != 0 && found.is_valid(at.time_ms));
+        let found = state.invitation(&self.digest)?.filter(|found| found.is_reset() && found.is_valid(at.time_ms));
         let Some(Invitation { by, user, .. }) = found else { return refuse(AdminRefusal::BadInvitation) };
         set_password(state, at, user, self.password_hash, Revocation::PasswordReset)?;
         audit::record(state, Context { user: by, ..at }, AdminAct::UseResetLink, Subject::user(user))?;

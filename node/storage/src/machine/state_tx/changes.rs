@@ -18,7 +18,7 @@ impl Tx<'_> {
     pub(super) fn delete_user(&mut self, id: u64, time_ms: u64, changed: u64) -> rusqlite::Result<()> {
         webhooks::remove(self.connection, id)?;
         self.connection.write(
-            "UPDATE users SET deleted_ms = ?2, password_hash = NULL, picture = 0, status = '',
+            "UPDATE users SET deleted_ms = ?2, password_hash = NULL, second_factor = NULL, picture = 0, status = '',
              changed = max(changed, ?3), shown = max(shown, ?3)
                  WHERE id = ?1",
             params![sql(id), sql(time_ms), sql(changed)],

@@ -41,6 +41,10 @@ impl Tx<'_> {
     pub(super) fn revoke_device(&mut self, id: u64, time_ms: u64, why: Revocation) -> rusqlite::Result<()> {
         self.connection.write("UPDATE devices SET revoked_ms = ?2 WHERE id = ?1", params![sql(id), sql(time_ms)])?;
         push::set(self.connection, id, None)?;
+        // Whoever had the device may have made one.
+        let login_link =
+            "DELETE FROM invitations WHERE login_ms <> 0 AND user = (SELECT user FROM devices WHERE id = ?1)";
+        self.connection.write(login_link, [sql(id)])?;
         if !why.is_deliberate() {
             self.connection.write("DELETE FROM device_tokens WHERE device = ?1", [sql(id)])?;
         }

@@ -73,6 +73,20 @@ pub(super) fn all(model: &Model, listing: &Listing) -> Vec<Row> {
         restriction(Setting::DirectMessages, strings::LIMIT_DIRECT_MESSAGES, strings::LIMIT_DIRECT_MESSAGES_ABOUT),
         restriction(Setting::Webhooks, strings::LIMIT_WEBHOOKS, strings::LIMIT_WEBHOOKS_ABOUT),
     ];
+    rows.push(Row::new(RowKind::Heading, strings::TWO_FACTOR));
+    rows.extend(
+        [strings::TWO_FACTOR_OPTIONAL, strings::TWO_FACTOR_ADMINS, strings::TWO_FACTOR_ALL].into_iter().zip(0..).map(
+            |(label, level)| {
+                choice(
+                    label,
+                    if level == 0 { "" } else { strings::TWO_FACTOR_LEVEL_ABOUT },
+                    Setting::TwoFactor,
+                    level,
+                    policy.two_factor,
+                )
+            },
+        ),
+    );
     rows.extend(sizes(strings::PASSWORD_LENGTH_HEADING, Setting::PasswordLength, "", [6, 8, 12, 15]));
     rows.extend(sizes(
         strings::FILES_HEADING,

@@ -5,10 +5,12 @@ use wire::limits::{
     REPORT_REASON_BYTES_MAX, RESET_VALID_MS_MAX,
 };
 use wire::v2::Code;
+use wire::v2::request::Method;
 use wire::v2::{Request, request};
 
 use super::{PAGE, focus_and_load, load, push};
 use crate::admin::{self, AdminAct, Health, Invitation, Setting};
+use crate::app::login::steps;
 use crate::app::panel::admin::{
     AccountAction, Action, AdminScreen, DAYS_DEFAULT, Period, QrCode, Reportable, RoomAction, SecretKind, SecretView,
     USES_DEFAULT,
@@ -48,7 +50,8 @@ pub(super) fn prefetch(app: &App) -> Vec<Cmd> {
         }
         Screen::Admin(screen) => Vec::from_iter(screen.needs_policy().then(ask_policy)),
         Screen::Push => Vec::from_iter(push::compare(app)),
-        Screen::QuietHours
+        Screen::Security(_)
+        | Screen::QuietHours
         | Screen::Emoji(..)
         | Screen::Messages(_)
         | Screen::Forward(_)
@@ -156,6 +159,8 @@ pub(super) fn store(listing: &mut Listing, answer: Answer, is_next: bool) {
         | Answer::About(_)
         | Answer::Image(_)
         | Answer::Push(_)
+        | Answer::Challenge(_)
+        | Answer::Security(_)
         | Answer::Lost(_)
         | Answer::Invitation(_) => {}
     }
@@ -439,6 +444,9 @@ pub(in crate::app) fn applied(
     if matches!(&outcome, Err(Failure::Refused(why)) if why.code == Code::PasswordNeeded)
         && matches!(page.screen, Screen::Admin(AdminScreen::Confirm(_)))
     {
+        if app.security.is_some_and(|it| it.method == Method::Provider.number()) {
+            return Vec::from_iter(steps::input(app, steps::Input::Begin(steps::Intent::Confirm)));
+        }
         (page.edits.password, page.status) = (Some(Text::default()), Some(Status::info(strings::PASSWORD_NEEDED)));
         return vec![Cmd::FocusFirst];
     }
@@ -601,11 +609,12 @@ fn needs_password(app: &App) -> bool {
 }
 
 fn reauthenticate(app: &mut App, action: Action) -> Option<Cmd> {
+    let method = app.method();
     let page = app.panel.pages.last_mut().filter(|page| !page.is_writing)?;
     let typed = page.edits.password.replace(Text::default()).filter(|typed| !typed.is_empty())?;
     page.is_writing = true;
     Some(Cmd::Ask(
-        Command::Reauthenticate(Password::of(&typed).wire().into()),
+        Command::Reauthenticate(Password::for_method(method, &typed).wire().into()),
         Purpose::Reauthenticate { page: page.id, action },
     ))
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use chat_state::features::Invite;
 use chat_state::features::SetPush;
+use chat_state::features::sign_in::Proof;
+use chat_state::features::{AddDevice, SignIn};
 use chat_state::op::Prepare as _;
 use chat_state::push::Subscription;
 use wire::replication::command::Command;
@@ -14,7 +16,8 @@ use super::super::rooms::PRIVATE;
 use super::*;
 
 /// Each column that holds credentials, with the condition for a row that still grants access.
-const CREDENTIALS: [(&str, &str); 9] = [
+const CREDENTIALS: [(&str, &str); 10] = [
+    ("users.second_factor", "second_factor IS NOT NULL"),
     ("push_subscriptions.endpoint", "true"),
     ("push_subscriptions.keys", "true"),
     ("users.password_hash", "NOT bot AND password_hash <> '$sha256$'"),
@@ -42,7 +45,7 @@ const NO_CREDENTIALS: &str = "audit.room_name conversations.legacy_id details.co
 
 /// A state with every kind of credential.
 fn with_credentials() -> Fixture {
-    let (mut m, [ann, bob]) = Fixture::administered(["ann", "bob"]);
+    let (mut m, [ann, bob, cy]) = Fixture::administered(["ann", "bob", "cy"]);
     let (conversation, digest) = (m.create_room(ann, PRIVATE, &[]), &"1".repeat(64));
     m.write(ann, request::Webhook { conversation, nickname: "Alerts", digest, seq: 0 }.prepare().unwrap());
     m.operate(request::Bot { username: "bot", digest, ..Default::default() }.prepare().unwrap());
@@ -62,6 +65,14 @@ fn with_credentials() -> Fixture {
             .command(Auth::Device { device: 77 }),
     );
     m.apply(with_password(bob, ops::bind([1; 16], 1 << 40)));
+    m.apply(with_password(
+        cy,
+        op(SignIn {
+            former: 0,
+            new: AddDevice { device: 78, name: "", token_hash: None },
+            proof: Proof::Enrol(Default::default()),
+        }),
+    ));
     m.apply(Command::AddJoinCode { hash: [1; 32], expires_ms: 1 << 60 });
     assert_eq!(valid(&m), CREDENTIALS);
     m
@@ -88,7 +99,7 @@ fn revoke_all_leaves_no_credential() {
     assert_eq!(columns, known.map(str::to_owned).collect(), "add a new column to one of the lists above");
 
     m.apply(Command::RevokeAll { keep_passwords: true });
-    assert_eq!(valid(&m), CREDENTIALS[..1]);
+    assert_eq!(valid(&m), CREDENTIALS[3..4]);
     let mut m = with_credentials();
     m.apply(Command::RevokeAll { keep_passwords: false });
     assert_eq!((valid(&m), m.last_audited()), (Vec::new(), (AdminAct::RevokeAll, 0, 0)));
@@ -98,5 +109,5 @@ fn revoke_all_leaves_no_credential() {
 fn restore_revokes_only_links_and_join_codes() {
     let mut m = with_credentials();
     m.apply(Command::Restored);
-    assert_eq!(valid(&m), CREDENTIALS[..5]);
+    assert_eq!(valid(&m), CREDENTIALS[..8]);
 }

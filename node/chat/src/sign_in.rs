@@ -1,0 +1,76 @@
+//! External identities and second factors (docs/adr/0067).
+//!
+//! An external account stores its identity in place of a password hash. So it has exactly one method, and
+//! [`Auth::Password`](wire::replication::op::Auth::Password) checks that it is still linked.
+
+use std::fmt;
+
+use data_encoding::HEXLOWER;
+use serde::{Deserialize, Serialize};
+use wire::limits::RECENT_PASSWORD_MS;
+use wire::v2::request::Method;
+
+/// Wrong codes in a row after which the next one has to wait, and the first and longest wait. It doubles each time.
+const FAILURES_MAX: u32 = 5;
+const DELAY_MS: [u64; 2] = [30_000, 3_600_000];
+
+/// What is stored for a person in a directory or at a provider.
+pub fn external_hash(method: Method, subject: &[u8]) -> String {
+    format!("$external${}${}", method.number(), HEXLOWER.encode(subject))
+}
+
+/// Reverses [`external_hash`]; `None` for the hash of a password or token.
+pub fn external(hash: &str) -> Option<(Method, Vec<u8>)> {
+    [Method::Directory, Method::Provider].into_iter().find_map(|method| {
+        Some((method, HEXLOWER.decode(hash.strip_prefix(&external_hash(method, &[]))?.as_bytes()).ok()?))
+    })
+}
+
+/// How the account with this hash logs in.
+pub fn method(hash: &str) -> Method {
+    external(hash).map_or(Method::Password, |(method, _)| method)
+}
+
+/// The second factor of an account.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SecondFactor {
+    /// The TOTP secret, encrypted with a key that only voters have.
+    pub sealed: Vec<u8>,
+    /// The last time step that was used.
+    pub step: u64,
+    /// SHA-256 of each unused recovery code.
+    pub recovery: Vec<[u8; 32]>,
+    /// Wrong codes since the last right one.
+    pub failures: u32,
+    /// Time of the last of them, in milliseconds since 1970.
+    pub failed_ms: u64,
+    /// The device that has given a code in order to replace this factor, and the time of that.
+    pub released: Option<(u64, u64)>,
+}
+
+impl SecondFactor {
+    /// Whether one-time codes are refused at this time. Recovery codes never are, because nobody can guess one.
+    pub fn is_locked(&self, now_ms: u64) -> bool {
+        let [first, longest] = DELAY_MS;
+        self.failures.checked_sub(FAILURES_MAX).is_some_and(|excess| {
+            now_ms.abs_diff(self.failed_ms) < first.saturating_mul(2_u64.saturating_pow(excess)).min(longest)
+        })
+    }
+
+    /// Whether this device may enrol another factor now.
+    pub fn is_released_to(&self, device: u64, now_ms: u64) -> bool {
+        self.released
+            .is_some_and(|(to, time_ms)| to == device && to != 0 && now_ms.abs_diff(time_ms) <= RECENT_PASSWORD_MS)
+    }
+
+    /// Whether it is within the bounds of what is stored.
+    pub fn is_bounded(&self) -> bool {
+        self.sealed.len() <= 64 && self.recovery.len() <= 10
+    }
+}
+
+impl fmt::Debug for SecondFactor {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SecondFactor").finish_non_exhaustive()
+    }
+}
