@@ -12,6 +12,7 @@
 //
 // Whatever is started with `t` ends with that test. CONTRIBUTING.md explains how to run a single file.
 
+import assert from "node:assert/strict";
 import { createRequire } from "node:module";
 
 import { PASSWORD } from "./support/client.js";
@@ -73,4 +74,11 @@ export async function accessibilityViolations(page) {
   return violations
     .filter(({ impact }) => impact === "serious" || impact === "critical")
     .flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => `${id} at ${target}: ${failureSummary}`));
+}
+
+/** Checks the accessibility of a page, and saves a picture of it if SAMIRA_TEST_SCREENSHOTS names a directory. */
+export async function look(page, name) {
+  assert.deepEqual(await accessibilityViolations(page), []);
+  const directory = process.env.SAMIRA_TEST_SCREENSHOTS;
+  if (directory) await page.screenshot({ path: `${directory}/${name}.png` });
 }

@@ -6,8 +6,9 @@ import { connect } from "node:net";
 import test from "node:test";
 
 import { message, openConversation, send, signUp, startBrowser, startCluster } from "./harness.js";
+import { startWindow } from "./support/desktop.js";
 import { PASSWORD, passwordHash } from "./support/client.js";
-import { program, run, start } from "./support/process.js";
+import { program, run } from "./support/process.js";
 import { defer, temporaryDirectory, waitFor } from "./support/scope.js";
 
 test("a browser user, a desktop user and a legacy client exchange messages", async (t) => {
@@ -47,20 +48,7 @@ async function startDesktop(t, node, name) {
   const { client_link: link } = await node.command("status");
   await run(program("chat"), [...profile, "--connect", link, "--password-stdin", "signup", name], { input: PASSWORD });
 
-  // Without -noreset the server restarts whenever xdotool was its only client, and drops a client that is connecting.
-  const screen = start(t, "Xvfb", ["-displayfd", "1", "-nolisten", "tcp", "-noreset", "-screen", "0", "1280x800x24"]);
-  const display = await waitFor("Xvfb to choose a display", () => screen.stdoutText.trim());
-  const env = { DISPLAY: `:${display}`, DBUS_SESSION_BUS_ADDRESS: "disabled:" };
-  const { pid } = start(t, program("client-fltk"), profile, { env });
-  const xdotool = async (...args) => (await run("xdotool", args, { env })).trim();
-  const found = await waitFor("a window", () => xdotool("search", "--onlyvisible", "--pid", pid).catch(() => ""));
-  const [window] = found.split("\n");
-  await xdotool("windowfocus", "--sync", window);
-  return {
-    press: (keys) => xdotool("key", keys),
-    say: (text) => xdotool("type", `${text}\r`),
-    waitForTitle: (title) => waitFor(`the title "${title}"`, async () => (await xdotool("getwindowname", window)) === title),
-  };
+  return startWindow(t, profile);
 }
 
 /** Signs up a user with the JSON protocol of the original system (docs/wire.md, sections 5 to 7). */

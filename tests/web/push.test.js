@@ -7,7 +7,7 @@ import { createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { PASSWORD, PHONE, accessibilityViolations, message, passwordHash, run, signUp, start, startBrowser, startCluster, startFirefox, temporaryDirectory, waitFor } from "./harness.js";
+import { PASSWORD, PHONE, look, message, passwordHash, run, signUp, start, startBrowser, startCluster, startFirefox, temporaryDirectory, waitFor } from "./harness.js";
 import { installed } from "./support/process.js";
 import { startPushService } from "./support/push.js";
 
@@ -30,12 +30,6 @@ async function startSite(t, { nodes = 1, speed = 1 } = {}) {
 async function openSetting(page, name) {
   await button(page, "Settings").click();
   await button(page, name).click();
-}
-
-async function look(page, name) {
-  assert.deepEqual(await accessibilityViolations(page), []);
-  const directory = process.env.SAMIRA_TEST_SCREENSHOTS;
-  if (directory) await page.screenshot({ path: `${directory}/push-${name}.png` });
 }
 
 test("Firefox shows a direct message while its page is closed, and a logout unsubscribes", async (t) => {
@@ -89,7 +83,7 @@ test("a real ntfy gets a push with its token, and names and text only on request
   const ntfy = installed("ntfy", "SAMIRA_TEST_NTFY");
   const [hash] = (await run(ntfy, ["user", "hash"], { input: "secret\nsecret\n" })).match(/\$\S+/);
   const env = { NTFY_AUTH_FILE: join(place, "auth"), NTFY_AUTH_DEFAULT_ACCESS: "read-only", NTFY_AUTH_USERS: `chat:${hash}:admin`, NTFY_AUTH_TOKENS: `chat:${token}` };
-  start(t, ntfy, ["serve", "--listen-http", address], { env });
+  start(t, ntfy, ["serve", "--listen-http", address, "--visitor-request-limit-exempt-hosts", "127.0.0.1"], { env });
   await waitFor("ntfy", () => fetch(`http://${address}/v1/health`).catch(() => {}));
   await node.command("push", "ntfy", `http://${address}/`);
 

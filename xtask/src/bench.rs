@@ -14,7 +14,7 @@ pub(crate) fn run(args: &ForwardedArgs) -> Result<()> {
         build_binary("client-fltk", true)?;
         build_binary("chat", true)?;
     }
-    if includes("web") {
+    if includes("web") || includes("sign-in") {
         BROWSERS.require()?;
         web::build(Profile::Release, &[])?;
         web::install_packages()?;

@@ -92,7 +92,7 @@ pub(crate) const ACCESSIBILITY: Needs = Needs {
 };
 
 /// Two browsers, and Node.js, which drives them. The other tools install, read and forge certificates, and
-/// build a network with reverse proxies and an ACME server.
+/// build a network with reverse proxies, an ACME server and two directories.
 pub(crate) const BROWSERS: Needs = Needs {
     who: "the browser tests need",
     parts: &[
@@ -106,6 +106,13 @@ pub(crate) const BROWSERS: Needs = Needs {
         (Probe::Program("caddy"), "caddy"),
         (Probe::Program("pebble"), "pebble"),
         (Probe::Program("lego"), "lego"),
+        (Probe::File("/usr/sbin/slapd"), "slapd"),
+        (Probe::Program("ldapmodify"), "ldap-utils"),
+        (Probe::Program("oathtool"), "oathtool"),
+        (Probe::File("/usr/sbin/samba"), "samba"),
+        (Probe::File("/usr/share/samba/setup"), "samba-ad-provision"),
+        (Probe::File("/usr/share/doc/samba-dsdb-modules"), "samba-dsdb-modules"),
+        (Probe::File("/usr/share/doc/samba-vfs-modules"), "samba-vfs-modules"),
         (Probe::NodeJs, "nodejs"),
         (Probe::Program("npm"), "npm"),
     ],

@@ -147,6 +147,7 @@ pub(crate) fn test(profile: Profile, filters: &[String]) -> Result<()> {
     for program in ["node", "chat", "client-fltk"] {
         build_binary(program, false)?;
     }
+    step("clock faults", cargo().args(["build", "--package", "clockfaults"]))?;
     build(profile, &TEST_FEATURES)?;
     // This `node` is Node.js.
     step("browser tests", Command::new("node").args(["--test", "--test-reporter=spec", TEST_CONCURRENCY]).args(tests))

@@ -77,6 +77,8 @@ enum Bench {
     },
     /// Fan-out in rooms, beside ejabberd and ngIRCd where they are installed; reconnection and idle syncs
     Rooms(rooms::Args),
+    /// 300 first logins at once through OpenLDAP
+    SignIn,
     /// Push notifications for a busy room, while one push service hangs
     Push {
         /// Members of the room
@@ -204,6 +206,9 @@ fn main() -> Result<()> {
         Bench::Latency { protocol, seconds } => ("latency", latency(protocol, secs(seconds))?),
         Bench::Connections { protocol, idle } => ("connections", connections(protocol, idle as usize)?),
         Bench::Rooms(args) => ("rooms", rooms::run(&args)?),
+        Bench::SignIn => {
+            ("sign-in", web::run_script("bench_sign_in.js", &[]).inspect(|found| Table::start("people ms").row(found))?)
+        }
         Bench::Push { subscribers, rounds } => {
             let found = json!(bench::push::run(subscribers.into(), rounds.into())?);
             Table::start("messages_per_s while_pushing while_merging direct_ms idle_entries").row(&found);

@@ -36,13 +36,7 @@ pub(crate) fn run(args: &Args) -> Result<Value> {
 /// Runs `tests/web/bench.js` with Node.js, and prints and returns its results.
 fn in_browser(messages: u32) -> Result<Value> {
     println!("in headless Chromium, against one node on the same machine");
-    let mut script = Command::new("node");
-    script.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../web/bench.js")).arg(messages.to_string());
-    script.env(PROGRAMS, built("node").with_file_name("")).stderr(Stdio::inherit());
-    die_with_parent(&mut script);
-    let output = script.output().context("cannot run Node.js")?;
-    ensure!(output.status.success(), "bench.js failed ({})", output.status);
-    let found: Value = serde_json::from_slice(&output.stdout).context("bench.js has printed no JSON")?;
+    let found = run_script("bench.js", &[messages.to_string()])?;
 
     let scroll = &found["scroll"];
     let scrolled = format!("longest task while scrolling {} of {messages} messages", scroll["rows_scrolled"]);
@@ -59,4 +53,15 @@ fn in_browser(messages: u32) -> Result<Value> {
         goal_row(what, format!("{value} {unit}"), goal);
     }
     Ok(found)
+}
+
+/// Runs a script of `tests/web` with Node.js, and returns what it prints.
+pub(crate) fn run_script(name: &str, args: &[String]) -> Result<Value> {
+    let mut script = Command::new("node");
+    script.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("../web").join(name)).args(args);
+    script.env(PROGRAMS, built("node").with_file_name("")).stderr(Stdio::inherit());
+    die_with_parent(&mut script);
+    let output = script.output().context("cannot run Node.js")?;
+    ensure!(output.status.success(), "{name} failed ({})", output.status);
+    serde_json::from_slice(&output.stdout).context("the script has printed no JSON")
 }
