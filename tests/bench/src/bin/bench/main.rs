@@ -81,8 +81,8 @@ enum Bench {
     SignIn,
     /// Push notifications for a busy room, while one push service hangs
     Push {
-        /// Members of the room
-        #[arg(long, default_value_t = 5000, value_parser = clap::value_parser!(u16).range(1..=5000))]
+        /// Members of the room besides the writer
+        #[arg(long, default_value_t = 4999, value_parser = clap::value_parser!(u16).range(1..5000))]
         subscribers: u16,
         /// Measurements with and without push
         #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
