@@ -180,6 +180,7 @@ test("a working day", async (t) => {
 
     await cyd.send(await cyd.createRoom("chess"), "e4");
     await page.keyboard.press("Control+k");
+    await page.locator("input[type=search]:focus").waitFor();
     await page.keyboard.type("ches\n");
     await (await panel(page, "chess")).getByText("e4").waitFor();
     await button(page, "Join").click();
