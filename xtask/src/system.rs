@@ -204,11 +204,16 @@ pub(crate) const EMULATORS: Needs = Needs {
 
 /// Keeps dpkg from unpacking the units and init scripts of the servers above. Debian would enable and start them, and the
 /// tests run their own. `apt-get purge` and a new installation bring them back.
-const WITHOUT_SERVICES: [&str; 4] = [
+const WITHOUT_SERVICES: [&str; 9] = [
     "-oDPkg::Options::=--path-exclude=*/systemd/system/nginx*",
     "-oDPkg::Options::=--path-exclude=*/systemd/system/prometheus*",
     "-oDPkg::Options::=--path-exclude=/etc/init.d/nginx",
     "-oDPkg::Options::=--path-exclude=/etc/init.d/prometheus*",
+    "-oDPkg::Options::=--path-exclude=*/systemd/system/?mbd*",
+    "-oDPkg::Options::=--path-exclude=*/systemd/system/samba*",
+    "-oDPkg::Options::=--path-exclude=/etc/init.d/?mbd",
+    "-oDPkg::Options::=--path-exclude=/etc/init.d/samba*",
+    "-oDPkg::Options::=--path-exclude=/etc/init.d/slapd",
 ];
 
 impl Probe {
