@@ -92,7 +92,7 @@ test("OpenLDAP", async (t) => {
     assert.equal(slapd.process.stderrText.match(/BIND dn="uid=cy/g).length, 3);
   });
 
-  await t.test("a namesake gets another account, and keeps it after a rename", async (t) => {
+  await t.test("a person with the same name gets another account, and keeps it after a rename", async (t) => {
     await assert.rejects(bind(t, node, "admin"), /name/);
     const first = await bind(t, node, "admin", { name: "adam" });
     await slapd.modify(`dn: uid=admin,${BASE}\nchangetype: modrdn\nnewrdn: uid=ada\ndeleteoldrdn: 1`);
