@@ -20,7 +20,7 @@ enum Probe {
     Library(&'static str),
     /// Some font has the letter with this hexadecimal code.
     Letter(&'static str),
-    /// A file with this path exists.
+    /// A file or directory with this path exists.
     File(&'static str),
     /// `python3` has a module of this name. Some distributions package it separately.
     Module(&'static str),
@@ -232,7 +232,7 @@ impl Probe {
             Probe::Letter(code) => {
                 output_of("fc-list", &[&format!(":charset={code}"), "file"]).is_some_and(|files| !files.is_empty())
             }
-            Probe::File(path) => Path::new(path).is_file(),
+            Probe::File(path) => Path::new(path).exists(),
             Probe::Module(name) => output_of("python3", &["-c", &format!("import {name}")]).is_some(),
         }
     }
@@ -314,6 +314,7 @@ mod tests {
             who: "the test needs",
             parts: &[
                 (Probe::File("/bin/sh"), "dash"),
+                (Probe::File("/etc"), "base-files"),
                 (Probe::Program("no-such-program"), "one"),
                 (Probe::Library("no-such-library"), "two"),
                 (Probe::Library("no-such-library-either"), "two"),
