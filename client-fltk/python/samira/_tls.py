@@ -1,0 +1,154 @@
+"""Client links, and TLS with a pinned CA (wire.md, section 8).
+
+`ssl` has no verification callback. So a first handshake, which carries no data, only fetches the CA certificate. If
+that has the pinned key, it is the only trust root of the real connection.
+"""
+
+from __future__ import annotations
+
+import base64
+import hashlib
+import re
+import socket
+import ssl
+import sys
+from dataclasses import dataclass
+from urllib.parse import urlsplit
+
+from ._errors import FatalError
+
+DIAL_TIMEOUT_S = 5
+_DEFAULT_PORT = 5555
+_X509_V_FLAG_NO_CHECK_TIME = 0x200000
+_TLS_HANDSHAKE, _TLS_CERTIFICATE = 22, 11
+_DER_INTEGER, _DER_SEQUENCE, _DER_VERSION = 0x02, 0x30, 0xA0
+
+
+class Untrusted(OSError):
+    """The server does not belong to the expected cluster."""
+
+
+@dataclass(frozen=True)
+class Link:
+    addresses: list[str]
+    pin: str
+
+    @staticmethod
+    def parse(text: str) -> Link:
+        match = re.fullmatch(r"(?:samira://)?([^/#\s]+)/?#([a-z2-7]{26})(?:/.*)?", text.strip().lower())
+        if not match:
+            raise FatalError("the link must have the form samira://HOST:PORT#PIN: copy it from `samira-node status`")
+        addresses = match[1].split(",")
+        try:
+            for address in addresses:
+                _host_and_port(address)
+        except OSError as error:
+            raise FatalError(f"the link has an {error}: copy it from `samira-node status`") from None
+        return Link(addresses, match[2])
+
+
+class Server:
+    """An address that has presented the pinned CA. `cluster` is the id to expect, if it is known."""
+
+    def __init__(self, address: str, pin: str, cluster: str | None) -> None:
+        self.address = address
+        self._cluster = cluster
+        # During a CA rotation, the server chooses its certificate by the pin in this name.
+        self._name = f"{pin}.{cluster or 'cluster'}.samira"
+        self._ca = self._fetch_ca()
+        if pin_of(self._ca) != pin:
+            raise Untrusted("the server does not match the link's pin: get the current link from `samira-node status`")
+
+    def connect(self, protocol: str) -> ssl.SSLSocket:
+        """Opens a verified connection with this ALPN protocol."""
+        context = _context(protocol)
+        context.load_verify_locations(cadata=self._ca)
+        try:
+            stream = self._handshake(context)
+        except ssl.SSLCertVerificationError as error:
+            raise Untrusted("the pinned CA did not sign the server's certificate: check the address") from error
+        names = (stream.getpeercert() or {}).get("subjectAltName", ())
+        expected = re.escape(self._cluster) if self._cluster else "[^.*]+"
+        if not any(name[0] == "DNS" and re.fullmatch(rf"{expected}\.samira", str(name[1])) for name in names):
+            stream.close()
+            raise Untrusted("the state file belongs to another cluster: check the link, or use a new state file")
+        return stream
+
+    def _handshake(self, context: ssl.SSLContext) -> ssl.SSLSocket:
+        with socket.create_connection(_host_and_port(self.address), DIAL_TIMEOUT_S) as plain:
+            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            return context.wrap_socket(plain, server_hostname=self._name)
+
+    def _fetch_ca(self) -> bytes:
+        context = _context("samira/2")
+        context.verify_mode = ssl.CERT_NONE
+        chain = [b""]
+        if sys.version_info >= (3, 13):
+            with self._handshake(context) as stream:
+                chain += stream.get_unverified_chain()
+        else:
+            # These versions expose the chain only through private hooks, and only this one exists in 3.9.
+            def trace(_stream: object, direction: str, _version: int, record: int, kind: int, data: bytes) -> None:
+                if (direction, record, kind) == ("read", _TLS_HANDSHAKE, _TLS_CERTIFICATE):
+                    chain.extend(_certificates(data))
+
+            context._msg_callback = trace  # type: ignore[attr-defined]
+            self._handshake(context).close()
+        return chain[-1]
+
+
+def pin_of(certificate: bytes) -> str | None:
+    """The pin of a DER certificate; `None` unless the bytes are exactly one certificate."""
+    try:
+        content, trailing = _der(certificate, _DER_SEQUENCE)
+        fields, _ = _der(content, _DER_SEQUENCE)
+        # RFC 5280, 4.1: version, serial number, algorithm, issuer, validity and subject precede the key.
+        for tag in [_DER_VERSION, _DER_INTEGER] + 4 * [_DER_SEQUENCE]:
+            _, fields = _der(fields, tag)
+        _, rest = _der(fields, _DER_SEQUENCE)
+    except ValueError:
+        return None
+    if trailing:  # OpenSSL would trust an appended certificate too.
+        return None
+    digest = hashlib.sha256(fields[: len(fields) - len(rest)]).digest()
+    return base64.b32encode(digest[:16]).decode().rstrip("=").lower()
+
+
+def _der(data: bytes, tag: int) -> tuple[bytes, bytes]:
+    """Splits into the content of the first element, and what follows that element."""
+    if len(data) < 2 or data[0] != tag or data[1] == 0x80:
+        raise ValueError("unexpected tag, or indefinite length")
+    start = 2 + max(data[1] - 0x80, 0)
+    end = start + (int.from_bytes(data[2:start], "big") if start > 2 else data[1])
+    if end > len(data):
+        raise ValueError("truncated element")
+    return data[start:end], data[end:]
+
+
+def _certificates(message: bytes) -> list[bytes]:
+    """The chain in a server's Certificate message (RFC 8446, 4.4.2)."""
+    chain, at = [], 8
+    while at < len(message):
+        end = at + 3 + int.from_bytes(message[at : at + 3], "big")
+        chain.append(message[at + 3 : end])
+        at = end + 2 + int.from_bytes(message[end : end + 2], "big")
+    return chain
+
+
+def _context(protocol: str) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.minimum_version = ssl.TLSVersion.TLSv1_3
+    context.check_hostname = False
+    context.verify_flags |= _X509_V_FLAG_NO_CHECK_TIME
+    context.set_alpn_protocols([protocol])
+    return context
+
+
+def _host_and_port(address: str) -> tuple[str, int]:
+    try:
+        parts = urlsplit(f"//{address}")
+        if parts.hostname:
+            return parts.hostname.encode("idna").decode(), parts.port or _DEFAULT_PORT
+    except ValueError:
+        pass
+    raise OSError(f"invalid address {address!r}")
