@@ -358,12 +358,15 @@ impl Client {
             Ok(answer) => Ok(answer),
             Err(Failure::Refused(refusal)) if refusal.code == Code::BadCredentials && !self.model.is_empty() => {
                 let name = self.model.account.as_ref().map_or("its owner", |account| &account.username);
-                Err(CliError::Refused(format!(
-                    "{}. If the password was changed or reset, use the new one. If the servers were restored from an \
+                Err(CliError::RefusedWith(
+                    refusal.code,
+                    format!(
+                        "{}. If the password was changed or reset, use the new one. If the servers were restored from an \
                      older backup, they may not know {name} any more: then sign up again with another profile \
                      (`{CHAT} --profile NEW --connect LINK signup {name}`). This one stays readable",
-                    refusal.text
-                )))
+                        refusal.text
+                    ),
+                ))
             }
             Err(failure) => Err(error_of(failure)),
         }
@@ -440,7 +443,7 @@ impl Client {
             let hint = room_hint(&self.model, who);
             let hint =
                 hint.unwrap_or_else(|| format!("send something first, or use its #NUMBER from `{CHAT} conversations`"));
-            CliError::Refused(format!("there is no conversation with {who}: {hint}"))
+            CliError::RefusedWith(Code::NoSuchConversation, format!("there is no conversation with {who}: {hint}"))
         })
     }
 }
@@ -479,10 +482,10 @@ fn error_of(failure: Failure) -> CliError {
         Failure::Unknown => CliError::OutcomeUnknown(text),
         Failure::LogInNeeded(why) => CliError::NotLoggedIn(hint(&why)),
         Failure::Refused(refusal) if refusal.text.is_empty() => {
-            CliError::Refused(format!("refused by the node ({:?})", refusal.code))
+            CliError::RefusedWith(refusal.code, format!("refused by the node ({:?})", refusal.code))
         }
-        Failure::Refused(_) | Failure::TooLate | Failure::Cancelled | Failure::NotNow(_) | Failure::Busy(_) => {
-            CliError::Refused(text)
-        }
+        Failure::Refused(refusal) => CliError::RefusedWith(refusal.code, text),
+        Failure::Busy(_) => CliError::RefusedWith(Code::Busy, text),
+        Failure::TooLate | Failure::Cancelled | Failure::NotNow(_) => CliError::Refused(text),
     }
 }

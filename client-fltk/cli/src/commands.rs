@@ -62,8 +62,7 @@ pub(crate) fn run(
         client.passwords.stdin = secrets.stdin;
         Ok::<_, CliError>(client)
     };
-    let attach =
-        |paths: &[_]| files::attach(&Outbox::of_profile(&settings.directory.clone().unwrap_or_default()), paths);
+    let attach = |sources| files::attach(&Outbox::of_profile(&settings.directory.clone().unwrap_or_default()), sources);
     let code = settings.link.as_ref().and_then(|link| link.code.as_ref());
     match command {
         ChatCommand::Signup { name, nickname } => {
@@ -144,19 +143,24 @@ pub(crate) fn run(
             }
             out.done("logged out; local data deleted");
         }
-        ChatCommand::Send { who, text, strip_controls, queue, reply_to, file } => {
+        ChatCommand::Send { who, text, strip_controls, queue, reply_to, file, file_name } => {
+            if text == ["-"] && file.iter().any(|path| files::is_stdin(path)) {
+                return Err(CliError::Usage("standard input can be the text or a file, but not both".to_owned()));
+            }
             // Before the profile is opened, because the writer of the pipe may be another `chat`.
             let has_text = file.is_empty() || !text.is_empty();
             let text = if has_text { input::message(&text, strip_controls)? } else { String::new() };
+            let sources = files::open(&file, file_name.as_deref())?;
             let client = open()?;
-            let files = attach(&file)?;
+            let files = attach(sources)?;
             send(client, &who, (text, files), (queue, reply_to), out)?;
         }
         ChatCommand::Get { who, number, output } => files::get(connected()?, &who, number, &output, out)?,
-        ChatCommand::Tail { who, keep_unread } => {
+        ChatCommand::Tail { who, keep_unread, after } => {
             let open = || Client::open(Settings { shares_profile: true, ..settings.clone() }, timeout);
-            tail::run(open, who.as_deref(), keep_unread, out)?;
+            tail::run(open, who.as_deref(), after, keep_unread, out)?;
         }
+        ChatCommand::Ack { who, number } => tail::acknowledge(open()?, &who, number, out)?,
         ChatCommand::History { who, number, before } => history(open()?, &who, number, before, out)?,
         ChatCommand::Messaging(command) => messaging::run(connected()?, command, out)?,
         ChatCommand::Users { pattern } => {
@@ -193,8 +197,9 @@ pub(crate) fn run(
         ChatCommand::Unblock { name } => blocks::unblock(connected()?, &name, out)?,
         ChatCommand::Blocked => blocks::list(connected()?, out)?,
         ChatCommand::Report { who, words, file } => {
+            let sources = files::open(&file, None)?;
             let client = connected()?;
-            blocks::report(client, &who, &words, &attach(&file)?, out)?;
+            blocks::report(client, &who, &words, &attach(sources)?, out)?;
         }
         ChatCommand::Export => export(connected()?, out)?,
         ChatCommand::Admin { command } => admin::run(command, connected()?, out)?,
@@ -266,6 +271,7 @@ pub(crate) fn run(
             out.done("discarded");
         }
         ChatCommand::Status => status(open()?, out)?,
+        ChatCommand::Completions { .. } => unreachable!("it runs before the settings are read"),
     }
     Ok(())
 }
@@ -369,14 +375,14 @@ fn enter(mut client: Client, ask: Command, out: &mut Output) -> Result<(), CliEr
     Ok(())
 }
 
-/// Error for a message that was refused. An empty reason means that there is nobody of that name.
-fn refused(model: &Model, who: &str, why: String) -> CliError {
-    CliError::Refused(match room_hint(model, who) {
+/// Error text for a message that was refused. An empty reason means that there is nobody of that name.
+fn refused(model: &Model, who: &str, why: &str) -> String {
+    match room_hint(model, who) {
         Some(hint) if why.is_empty() => format!("there is no user called {who}: {hint}"),
         Some(hint) => format!("{why}; {hint}"),
         None if why.is_empty() => format!("there is no user called {who}: `{CHAT} users` lists them"),
-        None => why,
-    })
+        None => why.to_owned(),
+    }
 }
 
 fn send(
@@ -448,11 +454,10 @@ fn send(
             if client.model.is_revoked() {
                 client.connect()?;
             }
-            Err(match (stop, &to) {
-                (CliError::Refused(text), Target::Username(name)) => refused(&client.model, name, text),
-                (CliError::Refused(text), _) => CliError::Refused(format!("not sent: {text}")),
-                (stop, _) => stop,
-            })
+            Err(stop.map_refusal(|text| match &to {
+                Target::Username(name) => refused(&client.model, name, text),
+                _ => format!("not sent: {text}"),
+            }))
         }
     }
 }
@@ -636,12 +641,7 @@ fn status(mut client: Client, out: &mut Output) -> Result<(), CliError> {
     let model = &client.model;
     if out.json {
         out.object(&json::status(model));
-        // The line of JSON has the reason already.
-        return outcome.map_err(|stop| match stop {
-            CliError::Unreachable(_) => CliError::Unreachable(String::new()),
-            CliError::NotLoggedIn(_) => CliError::NotLoggedIn(String::new()),
-            other => other,
-        });
+        return outcome;
     }
     if let Some(account) = &model.account {
         out.line(&format!("account        {} ({})", for_line(&account.username), for_line(&account.nickname)));

@@ -1,7 +1,7 @@
 //! `chat get`, and the attachments of `chat send`.
 
 use std::fs::File;
-use std::io::{self, IsTerminal as _, Write};
+use std::io::{self, IsTerminal as _, Seek as _, Write};
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
@@ -14,6 +14,7 @@ use client_core::sanitize::for_line;
 use client_native::env::Clock;
 use client_native::net::files::{self, Download, DownloadError, Outbox};
 use serde_json::json;
+use wire::v2::Code;
 use wire::v2::file::Size;
 
 use crate::CliError;
@@ -29,10 +30,39 @@ const BAR_INTERVAL: Duration = Duration::from_millis(200);
 /// Characters of a progress bar, without its label and numbers.
 const BAR_CHARS: u64 = 24;
 
+/// Whether a path on the command line stands for standard input.
+pub(crate) fn is_stdin(path: &Path) -> bool {
+    path.as_os_str() == "-"
+}
+
+/// Opens the files to attach, and returns each with the path that names it. Standard input is copied to a temporary
+/// file, so that its writer, which may be another `chat`, finishes before the profile is opened.
+pub(crate) fn open(paths: &[PathBuf], stdin_name: Option<&str>) -> Result<Vec<(PathBuf, File)>, CliError> {
+    match paths.iter().filter(|path| is_stdin(path)).count() {
+        0 if stdin_name.is_some() => return Err(CliError::Usage("--file-name needs --file -".to_owned())),
+        0 | 1 => {}
+        _ => return Err(CliError::Usage("--file - can be given only once".to_owned())),
+    }
+    let open = |path: &PathBuf| {
+        if !is_stdin(path) {
+            return Ok((path.clone(), File::open(path)?));
+        }
+        let mut copy = tempfile::tempfile()?;
+        io::copy(&mut io::stdin(), &mut copy)?;
+        copy.rewind()?;
+        Ok((stdin_name.unwrap_or("stdin").into(), copy))
+    };
+    paths.iter().map(|path| open(path).map_err(|error| attach_failed(path, &error))).collect()
+}
+
+fn attach_failed(path: &Path, error: &io::Error) -> CliError {
+    CliError::Refused(format!("cannot attach {}: {error}", path.display()))
+}
+
 /// Copies files into the outbox, byte for byte. A picture gets a preview.
-pub(crate) fn attach(outbox: &Outbox, paths: &[PathBuf]) -> Result<Vec<Attachment>, CliError> {
-    let attach = |path: &PathBuf| {
-        let (source, mut bar) = (File::open(path)?, ProgressBar::new());
+pub(crate) fn attach(outbox: &Outbox, sources: Vec<(PathBuf, File)>) -> Result<Vec<Attachment>, CliError> {
+    let attach = |path: &Path, source: File| {
+        let mut bar = ProgressBar::new();
         let size = source.metadata()?.len();
         let content = outbox.add(source, |bytes| bar.show("Reading", bytes, size))?;
         let name = name_to_send(&path.file_name().unwrap_or_default().to_string_lossy());
@@ -51,8 +81,10 @@ pub(crate) fn attach(outbox: &Outbox, paths: &[PathBuf]) -> Result<Vec<Attachmen
         }
         io::Result::Ok(file)
     };
-    let failed = |path: &Path, error| CliError::Refused(format!("cannot attach {}: {error}", path.display()));
-    paths.iter().map(|path| attach(path).map_err(|error| failed(path, error))).collect()
+    sources
+        .into_iter()
+        .map(|(path, source)| attach(&path, source).map_err(|error| attach_failed(&path, &error)))
+        .collect()
 }
 
 /// Crops a picture for a profile.
@@ -101,8 +133,10 @@ pub(crate) fn get(
 ) -> Result<(), CliError> {
     let conversation = client.conversation(who)?.id;
     let message = client.message(conversation, number)?;
-    let attachments =
-        message.as_ref().ok_or_else(|| CliError::Refused(format!("there is no message #{number}")))?.files();
+    let attachments = message
+        .as_ref()
+        .ok_or_else(|| CliError::RefusedWith(Code::NoSuchMessage, format!("there is no message #{number}")))?
+        .files();
     match (attachments, directory == Path::new("-")) {
         ([], _) => return Err(CliError::Refused(format!("message #{number} has no files"))),
         (_, true) if io::stdout().is_terminal() => {

@@ -58,8 +58,9 @@ pub(crate) fn look_up(client: &mut Client, code: &Secret) -> Result<Invitation, 
     match client.answer(ticket) {
         Ok(Answer::Invitation(invitation)) => Ok(*invitation),
         Ok(_) => Err(unexpected_answer()),
-        Err(CliError::Refused(text)) if may_have_applied => {
-            Err(CliError::Refused(format!("{text}. If you have used it yourself, log in with `{CHAT} login NAME`")))
+        Err(error) if may_have_applied => {
+            Err(error
+                .map_refusal(|text| format!("{text}. If you have used it yourself, log in with `{CHAT} login NAME`")))
         }
         Err(error) => Err(error),
     }

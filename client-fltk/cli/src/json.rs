@@ -8,11 +8,30 @@ use client_core::model::{
 };
 use data_encoding::HEXLOWER;
 use serde_json::{Value, json};
+use wire::v2::Code;
 use wire::v2::event::{OwnedEdited, OwnedReacted};
 use wire::v2::item::is_mentioned;
 
-pub(crate) fn error(exit: u8, text: &str) -> Value {
-    json!({"error": {"exit": exit, "text": text}})
+use crate::CliError;
+
+pub(crate) fn error(error: &CliError) -> Value {
+    let mut value = json!({"error": {"exit": error.code(), "name": error.name(), "text": error.text()}});
+    if let CliError::RefusedWith(code, _) = error {
+        value["error"]["code"] = json!(code.number());
+    }
+    value
+}
+
+/// Name of an error code in docs/wire.md, such as `no_such_user`.
+pub(crate) fn code_name(code: Code) -> String {
+    let mut name = String::new();
+    for letter in format!("{code:?}").chars().take_while(char::is_ascii_alphanumeric) {
+        if letter.is_ascii_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.push(letter.to_ascii_lowercase());
+    }
+    name
 }
 
 pub(crate) fn message(model: &Model, conversation: u64, message: &Message) -> Value {
@@ -261,4 +280,18 @@ pub(crate) fn status(model: &Model) -> Value {
         "cursor": model.cursor,
         "hash": HEXLOWER.encode(&model.hash()),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn error_names_are_those_of_the_wire_spec() {
+        let spec = include_str!("../../../docs/wire.md");
+        for &code in Code::ALL {
+            assert!(spec.contains(&format!("| {} | {} |", code.number(), code_name(code))), "{code:?}");
+        }
+        assert_eq!(code_name(Code::Unknown(999)), "unknown");
+    }
 }

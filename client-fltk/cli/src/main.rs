@@ -33,9 +33,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use client_core::limits::DAY_MS;
 use client_native::options::Options;
+use wire::v2::Code;
 
 /// Command-line client for a Samira cluster
 ///
@@ -106,7 +107,7 @@ enum ChatCommand {
     Send {
         /// User name, room:NAME, or '#N' for conversation N
         who: String,
-        /// The message. With - or no text, read standard input. Put -- before a text that begins with a dash
+        /// The message. With - or no text, read standard input. Scripts must pass other people's text that way
         text: Vec<String>,
         /// Remove colour codes and other control characters, and turn carriage returns into line feeds
         #[arg(long)]
@@ -117,9 +118,12 @@ enum ChatCommand {
         /// Reply to the message with this number, as shown by history
         #[arg(long, value_name = "NUMBER")]
         reply_to: Option<u64>,
-        /// Attach a file, up to 10 times. The text is then optional, and standard input is read only with -
+        /// Attach a file, up to 10 times. A PATH of - is standard input. The text is then optional, and read only with -
         #[arg(long, value_name = "PATH")]
         file: Vec<PathBuf>,
+        /// Name of the file that --file - reads [default: stdin]
+        #[arg(long, value_name = "NAME")]
+        file_name: Option<String>,
     },
     /// Download the files of a message and verify them; an existing file is never replaced
     Get {
@@ -135,9 +139,19 @@ enum ChatCommand {
     Tail {
         /// Only this conversation: a user name, room:NAME, or '#N'
         who: Option<String>,
-        /// Do not mark messages as read
+        /// Do not mark messages as read; a script does that with ack once it has handled them
         #[arg(long)]
         keep_unread: bool,
+        /// Start after the message with this number, read or not; 0 is the beginning
+        #[arg(long, value_name = "NUMBER", requires = "who")]
+        after: Option<u64>,
+    },
+    /// Acknowledge a message from tail --keep-unread: mark it and all earlier ones as read
+    Ack {
+        /// User name, room:NAME, or '#N' for conversation N
+        who: String,
+        /// Message number, as shown by tail
+        number: u64,
     },
     /// Print earlier messages
     History {
@@ -249,6 +263,11 @@ enum ChatCommand {
     },
     /// Show the state of the connection and the profile
     Status,
+    /// Print the completion script for a shell
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
+    },
     /// For administrators: accounts, invitations, bots, policy, reports and the audit log
     #[command(disable_help_subcommand = true)]
     Admin {
@@ -303,8 +322,10 @@ enum AccountCommand {
 /// Why a command did not complete. Determines the exit code.
 #[derive(Debug)]
 enum CliError {
-    /// The cluster, or this program, refused the command.
+    /// The command was refused, for a reason that has no code in the protocol.
     Refused(String),
+    /// The cluster refused the command with this code, or would have.
+    RefusedWith(Code, String),
     /// Usage error.
     Usage(String),
     /// No server can be reached.
@@ -324,7 +345,7 @@ enum CliError {
 impl CliError {
     fn code(&self) -> u8 {
         match self {
-            Self::Refused(_) => 1,
+            Self::Refused(_) | Self::RefusedWith(..) => 1,
             Self::Usage(_) => 2,
             Self::Unreachable(_) | Self::OutcomeUnknown(_) | Self::Detached => 3,
             Self::NotLoggedIn(_) => 4,
@@ -333,9 +354,32 @@ impl CliError {
         }
     }
 
+    /// Stable name for scripts.
+    fn name(&self) -> String {
+        let name = match self {
+            Self::RefusedWith(code, _) => return json::code_name(*code),
+            Self::Refused(_) => "refused",
+            Self::Usage(_) => "usage",
+            Self::Unreachable(_) => "unreachable",
+            Self::OutcomeUnknown(_) | Self::Detached => "outcome_unknown",
+            Self::NotLoggedIn(_) => "not_logged_in",
+            Self::OutputClosed | Self::OutputFailed(_) => "output_failed",
+        };
+        name.to_owned()
+    }
+
+    /// Changes the text of a refusal, and keeps its code.
+    fn map_refusal(mut self, change: impl FnOnce(&str) -> String) -> Self {
+        if let Self::Refused(text) | Self::RefusedWith(_, text) = &mut self {
+            *text = change(text);
+        }
+        self
+    }
+
     fn text(&self) -> &str {
         match self {
             Self::Refused(text)
+            | Self::RefusedWith(_, text)
             | Self::Usage(text)
             | Self::Unreachable(text)
             | Self::OutcomeUnknown(text)
@@ -361,7 +405,12 @@ fn main() -> ExitCode {
             if usage.kind() == ErrorKind::MissingRequiredArgument {
                 add_comment_tip(&mut usage);
             }
-            usage.exit()
+            // clap stops at the first mistake, which may come before the flag.
+            out.json = std::env::args_os().take_while(|word| word != "--").any(|word| word == "--json");
+            if !out.json {
+                usage.exit()
+            }
+            Err(CliError::Usage(usage.to_string().trim_start_matches("error: ").trim_end().to_owned()))
         }
         // clap itself would exit with 0 even if the help or the version cannot be written.
         Err(help) => {
@@ -393,6 +442,14 @@ fn add_comment_tip(usage: &mut clap::Error) {
 }
 
 fn run(cli: Cli, out: &mut output::Output) -> Result<(), CliError> {
+    // This must work without a home directory or a valid link.
+    if let ChatCommand::Completions { shell } = cli.command {
+        let mut script = Vec::new();
+        clap_complete::generate(shell, &mut Cli::command(), output::CHAT.to_string(), &mut script);
+        // In half of its Bash script, clap_complete takes a hyphen in the program's name for a subcommand.
+        out.line(String::from_utf8_lossy(&script).replace("samira__subcmd__chat", "samira__chat").trim_end());
+        return Ok(());
+    }
     let settings = cli.options.into_settings().map_err(|error| CliError::Usage(error.to_string()))?;
     let secrets = password::Source { stdin: cli.password_stdin };
     commands::run(cli.command, settings, &secrets, cli.timeout, out)
@@ -417,8 +474,6 @@ fn duration_ms(text: &str) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]

@@ -33,7 +33,8 @@ pub(crate) enum MessagingCommand {
         who: String,
         /// Message number, as shown by history
         number: u64,
-        /// The emoji, or its name, such as 'thumbs up'
+        /// The emoji, or its name, such as :tada:, tada or 'thumbs up'
+        #[arg(allow_negative_numbers = true)]
         emoji: String,
         /// Remove your reaction instead
         #[arg(long)]
@@ -146,7 +147,7 @@ pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Outpu
         }
         MessagingCommand::React { who, number, emoji, remove } => {
             let unknown = || CliError::Usage(format!("no emoji is called {emoji:?}: give the emoji itself"));
-            let emoji = *emoji::search(&emoji).first().filter(|_| !emoji.trim().is_empty()).ok_or_else(unknown)?;
+            let emoji = find_emoji(&emoji).ok_or_else(unknown)?;
             client.write(Command::react(client.conversation(&who)?.id, number, emoji, !remove))?;
             out.done(&format!("{} {emoji}", if remove { "removed" } else { "added" }));
         }
@@ -198,6 +199,19 @@ pub(crate) fn run(mut client: Client, command: MessagingCommand, out: &mut Outpu
         MessagingCommand::Notify { who, level, mute } => notify(client, &who, level, mute, out)?,
     }
     Ok(())
+}
+
+/// The emoji that an argument stands for. A short name comes first: a search would take `x` for an X-ray. A name between
+/// colons must be complete.
+fn find_emoji(typed: &str) -> Option<&str> {
+    let name = typed.trim().trim_matches(':').to_lowercase();
+    let is_wanted = |found: &&str| {
+        !name.is_empty()
+            && (!typed.starts_with(':') || emoji::name(found).eq_ignore_ascii_case(&name.replace('_', " ")))
+    };
+    emojis::get_by_shortcode(&name)
+        .map(emojis::Emoji::as_str)
+        .or_else(|| emoji::search(typed).into_iter().find(is_wanted))
 }
 
 /// Ids of those whom a text mentions. While connected, the members of a room are looked up first.
@@ -275,4 +289,16 @@ fn notify(
     let value = json!({"type": "notify", "conversation": id, "notify": word, "muted_until_ms": until_ms});
     out.either(&value, &format!("{}: {word}{muted}", show::title(&client.model, id)));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exact_short_name_wins_over_a_search() {
+        let names = [":tada:", "tada", "x", "+1", ":-1:", "thumbs up", ":thumbs_up:", "👍🏽"];
+        assert_eq!(names.map(find_emoji), ["🎉", "🎉", "❌", "👍", "👎", "👍", "👍", "👍🏽"].map(Some));
+        assert_eq!([":tad:", "::", " ", "no such thing"].map(find_emoji), [None; 4]);
+    }
 }

@@ -52,6 +52,16 @@ impl Output {
         self.either(&json::done(), text);
     }
 
+    /// Bytes that were appended and not written yet.
+    pub(crate) fn pending_bytes(&self) -> usize {
+        self.pending.len()
+    }
+
+    /// Takes everything that was appended, so that another thread can write it.
+    pub(crate) fn take(&mut self) -> Self {
+        Self { json: self.json, pending: std::mem::take(&mut self.pending) }
+    }
+
     /// Writes everything that was appended. A closed pipe is [`CliError::OutputClosed`], any other error
     /// [`CliError::OutputFailed`].
     pub(crate) fn flush(&mut self) -> Result<(), CliError> {
@@ -67,10 +77,10 @@ impl Output {
 
     /// Prints the reason for the exit code on standard error.
     pub(crate) fn error(&self, error: &CliError) {
-        match error.text() {
-            "" => {}
-            text if self.json => to_stderr(&sanitize::json(&json::error(error.code(), text))),
-            text => warn(text),
+        match error {
+            CliError::OutputClosed => {}
+            _ if self.json => to_stderr(&sanitize::json(&json::error(error))),
+            _ => warn(error.text()),
         }
     }
 }

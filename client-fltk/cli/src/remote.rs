@@ -8,7 +8,7 @@ use client_core::command::{Answer, Command, ListedRoom};
 use client_core::model::{Delta, Model, Person};
 use client_core::secret::Secret;
 use client_native::env::Clock;
-use wire::v2::{Request, request};
+use wire::v2::{Code, Request, request};
 
 use crate::CliError;
 use crate::client::{Client, unexpected_answer};
@@ -64,7 +64,10 @@ pub(crate) fn account(client: &mut Client, name: &str) -> Result<AccountInfo, Cl
     matches.iter().for_each(|account| people.apply(&Delta::Person(account.person.clone())));
     let person = people.person_typed(name);
     matches.into_iter().find(|account| Some(&account.person) == person).ok_or_else(|| {
-        CliError::Refused(format!("there is no user called {name}: `{CHAT} admin account list` lists them"))
+        CliError::RefusedWith(
+            Code::NoSuchUser,
+            format!("there is no user called {name}: `{CHAT} admin account list` lists them"),
+        )
     })
 }
 

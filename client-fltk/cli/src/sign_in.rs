@@ -39,7 +39,8 @@ pub(crate) fn log_in(client: &mut Client, command: Command, out: &mut Output) ->
     } else if credentials.method == Method::Directory
         && (is_refused_with(Code::NameTaken) || is_refused_with(Code::NameRefused))
     {
-        Err(CliError::Refused("this user name is not available here: choose one with --as NAME".to_owned()))
+        let advice = "this user name is not available here: choose one with --as NAME";
+        client.answer(ticket).map(drop).map_err(|error| error.map_refusal(|_| advice.to_owned()))
     } else {
         client.answer(ticket).map(drop)
     }

@@ -1,11 +1,14 @@
-//! `chat tail`: prints unread messages, then new ones as they come.
+//! `chat tail`: prints unread messages, then new ones as they come. `chat ack` marks them as read.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::mpsc::sync_channel;
+use std::thread;
 use std::time::Duration;
 
 use client_core::command::{Answer, Command, Ticket};
 use client_core::model::{Conversation, Delta, Link, LinkState, Message, Revision, Room, is_orphaned};
 use client_core::sanitize::for_line;
+use wire::v2::Code;
 use wire::v2::event::OwnedEdited;
 
 use crate::client::Client;
@@ -19,10 +22,20 @@ const CLOSED_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Deletions that are remembered. Only recent ones arrive again, and forgetting one at worst repeats its line.
 const DELETIONS_MAX: usize = 4096;
 
+/// Time after which a write counts as blocked, and between checks whether it still is.
+const BLOCKED_CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Lines about edits, reactions and receipts that are buffered behind a blocked write, about 200,000. Beyond that,
+/// backpressure reaches the driver.
+const PENDING_BYTES_MAX: usize = 16 << 20;
+
 /// State of `chat tail`, for one conversation or all.
 struct Tail<'a> {
     only: Option<u64>,
     keep_unread: bool,
+    /// Whether a direct conversation is paged like a room. `--after` needs that, because only unread messages are sure
+    /// to be in memory.
+    pages_direct: bool,
     out: &'a mut Output,
     /// Number of the last message shown, by conversation.
     shown: BTreeMap<u64, u64>,
@@ -44,6 +57,7 @@ struct Tail<'a> {
 pub(crate) fn run(
     open: impl Fn() -> Result<Client, CliError>,
     who: Option<&str>,
+    after: Option<u64>,
     keep_unread: bool,
     out: &mut Output,
 ) -> Result<(), CliError> {
@@ -53,6 +67,7 @@ pub(crate) fn run(
     let mut tail = Tail {
         only: who.map(|who| client.conversation(who).map(|found| found.id)).transpose()?,
         keep_unread,
+        pages_direct: after.is_some(),
         out,
         shown: client.model.conversations.values().map(|found| (found.id, found.read(me))).collect(),
         joined: BTreeMap::new(),
@@ -68,6 +83,9 @@ pub(crate) fn run(
     {
         return Err(room::not_a_member(id, room));
     }
+    if let Some((who, after)) = who.zip(after) {
+        tail.shown.insert(conversation_reaching(&client, who, after)?, after);
+    }
     tail.report_lost_rooms(&client)?;
     loop {
         match tail.follow(&mut client) {
@@ -78,13 +96,32 @@ pub(crate) fn run(
     }
 }
 
+/// Runs `chat ack`. It returns once the position is in the profile. Waiting for the cluster would take 5 seconds for
+/// each message in a room, whose receipts are batched.
+pub(crate) fn acknowledge(mut client: Client, who: &str, number: u64, out: &mut Output) -> Result<(), CliError> {
+    client.connect_unless(conversation_reaching(&client, who, number).is_ok())?;
+    let conversation = conversation_reaching(&client, who, number)?;
+    client.ask(Command::MarkRead { conversation, upto: number })?;
+    out.done(&format!("acknowledged #{number}"));
+    Ok(())
+}
+
+/// Id of the conversation WHO, which must have reached `number`. A position beyond its end would silently skip messages.
+fn conversation_reaching(client: &Client, who: &str, number: u64) -> Result<u64, CliError> {
+    let &Conversation { id, last_number, .. } = client.conversation(who)?;
+    if number > last_number {
+        let text = format!("there is no message #{number}: the newest is #{last_number}");
+        return Err(CliError::RefusedWith(Code::NoSuchMessage, text));
+    }
+    Ok(id)
+}
+
 impl Tail<'_> {
     fn follow(&mut self, client: &mut Client) -> Result<(), CliError> {
         let link = client.model.link.clone();
         self.link(&link)?;
         loop {
-            let has_advanced = self.show_rooms(client)?;
-            self.show_new(client)?;
+            let has_advanced = self.show_pages(client)? | self.show_new(client)?;
             // A busy room would otherwise fill the memory.
             client.model.trim(None);
             // Only here, because a page that is being fetched must be checked against all deletions since.
@@ -104,6 +141,38 @@ impl Tail<'_> {
         client.next_changes(CLOSED_CHECK_INTERVAL)?.iter().try_for_each(|delta| self.print_change(client, delta))
     }
 
+    /// Writes the output, and then marks each conversation in `read` as read up to its number. Returns whether there
+    /// was output, in which case the model may have changed.
+    ///
+    /// Events are handled while the pipe is full. Otherwise the driver would block, and deadlock with a reader that
+    /// waits for a `chat send` through that driver.
+    fn flush(&mut self, client: &mut Client, read: &[(u64, u64)]) -> Result<bool, CliError> {
+        let has_output = self.out.pending_bytes() > 0;
+        if has_output {
+            let (mut output, (done, written)) = (self.out.take(), sync_channel(1));
+            thread::scope(|scope| {
+                let writer = scope.spawn(move || done.send(output.flush()));
+                if let Ok(outcome) = written.recv_timeout(BLOCKED_CHECK_INTERVAL) {
+                    return outcome;
+                }
+                while !writer.is_finished() && self.out.pending_bytes() < PENDING_BYTES_MAX {
+                    for delta in client.next_changes(BLOCKED_CHECK_INTERVAL)? {
+                        self.print_change(client, &delta)?;
+                    }
+                    client.model.trim(None);
+                }
+                written.recv().expect("the writer does not panic")
+            })?;
+        }
+        for &(conversation, upto) in read {
+            // The history may have been replaced during the write.
+            if !self.keep_unread && self.shown.get(&conversation) == Some(&upto) {
+                client.send(Command::MarkRead { conversation, upto })?;
+            }
+        }
+        Ok(has_output)
+    }
+
     /// Sends a command and waits for its answer; `None` if it fails. Unlike [`Client::ask`], this misses no change.
     fn ask(&mut self, client: &mut Client, command: Command) -> Result<Option<Answer>, CliError> {
         let ticket = client.send(command)?;
@@ -117,23 +186,28 @@ impl Tail<'_> {
         self.only.is_none_or(|only| only == conversation)
     }
 
-    /// Prints the next page of each room. Returns whether any room has advanced, and so may have more.
-    fn show_rooms(&mut self, client: &mut Client) -> Result<bool, CliError> {
-        let rooms = client.model.rooms().map(|(id, _)| id);
-        let rooms: Vec<_> = rooms.filter(|&id| !is_orphaned(id) && self.is_followed(id)).collect();
+    fn is_paged(&self, conversation: &Conversation) -> bool {
+        self.pages_direct || conversation.room.is_some()
+    }
+
+    /// Prints the next page of each paged conversation. Returns whether any has advanced, and so may have more.
+    fn show_pages(&mut self, client: &mut Client) -> Result<bool, CliError> {
+        let paged = client.model.conversations.values().filter(|found| self.is_paged(found)).map(|found| found.id);
+        let paged: Vec<_> = paged.filter(|&id| !is_orphaned(id) && self.is_followed(id)).collect();
         let mut has_advanced = false;
-        for conversation in rooms {
+        for conversation in paged {
             let Some(found) = client.model.conversations.get(&conversation) else { continue };
             let shown = self.shown.entry(conversation).or_insert_with(|| found.read(client.model.me()));
             *shown = found.cleared.max(*shown);
             let after = *shown;
-            let Some((messages, upto)) = self.room_page(client, conversation, after)? else { continue };
+            let Some((messages, upto)) = self.page(client, conversation, after)? else { continue };
             for command in client.name_requests(&messages) {
                 self.ask(client, command)?;
             }
             // During the requests the room may have been deleted, or the history replaced.
             if self.shown.get(&conversation) != Some(&after)
-                || client.model.room(conversation).is_none_or(Room::is_deleted)
+                || !client.model.conversations.contains_key(&conversation)
+                || client.model.room(conversation).is_some_and(Room::is_deleted)
             {
                 continue;
             }
@@ -142,27 +216,25 @@ impl Tail<'_> {
             }
             self.shown.insert(conversation, upto);
             has_advanced = true;
-            // A message counts as read only after it was written.
-            self.out.flush()?;
-            if !self.keep_unread {
-                client.send(Command::MarkRead { conversation, upto })?;
-            }
+            self.flush(client, &[(conversation, upto)])?;
         }
         Ok(has_advanced)
     }
 
-    /// The undeleted messages of a room that follow `after` without a gap, and the number that they reach. `None` if
+    /// The undeleted messages that follow `after` without a gap, and the number that they reach. `None` if
     /// there are none, or if they cannot be fetched now.
-    fn room_page(
+    fn page(
         &mut self,
         client: &mut Client,
         conversation: u64,
         after: u64,
     ) -> Result<Option<(Vec<Message>, u64)>, CliError> {
         let Some(found) = client.model.conversations.get(&conversation) else { return Ok(None) };
-        let Some(room) = found.room.as_ref().filter(|_| after < found.last_number) else { return Ok(None) };
+        if after >= found.last_number {
+            return Ok(None);
+        }
         let held = found.messages.range(after + 1..).map(|(_, message)| message);
-        if !room.role.is_member() {
+        if found.room.as_ref().is_some_and(|room| !room.role.is_member()) {
             // The servers send nothing more, so this is all that there is.
             return Ok(Some((held.filter(|message| !message.deleted).cloned().collect(), found.last_number)));
         }
@@ -197,7 +269,7 @@ impl Tail<'_> {
             let error = match model.room(id) {
                 Some(room) if room.role.is_member() => continue,
                 Some(room) => room::not_a_member(id, room),
-                None => CliError::Refused(format!("{title} was deleted")),
+                None => CliError::RefusedWith(Code::NoSuchConversation, format!("{title} was deleted")),
             };
             if self.only.is_some() {
                 return Err(error);
@@ -207,8 +279,8 @@ impl Tail<'_> {
         Ok(())
     }
 
-    /// Prints new direct messages in order, and fetches more if there is a backlog.
-    fn show_new(&mut self, client: &mut Client) -> Result<(), CliError> {
+    /// Prints new direct messages in order, and fetches more if there is a backlog. Returns whether there was output.
+    fn show_new(&mut self, client: &mut Client) -> Result<bool, CliError> {
         if let Some(ticket) = self.next
             && client.has_answer(ticket)
         {
@@ -218,7 +290,10 @@ impl Tail<'_> {
         }
         let (mut read, mut with_backlog) = (Vec::new(), None);
         let is_followed = |found: &&Conversation| {
-            found.room.is_none() && !is_orphaned(found.id) && self.only.is_none_or(|only| only == found.id)
+            !self.pages_direct
+                && found.room.is_none()
+                && !is_orphaned(found.id)
+                && self.only.is_none_or(|only| only == found.id)
         };
         for found in client.model.conversations.values().filter(is_followed) {
             let from = self.shown.entry(found.id).or_insert(0);
@@ -235,13 +310,7 @@ impl Tail<'_> {
                 with_backlog = Some(found.id);
             }
         }
-        // A message counts as read only after it was written.
-        self.out.flush()?;
-        if !self.keep_unread {
-            for (conversation, upto) in read {
-                client.send(Command::MarkRead { conversation, upto })?;
-            }
-        }
+        let has_output = self.flush(client, &read)?;
         if self.next.is_none()
             && let Some(conversation) = with_backlog
             && self.online
@@ -249,7 +318,7 @@ impl Tail<'_> {
         {
             self.next = Some(client.send(Command::Next { conversation })?);
         }
-        Ok(())
+        Ok(has_output)
     }
 
     /// Prints a change that is no message.

@@ -3,6 +3,7 @@
 use client_core::model::{Model, RoomSettings, is_orphaned};
 use client_core::sanitize::for_line;
 use wire::names::found_by;
+use wire::v2::Code;
 
 use crate::CliError;
 use crate::output::CHAT;
@@ -64,9 +65,12 @@ pub(crate) fn own_room(model: &Model, name: &str) -> Result<u64, CliError> {
 
 /// Error for a name or id that matches none of the user's rooms.
 pub(crate) fn no_such_room(name: &str) -> CliError {
-    CliError::Refused(format!(
-        "you are not in a room \"{name}\": `{CHAT} room list` shows yours, `{CHAT} room list --public` those you can join"
-    ))
+    CliError::RefusedWith(
+        Code::NoSuchConversation,
+        format!(
+            "you are not in a room \"{name}\": `{CHAT} room list` shows yours, `{CHAT} room list --public` those you can join"
+        ),
+    )
 }
 
 /// Picks the room with this name or id. Case is ignored.

@@ -3,7 +3,7 @@
 use client_core::admin::Page;
 use client_core::command::{Answer, Command, ListedRoom};
 use client_core::model::{Delta, Model, Person, Role, Room};
-use wire::v2::{Request, request};
+use wire::v2::{Code, Request, request};
 
 use crate::CliError;
 use crate::client::Client;
@@ -28,12 +28,17 @@ pub(super) fn joined_room(client: &Client, room: &str) -> Result<(u64, Room), Cl
 /// Error for a room that the user has left or was removed from.
 pub(crate) fn not_a_member(id: u64, room: &Room) -> CliError {
     let name = &room.settings.name;
-    CliError::Refused(match room.role {
-        _ if room.is_deleted() => format!("#{name} was deleted"),
-        Role::Banned => format!("you are banned from #{name}: only a moderator can lift the ban"),
-        _ if room.settings.public => format!("you are no longer in #{name}: `{CHAT} room join {id}` joins it again"),
-        _ => format!("you are no longer in #{name}: ask a moderator to add you again"),
-    })
+    CliError::RefusedWith(
+        Code::NoSuchConversation,
+        match room.role {
+            _ if room.is_deleted() => format!("#{name} was deleted"),
+            Role::Banned => format!("you are banned from #{name}: only a moderator can lift the ban"),
+            _ if room.settings.public => {
+                format!("you are no longer in #{name}: `{CHAT} room join {id}` joins it again")
+            }
+            _ => format!("you are no longer in #{name}: ask a moderator to add you again"),
+        },
+    )
 }
 
 /// Finds a room to join: by name in the directory, or by id.
@@ -50,10 +55,13 @@ pub(super) fn public_room(client: &mut Client, room: &str) -> Result<u64, CliErr
 
 /// Error for a room that does not exist or is private. The cluster does not reveal which.
 pub(super) fn no_public_room(name: &str) -> CliError {
-    CliError::Refused(format!(
-        "there is no public room \"{name}\": `{CHAT} room list --public` lists them. To enter a private room, ask one of \
+    CliError::RefusedWith(
+        Code::NoSuchConversation,
+        format!(
+            "there is no public room \"{name}\": `{CHAT} room list --public` lists them. To enter a private room, ask one of \
          its moderators to add you"
-    ))
+        ),
+    )
 }
 
 /// All public rooms that match a pattern, by name.
@@ -93,7 +101,9 @@ pub(crate) fn person(client: &mut Client, name: &str) -> Result<Person, CliError
     if !name.is_empty() {
         client.users(name)?.into_iter().for_each(|person| found.apply(&Delta::Person(person)));
     }
-    let unknown = || CliError::Refused(format!("there is no user called {name}: `{CHAT} users` lists them"));
+    let unknown = || {
+        CliError::RefusedWith(Code::NoSuchUser, format!("there is no user called {name}: `{CHAT} users` lists them"))
+    };
     found.person_typed(name).cloned().ok_or_else(unknown)
 }
 
