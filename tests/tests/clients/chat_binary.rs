@@ -35,7 +35,7 @@ pub(crate) struct Ran {
 }
 
 impl Ran {
-    fn of(command: &mut Command) -> Self {
+    pub(crate) fn of(command: &mut Command) -> Self {
         let Output { status, stdout, stderr } = run_to_end(command);
         let text = |bytes| String::from_utf8(bytes).unwrap();
         Self { code: status.code().expect("it ends by itself"), out: text(stdout), err: text(stderr) }
@@ -52,6 +52,14 @@ impl Ran {
     pub(crate) fn failed(self, code: i32, text: &str) {
         assert_eq!(self.code, code, "{}{}", self.out, self.err);
         assert!(self.err.contains(text), "`{text}` was expected: {}", self.err);
+    }
+
+    /// The error object of a command that has failed with `--json`.
+    #[track_caller]
+    pub(crate) fn error(self) -> Value {
+        let mut line: Value = serde_json::from_str(self.err.lines().last().unwrap_or_default()).expect(&self.err);
+        assert_eq!(line["error"]["exit"], self.code);
+        line["error"].take()
     }
 
     /// Lines of the output, each a JSON object.
@@ -77,7 +85,7 @@ impl Terminal {
         Self { name: self.name, profile: self.profile.with_file_name(profile), link: self.link.clone() }
     }
 
-    fn command(&self, words: &[&str]) -> Command {
+    pub(crate) fn command(&self, words: &[&str]) -> Command {
         let mut command = program("chat");
         command.env("SAMIRA_PASSWORD", format!("the password of {}", self.name));
         command.env("SAMIRA_PROFILE_DIR", &self.profile).env("SAMIRA_CONNECT", &self.link);

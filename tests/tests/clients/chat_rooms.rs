@@ -15,7 +15,7 @@ pub(crate) fn column(person: &Terminal, command: &str, kind: &str, key: &str) ->
 }
 
 /// Texts of the next `count` messages that a `tail --json` prints.
-fn next_texts(tail: &Tail, count: usize) -> Vec<String> {
+pub(crate) fn next_texts(tail: &Tail, count: usize) -> Vec<String> {
     let next = || {
         let mut lines = tail.lines.try_iter().map(|line| serde_json::from_str::<Value>(&line).unwrap());
         lines.find(|line| line["type"] == "message").map(|line| line["text"].as_str().unwrap().to_owned())
