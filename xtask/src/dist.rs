@@ -64,6 +64,7 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
         ensure!(!has_switch || args.programs.is_some(), "{program} was built with a test switch");
     }
     run("node manual", processor.command(&stage.join("node")).arg("manual").arg(&stage))?;
+    write_chat_completions(&stage, processor)?;
     let server = package("node", processor, &out)?;
     check_installation(&server, &SERVER_FILES, processor)?;
     check_chat(&stage, processor)?;
@@ -93,6 +94,16 @@ pub(crate) fn run_dist(args: &Args) -> Result<()> {
     fs::write(out.join("SHA256SUMS"), &sums)?;
     println!("{sums}in {}", out.display());
     if args.test { test_in_containers(&server) } else { Ok(()) }
+}
+
+/// Writes the shell completions of `chat` into `stage`. They are for the name under which it is started.
+fn write_chat_completions(stage: &Path, processor: Processor) -> Result<()> {
+    let program = stage.join("samira-chat");
+    fs::copy(stage.join("chat"), &program)?;
+    for (shell, file) in [("bash", "samira-chat.bash"), ("fish", "samira-chat.fish"), ("zsh", "_samira-chat")] {
+        fs::write(stage.join(file), output(processor.command(&program).args(["completions", shell]))?)?;
+    }
+    Ok(())
 }
 
 /// Runs `tests/web/packages.js` on the server's package.
