@@ -1,23 +1,48 @@
-//! `cargo xtask firmware`: the sensor for every board, and a run of it against a cluster. Also `cargo xtask miri`.
+//! `cargo xtask firmware`: the sensor for every board, a run of it against a cluster, and the micro:bit's .hex file.
+//! Also `cargo xtask miri`.
 
+use std::fs::{self, File};
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::Result;
-use rig::firmware::{self, EMULATED, TARGETS};
+use anyhow::{Context, Result};
+use rig::firmware::{self, EMULATED, MICROBIT, TARGETS};
 
 use crate::cargo::{build_binary, cargo, root, run_tool};
-use crate::set_up::{BARE_METAL, boards};
+use crate::set_up::{BARE_METAL, add_target, boards};
 use crate::size::Memory;
 use crate::steps::step;
+use crate::system::FLASH_IMAGE;
 
 #[derive(clap::Args)]
+#[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct Args {
     /// Start three nodes, the board in QEMU and a person; kill the leader, reset the board, and show both sides
     #[arg(long)]
     run: bool,
+    #[command(subcommand)]
+    board: Option<Board>,
+}
+
+#[derive(clap::Subcommand)]
+enum Board {
+    /// Make the .hex file for a BBC micro:bit v1, beside its key file
+    Microbit {
+        /// File with the output of `chat devices add`
+        #[arg(long, value_name = "FILE")]
+        key: PathBuf,
+        /// Room that the buttons post to: `conversation` in `chat room list --json`
+        #[arg(long, value_name = "ID")]
+        room: u64,
+    },
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
+    if let Some(Board::Microbit { key, room }) = &args.board {
+        return microbit(key, *room);
+    }
     boards()?;
     firmware::build_examples()?;
     if args.run {
@@ -33,13 +58,32 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     Ok(())
 }
 
+fn microbit(key_file: &Path, room: u64) -> Result<()> {
+    let key = fs::read_to_string(key_file).with_context(|| format!("cannot read {}", key_file.display()))?;
+    add_target(MICROBIT)?;
+    FLASH_IMAGE.require()?;
+    firmware::build_microbit()?;
+    let (hex, path) = (firmware::microbit_hex(&key, room)?, key_file.with_extension("hex"));
+    let file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&path);
+    let written = file.and_then(|mut file| file.write_all(hex.as_bytes()));
+    written.with_context(|| format!("cannot write {}", path.display()))?;
+    println!("Copy {} to the MICROBIT drive. It contains the key, so keep it secret.", path.display());
+    Ok(())
+}
+
 /// Checks the code that the workspace's own checks do not see.
 pub(crate) fn lint() -> Result<()> {
     let (there, strict) = (|| firmware::cargo(&firmware::sources()), ["--locked", "--", "--deny", "warnings"]);
     step("format of the firmware", there().args(["fmt", "--all", "--check"]))?;
     step(
         "clippy on the firmware",
-        there().args(["clippy", "--release", "--workspace", "--target", EMULATED]).args(strict),
+        there()
+            .args(["clippy", "--release", "--workspace", "--exclude=samira-microbit", "--target", EMULATED])
+            .args(strict),
+    )?;
+    step(
+        "clippy on the micro:bit firmware",
+        there().args(["clippy", "--release", "--package=samira-microbit", "--target", MICROBIT]).args(strict),
     )?;
     step(
         "clippy on the firmware with rooms",

@@ -62,7 +62,7 @@ enum Task {
     /// Run DoS attacks on a local cluster, and measure the impact on other clients
     #[command(alias = "siege")]
     Dos(cargo::ForwardedArgs),
-    /// Build the sensor for every board, or run it in QEMU against a cluster
+    /// Build the sensor for every board, run it in QEMU against a cluster, or make a .hex file for the micro:bit
     Firmware(firmware::Args),
     /// Measure flash, RAM and stack on microcontrollers, and look for panics there
     Size(size::Args),

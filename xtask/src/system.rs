@@ -128,8 +128,14 @@ pub(crate) const BOARDS: Needs = Needs {
     parts: &[
         (Probe::Program("qemu-system-arm"), "qemu-system-arm"),
         (Probe::Program("arm-none-eabi-gcc"), "gcc-arm-none-eabi"),
+        OBJCOPY,
     ],
 };
+
+const OBJCOPY: (Probe, &str) = (Probe::Program("arm-none-eabi-objcopy"), "binutils-arm-none-eabi");
+
+/// The part of [`BOARDS`] that makes a flash image.
+pub(crate) const FLASH_IMAGE: Needs = Needs { who: "the micro:bit firmware needs", parts: &[OBJCOPY] };
 
 /// Python with virtual environments. The packages inside the environment are installed separately.
 pub(crate) const PYTHON: Needs = Needs {
@@ -164,13 +170,14 @@ pub(crate) const PODMAN: Needs = Needs {
     ],
 };
 
-/// The programs that the documentation of monitoring and webhooks uses, and Unicode's list of emoji.
+/// The programs that the documentation of monitoring, webhooks and bots uses, and Unicode's list of emoji.
 pub(crate) const THIRD_PARTY: Needs = Needs {
     who: "the tests with third-party programs need",
     parts: &[
         (Probe::Program("prometheus"), "prometheus"),
         (Probe::Program("prometheus-alertmanager"), "prometheus-alertmanager"),
         (Probe::Program("curl"), "curl"),
+        (Probe::Program("jq"), "jq"),
         (Probe::File("/usr/share/unicode/emoji/emoji-test.txt"), "unicode-data"),
     ],
 };

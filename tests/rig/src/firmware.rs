@@ -12,6 +12,12 @@ use crate::paths::{root, target_dir};
 /// Target of QEMU's lm3s6965evb, a Cortex-M3.
 pub const EMULATED: &str = "thumbv7m-none-eabi";
 
+/// Target of the micro:bit v1, a Cortex-M0.
+pub const MICROBIT: &str = "thumbv6m-none-eabi";
+
+/// Length of the output of `chat devices add`.
+const KEY_TEXT_BYTES: usize = 144;
+
 /// All targets, each with the machine of QEMU that runs its programs: Cortex-M4F, Cortex-M3, Pi Pico and ESP32-C3.
 pub const TARGETS: [(&str, Option<&str>); 4] = [
     ("thumbv7em-none-eabihf", Some("mps2-an386")),
@@ -62,8 +68,9 @@ pub fn build(directory: &Path, target: &str, arguments: &[&str]) -> Result<PathB
     Ok(output().join(target).join("release"))
 }
 
-/// Builds the sensor, the tutorial and the static library for QEMU, and links the C example against that library.
+/// Builds every program that the tests run in QEMU. The C example is linked against the static library.
 pub fn build_examples() -> Result<()> {
+    build_microbit()?;
     build(&extract_tutorial()?, EMULATED, &[])?;
     build(&sources(), EMULATED, SENSOR)?;
     let built = build(&sources(), EMULATED, &["--locked", "--package", "samira"])?;
@@ -75,13 +82,56 @@ pub fn build_examples() -> Result<()> {
     Ok(())
 }
 
+/// Builds the program for [`microbit_hex`].
+pub fn build_microbit() -> Result<()> {
+    let program = build(&sources(), MICROBIT, &["--locked", "--package", "samira-microbit"])?.join("samira-microbit");
+    let mut objcopy = Command::new("arm-none-eabi-objcopy");
+    let status = objcopy.args(["-O", "binary"]).arg(&program).arg(output().join("microbit.bin")).status();
+    ensure!(status.context("cannot run arm-none-eabi-objcopy")?.success(), "cannot convert {}", program.display());
+    Ok(())
+}
+
+/// The micro:bit's program and settings in Intel HEX. `key` is the output of `chat devices add`.
+pub fn microbit_hex(key: &str, room: u64) -> Result<String> {
+    // Addresses of tests/firmware/microbit/src/flash.rs.
+    const JOURNAL: usize = 0x3_7c00;
+    const SETTINGS: u32 = 0x3_fc00;
+    // Record types.
+    const DATA: u8 = 0;
+    const END_OF_FILE: u8 = 1;
+    const EXTENDED_LINEAR_ADDRESS: u8 = 4;
+
+    let key = key.trim().as_bytes();
+    let is_key = key.len() == KEY_TEXT_BYTES && key.iter().all(u8::is_ascii_alphanumeric);
+    ensure!(is_key, "the key is malformed; create one with `chat devices add`");
+    let program =
+        fs::read(output().join("microbit.bin")).context("no micro:bit program: run `cargo xtask firmware`")?;
+    ensure!(program.len() <= JOURNAL, "the program overlaps the journal");
+    let mut hex = String::new();
+    for (start, bytes) in [(0, program), (SETTINGS, [&room.to_le_bytes(), key].concat())] {
+        for (address, data) in (start..).step_by(16).zip(bytes.chunks(16)) {
+            if address == start || address as u16 == 0 {
+                hex += &hex_record(EXTENDED_LINEAR_ADDRESS, 0, &address.to_be_bytes()[..2]);
+            }
+            hex += &hex_record(DATA, address as u16, data);
+        }
+    }
+    Ok(hex + &hex_record(END_OF_FILE, 0, &[]))
+}
+
+fn hex_record(kind: u8, address: u16, data: &[u8]) -> String {
+    let [high, low] = address.to_be_bytes();
+    let mut bytes = [&[data.len() as u8, high, low, kind], data].concat();
+    bytes.push(bytes.iter().fold(0, |checksum: u8, byte| checksum.wrapping_sub(*byte)));
+    format!(":{}\n", bytes.iter().map(|byte| format!("{byte:02X}")).collect::<String>())
+}
+
 /// Writes the crate `thermometer` from the code blocks of docs/embedded.md, and returns its directory. The line before
 /// each block ends with the name of its file.
 fn extract_tutorial() -> Result<PathBuf> {
     // The tutorial compiles its key in, but only a running cluster can issue one. So the program is built with a
     // placeholder, and prefers the `key.txt` that it finds at runtime.
     const KEY_AT_RUNTIME: &str = r#"&Key::parse(board::read_file(c"key.txt", &mut [0; 256])).unwrap_or(KEY)"#;
-    const KEY_TEXT_BYTES: usize = 144;
     let mut files = BTreeMap::from([("key.txt", "0".repeat(KEY_TEXT_BYTES))]);
     let page = fs::read_to_string(root().join("docs/embedded.md"))?;
     for pair in page.split("```").collect::<Vec<_>>().chunks_exact(2).filter(|pair| !pair[1].starts_with("sh\n")) {
