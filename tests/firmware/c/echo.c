@@ -63,7 +63,9 @@ void reset(void) {
     file(READ, NAME("key.txt"), (uintptr_t)key, sizeof key - 1);
     file(READ, NAME("record.bin"), (uintptr_t)record, sizeof record);
     samira_buffers buffers = {receive, sizeof receive, transmit, sizeof transmit, record, sizeof record};
-    if (samira_start(&device, key, &buffers, 0) != SAMIRA_OK) fail();
+    uint32_t random = 0; /* a real board reads its hardware RNG */
+    if (!file(READ, NAME("/dev/urandom"), (uintptr_t)&random, sizeof random)) fail();
+    if (samira_start(&device, key, &buffers, random) != SAMIRA_OK) fail();
     if (samira_note(&device) == 0 && samira_send(&device, 0, "alice", "hello from C") == SAMIRA_OK)
         samira_set_note(&device, 1);
 

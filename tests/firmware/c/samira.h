@@ -46,7 +46,8 @@ typedef struct {
     const uint8_t *bytes; size_t len; /* valid until the next call for this device */
 } samira_event;
 
-/* Starts a device with the text of `chat devices add`. No other function may be called unless this returned SAMIRA_OK. */
+/* Starts a device with the text of `chat devices add`. No other function may be called unless this returned SAMIRA_OK.
+ * `random` must be a new random number: a constant repeats nonces after the record is erased. */
 uint32_t samira_start(samira_device *device, const char *key, const samira_buffers *buffers, uint32_t random);
 
 /* Takes bytes from the port and returns how many; at least one after samira_poll has returned false. */

@@ -83,6 +83,11 @@ pub fn read_file<'b>(name: &CStr, buffer: &'b mut [u8]) -> &'b [u8] {
     buffer.get(..len.unwrap_or(0)).unwrap_or_default()
 }
 
+/// A random number from the host, in place of a hardware RNG.
+pub fn random() -> Option<u32> {
+    read_file(c"/dev/urandom", &mut [0; 4]).try_into().ok().map(u32::from_le_bytes)
+}
+
 /// Most bytes of stack that were in use so far; `None` on RISC-V, whose runtime does not paint the stack.
 pub fn stack_bytes() -> Option<usize> {
     #[cfg(target_arch = "arm")]

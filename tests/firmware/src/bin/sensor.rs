@@ -28,7 +28,8 @@ fn main() -> ! {
     let Some(flash) = Flash::open() else { stop("flash.bin cannot be opened") };
     let Ok(mut journal) = Journal::open(flash, 0..Flash::BYTES, &mut record) else { stop("the flash has failed") };
     let buffers = Buffers { receive: &mut receive, transmit: &mut transmit, record: &mut record };
-    let Ok(device) = &mut Sealed::new(&key, buffers, 0) else { stop("a buffer is too small") };
+    let Some(random) = board::random() else { stop("there is no random number") };
+    let Ok(device) = &mut Sealed::new(&key, buffers, random) else { stop("a buffer is too small") };
     println!("start after {} readings, {} unanswered", device.state().note, device.state().unanswered);
     // Joining at every start would undo a removal from the room.
     if device.state().note == 0 && device.state().unanswered == 0 && device.join(room).is_err() {
