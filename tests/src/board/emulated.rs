@@ -69,10 +69,7 @@ impl Board {
     /// Starts a program. Its UART leads to the first of these nodes that is alive.
     pub fn switch_on<'n>(&mut self, program: &Path, nodes: impl IntoIterator<Item = &'n Node>) {
         self.switch_off();
-        let cable = TcpListener::bind("127.0.0.1:0").expect("a free port");
-        let serial = format!("tcp:{},nodelay=on", cable.local_addr().expect("it is bound"));
-        let addresses: Vec<_> = nodes.into_iter().map(serial_address).collect();
-        thread::spawn(move || relay(cable.accept()?.0, &addresses));
+        let serial = cable(nodes.into_iter().map(serial_address).collect());
         let console = File::options().create(true).append(true).open(self.console()).expect("a console");
         let mut qemu = rig::firmware::qemu("lm3s6965evb", program, &serial, self.directory.path());
         qemu.stderr(console.try_clone().expect("a free file")).stdout(console);
@@ -105,6 +102,14 @@ impl Drop for Board {
             eprintln!("the board has printed:\n{}", self.printed());
         }
     }
+}
+
+/// Starts a [`relay`], and returns the value of QEMU's `-serial` that connects to it.
+pub(super) fn cable(addresses: Vec<SocketAddr>) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
+    let serial = format!("tcp:{},nodelay=on", listener.local_addr().expect("it is bound"));
+    thread::spawn(move || relay(listener.accept()?.0, &addresses));
+    serial
 }
 
 /// Acts as a serial device server that fails over between `addresses`, until the board disconnects. It does not parse
