@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::Result;
 
 use crate::cargo::{cargo, in_workspace};
-use crate::set_up::{BARE_METAL, add_component, add_target, boards, python, tool};
+use crate::set_up::{BARE_METAL, BOT_PACKAGE, add_component, add_target, boards, python, tool};
 use crate::steps::{heading, step, timed};
 use crate::system::DESKTOP;
 use crate::{firmware, size, tidy, web};
@@ -32,6 +32,7 @@ pub(crate) fn run() -> Result<()> {
     }
     heading("tidy");
     tidy::run()?;
+    bot_package()?;
     step("clippy", cargo().args(["clippy", "--workspace", "--all-targets", "--locked", "--", "--deny", "warnings"]))?;
     let doc = ["doc", "--workspace", "--no-deps", "--document-private-items", "--locked"];
     step("documentation", cargo().args(doc).env("RUSTDOCFLAGS", "--deny warnings"))?;
@@ -44,6 +45,15 @@ pub(crate) fn run() -> Result<()> {
     )?;
     web::lint()?;
     dependencies()
+}
+
+fn bot_package() -> Result<()> {
+    let interpreter = python(&["ruff==0.17.8", "mypy==1.18.2"])?;
+    let mypy = "mypy --strict --python-version=3.9 --cache-dir=/dev/null";
+    for check in ["ruff format --check --no-cache", "ruff check --no-cache", mypy] {
+        step(check, in_workspace(Command::new(&interpreter)).arg("-m").args(check.split(' ')).arg(BOT_PACKAGE))?;
+    }
+    Ok(())
 }
 
 fn microcontrollers() -> Result<()> {

@@ -16,6 +16,9 @@ pub(crate) const BARE_METAL: &str = "thumbv7em-none-eabihf";
 pub(crate) const GRPC_PACKAGES: [&str; 4] =
     ["grpcio==1.85.3", "grpcio-tools==1.85.1", "grpcio-health-checking==1.85.1", "grpcio-reflection==1.85.1"];
 
+/// The Python package for bots. pip builds and installs a directory again each time.
+pub(crate) const BOT_PACKAGE: &str = "./client-fltk/python";
+
 /// Installs the targets, tools and emulator for microcontrollers.
 pub(crate) fn boards() -> Result<()> {
     for (target, _) in rig::firmware::TARGETS {
@@ -66,7 +69,7 @@ pub(crate) fn python(packages: &[&str]) -> Result<PathBuf> {
     // Compiling a package would take longer than the tests are worth.
     let mut install = Command::new(&interpreter);
     install.args(["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:"]);
-    step("Python packages", install.args(packages))?;
+    step("Python packages", install.args(packages).current_dir(root()))?;
     Ok(interpreter)
 }
 

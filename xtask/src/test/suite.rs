@@ -7,7 +7,7 @@ use anyhow::Result;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
-use crate::set_up::{GRPC_PACKAGES, boards, python};
+use crate::set_up::{BOT_PACKAGE, GRPC_PACKAGES, boards, python};
 use crate::system::{ACCESSIBILITY, DESKTOP, MACHINES, SCREEN, THIRD_PARTY, WINE};
 use crate::web;
 
@@ -65,7 +65,9 @@ impl Suite {
             }
             Self::Firmware => boards().and_then(|()| rig::firmware::build_examples()),
             Self::Namespaces | Self::Load => MACHINES.require(),
-            Self::ThirdParty => THIRD_PARTY.require().and_then(|()| python(&GRPC_PACKAGES).map(drop)),
+            Self::ThirdParty => {
+                THIRD_PARTY.require().and_then(|()| python(&[&GRPC_PACKAGES[..], &[BOT_PACKAGE]].concat()).map(drop))
+            }
             Self::Browser => web::prepare_tests(),
         }
     }
