@@ -86,6 +86,9 @@ pub fn tunables() -> &'static Tunables {
         if let Some(given) = test_switch("PUSH_DELAY_MS").and_then(|given| given.parse().ok()) {
             tunables.push_delay_ms = given;
         }
+        if let Some(given) = test_switch("IDLE_TIMEOUT_MS").and_then(|given| given.parse().ok()) {
+            tunables.silence_ms_max = given;
+        }
         tunables
     })
 }

@@ -4,6 +4,7 @@
 
 mod chat_admin;
 mod chat_binary;
+mod chat_bots;
 mod chat_files;
 mod chat_messaging;
 mod chat_rooms;
@@ -18,7 +19,9 @@ mod grpc_user;
 mod grpc_writes;
 mod legacy;
 mod legacy_long_use;
+mod microbit;
 mod names;
+mod python_bots;
 mod python_client;
 mod rooms;
 mod serial;
