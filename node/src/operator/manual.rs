@@ -62,7 +62,9 @@ pub fn write(directory: &Path, program: &'static str) -> io::Result<()> {
     let mut command = Cli::command().name(program);
     clap_mangen::generate_to(command.clone(), directory)?;
     for shell in [Shell::Bash, Shell::Fish, Shell::Zsh] {
-        clap_complete::generate_to(shell, &mut command, program, directory)?;
+        let path = clap_complete::generate_to(shell, &mut command, program, directory)?;
+        // In half of its Bash script, clap_complete takes a hyphen in the program's name for a subcommand.
+        fs::write(&path, fs::read_to_string(&path)?.replace("samira__subcmd__node", "samira__node"))?;
     }
     fs::write(directory.join("server.example.toml"), example())?;
     // The help texts quote commands.

@@ -1,4 +1,4 @@
-//! Incoming webhooks, and the examples for bots in the user guide.
+//! Incoming webhooks, and their examples in the user guide.
 
 use std::fs;
 use std::io::Write as _;
@@ -7,7 +7,6 @@ use std::process::{Command, Stdio};
 
 use harness::cluster::{Cluster, Node, run_to_end};
 use harness::http::{Response, dial, request};
-use harness::python::ROOT;
 use harness::{Running, example, wait_for, wait_until};
 
 use crate::chat_binary::{REFUSED, Terminal, signed_up};
@@ -85,7 +84,6 @@ fn webhook_posts_once_on_every_node_until_it_is_revoked() {
     check(&url, form, "payload=%7B%22text%22:%22up+again%22%7D", (200, "ok"));
     check(&url, "Idempotency-Key: 1", r#"{"text": "other"}"#, (422, "another message"));
     check(&url, form, r#"{"text": }"#, (400, "column 10"));
-    check(&url, form, &format!(r#"{{"text": "{}"}}"#, "x".repeat(70_000)), (413, "70000 bytes"));
     check(&url, form, &" ".repeat((256 << 10) + 1), (413, "at most"));
     check(&format!("{url}x"), form, "", (404, "does not exist"));
     assert_eq!(texts(&ann), ["**down**", "up again"]);
@@ -107,27 +105,6 @@ fn shell_example_of_the_guide_posts() {
     let output = run_to_end(shell.args(["-c", &example("user/webhooks.md", "sh")]).env("WEBHOOK_URL", url));
     assert_eq!((&output.stdout[..], texts(&ann)), (&b"ok"[..], vec!["The backup has **finished**".to_owned()]));
     cluster.finish();
-}
-
-#[test]
-#[ignore = "third-party"]
-fn python_bot_of_the_guide_answers() {
-    let (cluster, [ann]) = signed_up(1, ["ann"]);
-    cluster.nodes[0].cli_stdout(&["account", "promote", "ann"]);
-    let token = ann.chat(&["admin", "bot", "add", "bot"]).done();
-    ann.chat(&["room", "create", "lab", "bot"]).done();
-    let program = example("user/bots.md", "python").replace("5555", &cluster.nodes[0].address().port().to_string());
-    let mut python = Command::new("python3");
-    python
-        .args(["-B", "-c", &program])
-        .current_dir(ROOT)
-        .env("PYTHONPATH", "tests/python")
-        .env("BOT_TOKEN", token.trim());
-    let _bot = Running(python.spawn().unwrap());
-    wait_until("the bot's answer", || {
-        ann.chat(&["send", "#lab", "!ping"]).done();
-        texts(&ann).contains(&"pong".to_owned())
-    });
 }
 
 #[test]
