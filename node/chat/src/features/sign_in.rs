@@ -83,7 +83,7 @@ impl Op for SignIn<'_> {
                 devices::log_out(state, at, user, other, Revocation::MethodChanged)?;
             }
             addresses::free_all(state, user)?;
-            state.write(&Change::InvitationsDropped(InvitationFilter::ResetOf(user)))?;
+            state.write(&Change::InvitationsDropped(InvitationFilter::LoginOf(user)))?;
         }
         Ok(Outcome::DeviceAdded { device })
     }

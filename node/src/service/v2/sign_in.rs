@@ -181,12 +181,9 @@ async fn first_factor<C: Cluster>(
             let user = request.user;
             let own =
                 backend.queries.run(move |reader| Ok(reader.user(user)?.zip(reader.password_hash(user)?))).await?;
-            // The password of a local account must not reach the directory.
+            // The password of a local account must not reach the directory. Nor may the answer tell which accounts are local.
             if request.invitation.is_empty() && own.as_ref().is_some_and(|(_, hash)| self::method(hash) != method) {
-                return Err(Rejection::new(
-                    Code::NotAllowed,
-                    "the account of this device is not in the directory: log in another way",
-                ));
+                return Err(wrong());
             }
             let subject = own
                 .filter(|(account, _)| account.name == **username)
@@ -219,6 +216,11 @@ async fn account_of<C: Cluster>(
     let op = match linked(hash.into()).await? {
         Some(user) if request.invitation.is_empty() || user == request.user => return Ok(user),
         _ if !request.invitation.is_empty() => {
+            // Otherwise the link would be used up by a login that is then refused.
+            let link = find_code(backend, CodeDigest::of(&request.invitation), |_| true).await?.value.invitation;
+            if ![0, link.user].contains(&request.user) {
+                return Err(other_account());
+            }
             EncodedOp::new(&External::Claim(CodeDigest::of(&request.invitation).0, hash))
         }
         _ if request.user != 0 => return Err(other_account()),
