@@ -106,6 +106,9 @@ test("a browser stays connected through three renewals, fails over, and names an
   await servers[1].command("web", "acme", "disable");
   await waitFor("the expiry", async () => !(await serial(servers[1], pebble.root)));
   assert.match((await servers[1].command("status")).warnings.join(), /accept the web certificate only/);
+  // Unlike OpenSSL, Chromium accepts a certificate throughout its last second, and would then stay connected.
+  const refusedAt = Date.now() + 1100;
+  await waitFor("the end of that second", () => Date.now() > refusedAt);
   await browser.restart();
   const again = await browser.open(page.url());
   await again.getByText("last saw expired on").waitFor();
@@ -140,7 +143,7 @@ test("an order passes a proxy and bad nonces, and a new cluster CA replaces its 
 });
 
 test("one certificate is issued although the leader is killed after each step", async (t) => {
-  const { pebble, servers } = await startSite(t, 3, { env: QUICK_RETRY });
+  const { pebble, servers, enable } = await startSite(t, 3, { env: QUICK_RETRY });
   const steps = new Set(["sign-me-up", "order-plz", "chalZ", "finalize-order", "certZ"]);
   let restarted;
   pebble.intercept = async ({ url, socket }) => {
@@ -151,8 +154,8 @@ test("one certificate is issued although the leader is killed after each step", 
     // The CA still gets the request, and its answer is lost.
     return false;
   };
-  // The command loses its server.
-  await assert.rejects(servers[0].command("web", "acme", "enable", "--agree-tos", "--name", NAME, "--directory", pebble.directory));
+  // The command fails if its server is one of those leaders.
+  await enable().catch(() => {});
   await waitFor("all steps", () => steps.size === 0, 90_000);
   await sharedSerial(servers, pebble.root);
   assert.equal(pebble.issued(), 1);
