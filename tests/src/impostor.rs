@@ -185,7 +185,7 @@ pub fn say(to: SocketAddr, alpn: &[u8], impostor: Option<&Impostor>, frame: &[u8
 /// # Panics
 /// When the node neither answers nor closes the connection in time.
 pub fn ask_as_node(to: SocketAddr, impostor: &Impostor, hello: &[u8], requests: &[PeerRequest<'_>]) -> Vec<String> {
-    let config = quic(b"samira-peer/5", Some(impostor));
+    let config = quic(b"samira-peer/6", Some(impostor));
     runtime().block_on(async {
         let endpoint = Endpoint::client((Ipv4Addr::LOCALHOST, 0).into()).expect("a port");
         let connecting = endpoint.connect_with(config, to, "join.samira").expect("an address");
@@ -236,7 +236,7 @@ impl PeerLink {
         let runtime = runtime();
         let connection = runtime.block_on(async {
             let endpoint = Endpoint::client((Ipv4Addr::LOCALHOST, 0).into()).expect("a port");
-            let config = quic(b"samira-peer/5", Some(impostor));
+            let config = quic(b"samira-peer/6", Some(impostor));
             endpoint.connect_with(config, to, "join.samira").expect("an address").await.ok()
         })?;
         let incarnation = Incarnation { number: 999, id: [9; 16] };

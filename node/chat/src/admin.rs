@@ -212,4 +212,35 @@ impl ImportProgress {
     pub fn has_user(&self, id: u64) -> bool {
         (self.first_user..self.first_user + self.people).contains(&id)
     }
+
+    /// Whether the import has reserved this id of a conversation or room.
+    pub fn has_conversation(&self, id: u64) -> bool {
+        (self.first_conversation..self.first_conversation + self.conversations).contains(&id)
+    }
+}
+
+/// A number that imports remember for later ones; see [`crate::features::import::incremental`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[expect(missing_docs, reason = "the variants describe their fields")]
+pub enum ImportKey {
+    /// User id of the person with this key.
+    Person(u64),
+    /// Id of the room with this key.
+    Room(u64),
+    /// Number of the message with this key.
+    Message { conversation: u64, key: u64 },
+    /// Number of the tombstone that stands in for the message with this key.
+    Tombstone { conversation: u64, key: u64 },
+    /// Id of the existing account for which this reserved id stands.
+    UserAlias(u64),
+    /// Id of the existing conversation or room for which this reserved id stands.
+    ConversationAlias(u64),
+    /// 1 once this account has its password and flags.
+    Activated(u64),
+    /// 1 once this room has its settings.
+    Published(u64),
+    /// Number of the message before the latest range that later imports have appended to this conversation.
+    AppendedAfter(u64),
+    /// Number of the last message of that range.
+    AppendedUpto(u64),
 }

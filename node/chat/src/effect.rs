@@ -357,6 +357,7 @@ impl Effects {
             | Change::ReportAdded(_)
             | Change::ReportDropped(_)
             | Change::Audited(_)
+            | Change::ImportKeySet { .. }
             | Change::SecondFactorSet(..)
             | Change::PushSet { .. }
             | Change::PushExpired(_)

@@ -16,7 +16,7 @@ use wire::v2::request::Method;
 
 pub use self::change::Change;
 pub use self::rows::*;
-use crate::admin::{ImportProgress, Invitation, Report};
+use crate::admin::{ImportKey, ImportProgress, Invitation, Report};
 use crate::file::File;
 use crate::message::Details;
 use crate::room::{Membership, Room, Webhook, WebhookFilter};
@@ -239,6 +239,9 @@ pub trait Rows: Lookup + Sized {
 
     /// The import of the file with this digest, if it has begun.
     fn import(&self, digest: &[u8; 32]) -> Result<Option<ImportProgress>, Self::Error>;
+
+    /// The number that imports have stored under this key.
+    fn imported(&self, key: ImportKey) -> Result<Option<u64>, Self::Error>;
 
     /// The file with this id.
     fn file(&self, id: u64) -> Result<Option<File>, Self::Error>;

@@ -20,7 +20,7 @@ const APPLICATION_ID: i32 = 0x536d_7261;
 
 /// Format version (`PRAGMA user_version`) of the baseline schema. Lower ones belong to pre-release builds. The numbers
 /// continue theirs, so that such a build refuses a newer file instead of treating it as damaged.
-pub(super) const BASELINE_VERSION: u32 = 26;
+pub(super) const BASELINE_VERSION: u32 = 27;
 
 /// The baseline schema, followed by one migration per later format version. Released steps never change.
 pub(super) const MIGRATIONS: &[&str] = &[include_str!("schema.sql")];

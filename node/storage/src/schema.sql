@@ -500,6 +500,15 @@ CREATE TABLE imports (
     position            INTEGER NOT NULL
 ) WITHOUT ROWID;
 
+-- The values of `chat_state::admin::ImportKey`s. A row outlives what it refers to, so that no import brings that back.
+CREATE TABLE import_keys (
+    kind          INTEGER NOT NULL,
+    conversation  INTEGER NOT NULL,
+    key           INTEGER NOT NULL,
+    value         INTEGER NOT NULL,
+    PRIMARY KEY (kind, conversation, key)
+) WITHOUT ROWID;
+
 ---- Cluster records (docs/adr/0064) ----
 
 -- Only the nodes interpret the values. Secrets in them are encrypted.

@@ -228,6 +228,15 @@ fn import_items<'a>(names: Signup<'a>, settings: rooms::settings::Settings<'a>) 
             reset_ms: time_ms,
             promoted_ms: time_ms,
         },
+        Item::PersonKey { person, key: u64::MAX },
+        Item::RoomKey { conversation, key: 300 },
+        Item::Post(import::incremental::Post {
+            key: 8,
+            thread: Some(7),
+            message: Message::new(conversation, person, time_ms, "Yes"),
+            hashes: Vec::new(),
+            reactions: vec![("👍", vec![2, 3])],
+        }),
     ]
 }
 

@@ -73,7 +73,7 @@ struct FakeServer {
 
 impl FakeServer {
     fn start(chain: Vec<CertificateDer<'static>>, key: PrivateKeyDer<'static>) -> Self {
-        let config = server_config(chain, key, &[b"samira-join/6", b"samira-peer/5"]);
+        let config = server_config(chain, key, &[b"samira-join/7", b"samira-peer/6"]);
         let config = quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(config).expect("QUIC")));
         let socket = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port");
         let address = socket.local_addr().expect("bound");
@@ -217,7 +217,7 @@ fn replayed_join_code_is_refused_to_an_impostor_and_to_a_removed_node() {
     let replay = |to: &Node, key: &KeyPair| {
         let csr = CertificateParams::default().serialize_request(key).unwrap().der().to_vec();
         let request = JoinRequest { secret: secret.clone(), csr, member: member.clone(), named: true };
-        say(to.address(), b"samira-join/6", None, &frame(&encode(&request)))
+        say(to.address(), b"samira-join/7", None, &frame(&encode(&request)))
     };
     for to in &cluster.nodes {
         let reply = decode::<JoinReply>(&replay(to, &KeyPair::generate().unwrap())[4..]).unwrap();
@@ -257,19 +257,19 @@ fn impostor_peer_gets_no_data_and_changes_nothing() {
     for id in [7, victim] {
         let names = [format!("{cluster_id}.samira"), format!("n{id:016x}.{cluster_id}.samira")];
         let impostor = Impostor::new(&names);
-        assert_eq!(say(node.address(), b"samira-peer/5", Some(&impostor), &hello(id)), b"");
+        assert_eq!(say(node.address(), b"samira-peer/6", Some(&impostor), &hello(id)), b"");
         // A joining node needs no certificate, and is refused with a forged one.
-        assert_eq!(say(node.address(), b"samira-join/6", Some(&impostor), &hello(id)), b"");
+        assert_eq!(say(node.address(), b"samira-join/7", Some(&impostor), &hello(id)), b"");
     }
     // Without a certificate a node accepts only a request to join, and refuses it without a valid code.
-    assert_eq!(say(node.address(), b"samira-peer/5", None, &hello(7)), b"");
+    assert_eq!(say(node.address(), b"samira-peer/6", None, &hello(7)), b"");
     // Other bytes may happen to form such a request, which is then refused.
-    let reply = say(node.address(), b"samira-join/6", None, &hello(7));
+    let reply = say(node.address(), b"samira-join/7", None, &hello(7));
     assert!(reply.len() < 16, "a refusal is a few bytes: {reply:?}");
-    assert_eq!(say(node.address(), b"samira-join/6", None, &u32::MAX.to_be_bytes()), b"");
+    assert_eq!(say(node.address(), b"samira-join/7", None, &u32::MAX.to_be_bytes()), b"");
     let member = Member { id: 7, address: "127.0.0.1:1".into(), name: "x".into() };
     let request = JoinRequest { secret: vec![0; 10], csr: vec![0x30; 100], member, named: true };
-    let reply = say(node.address(), b"samira-join/6", None, &frame(&encode(&request)));
+    let reply = say(node.address(), b"samira-join/7", None, &frame(&encode(&request)));
     assert!(!reply.is_empty() && reply.len() < 16, "a refusal is a few bytes: {reply:?}");
 
     let after = wait_for("the node to answer", || node.status());

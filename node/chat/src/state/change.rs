@@ -5,7 +5,7 @@ use wire::replication::command::{CaStage, Writer};
 use wire::v2::admin::Setting;
 
 use super::rows::{NameKeys, NextIds, Revocation, TokenRole};
-use crate::admin::{AuditRow, Flags, ImportProgress, Invitation, InvitationFilter, Report};
+use crate::admin::{AuditRow, Flags, ImportKey, ImportProgress, Invitation, InvitationFilter, Report};
 use crate::message::References;
 use crate::push::Subscription;
 use crate::room::{Membership, Notice, Room, Webhook};
@@ -594,4 +594,11 @@ pub enum Change<'a> {
     PushExpired(&'a Subscription),
     /// The second factor of the user with this id is set or removed.
     SecondFactorSet(u64, Option<&'a SecondFactor>),
+    /// An import remembers a number.
+    ImportKeySet {
+        /// What the number is.
+        key: ImportKey,
+        /// The number.
+        value: u64,
+    },
 }

@@ -15,9 +15,9 @@ use super::fingerprint::Pin;
 use super::verifier::Expected;
 
 /// ALPN of links between admitted nodes. A build with an incompatible log format has another number.
-pub const ALPN_PEER: &[u8] = b"samira-peer/5";
+pub const ALPN_PEER: &[u8] = b"samira-peer/6";
 /// ALPN of a join request. Its number changes with that of [`ALPN_PEER`].
-pub const ALPN_JOIN: &[u8] = b"samira-join/6";
+pub const ALPN_JOIN: &[u8] = b"samira-join/7";
 /// ALPN of the leader's reachability check of a joining node; see [`crate::quic::probe`].
 pub const ALPN_PROBE: &[u8] = b"samira-probe/1";
 /// ALPN of a request with the cluster secret; see [`crate::quic::discovery`].

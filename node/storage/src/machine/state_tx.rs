@@ -11,7 +11,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use chat_state::admin::{ImportProgress, Invitation, Report};
+use chat_state::admin::{ImportKey, ImportProgress, Invitation, Report};
 use chat_state::features::revisions::REACTION_QUOTA_BYTES;
 use chat_state::file::File;
 use chat_state::message::Details;
@@ -447,6 +447,10 @@ impl Rows for Tx<'_> {
         expiry::expired_upto(self.messages()?, conversation, before_ms, count_max)
     }
 
+    fn imported(&self, key: ImportKey) -> rusqlite::Result<Option<u64>> {
+        imports::key(self.connection, key)
+    }
+
     fn import(&self, digest: &[u8; 32]) -> rusqlite::Result<Option<ImportProgress>> {
         imports::progress(self.connection, digest)
     }
@@ -594,6 +598,7 @@ impl Rows for Tx<'_> {
             }
             Change::PushExpired(subscription) => push::expire(db, &subscription.endpoint)?,
             Change::SecondFactorSet(user, new) => device_rows::set_second_factor(db, user, new)?,
+            Change::ImportKeySet { key, value } => imports::set_key(db, key, value)?,
             Change::Audited(row) => admin::add_audit_row(db, row)?,
             Change::ImportAdvanced { digest, progress } => self.advance_import(digest, progress)?,
             Change::MessageDeleted { conversation, number, changed } => {

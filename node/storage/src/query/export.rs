@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use chat_state::admin::ImportProgress;
+use chat_state::admin::{ImportKey, ImportProgress};
 use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::file::{Attachment, Blob, File};
 use chat_state::message::{Details, Message, Reaction, References};
+use chat_state::room::Room;
 use chat_state::room::{Notice, RoomState};
 use data_encoding::{BASE64, HEXLOWER};
 use rusqlite::{Connection, Row, params};
@@ -24,7 +25,7 @@ use super::timeline::COLUMNS;
 use super::{QueryError, StateReader};
 use crate::tables::rooms::{MEMBERSHIP, ROOM, membership_at, room_at};
 use crate::tables::rows::{FLAGS, Prepared as _, flags_at, sql, u64_at};
-use crate::tables::{admin, files, imports, records};
+use crate::tables::{admin, files, imports, records, rooms};
 
 /// Version of the format. A release reads all versions up to its own.
 pub const FORMAT_VERSION: u32 = 1;
@@ -249,6 +250,23 @@ impl StateReader {
     /// The import of the file with this digest, if it has begun.
     pub fn import(&self, digest: &[u8; 32]) -> Result<Option<ImportProgress>, QueryError> {
         Ok(imports::progress(&self.connection, digest)?)
+    }
+
+    /// The number that imports have stored under this key.
+    pub fn imported(&self, key: ImportKey) -> Result<Option<u64>, QueryError> {
+        Ok(imports::key(&self.connection, key)?)
+    }
+
+    /// The room that an import has created for this key, with its id.
+    pub fn imported_room(&self, key: u64) -> Result<Option<(u64, Room)>, QueryError> {
+        let Some(id) = self.imported(ImportKey::Room(key))? else { return Ok(None) };
+        Ok(rooms::room(&self.connection, id)?.map(|(room, _)| (id, room)))
+    }
+
+    /// Ids and user names of the members of a room.
+    pub fn member_names(&self, room: u64) -> Result<Vec<(u64, String)>, QueryError> {
+        let query = "SELECT id, name FROM room_members JOIN users ON id = user WHERE room = ?1 AND role >= 3";
+        Ok(self.connection.find_all(query, [sql(room)], |row| Ok((u64_at(row, 0)?, row.get(1)?)))?)
     }
 
     /// Whether an account was ever created.

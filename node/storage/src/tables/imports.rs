@@ -1,6 +1,6 @@
-//! The table `imports`.
+//! The tables `imports` and `import_keys`.
 
-use chat_state::admin::ImportProgress;
+use chat_state::admin::{ImportKey, ImportProgress};
 use rusqlite::{Connection, params};
 
 use super::rows::{Prepared as _, sql, u64_at};
@@ -36,4 +36,31 @@ pub(crate) fn set_progress(connection: &Connection, digest: &[u8; 32], new: Impo
             sql(position)
         ],
     )
+}
+
+/// The columns `kind`, `conversation` and `key`.
+fn columns(key: ImportKey) -> [u64; 3] {
+    match key {
+        ImportKey::Message { conversation, key } => [0, conversation, key],
+        ImportKey::Tombstone { conversation, key } => [1, conversation, key],
+        ImportKey::Person(key) => [2, 0, key],
+        ImportKey::Room(key) => [3, 0, key],
+        ImportKey::UserAlias(user) => [4, 0, user],
+        ImportKey::Activated(user) => [5, 0, user],
+        ImportKey::ConversationAlias(id) => [6, id, 0],
+        ImportKey::Published(id) => [7, id, 0],
+        ImportKey::AppendedAfter(id) => [8, id, 0],
+        ImportKey::AppendedUpto(id) => [9, id, 0],
+    }
+}
+
+pub(crate) fn key(connection: &Connection, key: ImportKey) -> rusqlite::Result<Option<u64>> {
+    let query = "SELECT value FROM import_keys WHERE kind = ?1 AND conversation = ?2 AND key = ?3";
+    connection.find_one(query, columns(key).map(sql), |row| u64_at(row, 0))
+}
+
+pub(crate) fn set_key(connection: &Connection, key: ImportKey, value: u64) -> rusqlite::Result<()> {
+    let [kind, conversation, key] = columns(key);
+    connection
+        .write("INSERT OR REPLACE INTO import_keys VALUES (?, ?, ?, ?)", [kind, conversation, key, value].map(sql))
 }

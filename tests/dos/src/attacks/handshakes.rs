@@ -103,7 +103,7 @@ impl HandshakeFlooder {
             // No handshake comes as far as the server's certificate.
             .with_root_certificates(rustls::RootCertStore::empty())
             .with_no_client_auth();
-        tls.alpn_protocols = vec![b"samira-peer/5".to_vec()];
+        tls.alpn_protocols = vec![b"samira-peer/6".to_vec()];
         let config = ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).expect("TLS 1.3 fits QUIC")));
         let endpoint = Endpoint::new(Arc::new(EndpointConfig::default()), None, false, None);
         Ok(Self { socket, node, config, endpoint, open: VecDeque::new(), proven: 0 })

@@ -182,7 +182,10 @@ impl Rooms {
                 let is_permitted = may_post || message.sender == 0 || has_import(group);
                 ensure!(is_permitted, "only members post: {message:?} in {:?}", room.row);
                 let is_hidden = (1..=room.membership(message.sender).floor).contains(&message.references.reply_to);
-                ensure!(!is_hidden, "a reply quotes what its sender may see: {message:?} in {conversation}");
+                ensure!(
+                    !is_hidden || has_import(group),
+                    "a reply quotes what its sender may see: {message:?} in {conversation}"
+                );
                 room.messages.push(message.clone());
             }
             Row::Edit { position, .. } => self.check_revision(position, None)?,

@@ -187,20 +187,19 @@ fn import_leaves_existing_accounts_conversations_and_policy_alone() {
     for (item, refusal) in [
         (person(2, "Ann", "ann"), Refusal::NameTaken),
         (person(2, "cy", "cy"), Refusal::NameTaken),
-        (person(1, "dee", "dee"), Refusal::Malformed),
         (person(0, "dee", "dee"), Refusal::NoSuchUser),
         (person(3, "dee", "dee"), Refusal::NoSuchUser),
         (message(0, 1, 0, "x"), Refusal::NoSuchConversation),
         (message(2, 1, 0, "x"), Refusal::NoSuchConversation),
         (message(1, 2, 0, "x"), Refusal::NoSuchUser),
         (Item::Room { conversation: 1, settings: LAB }, Refusal::Malformed),
-        (Item::Direct { conversation: 2, people: [1, 1], created_ms: 0 }, Refusal::Malformed),
         (begin(99), Refusal::Malformed),
     ] {
         assert_eq!((import(&mut m, 3, &[item]), position(&reader)), (refused(refusal), 3));
     }
-    import(&mut m, 3, &[Item::Policy { setting: Setting::MessageDays, value: 1 }]);
-    assert_eq!((position(&reader), reader.policy(Setting::MessageDays).unwrap()), (4, None));
+    let repeated = Item::Direct { conversation: 2, people: [1, 1], created_ms: 0 };
+    import(&mut m, 3, &[person(1, "dee", "dee"), repeated, Item::Policy { setting: Setting::MessageDays, value: 1 }]);
+    assert_eq!((position(&reader), reader.policy(Setting::MessageDays).unwrap()), (6, None));
     assert_eq!(exported(&reader), before);
 }
 

@@ -1,7 +1,8 @@
 //! Imports, each with a room and a direct conversation whose messages are decades old.
 //!
 //! The first one precedes the faults, and creates the account of two devices. The second one is sent during the faults,
-//! in small batches to any node, some of them twice.
+//! in small batches to any node, some of them twice. In half of the runs it is a later export of the first one's source,
+//! whose messages must still be stored only once.
 
 use std::sync::Mutex;
 
@@ -10,6 +11,7 @@ use chat_state::features::Signup;
 use chat_state::features::admin::bots::TOKEN_PREFIX;
 use chat_state::features::admin::invitations::code_digest;
 use chat_state::features::import::Member;
+use chat_state::features::import::incremental::Post;
 use chat_state::features::import::{Import, Item};
 use chat_state::features::rooms::settings::Settings;
 use chat_state::message::Message;
@@ -45,25 +47,32 @@ const CONVERSATIONS: [u64; 2] = [1, 2];
 /// The second import, and the number of its items that were acknowledged.
 static UNDER_WAY: Mutex<Option<(Source, usize)>> = Mutex::new(None);
 
+/// The first import.
+static FIRST: Mutex<Option<Source>> = Mutex::new(None);
+
 /// The content of an imported file. The direct conversation is between the first two people.
 #[derive(Clone)]
 struct Source {
     /// User names and password hashes.
     people: Vec<(String, String)>,
     /// Texts of each of [`CONVERSATIONS`].
-    texts: [[String; YEARS.len()]; 2],
+    texts: [Vec<String>; 2],
 }
 
 /// Imports the account of two devices, and the first accounts of this workload.
 pub(super) fn first(server: &Server) -> Result<()> {
     let device = (PEOPLE[0].to_owned(), password_of(PEOPLE[0]).wire().to_owned());
     let source = Source::new([device].into_iter().chain((0..5).map(|_| new_person())));
+    *lock(&FIRST) = Some(source.clone());
     source.send(server, 0, usize::MAX).map(drop)
 }
 
 /// Sends the next batch of the second import, which may overlap the previous one.
 pub(super) fn resume(server: &Server, rng: &mut Rng) -> Result<()> {
-    let start = || (Source::new([new_person(), new_person()].into_iter()), 0);
+    let start = || {
+        let first = lock(&FIRST).clone().filter(|_| rng.bool());
+        (first.map_or_else(|| Source::new([new_person(), new_person()].into_iter()), Source::later), 0)
+    };
     let (source, done) = lock(&UNDER_WAY).get_or_insert_with(start).clone();
     if done == usize::MAX {
         return Ok(());
@@ -87,8 +96,16 @@ impl Source {
     fn new(people: impl Iterator<Item = (String, String)>) -> Source {
         let hash = |password: &str| format!("{TOKEN_PREFIX}{}", HEXLOWER.encode(&code_digest(password)));
         let people = people.map(|(name, password)| (name, hash(&password))).collect();
-        let texts = ["a room", PEOPLE[0]].map(|to| YEARS.map(|_| messages().write("import", ["user", to], 0)));
+        let texts = ["a room", PEOPLE[0]].map(|to| YEARS.map(|_| messages().write("import", ["user", to], 0)).to_vec());
         Source { people, texts }
+    }
+
+    /// A later export, with one more person, and more messages in the room.
+    fn later(mut self) -> Source {
+        let Source { people, texts: [texts, _] } = Source::new([new_person()].into_iter());
+        self.people.extend(people);
+        self.texts[0].extend(texts);
+        self
     }
 
     /// Sends the items `from..until`, and returns whether they include the last one.
@@ -96,7 +113,7 @@ impl Source {
         let keys = Vec::from_iter(self.people.iter().map(|(name, _)| Keys::of(name)));
         let all = self.items(&keys);
         let items = all[from..until.min(all.len())].to_vec();
-        let batch = Import { digest: code_digest(&self.people[0].0), position: from as u64, items };
+        let batch = Import { digest: code_digest(&self.people[self.people.len() - 1].0), position: from as u64, items };
         let batch = BASE64.encode(&postcard::to_allocvec(&batch)?);
         let answer = server.ask(serde_json::json!({ "command": "import", "batch": batch }))?;
         ensure!(answer["refused"].is_null(), "to an import: {answer}");
@@ -105,11 +122,13 @@ impl Source {
 
     fn items<'a>(&'a self, keys: &'a [Keys]) -> Vec<Item<'a>> {
         let ([room, direct], people) = (CONVERSATIONS, self.people.len() as u64);
-        let mut items = Vec::new();
+        let key = |name: &str| u64::from_be_bytes(*code_digest(name).first_chunk().expect("it has 32 bytes"));
+        let mut items = vec![Item::RoomKey { conversation: room, key: key(&self.people[0].0) }];
         for ((person, (name, _)), Keys { fold, skeleton, search }) in (1..).zip(&self.people).zip(keys) {
             let keys = NameKeys { fold, skeleton, search };
             let names = Signup { username: name, keys, nickname: name, nickname_search: search, password_hash: "" };
             let view_limit = VIEW_LIMIT_DEFAULT;
+            items.push(Item::PersonKey { person, key: key(name) });
             items.push(Item::Person { person, names, view_limit, bot: false, created_ms: 0, deleted_ms: None });
         }
         let (public, history, announce, archived) = (true, true, false, false);
@@ -117,11 +136,10 @@ impl Source {
         items.push(Item::Room { conversation: room, settings });
         items.push(Item::Direct { conversation: direct, people: [1, 2], created_ms: 0 });
         for (conversation, texts) in CONVERSATIONS.into_iter().zip(&self.texts) {
-            for (text, year) in texts.iter().zip(YEARS) {
-                items.push(Item::Message {
-                    message: Message::new(conversation, 2, (year - 1970) * YEAR_MS, text),
-                    hashes: Vec::new(),
-                });
+            for ((key, text), year) in (0..).zip(texts).zip(YEARS.iter().cycle()) {
+                let message = Message::new(conversation, 2, (year - 1970) * YEAR_MS, text);
+                let (thread, hashes, reactions) = ((key % 3 == 2).then_some(1), Vec::new(), Vec::new());
+                items.push(Item::Post(Post { key, thread, message, hashes, reactions }));
             }
         }
         // Most messages are unread, so expiry overtakes the read positions.

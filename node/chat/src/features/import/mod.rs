@@ -4,10 +4,13 @@
 //! applied, so a batch may be repeated, and any node can resume after a failover.
 //!
 //! [`Item::Begin`] reserves a range of user ids and one of conversation ids. All other items refer to people and
-//! conversations by their number in those ranges, from 1, so an import cannot touch anything that it did not create.
+//! conversations by their number in those ranges, from 1, so an import cannot touch anything that it did not create,
+//! unless it continues an earlier one ([`incremental`]).
 //!
 //! Nothing is pushed to imported people, and nobody writes between imported messages: a room is private and archived
 //! until [`Item::Publish`], and an account has no password until [`Item::Activate`]. The importer sends those last.
+
+pub mod incremental;
 
 use std::sync::Arc;
 
@@ -34,12 +37,12 @@ use super::revisions::{React, are_valid_mentions};
 use super::rooms::settings::Settings;
 use super::signup::Signup;
 use super::unread::UNREAD;
-use crate::admin::{ImportProgress, InvitationFilter, Subject};
+use crate::admin::{ImportKey, ImportProgress, InvitationFilter, Subject};
 use crate::file::Attachment;
 use crate::message::{Details, Message, References};
 use crate::op::{Cost, Op};
 use crate::resolve::free_id;
-use crate::room::{Membership, Notice, Retention, Room, RoomState, Webhook, WebhookFilter};
+use crate::room::{Membership, Retention, Room, RoomState, Webhook, WebhookFilter};
 use crate::rule::name_is_bounded;
 use crate::rule::{Context, Rejection, RuleResult, change_number, require};
 use crate::state::{Change, Lookup, Rows, State};
@@ -203,6 +206,22 @@ pub enum Item<'a> {
         /// The picture.
         jpeg: &'a [u8],
     },
+    /// Gives a person a key, before [`Item::Person`]. If the key has an account, the person is that account.
+    PersonKey {
+        /// Number of the person.
+        person: u64,
+        /// Identifies the person in every export.
+        key: u64,
+    },
+    /// Like [`Item::PersonKey`], for a room.
+    RoomKey {
+        /// Number of the room.
+        conversation: u64,
+        /// Identifies the room in every export.
+        key: u64,
+    },
+    /// Appends a message, unless an earlier import has.
+    Post(#[serde(borrow)] incremental::Post<'a>),
 }
 
 /// Content of [`Item::Member`].
@@ -321,7 +340,8 @@ impl Item<'_> {
             }
             // Deleting an account deletes its webhooks, which must not lead back to it.
             Item::Webhook { webhook, .. } => webhook.by < webhook.user,
-            Item::Member(_) => true,
+            Item::Member(_) | Item::PersonKey { .. } | Item::RoomKey { .. } => true,
+            Item::Post(ref post) => post.validate(),
             Item::Profile { jpeg, status, .. } => jpeg.len() <= AVATAR_BYTES_MAX && profiles::is_valid_status(status),
             Item::RoomPicture { jpeg, .. } => jpeg.len() <= AVATAR_BYTES_MAX,
             Item::Block { person, blocked } => person != blocked,
@@ -362,6 +382,16 @@ impl<S: State> Importer<'_, S> {
     fn apply(&mut self, item: &Item<'_>) -> Step<S> {
         match *item {
             Item::Begin { .. } => Err(Rejection::Refused(Refusal::Malformed)),
+            Item::PersonKey { person, key } => {
+                self.identify(ImportKey::Person(key), self.user_id(person)?, ImportKey::UserAlias)
+            }
+            Item::RoomKey { conversation, key } => {
+                self.identify(ImportKey::Room(key), self.conversation_id(conversation)?, ImportKey::ConversationAlias)
+            }
+            Item::Person { person, .. } if self.state.user(self.user_id(person)?)?.is_some() => Ok(()),
+            Item::Room { conversation, .. } if self.state.room(self.conversation_id(conversation)?)?.is_some() => {
+                Ok(())
+            }
             Item::Person { person, names, view_limit, bot, created_ms, deleted_ms } => {
                 let id = self.add_user(person, names, view_limit, created_ms)?;
                 change_flags(self.state, id, |flags| flags.bot = bot)?;
@@ -377,16 +407,10 @@ impl<S: State> Importer<'_, S> {
             }
             Item::Direct { conversation, people, created_ms } => self.add_direct(conversation, people, created_ms),
             Item::Webhook { webhook, ref digest } => self.add_webhook(webhook, digest),
-            Item::Message { ref message, ref hashes } => self.add_message(message, hashes),
+            Item::Message { ref message, ref hashes } => self.append(self.resolve(message)?, hashes).map(drop),
+            Item::Post(ref post) => self.add_post(post),
             Item::Reaction { conversation, number, person, emoji } => {
-                let (conversation, user) = (self.conversation_id(conversation)?, self.user(person)?);
-                if self.state.sender(conversation, number)?.is_some_and(|sender| sender != 0)
-                    && let Err(Rejection::Failed(error)) =
-                        (React { conversation, number, emoji, on: true }).store(self.state, user)
-                {
-                    return Err(error.into());
-                }
-                Ok(())
+                self.add_reaction(self.conversation_id(conversation)?, number, self.user(person)?, emoji)
             }
             Item::Member(Member {
                 conversation,
@@ -403,6 +427,17 @@ impl<S: State> Importer<'_, S> {
                 let (id, user) = (self.conversation_id(conversation)?, self.user(person)?);
                 let last = self.state.last_number(id)?;
                 let [floor, read, delivered] = [floor, read, delivered].map(|position| position.min(last));
+                // The conversation may be in use, so its members keep their roles and settings.
+                if !self.progress.has_conversation(id) {
+                    if let Some(room) = self.state.room(id)? {
+                        let (role, floor) = match self.state.imported(ImportKey::Published(id))? {
+                            Some(_) => (role.min(Role::Member), room.history_from.unwrap_or(last)),
+                            None => (role, floor),
+                        };
+                        self.add_member(id, user, Membership { role, floor, read: last, joined: 0 })?;
+                    }
+                    return self.read_appended(id, user);
+                }
                 match self.state.conversation(id)? {
                     Some(direct) => {
                         require(direct.members.contains(&user), Refusal::NoSuchConversation)?;
@@ -429,6 +464,9 @@ impl<S: State> Importer<'_, S> {
             Item::Publish { conversation, settings, history_from, days } => {
                 let id = self.conversation_id(conversation)?;
                 let (was, last, changed) = (self.room(id)?, self.state.last_number(id)?, change_number(self.state));
+                if !self.is_first(ImportKey::Published(id))? {
+                    return Ok(());
+                }
                 let retention = Retention { days, ..was.retention };
                 let room = &Room { retention, changed, ..settings.replace(&was, history_from.min(last)) };
                 self.write(&Change::RoomSet { id, room, touched: Some(changed) })
@@ -446,7 +484,9 @@ impl<S: State> Importer<'_, S> {
             Item::Activate { person, password_hash, admin, suspended, reset_ms, promoted_ms } => {
                 let id = self.user(person)?;
                 // An administrator may have deleted the account during the import, or reset its password.
-                if self.state.password_hash(id)?.as_deref() != Some(TOKEN_PREFIX) {
+                if !self.is_first(ImportKey::Activated(id))?
+                    || self.state.password_hash(id)?.as_deref() != Some(TOKEN_PREFIX)
+                {
                     return Ok(());
                 }
                 // The person may have logged in here already, and keeps that account.
@@ -463,7 +503,8 @@ impl<S: State> Importer<'_, S> {
     }
 
     fn user_id(&self, person: u64) -> Step<S, u64> {
-        self.progress.user(person).ok_or(Rejection::Refused(Refusal::NoSuchUser))
+        let id = self.progress.user(person).ok_or(Rejection::Refused(Refusal::NoSuchUser))?;
+        Ok(self.state.imported(ImportKey::UserAlias(id))?.unwrap_or(id))
     }
 
     /// User id of a person who was imported.
@@ -477,7 +518,8 @@ impl<S: State> Importer<'_, S> {
     }
 
     fn conversation_id(&self, number: u64) -> Step<S, u64> {
-        self.progress.conversation(number).ok_or(Rejection::Refused(Refusal::NoSuchConversation))
+        let id = self.progress.conversation(number).ok_or(Rejection::Refused(Refusal::NoSuchConversation))?;
+        Ok(self.state.imported(ImportKey::ConversationAlias(id))?.unwrap_or(id))
     }
 
     fn unused_conversation(&self, number: u64) -> Step<S, u64> {
@@ -494,7 +536,6 @@ impl<S: State> Importer<'_, S> {
     fn add_user(&mut self, person: u64, names: Signup<'_>, view_limit: u32, time_ms: u64) -> Step<S, u64> {
         let Signup { username: name, keys, nickname, nickname_search, .. } = names;
         let id = self.user_id(person)?;
-        require(self.state.user(id)?.is_none(), Refusal::Malformed)?;
         let since_ms = self.at.time_ms.saturating_sub(NAME_RESERVATION_MS);
         let colliding = self.state.users_colliding(name, (keys.fold, keys.skeleton), since_ms)?;
         let is_free = colliding.into_iter().all(|other| self.progress.has_user(other));
@@ -524,36 +565,50 @@ impl<S: State> Importer<'_, S> {
         Ok(())
     }
 
-    fn add_message(&mut self, message: &Message, hashes: &[[u8; 32]]) -> Step<S> {
-        let Message {
-            conversation,
-            sender,
-            time_ms,
-            ref text,
-            notice,
-            ref details,
-            id: _,
-            number: _,
-            device: _,
-            seq: _,
-        } = *message;
-        let Details { ref references, edited_ms, pinned, changed: _, reactions: _, replies: _ } = *details;
-        let user_or_none = |person| if person == 0 { Ok(0) } else { self.user(person) };
-        let (conversation, sender) = (self.conversation_id(conversation)?, user_or_none(sender)?);
-        match self.state.conversation(conversation)?.filter(|_| notice.is_none()) {
-            Some(direct) => require(sender == 0 || direct.members.contains(&sender), Refusal::NoSuchConversation)?,
-            None => drop(self.room(conversation)?),
+    fn add_reaction(&mut self, conversation: u64, number: u64, user: u64, emoji: &str) -> Step<S> {
+        if self.state.sender(conversation, number)?.is_some_and(|sender| sender != 0)
+            && let Err(Rejection::Failed(error)) =
+                (React { conversation, number, emoji, on: true }).store(self.state, user)
+        {
+            return Err(error.into());
         }
+        Ok(())
+    }
+
+    /// Replaces the numbers of people and of the conversation by ids.
+    fn resolve(&self, message: &Message) -> Step<S, Message> {
+        let mut message = Message { conversation: self.conversation_id(message.conversation)?, ..message.clone() };
+        let mentions = &mut message.details.references.mentions;
+        let in_notice = message.notice.iter_mut().flat_map(|notice| [&mut notice.by, &mut notice.user]);
+        for person in mentions.iter_mut().chain(in_notice).chain([&mut message.sender]).filter(|person| **person != 0) {
+            *person = self.user(*person)?;
+        }
+        mentions.sort_unstable();
+        mentions.dedup();
+        match self.state.conversation(message.conversation)?.filter(|_| message.notice.is_none()) {
+            Some(direct) => {
+                require(message.sender == 0 || direct.members.contains(&message.sender), Refusal::NoSuchConversation)?
+            }
+            None => drop(self.room(message.conversation)?),
+        }
+        Ok(message)
+    }
+
+    /// Appends a resolved message, and returns its number.
+    fn append(&mut self, message: Message, hashes: &[[u8; 32]]) -> Step<S, u64> {
+        let Message { conversation, sender, time_ms, ref text, notice, details, id: _, number: _, device: _, seq: _ } =
+            message;
+        let Details { references, edited_ms, pinned, changed: _, reactions: _, replies: _ } = details;
         let number = self.state.last_number(conversation)? + 1;
         if let Some(notice) = notice {
-            let notice = Notice { by: user_or_none(notice.by)?, user: user_or_none(notice.user)?, ..notice };
             let id = change_number(self.state);
-            return self.write(&Change::NoticeAdded { id, room: conversation, number, time_ms, notice, text });
+            return self
+                .write(&Change::NoticeAdded { id, room: conversation, number, time_ms, notice, text })
+                .map(|()| number);
         }
 
-        let References { reply_to, mentions, mut files, forwarded } = references.clone();
+        let References { reply_to, mentions, mut files, forwarded } = references;
         require(reply_to < number, Refusal::Malformed)?;
-        let mentions = mentions.into_iter().map(user_or_none).collect::<Result<_, _>>()?;
         for (blob, sha256) in files.iter_mut().flat_map(Attachment::blobs_mut).zip(hashes) {
             let id = change_number(self.state);
             self.write(&Change::FileBegun { id, owner: sender, key: id, size: blob.size, sha256, time_ms })?;
@@ -583,12 +638,15 @@ impl<S: State> Importer<'_, S> {
                 time_ms,
                 changed,
             }),
-        }
+        }?;
+        Ok(number)
     }
 
     fn add_direct(&mut self, number: u64, [one, other]: [u64; 2], time_ms: u64) -> Step<S> {
         let (id, one, other) = (self.unused_conversation(number)?, self.user(one)?, self.user(other)?);
-        require(self.state.direct(one, other)?.is_none(), Refusal::Malformed)?;
+        if let Some(known) = self.state.direct(one, other)? {
+            return self.remember(ImportKey::ConversationAlias(id), known);
+        }
         let name = |user| self.state.user(user).map(|found| found.map(|found| found.name.clone()).unwrap_or_default());
         let legacy_id = &free_id(&**self.state, &name(one)?, &name(other)?)?;
         let pair = [one.min(other), one.max(other)];
@@ -621,11 +679,9 @@ impl<S: State> Importer<'_, S> {
             membership.role = membership.role.min(Role::Out);
         }
         if membership.role.is_member() {
-            self.write(&Change::RoomSet {
-                id,
-                room: &Room { size: room.size + 1, ..Room::clone(&room) },
-                touched: None,
-            })?;
+            // Members of a room that is in use must learn of its new size.
+            let touched = (!self.progress.has_conversation(id)).then(|| change_number(self.state));
+            self.write(&Change::RoomSet { id, room: &Room { size: room.size + 1, ..Room::clone(&room) }, touched })?;
         }
         let changed = change_number(self.state);
         membership.joined = changed;
