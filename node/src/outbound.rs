@@ -124,6 +124,28 @@ impl Outbound {
         })
     }
 
+    /// Writes the body of the response to a GET into `file`, whatever its status, and returns its head.
+    ///
+    /// # Errors
+    /// Nothing arrives for [`TIMEOUT`], or the body is too long or cannot be written. The text does not quote the URL.
+    pub async fn download(
+        &self,
+        url: Uri,
+        bytes_max: usize,
+        file: &mut impl io::Write,
+    ) -> Result<http::response::Parts, String> {
+        let exchange = async {
+            let client = self.client.get_or_try_init(|| self.build()).await?;
+            let (head, body) = tokio::time::timeout(TIMEOUT, client.get(url)).await??.into_parts();
+            let mut body = Limited::new(body, bytes_max);
+            while let Some(frame) = tokio::time::timeout(TIMEOUT, body.frame()).await? {
+                file.write_all(&frame?.into_data().unwrap_or_default())?;
+            }
+            Ok::<_, BoxError>(head)
+        };
+        exchange.await.map_err(|error| printable(&causes(error.source().unwrap_or(&*error))))
+    }
+
     async fn build(&self) -> Result<Client<HttpsConnector<Connector>, Full<Bytes>>, BoxError> {
         let mut roots = self.settings.roots()?;
         roots.add_parsable_certificates(on_thread(rustls_native_certs::load_native_certs).await?.certs);

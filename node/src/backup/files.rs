@@ -17,6 +17,7 @@ use sha2::{Digest as _, Sha256};
 use super::encryption::Key;
 use super::{BackupError, destination};
 use crate::cluster::export;
+use crate::os::progress::ProgressBar;
 use crate::storage::files::{Directory, WriteError, Writer};
 use crate::storage::free_space::DataDisk;
 use crate::storage::inspect::Inspector;
@@ -175,6 +176,33 @@ pub fn import(disk: &DataDisk, from: &Path, passphrase: Option<&str>) -> Result<
     let contents = copy_missing(&listed, (inner.as_deref().unwrap_or(from), key.as_ref()), &directory, disk);
     chown_to_owner_of(data, &directory)?;
     contents
+}
+
+/// Like [`import`], for the files that `read` finds in `source` by their SHA-256.
+pub(crate) fn import_with<S>(
+    disk: &DataDisk,
+    source: &mut S,
+    read: for<'s> fn(&'s mut S, &[u8; 32]) -> Option<Box<dyn io::Read + 's>>,
+) -> Result<(), BackupError> {
+    let (listed, directory) = of_node(disk.data())?;
+    let (mut writer, mut buffer) = (Writer::beside(directory.clone()), vec![0; 1 << 20]);
+    let bar = ProgressBar::new("Copying files", listed.len() as u64);
+    let copied = (0..).zip(&listed).filter(|(_, file)| !directory.has(file.id)).try_for_each(|(done, file)| {
+        let Some(mut input) = read(source, &file.sha256) else { return Ok(()) };
+        disk.check_temporary(file.size)?;
+        bar.set(done);
+        let mut offset = 0;
+        while let Ok(count @ 1..) = input.read(&mut buffer) {
+            match writer.append(file, offset, &buffer[..count]) {
+                Err(WriteError::WrongHash) => break,
+                written => written.map_err(|error| full_or_failed(&directory, error))?,
+            };
+            offset += count as u64;
+        }
+        Ok(())
+    });
+    chown_to_owner_of(disk.data(), &directory)?;
+    copied
 }
 
 /// Copies each file that `from` has under its id, as nodes and backups do, or under its SHA-256, as exports do.

@@ -196,7 +196,7 @@ pub enum AdminCommand {
         #[command(flatten)]
         node: RunningNode,
     },
-    /// Add the accounts and messages of an export, of the original system or of Slack
+    /// Add the accounts and messages of an export, of Slack, of Mattermost or of the original system
     ///
     /// Run it again to resume.
     Import {

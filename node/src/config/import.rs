@@ -7,7 +7,7 @@ use clap::{Args, ValueEnum};
 /// What to import, and how.
 #[derive(Debug, Args)]
 pub struct ImportArgs {
-    /// File to import
+    /// File to import, or the directory of an unpacked archive
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
     /// Format of the file
@@ -16,6 +16,9 @@ pub struct ImportArgs {
     /// Time zone of the original's server: UTC, an offset like +02:00, or a name like Europe/Berlin
     #[arg(long, required_if_eq("from", "original"), allow_hyphen_values = true)]
     pub zone: Option<String>,
+    /// Fetch a Slack export's attachments from files.slack.com, and keep them in this directory for later runs
+    #[arg(long, value_name = "DIRECTORY")]
+    pub download_to: Option<PathBuf>,
     /// Check the file and show what would be imported, changed and omitted
     #[arg(long)]
     pub dry_run: bool,
@@ -31,6 +34,8 @@ pub enum ImportFormat {
     Samira,
     /// A database of the original Python system
     Original,
-    /// A Slack export, as a zip archive
+    /// An export of Slack or slackdump
     Slack,
+    /// A bulk export of Mattermost
+    Mattermost,
 }

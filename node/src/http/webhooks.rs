@@ -17,14 +17,13 @@ use http::header::RETRY_AFTER;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use sha2::{Digest as _, Sha256};
 use tokio::sync::Semaphore;
-use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::v2::Code;
 use wire::v2::code::Remedy;
 
 use super::client::Client;
 use crate::limits::STALL_TIMEOUT;
 use crate::service::webhooks::{Rejection, Webhooks};
-use crate::slack::payload::Message;
+use crate::slack::payload;
 
 /// Bytes of a body. Senders often repeat their text as a fallback, and form encoding can triple it.
 const BODY_BYTES_MAX: usize = 256 << 10;
@@ -85,16 +84,12 @@ async fn answer(State(server): State<Arc<Server>>, request: Request) -> Result<&
     let digest = code_digest(head.uri.path().trim_start_matches(PATH));
     let webhook = server.webhooks.find(digest, client.address.ip().into()).await?;
 
-    let Message { text, mentions_all } = {
+    let (text, mentions_all) = {
         let body = server.read(webhook.user, body).await;
         server.webhooks.charge(webhook.user, body.as_ref().map_or(BODY_BYTES_MAX, Bytes::len))?;
         let body = body?;
-        Message::parse(&body).map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
+        payload::parse(&body).map_err(|error| Failure::new(StatusCode::BAD_REQUEST, error.to_string()))?
     };
-    if text.len() > MESSAGE_TEXT_BYTES_MAX {
-        let reason = format!("the message has {} bytes; the limit is {MESSAGE_TEXT_BYTES_MAX}", text.len());
-        return Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, reason));
-    }
     let key = head.headers.get("idempotency-key").filter(|key| !key.is_empty()).map(|key| Sha256::digest(key).into());
     server.webhooks.post(webhook, &PostWebhook { digest, key, text: &text, mentions_all }).await?;
     Ok("ok")

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
+use chat_state::features::import::incremental::Post;
 use chat_state::features::import::{Item, Member};
 use chat_state::message::Message;
 use wire::limits::{MESSAGE_TEXT_BYTES_MAX, NAME_CHARS_MAX, ROOM_MEMBERS_MAX, ROOMS_PER_USER_MAX, TOPIC_BYTES_MAX};
@@ -14,7 +15,8 @@ use wire::v2::admin::Setting;
 use wire::{names, text};
 use zeroize::Zeroizing;
 
-use super::report::{Changes, Counts};
+use super::report::{Changes, Counts, Kept};
+use crate::slack::markup::replace_mentions;
 use crate::storage::query::export::{PersonLine, RoomLine};
 
 /// How far the clock that wrote a file may have been ahead. A later message would hold up retention until its time.
@@ -44,11 +46,14 @@ pub(super) struct Dataset {
     /// Passwords as clients send them, by person. They are hashed only once the import is confirmed.
     pub(super) passwords: BTreeMap<u64, Zeroizing<String>>,
     pub(super) conversations: Vec<Conversation>,
+    /// Keys by which later exports find people and rooms, by number. Only Slack and Mattermost have them.
+    pub(super) person_keys: BTreeMap<u64, u64>,
+    pub(super) room_keys: BTreeMap<u64, u64>,
     /// The items of webhooks, messages and reactions, in postcard. Decoded, each is larger than most texts.
     timeline: Vec<Box<[u8]>>,
     /// Number of the messages among them that somebody has written.
     written: u64,
-    pub(super) has_files: bool,
+    kept: Kept,
     pub(super) members: Vec<Member>,
     /// Each is a person, and the person whom they have blocked.
     pub(super) blocks: Vec<(u64, u64)>,
@@ -92,6 +97,10 @@ impl Dataset {
         }
     }
 
+    pub(super) fn kept(&self) -> Kept {
+        self.kept
+    }
+
     /// Adds a person, and returns their number. A name that only breaks the rules for new names is kept, because its
     /// owner logs in with it (docs/adr/0023).
     pub(super) fn add_person(&mut self, mut person: PersonLine) -> u64 {
@@ -102,6 +111,15 @@ impl Dataset {
         self.repair_name(&mut person.nickname, "Nicknames changed, because they are too long or not printable");
         self.people.push(person);
         self.people.len() as u64
+    }
+
+    /// Gives a person a user name and a nickname, if they are still called `placeholder`.
+    pub(super) fn rename_person(&mut self, number: u64, placeholder: &str, [name, nickname]: [&str; 2]) {
+        let person = &mut self.people[number as usize - 1];
+        if person.name == placeholder {
+            [person.name, person.nickname] =
+                [name, if nickname.is_empty() { name } else { nickname }].map(|it| printable(it, NAME_CHARS_MAX));
+        }
     }
 
     /// Adds a deleted account for somebody who appears only in messages, and returns its number.
@@ -134,6 +152,15 @@ impl Dataset {
 
     /// Adds a message or notice. Returns `false` if it is omitted.
     pub(super) fn add_message(&mut self, mut message: Message, hashes: Vec<[u8; 32]>, place: impl Display) -> bool {
+        let is_kept = self.repair(&mut message, place);
+        if is_kept {
+            self.push(&Item::Message { message, hashes });
+        }
+        is_kept
+    }
+
+    /// Makes a message valid, and counts it. Returns `false` if it must be omitted.
+    pub(super) fn repair(&mut self, message: &mut Message, place: impl Display) -> bool {
         let mut text = text::with_line_feeds(&message.text);
         if message.sender != 0 && text.trim().is_empty() {
             self.changes.note("Empty messages omitted", place);
@@ -153,14 +180,13 @@ impl Dataset {
         }
         message.text = text[..text.floor_char_boundary(bytes_max)].to_owned();
         self.written += u64::from(message.sender != 0);
-        self.has_files |= !hashes.is_empty();
-        self.push(&Item::Message { message, hashes });
         true
     }
 
     /// Appends to the timeline.
     pub(super) fn push(&mut self, item: &Item<'_>) {
-        self.timeline.push(postcard::to_allocvec(item).expect("items always encode").into());
+        self.kept.add(item);
+        self.timeline.push(encode(item));
     }
 
     /// The items of the timeline, from the one at `index` on.
@@ -168,9 +194,30 @@ impl Dataset {
         self.timeline.iter().skip(index).map(|bytes| decode(bytes))
     }
 
-    /// Sorts a timeline by time. It must not refer to positions.
-    pub(super) fn sort_timeline(&mut self) {
-        self.timeline.sort_by_cached_key(|bytes| message_of(decode(bytes)).map(|message| message.time_ms));
+    /// Sorts a timeline of posts by time. A reply follows its original even if the source's clocks disagreed.
+    pub(super) fn sort_posts(&mut self) {
+        self.timeline.sort_by_cached_key(|bytes| match decode(bytes) {
+            Item::Post(post) => (post.key.max(post.thread.unwrap_or(0)), post.thread.is_some()),
+            _ => (0, false),
+        });
+    }
+
+    /// Replaces the former user names of these people where texts mention them. Those names are other people's here.
+    pub(super) fn rename_mentions(&mut self, former: &BTreeMap<u64, String>) {
+        for bytes in self.timeline.iter_mut().take_while(|_| !former.is_empty()) {
+            let mut item = decode(bytes);
+            let Some(Message { text, details, .. }) = message_of(&mut item) else { continue };
+            *text = replace_mentions(text, |name| {
+                let person = details
+                    .references
+                    .mentions
+                    .iter()
+                    .find(|person| former.get(person).is_some_and(|it| it == name))?;
+                Some(&self.people[*person as usize - 1].name)
+            });
+            text.truncate(text.floor_char_boundary(MESSAGE_TEXT_BYTES_MAX));
+            *bytes = encode(&item);
+        }
     }
 
     /// Adds a member, unless the room or the person's list of rooms is full. Returns `false` then.
@@ -200,12 +247,16 @@ impl Dataset {
     }
 }
 
+fn encode(item: &Item<'_>) -> Box<[u8]> {
+    postcard::to_allocvec(item).expect("items always encode").into()
+}
+
 fn decode(bytes: &[u8]) -> Item<'_> {
     postcard::from_bytes(bytes).expect("`push` has encoded an item")
 }
 
-fn message_of(item: Item<'_>) -> Option<Message> {
-    if let Item::Message { message, .. } = item { Some(message) } else { None }
+fn message_of<'i>(item: &'i mut Item<'_>) -> Option<&'i mut Message> {
+    if let Item::Message { message, .. } | Item::Post(Post { message, .. }) = item { Some(message) } else { None }
 }
 
 /// A name of 1 to `chars_max` characters, without control characters or white space at its ends.
@@ -224,7 +275,7 @@ impl Dataset {
     }
 
     pub(super) fn messages(&self) -> Vec<Message> {
-        self.timeline(0).filter_map(message_of).collect()
+        self.timeline(0).filter_map(|mut item| message_of(&mut item).cloned()).collect()
     }
 
     /// The places of the one kind of change that contains `words`.

@@ -1,7 +1,7 @@
 //! `node import`: reads a file, shows what it will do, sends its batches, and creates reset links.
 
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, Seek as _};
+use std::io::{self, BufReader, Seek as _};
 use std::path::{Path, PathBuf};
 use std::thread;
 use std::time::Duration;
@@ -13,14 +13,17 @@ use chat_state::state::Lookup as _;
 use data_encoding::BASE64;
 use node_base::program::NODE;
 use serde::de::DeserializeOwned;
-use sha2::{Digest as _, Sha256};
 use wire::v2::admin::Setting;
 
+use super::attachments::{self, Attachments};
+use super::compare;
 use super::dataset::{Conversation, Dataset, Malformed};
 use super::export::files_beside;
 use super::plan::{DatasetKeys, Plan, assign_names};
-use super::readers::{original, samira, slack};
+use super::readers::workspace::Export;
+use super::readers::{mattermost, original, samira, slack};
 use super::report::{Imported, ResetLink};
+use crate::backup;
 use crate::config::import::{ImportArgs, ImportFormat};
 use crate::env::{Clock, Entropy};
 use crate::files::census::counted;
@@ -77,7 +80,7 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
         file: args.file.clone(),
         reason: terminal::sanitize_fields(&reason),
     };
-    let (digest, mut data) = read(args).map_err(rejected)?;
+    let Export { digest, mut data, attachments } = read(args).map_err(rejected)?;
     let target = Target { directory, state, digest };
     let earlier = target.progress()?;
     assign_names(&mut data, state, earlier)?;
@@ -87,6 +90,9 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     let had_accounts = earlier.map_or_else(|| state.has_accounts(), |earlier| Ok(earlier.had_accounts))?;
     let resumed_at_percent = earlier.map(|earlier| earlier.position * 100 / items);
     let mut report = Imported { dry_run: args.dry_run, resumed_at_percent, ..describe(&mut data, had_accounts) };
+    if earlier.is_none() {
+        compare::subtract_known(&data, state, &mut report)?;
+    }
     if args.dry_run {
         return Ok(report);
     }
@@ -100,19 +106,28 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
         other => other,
     };
     let finished = target.send(&Plan::new(&data, &keys)).map_err(stopped)?;
-    if data.has_files {
-        copy_files(directory, &files_beside(&args.file)).map_err(stopped)?;
+    if data.kept().files > 0 {
+        copy_files(directory, attachments, &files_beside(&args.file)).map_err(stopped)?;
     }
-    report.reset_links = target.reset_links(finished).map_err(stopped)?;
+    report.reset_links = target.reset_links(&data, finished).map_err(stopped)?;
     Ok(report)
 }
 
-/// Gives the node in `directory` the attached files in `from`, and waits until a majority has them.
-fn copy_files(directory: &Path, from: &Path) -> Result<(), ImportError> {
-    let copied = from.is_dir().then(|| files::import(directory, from, None)).transpose();
+/// Gives the node in `directory` the `attachments`, or else the files in `from`, and waits until a majority has them.
+fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -> Result<(), ImportError> {
+    let is_archive = attachments.is_some();
+    let copied = match attachments {
+        Some(mut all) => backup::files::import_with(&admin::data_disk(directory), &mut all, Attachments::read),
+        None if from.is_dir() => files::import(directory, from, None).map(drop),
+        None => Ok(()),
+    };
     copied.map_err(|error| ImportError::Stopped(error.to_string()))?;
     match files::wait_for_majority(directory)?.files_unavailable {
         0 => {}
+        count if is_archive => terminal::print_error(format_args!(
+            "{NODE}: warning: no server has {}. If they are from this export, run the same command again",
+            counted(count)
+        )),
         count => terminal::print_error(format_args!(
             "{NODE}: warning: no server has {}. The export's files belong in {}; add them with `{NODE} files import`",
             counted(count),
@@ -122,22 +137,24 @@ fn copy_files(directory: &Path, from: &Path) -> Result<(), ImportError> {
     Ok(())
 }
 
-/// The SHA-256 and the content of the file.
-fn read(args: &ImportArgs) -> Result<([u8; 32], Dataset), Malformed> {
-    let (digest, input) = open(&args.file).map_err(|error| Malformed(error.to_string()))?;
-    let now_ms = Clock::system().unix_ms();
-    let data = match (args.from, &args.zone) {
-        (ImportFormat::Samira, None) => samira::read(input, now_ms),
-        (ImportFormat::Slack, None) => slack::read(input, now_ms),
-        (ImportFormat::Samira | ImportFormat::Slack, Some(_)) => {
-            Err(Malformed("--zone is only for --from original".into()))
+fn read(args: &ImportArgs) -> Result<Export, Malformed> {
+    let (path, now_ms) = (&args.file, Clock::system().unix_ms());
+    let opened = || open(path).map_err(|error| Malformed(error.to_string()));
+    let (digest, data) = match (args.from, args.zone.as_deref(), args.download_to.as_deref()) {
+        (ImportFormat::Slack, None, downloads) => return slack::read(path, downloads, now_ms),
+        (ImportFormat::Mattermost, None, None) => return mattermost::read(path, now_ms),
+        (ImportFormat::Samira, None, None) => opened().map(|(digest, input)| (digest, samira::read(input, now_ms)))?,
+        (ImportFormat::Original, zone, None) => {
+            let wrong = || Malformed("--zone must be UTC, an offset like +02:00, or a zone like Europe/Berlin".into());
+            (opened()?.0, original::read(path, &zone.and_then(original::parse_zone).ok_or_else(wrong)?, now_ms))
         }
-        (ImportFormat::Original, zone) => match zone.as_deref().and_then(original::parse_zone) {
-            Some(zone) => original::read(&args.file, &zone, now_ms),
-            None => Err(Malformed("--zone must be UTC, an offset like +02:00, or a zone like Europe/Berlin".into())),
-        },
+        _ => {
+            return Err(Malformed(
+                "--zone is only for --from original, and --download-to only for --from slack".into(),
+            ));
+        }
     };
-    Ok((digest, data?))
+    Ok(Export { digest, data: data?, attachments: None })
 }
 
 /// Opens a file, and computes its SHA-256.
@@ -145,14 +162,10 @@ fn open(path: &Path) -> io::Result<([u8; 32], BufReader<File>)> {
     if !path.metadata()?.is_file() {
         return Err(io::Error::other("it is read twice, so it must be a regular file"));
     }
-    let (mut input, mut hasher) = (BufReader::new(File::open(path)?), Sha256::new());
-    while let bytes @ [_, ..] = input.fill_buf()? {
-        hasher.update(bytes);
-        let length = bytes.len();
-        input.consume(length);
-    }
+    let mut input = BufReader::new(File::open(path)?);
+    let (digest, _) = attachments::hash(&mut input)?;
     input.rewind()?;
-    Ok((hasher.finalize().into(), input))
+    Ok((digest, input))
 }
 
 /// Checks all items as the op will, and returns their number.
@@ -184,7 +197,7 @@ fn describe(data: &mut Dataset, had_accounts: bool) -> Imported {
     }
     let admins = data.people.iter().filter(|person| person.admin && !person.bot && person.deleted_ms.is_none());
     let administrators = admins.map(|person| person.name.clone()).collect();
-    Imported { counts: data.counts(), administrators, policy, changes, ..Imported::default() }
+    Imported { counts: data.counts(), kept: data.kept(), administrators, policy, changes, ..Imported::default() }
 }
 
 /// Hashes in this process, so that the node's password thread stays free for logins.
@@ -265,10 +278,11 @@ impl Target<'_> {
     }
 
     /// Creates a reset link for each imported person who may log in, and has no password.
-    fn reset_links(&self, import: ImportProgress) -> Result<Vec<ResetLink>, ImportError> {
+    fn reset_links(&self, data: &Dataset, import: ImportProgress) -> Result<Vec<ResetLink>, ImportError> {
         let (bar, mut links) = (ProgressBar::new("Creating reset links", import.people), Vec::new());
         for number in 1..=import.people {
-            let user = import.user(number).map_or(Ok(None), |id| self.state.user(id))?;
+            let user =
+                compare::user_id(data, number, self.state, Some(import))?.map_or(Ok(None), |id| self.state.user(id))?;
             let Some(user) = user.filter(|user| user.live && !user.flags.bot && !user.flags.suspended) else {
                 continue;
             };

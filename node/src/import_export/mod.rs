@@ -5,10 +5,15 @@
 //!
 //! * [`export`]: writes the lines that storage defines.
 //! * [`readers`]: one reader for each format, which fills a [`dataset`].
+//! * [`archive`], [`attachments`]: the files of an export of Slack or Mattermost.
+//! * [`compare`]: what earlier imports have brought already.
 //! * [`plan`]: from a dataset to the items of the op, and their batches.
 //! * [`import`]: the command, with its preview, retries and reset links.
 //! * [`report`]: what the operator sees.
 
+mod archive;
+mod attachments;
+mod compare;
 mod dataset;
 pub mod export;
 pub mod import;

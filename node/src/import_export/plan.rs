@@ -13,7 +13,9 @@ use postcard::ser_flavors::Size;
 use wire::limits::{NAME_CHARS_MAX, NAME_RESERVATION_MS, VIEW_LIMIT_DEFAULT};
 use wire::names::{Keys, found_by, search_key};
 
+use super::compare::user_id;
 use super::dataset::{Conversation, Dataset, printable};
+use crate::storage::query::{QueryError, StateReader};
 
 /// Encoded size at which a batch ends. With one more message it is still well below [`wire::limits::RUN_BYTES_MAX`].
 const BATCH_BYTES: usize = 192 << 10;
@@ -21,23 +23,24 @@ const BATCH_BYTES: usize = 192 << 10;
 /// Renames the people whose names are taken. An import never merges accounts: whoever had signed up under a name would
 /// get the private messages of its owner in the file.
 ///
-/// People whom an earlier run has created keep the names that they got then.
-pub(super) fn assign_names<L: Lookup>(
+/// People whom an earlier run or import has created keep the names that they have here.
+pub(super) fn assign_names(
     data: &mut Dataset,
-    state: &L,
+    state: &StateReader,
     earlier: Option<ImportProgress>,
-) -> Result<(), L::Error> {
+) -> Result<(), QueryError> {
     let since_ms = data.now_ms.saturating_sub(NAME_RESERVATION_MS);
     let is_taken = |name: &str| {
         let Keys { fold, skeleton, .. } = &Keys::of(name);
         let mut holders = state.users_colliding(name, (fold, skeleton), since_ms)?;
         holders.retain(|&user| earlier.is_none_or(|earlier| !earlier.has_user(user)));
-        Ok(!holders.is_empty() || state.user_named(name)?.is_some())
+        Ok::<_, QueryError>(!holders.is_empty() || state.user_named(name)?.is_some())
     };
     let mut folds: BTreeSet<String> = data.people.iter().map(|person| found_by(&person.name)).collect();
-    let (mut live, mut suffixes) = (BTreeSet::new(), BTreeMap::new());
-    for (number, person) in (1..).zip(&mut data.people) {
-        let created = earlier.and_then(|earlier| earlier.user(number)).map_or(Ok(None), |user| state.user(user))?;
+    let (mut live, mut suffixes, mut former) = (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
+    for number in 1..=data.people.len() as u64 {
+        let created = user_id(data, number, state, earlier)?.map_or(Ok(None), |user| state.user(user))?;
+        let person = &mut data.people[number as usize - 1];
         let mut name = created.as_ref().map_or(&person.name, |account| &account.name).clone();
         if created.is_none() && (live.contains(&name) || is_taken(&name)?) {
             let suffix = suffixes.entry(name.clone()).or_insert(1u64);
@@ -51,12 +54,13 @@ pub(super) fn assign_names<L: Lookup>(
         }
         if name != person.name {
             data.changes.note("User names changed, because they are taken", format_args!("{} to {name}", person.name));
-            person.name = name;
+            former.insert(number, std::mem::replace(&mut person.name, name));
         }
         if person.deleted_ms.is_none() {
             live.insert(person.name.clone());
         }
     }
+    data.rename_mentions(&former);
     Ok(())
 }
 
@@ -94,6 +98,7 @@ impl<'d> Plan<'d> {
             let names =
                 Signup { username: &line.name, keys, nickname: &line.nickname, nickname_search, password_hash: "" };
             let (view_limit, created_ms) = (line.view_limit.unwrap_or(VIEW_LIMIT_DEFAULT), line.created_ms);
+            before.extend(data.person_keys.get(&person).map(|&key| Item::PersonKey { person, key }));
             before.push(Item::Person {
                 person,
                 names,
@@ -132,6 +137,7 @@ impl<'d> Plan<'d> {
                         announce: room.announce,
                         archived: room.archived,
                     };
+                    before.extend(data.room_keys.get(&conversation).map(|&key| Item::RoomKey { conversation, key }));
                     before.push(Item::Room { conversation, settings });
                     let (history_from, days) = (room.history_from.unwrap_or(0), room.days);
                     after.push(Item::Publish { conversation, settings, history_from, days });
@@ -181,7 +187,6 @@ mod tests {
 
     use super::*;
     use crate::storage::machine::state::StateDb;
-    use crate::storage::query::StateReader;
     use crate::storage::query::export::PersonLine;
     use crate::storage::testing::{Machine, START_MS, as_operator};
 

@@ -1,88 +1,117 @@
-//! Flattens the payload of an incoming webhook into one message: its `text`, `blocks` and `attachments`.
+//! Flattens a message of Slack, from a webhook or an export, into one text: its `text`, `blocks` and `attachments`.
 //!
-//! Keys and block types that are not known here are skipped, and so are values of the wrong type, because senders differ
+//! Keys that are not known here are skipped, and so are values of the wrong type, because senders differ
 //! from Slack's documentation in many small ways.
 
 use serde_json::Value;
+use wire::limits::MESSAGE_TEXT_BYTES_MAX;
 use wire::text::is_control;
+use wire::v2::item::MENTION_ALL;
 
-use super::markup::{to_markdown, with_emoji};
+use super::body::{self, BodyError};
+use super::emoji;
+use super::markup::{Converter, Directory, bold, link};
 
-/// Slack's mentions of everybody.
-const BROADCASTS: [&str; 3] = ["<!channel>", "<!here>", "<!everyone>"];
-
-/// Reasons why a body is no message.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum PayloadError {
-    #[error("the body must be a JSON object such as {{\"text\": \"hello\"}}, or a form with it in the field `payload`")]
-    Unknown,
-    #[error("the payload is not valid JSON: {0}")]
-    Json(#[from] serde_json::Error),
-    #[error("the payload has nothing to show in `text`, `blocks` or `attachments`")]
-    Empty,
-}
+/// The last line of a message that was too long.
+const CUT: &str = "\n[The rest was cut, because it is too long for one message.]";
 
 /// A message in our formatting.
-#[derive(Default)]
-pub(crate) struct Message {
-    /// The text, which is not blank and has no control characters. Its length is not checked.
+pub(crate) struct Message<'d> {
     pub(crate) text: String,
-    pub(crate) mentions_all: bool,
+    pub(crate) converter: Converter<'d>,
 }
 
-fn text_of(value: &Value) -> &str {
+/// A string without the space around it; empty for any other value.
+pub(crate) fn text_of(value: &Value) -> &str {
     value.as_str().unwrap_or_default().trim()
 }
 
-fn items(value: &Value) -> &[Value] {
+/// The elements of a list; none for any other value.
+pub(crate) fn items(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
 }
 
-fn bold(text: &str) -> String {
-    if text.is_empty() { String::new() } else { format!("**{}**", text.replace("**", "").replace('\n', " ")) }
-}
-
-fn link(label: &str, url: &str) -> String {
-    if label.is_empty() || url.is_empty() { [label, url].concat() } else { format!("{label} ({url})") }
-}
-
-/// A dot for a colour that is given by Slack's name or as `#RRGGBB`, if it is red, yellow or green.
+/// A dot for a colour that is given by name, as `#RGB` or as `#RRGGBB`. Grey has none.
 fn mark(colour: &str) -> &'static str {
-    let [_, red, green, blue] = u32::from_str_radix(colour.trim_start_matches('#'), 16).unwrap_or(0).to_be_bytes();
-    let (is_warm, is_green) = (red.saturating_sub(blue) > 80 && red >= green, green.saturating_sub(red.max(blue)) > 30);
-    match colour {
-        _ if colour == "danger" || (is_warm && green < red / 2) => "🔴 ",
-        _ if colour == "warning" || is_warm => "🟡 ",
-        _ if colour == "good" || is_green => "🟢 ",
+    let digits = colour.trim_start_matches('#');
+    let digits: String = digits.chars().flat_map(|c| vec![c; 1 + usize::from(digits.len() == 3)]).take(6).collect();
+    let [_, red, green, blue] = u32::from_str_radix(&digits, 16).unwrap_or(0).to_be_bytes();
+    let is_warm = red.saturating_sub(blue) > 40 && red >= green;
+    match &*colour.to_lowercase() {
+        "danger" | "red" => "🔴",
+        "warning" | "yellow" | "orange" => "🟡",
+        "good" | "green" => "🟢",
+        // The hue is below 20 degrees.
+        _ if is_warm && green.saturating_sub(blue) < (red - blue) / 3 => "🔴",
+        _ if is_warm => "🟡",
+        _ if green.saturating_sub(red) > 20 && green > blue => "🟢",
+        _ if blue.saturating_sub(red) > 40 => "🔵",
         _ => "",
     }
 }
 
-impl Message {
-    /// Parses JSON or a form. The content type is not asked, because `curl -d` declares JSON as a form.
-    pub(crate) fn parse(body: &[u8]) -> Result<Message, PayloadError> {
-        let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
-        let payload: Value = if body.trim_ascii_start().starts_with(b"{") {
-            serde_json::from_slice(body)?
-        } else {
-            let field = body.split(|&byte| byte == b'&').find_map(|field| field.strip_prefix(b"payload="));
-            let field = String::from_utf8_lossy(field.ok_or(PayloadError::Unknown)?).replace('+', " ");
-            serde_json::from_slice(&Vec::from_iter(percent_encoding::percent_decode_str(&field)))?
-        };
-        let mut message = Message::default();
-        message.blocks(&payload["blocks"]);
-        // Beside blocks, the text is only their summary.
-        if message.text.is_empty() {
-            message.markup(&payload["text"]);
-        }
-        items(&payload["attachments"]).iter().for_each(|attachment| message.attachment(attachment));
-        // The output of a program often has some, and that is no reason to lose an alert.
-        message.text.retain(|character| !is_control(character));
-        message.text = message.text.trim().to_owned();
-        if message.text.is_empty() { Err(PayloadError::Empty) } else { Ok(message) }
+/// Removes a terminal's colours and all control characters, which the output of a program often has.
+fn printable(text: &str) -> String {
+    let mut parts = text.split("\x1b[");
+    let first = parts.next();
+    let others = parts.map(|part| part.split_once(|c: char| !c.is_ascii_digit() && c != ';').map_or("", |it| it.1));
+    first.into_iter().chain(others).flat_map(str::chars).filter(|&character| !is_control(character)).collect()
+}
+
+/// Converts the body of a webhook's request into a valid message text. Also returns whether it mentions everybody.
+pub(crate) fn parse(body: &[u8]) -> Result<(String, bool), BodyError> {
+    let (payload, mut message) = (body::parse(body)?, Message::new(&()));
+    message.converter.links_names =
+        matches!(payload["link_names"].to_string().trim_matches('"'), "true" | "1") || payload["parse"] == "full";
+    message.content(&payload);
+    let attachments = items(&payload["attachments"]);
+    attachments.iter().for_each(|attachment| message.attachment(attachment));
+    if printable(&message.text).trim().is_empty() {
+        return Err(BodyError::Empty);
+    }
+    // Some scripts tell an alarm from its end only by the icon.
+    if attachments.iter().all(|attachment| mark(text_of(&attachment["color"])).is_empty()) {
+        message.insert_mark(0, emoji::by_name(text_of(&payload["icon_emoji"]).trim_matches(':')).unwrap_or_default());
+    }
+    let mut text = printable(&message.text).trim().to_owned();
+    // Most senders do not retry, so to refuse a long alarm would lose it.
+    if text.len() > MESSAGE_TEXT_BYTES_MAX {
+        text.replace_range(text.floor_char_boundary(MESSAGE_TEXT_BYTES_MAX - CUT.len()).., CUT);
+    }
+    Ok((text, message.converter.mentions.contains(&MENTION_ALL)))
+}
+
+impl<'d> Message<'d> {
+    pub(crate) fn new(directory: &'d dyn Directory) -> Self {
+        Message { text: String::new(), converter: Converter::new(directory) }
     }
 
-    fn line(&mut self, text: &str) {
+    /// Adds the `blocks` or the `text` of a message.
+    pub(crate) fn content(&mut self, payload: &Value) {
+        self.blocks(&payload["blocks"]);
+        let (blocks, mentions) = (std::mem::take(&mut self.text), self.converter.mentions.len());
+        let text = match payload["mrkdwn"] {
+            Value::Bool(false) => self.converter.plain(text_of(&payload["text"])),
+            _ => self.convert(&payload["text"]),
+        };
+        // Beside blocks, the text is only their summary, but it may be what notifies.
+        if blocks.is_empty() || self.converter.mentions.len() > mentions {
+            self.line(&text);
+        }
+        self.line(&blocks);
+    }
+
+    /// Inserts an emoji at the beginning of a line. A quotation or a code block must go on beginning one.
+    fn insert_mark(&mut self, at: usize, mark: &str) {
+        if !mark.is_empty() {
+            let rest = &self.text[at..];
+            let gap = if rest.is_empty() || rest.starts_with(['>', '`', '-']) { "\n" } else { " " };
+            self.text.insert_str(at, &[mark, gap].concat());
+        }
+    }
+
+    /// Adds a text that is in our formatting already.
+    pub(crate) fn line(&mut self, text: &str) {
         if !text.trim().is_empty() {
             self.text.extend([text.trim_end(), "\n"]);
         }
@@ -91,32 +120,25 @@ impl Message {
     /// Converts a string in mrkdwn, a number, or a text object of Block Kit.
     fn convert(&mut self, value: &Value) -> String {
         match value {
-            Value::Object(_) if value["type"] == "plain_text" => with_emoji(text_of(&value["text"])),
+            Value::Object(_) if value["type"] == "plain_text" => self.converter.plain(text_of(&value["text"])),
             Value::Object(_) => self.convert(&value["text"]),
             Value::Number(number) => number.to_string(),
-            _ => {
-                // Every second part is code, which mentions nobody.
-                let mention = |(index, part): (usize, &str)| match index % 2 {
-                    0 => BROADCASTS.iter().fold(part.to_owned(), |part, tag| part.replace(tag, "@all")),
-                    _ => part.to_owned(),
-                };
-                let text = Vec::from_iter(text_of(value).split('`').enumerate().map(mention)).join("`");
-                self.mentions_all |= text != text_of(value);
-                to_markdown(&text)
-            }
+            _ => self.converter.mrkdwn(text_of(value)),
         }
     }
 
-    fn markup(&mut self, value: &Value) {
+    /// Adds a text in mrkdwn.
+    pub(crate) fn markup(&mut self, value: &Value) {
         let text = self.convert(value);
         self.line(&text);
     }
 
-    fn attachment(&mut self, attachment: &Value) {
-        self.text.push('\n');
+    pub(crate) fn attachment(&mut self, attachment: &Value) {
+        self.text.extend((!self.text.is_empty()).then_some('\n'));
         self.markup(&attachment["pretext"]);
         let begin = self.text.len();
         self.markup(&attachment["author_name"]);
+        let after_author = self.text.len();
         let title = bold(&self.convert(&attachment["title"]));
         self.line(&link(&title, text_of(&attachment["title_link"])));
         self.markup(&attachment["text"]);
@@ -126,13 +148,11 @@ impl Message {
             self.line(&[&*title, if title.is_empty() { "" } else { between }, &value].concat());
         }
         self.blocks(&attachment["blocks"]);
-        if self.text.len() == begin {
+        if self.text.len() == after_author {
             self.markup(&attachment["fallback"]);
         }
-        // Often only the colour tells an alarm from its end. A mark in front of other markup would break that.
-        if self.text[begin..].starts_with(|first: char| first.is_alphanumeric() || first == '*') {
-            self.text.insert_str(begin, mark(text_of(&attachment["color"])));
-        }
+        // Often only the colour tells an alarm from its end.
+        self.insert_mark(begin, mark(text_of(&attachment["color"])));
         self.line(text_of(&attachment["image_url"]));
         items(&attachment["actions"]).iter().for_each(|action| self.element(action));
         self.markup(&attachment["footer"]);
@@ -151,10 +171,22 @@ impl Message {
                 }
                 "context" | "actions" => items(&block["elements"]).iter().for_each(|element| self.element(element)),
                 "image" => self.line(&link(text_of(&block["alt_text"]), text_of(&block["image_url"]))),
-                "markdown" => self.line(text_of(&block["text"])),
+                "markdown" => {
+                    let text = self.converter.markdown(text_of(&block["text"]));
+                    self.line(&text);
+                }
                 "rich_text" => items(&block["elements"]).iter().for_each(|part| self.rich_text(part)),
-                _ => {}
+                _ => self.texts_within(block),
             }
+        }
+    }
+
+    /// Adds every text of a block whose layout is not known here.
+    fn texts_within(&mut self, value: &Value) {
+        match value {
+            Value::Object(_) if value["text"].is_string() => self.markup(value),
+            Value::Object(fields) => fields.values().for_each(|field| self.texts_within(field)),
+            _ => items(value).iter().for_each(|item| self.texts_within(item)),
         }
     }
 
@@ -189,8 +221,10 @@ impl Message {
     fn inline(&mut self, part: &Value) -> String {
         let convert = |element: &Value| match text_of(&element["type"]) {
             "link" => link(text_of(&element["text"]), text_of(&element["url"])),
-            "emoji" => with_emoji(&format!(":{}:", text_of(&element["name"]))),
-            "broadcast" => self.convert(&BROADCASTS[0].into()),
+            "emoji" => emoji::replace_names(&format!(":{}:", text_of(&element["name"]))),
+            "broadcast" => self.converter.tag("!channel", false),
+            "user" => self.converter.tag(&format!("@{}", text_of(&element["user_id"])), false),
+            "channel" => self.converter.tag(&format!("#{}", text_of(&element["channel_id"])), false),
             _ => element["text"].as_str().unwrap_or_default().to_owned(),
         };
         items(&part["elements"]).iter().map(convert).collect()
@@ -206,7 +240,7 @@ mod tests {
 
     #[track_caller]
     fn check(payload: Value, expected: &str) {
-        assert_eq!(Message::parse(payload.to_string().as_bytes()).unwrap().text, expected);
+        assert_eq!(parse(payload.to_string().as_bytes()).unwrap().0, expected);
     }
 
     #[test]
@@ -241,16 +275,45 @@ mod tests {
     }
 
     #[test]
-    fn parses_forms_and_mentions_and_drops_control_characters() {
-        let message = Message::parse(br#"a=b&payload=%7B"text":"<!here>+1%2B1\r\n\u0007ok"}"#).unwrap();
-        assert_eq!((&*message.text, message.mentions_all), ("@all 1+1\nok", true));
-        assert!(!Message::parse(br#"{"text": "`<!channel>` ```<!here>```"}"#).unwrap().mentions_all);
+    fn mentions_notify_wherever_they_stand() {
+        let section = json!([{"type": "section", "text": {"type": "mrkdwn", "text": "down"}}]);
+        for payload in [
+            json!({"attachments": [{"pretext": "<!channel|channel>", "text": "down"}]}),
+            json!({"text": "<!here>", "blocks": section}),
+            json!({"text": "@channel\r\n\x07\x1b[1;31mdown\x1b[0m", "link_names": 1}),
+        ] {
+            assert_eq!(parse(payload.to_string().as_bytes()).unwrap(), ("@all\ndown".into(), true));
+        }
+    }
+
+    #[test]
+    fn alarm_differs_from_its_end() {
+        for (text, gap) in [("[db1] load", " "), ("⚠️ load", " "), ("> load", "\n"), ("```\nload\n```", "\n")] {
+            check(json!({"attachments": [{"color": "danger", "text": text}]}), &format!("🔴{gap}{text}"));
+        }
+        check(json!({"text": "db1", "attachments": [{"color": "good"}]}), "db1\n\n🟢");
+        check(json!({"text": "db1", "icon_emoji": ":frowning:"}), "😦 db1");
+        check(json!({"attachments": [{"author_name": "db1", "fallback": "down"}]}), "db1\ndown");
+        check(json!({"blocks": [{"type": "table", "rows": [[{"text": "db1"}, {"text": "down"}]]}]}), "db1\ndown");
+    }
+
+    #[test]
+    fn long_alarm_is_cut() {
+        let (text, _) = parse(json!({"text": "é".repeat(50_000)}).to_string().as_bytes()).unwrap();
+        assert!(text.len() <= MESSAGE_TEXT_BYTES_MAX && text.starts_with('é') && text.ends_with(CUT));
     }
 
     #[test]
     fn marks_the_colours_of_alerts() {
-        let colours = ["#D63232", "#e01e5a", "#daa038", "#36a64f", "#2eb886", "#439FE0", "#cccccc", "blue"];
-        assert_eq!(colours.map(mark), ["🔴 ", "🔴 ", "🟡 ", "🟢 ", "🟢 ", "", "", ""]);
+        for (colours, dot) in [
+            ("#D63232 #e01e5a #f00 Red #E45959 #FF9999", "🔴"),
+            ("#daa038 #FFA059", "🟡"),
+            ("#36a64f 2eb886", "🟢"),
+            ("#439FE0", "🔵"),
+            ("#cccccc none", ""),
+        ] {
+            colours.split(' ').for_each(|colour| assert_eq!(mark(colour), dot, "{colour}"));
+        }
     }
 
     #[test]
@@ -258,7 +321,7 @@ mod tests {
         for (body, reason) in
             [("hi", "JSON object"), ("{text}", "line 1"), ("payload=[]", "nothing"), ("{}", "nothing")]
         {
-            assert!(Message::parse(body.as_bytes()).is_err_and(|error| error.to_string().contains(reason)), "{body}");
+            assert!(parse(body.as_bytes()).is_err_and(|error| error.to_string().contains(reason)), "{body}");
         }
     }
 
@@ -266,8 +329,8 @@ mod tests {
         #[test]
         fn any_markup_gives_a_valid_text(text in "(```|[<>|*`:!@&é\\r\\n\\x1b x]){0,24}") {
             let payload = json!({"text": text, "attachments": [{"title": text, "text": text, "color": "good"}]});
-            if let Ok(message) = Message::parse(payload.to_string().as_bytes()) {
-                prop_assert_eq!(wire::text::check(&message.text), Ok(()));
+            if let Ok((text, _)) = parse(payload.to_string().as_bytes()) {
+                prop_assert_eq!(wire::text::check(&text), Ok(()));
             }
         }
     }

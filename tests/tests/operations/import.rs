@@ -1,11 +1,14 @@
 //! `node export` and `node import`.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader, Read, Write as _};
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::thread;
 
-use harness::cluster::{Cluster, Node, json_answer};
+use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
+use harness::impostor::server_config;
 use harness::{legacy_client, rooms, v2_client};
 use rusqlite::{Connection, OpenFlags};
 use serde_json::{Value, json};
@@ -152,4 +155,73 @@ fn legacy_client_logs_in_and_sees_its_chats_after_an_import_of_the_original() {
     let messages = bond.messages("007_ann", "007").unwrap();
     assert_eq!(messages.iter().map(|message| &*message.content).collect::<Vec<_>>(), ["hello", "unread", "again"]);
     assert_eq!(bond.limit("007").unwrap(), "12");
+}
+
+/// Starts an HTTPS proxy that answers for files.slack.com with these statuses. Returns its URL and its certificate.
+fn file_server(statuses: &'static [u16], body: &'static [u8]) -> (String, String) {
+    let identity = rcgen::generate_simple_self_signed(["files.slack.com".to_owned()]).unwrap();
+    let config =
+        server_config(vec![identity.cert.der().clone()], identity.signing_key.serialize_der().try_into().unwrap(), &[]);
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let skip_head = |input: &mut dyn Read| BufReader::new(input).lines().any(|line| line.unwrap().is_empty());
+    thread::spawn(move || {
+        for (status, mut socket) in statuses.iter().zip(listener.incoming().flatten()) {
+            skip_head(&mut socket);
+            socket.write_all(b"HTTP/1.1 200 OK\r\n\r\n").unwrap();
+            let mut tls =
+                rustls::StreamOwned::new(rustls::ServerConnection::new(config.clone().into()).unwrap(), socket);
+            skip_head(&mut tls);
+            write!(tls, "HTTP/1.1 {status} \r\nContent-Length: {}\r\n\r\n", body.len()).unwrap();
+            tls.write_all(body).and_then(|()| tls.flush()).unwrap();
+            _ = tls.read(&mut [0]);
+        }
+    });
+    let base64 = data_encoding::BASE64.encode(identity.cert.der());
+    (url, format!("-----BEGIN CERTIFICATE-----\n{base64}\n-----END CERTIFICATE-----\n"))
+}
+
+#[test]
+fn files_of_slack_come_from_the_archive_or_are_downloaded() {
+    const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\0\0\0\xff\xff\xff,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
+    let (cluster, (proxy, certificate)) = (Cluster::start(1), file_server(&[302, 200], GIF));
+    let (node, archive) = (&cluster.nodes[0], cluster.profile("slack"));
+    let files = json!([
+        {"id": "F1", "name": "notes.txt"},
+        {"name": "dot.gif", "url_private": "https://files.slack.com/F2/dot.gif?t=xoxe-1"},
+        {"name": "status", "url_private": "https://files.slack.com@localhost/status"},
+    ]);
+    fs::create_dir_all(archive.join("lab/attachments")).unwrap();
+    for (name, content) in [
+        ("users.json", json!([{"id": "U1", "name": "ann"}]).to_string()),
+        ("channels.json", json!([{"id": "C1", "name": "lab", "members": ["U1"]}]).to_string()),
+        ("lab/2026-01-01.json", json!([{"ts": "1", "user": "U1", "files": files}]).to_string()),
+        ("lab/attachments/F1-notes.txt", "notes".to_owned()),
+        ("../root.pem", certificate),
+    ] {
+        fs::write(archive.join(name), content).unwrap();
+    }
+    let run = |option| {
+        let mut command = bare_command();
+        command
+            .args(["import", "--from", "slack", "--json", option, "--download-to"])
+            .arg(cluster.profile("downloads"));
+        command.env("https_proxy", &proxy).env("SSL_CERT_FILE", archive.join("../root.pem"));
+        json_answer(&run_to_end(command.arg(&archive).arg("--data-dir").arg(&node.dir))).unwrap()
+    };
+    let failed = run("--dry-run").to_string();
+    assert!(
+        failed.contains("asks for a login") && failed.contains("not at files.slack.com") && !failed.contains("xoxe"),
+        "{failed}"
+    );
+    // The last run finds the file of the one before.
+    assert_eq!(["--dry-run", "--yes"].map(|option| run(option)["kept"]["files"].clone()), [2, 2]);
+
+    json_answer(&node.cli(&["export", cluster.profile("copy").to_str().unwrap(), "--json"])).unwrap();
+    let copies =
+        fs::read_dir(cluster.profile("copy.files")).unwrap().map(|file| fs::read(file.unwrap().path()).unwrap());
+    let mut copies = Vec::from_iter(copies);
+    copies.sort();
+    assert!(copies[0] == GIF && copies[1] == b"notes" && copies[2].starts_with(b"\xff\xd8"), "the last is the preview");
+    cluster.finish();
 }

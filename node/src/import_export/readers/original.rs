@@ -44,7 +44,7 @@ fn parse_time_ms(timestamp: &str, zone: &TimeZone) -> Option<u64> {
     let [month, day, hour, minute, second] = fields.try_into().ok()?;
     let year = year.parse::<u16>().ok()?.into();
     let time = DateTime::find(year, month, day, hour, minute, second, 0, zone.as_ref()).ok()?.earliest()?;
-    Some(u64::try_from(time.unix_time()).ok()? * 1000 + super::fraction_ms(fraction)?)
+    Some(u64::try_from(time.unix_time()).ok()? * 1000 + fraction_ms(fraction)?)
 }
 
 /// Reads the database, whose times are local to `zone`.
@@ -115,6 +115,11 @@ fn add_user(data: &mut Dataset, user: User) -> u64 {
         data.passwords.insert(person, password);
     }
     person
+}
+
+/// Milliseconds of the digits after the decimal point of a time in seconds.
+fn fraction_ms(digits: &str) -> Option<u64> {
+    digits.bytes().all(|byte| byte.is_ascii_digit()).then(|| format!("{digits:0<3}")[..3].parse().ok())?
 }
 
 #[cfg(test)]

@@ -1,23 +1,32 @@
 //! Reads a Slack export: `users.json`, lists of conversations, and for each conversation a folder with a file per day.
+//!
+//! Exports omit keys, set them to null and change their types from year to year, so only ids and times are required.
 
-mod archive;
+mod download;
 #[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Read, Seek};
+use std::fmt::{self, Display};
+use std::io::Read as _;
+use std::path::Path;
 
-use chat_state::features::import::Member;
-use chat_state::message::Message;
-use serde::Deserialize;
-use serde::de::IgnoredAny;
-use wire::limits::NAME_CHARS_MAX;
+use serde::de::{self, Deserializer as _, SeqAccess, Visitor};
+use serde_json::Value;
+use sha2::Digest as _;
+use wire::names::found_by;
 use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
-use self::archive::Archive;
-use crate::import_export::dataset::{Conversation, Dataset, Malformed, printable};
-use crate::slack::markup;
+use self::download::Downloads;
+use super::workspace::{
+    Draft, DraftFile, EVENTS_OMITTED, Export, JSON_BYTES_MAX, NOT_IN_ARCHIVE, Workspace, first_text,
+};
+use crate::import_export::archive::Archive;
+use crate::import_export::attachments::Source;
+use crate::import_export::dataset::Malformed;
+use crate::slack::markup::{Converter, link};
+use crate::slack::payload::{Message, items, text_of};
 use crate::storage::query::export::{PersonLine, RoomLine};
 
 const USERS: &str = "users.json";
@@ -30,8 +39,9 @@ const LISTS: [(&str, Kind); 4] = [
     ("dms.json", Kind::Direct),
 ];
 
-/// Subtypes of what people and bots have written. All others are events, such as joins.
-const WRITTEN: [&str; 5] = ["bot_message", "file_share", "me_message", "reply_broadcast", "thread_broadcast"];
+/// Beginnings of the subtypes of events. An unknown subtype is kept, because somebody may have written it.
+const EVENTS: &str = "channel_ group_ mpdm_ app_conversation_ bot_add bot_remove bot_enable bot_disable pinned_ unpinned_ \
+    message_ tombstone joiner_ reminder_ huddle_ sh_room_ tabbed_canvas_ retention_";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Kind {
@@ -41,74 +51,36 @@ enum Kind {
     Direct,
 }
 
-// Exports omit keys and set them to null freely, so all but the essential ones are options.
-
-#[derive(Deserialize)]
-struct User {
-    id: String,
-    name: String,
-    real_name: Option<String>,
-    deleted: Option<bool>,
-    is_admin: Option<bool>,
-    is_bot: Option<bool>,
-}
-
-#[derive(Deserialize)]
-struct Channel {
-    id: String,
-    name: Option<String>,
-    /// Seconds since 1970.
-    created: Option<u64>,
-    creator: Option<String>,
-    members: Option<Vec<String>>,
-    is_archived: Option<bool>,
-    is_general: Option<bool>,
-    is_private: Option<bool>,
-    topic: Option<Topic>,
-    purpose: Option<Topic>,
-}
-
-#[derive(Deserialize)]
-struct Topic {
-    value: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct Post {
-    /// Seconds since 1970, with a fraction. It identifies the message in its conversation.
-    ts: String,
-    subtype: Option<String>,
-    user: Option<String>,
-    username: Option<String>,
-    bot_id: Option<String>,
-    text: Option<String>,
-    thread_ts: Option<String>,
-    files: Option<Vec<IgnoredAny>>,
-    attachments: Option<Vec<IgnoredAny>>,
-    reactions: Option<Vec<IgnoredAny>>,
-}
-
-/// Reads an export.
-pub(in crate::import_export) fn read(input: impl Read + Seek, now_ms: u64) -> Result<Dataset, Malformed> {
-    let mut archive = Archive::open(input)?;
-    if !archive.files.contains_key(USERS) {
-        return Err(Malformed(format!("it is not a Slack export: it has no {USERS} at its top level")));
-    }
-    let mut reader = Reader { data: Dataset::new(now_ms), ..Reader::default() };
-    archive.for_each(USERS, |user| reader.add_user(user))?;
+/// Reads an export. Files that it lacks are downloaded into the directory `downloads`, if that is given.
+pub(in crate::import_export) fn read(path: &Path, downloads: Option<&Path>, now_ms: u64) -> Result<Export, Malformed> {
+    let archive = &mut Archive::open(path, USERS)?;
+    let downloads = downloads.map(|path| Downloads::new(path).map_err(|error| Malformed::at(path.display(), error)));
+    let mut reader = Reader {
+        workspace: Workspace::new(Archive::open(path, USERS)?, now_ms),
+        team: String::new(),
+        folders: BTreeMap::new(),
+        pins: BTreeSet::new(),
+        files: archive.names().filter_map(|name| Some((file_id(name)?.to_owned(), name.to_owned()))).collect(),
+        downloads: downloads.transpose()?,
+    };
+    let mut teams = BTreeMap::<_, (bool, u64)>::new();
+    reader.for_each(archive, USERS, |_, user| {
+        let (has_owner, size) = teams.entry(text_of(&user["team_id"]).to_owned()).or_default();
+        (*has_owner, *size) = (*has_owner || user["is_primary_owner"] == true, *size + 1);
+        Ok(())
+    })?;
+    reader.team = teams.into_iter().max_by_key(|team| team.1).unwrap_or_default().0;
+    reader.for_each(archive, USERS, Reader::add_user)?;
     for (list, kind) in LISTS {
-        archive.for_each(list, |channel| reader.add_channel(channel, kind))?;
+        reader.for_each(archive, list, |reader, channel| reader.add_channel(channel, kind))?;
     }
-    for name in archive.files.keys().cloned().collect::<Vec<_>>() {
+    for name in Vec::from_iter(archive.names().map(str::to_owned)) {
         let day = name.split_once('/').filter(|(_, file)| is_day(file));
-        match day.and_then(|(folder, _)| reader.folders.get(folder).copied()) {
-            Some(conversation) => archive.for_each(&name, |post| reader.add_post(conversation, post, &name))?,
-            None if name == USERS || LISTS.iter().any(|list| list.0 == name) => {}
-            None => reader.data.changes.note("Files of the archive omitted", &name),
+        if let Some(&conversation) = day.and_then(|(folder, _)| reader.folders.get(&found_by(folder))) {
+            reader.for_each(archive, &name, |reader, post| reader.add_post(conversation, post, &name))?;
         }
     }
-    reader.data.sort_timeline();
-    Ok(reader.data)
+    Ok(reader.workspace.finish(archive))
 }
 
 /// Whether a file name is like `2026-01-31.json`.
@@ -116,169 +88,270 @@ fn is_day(file: &str) -> bool {
     file.strip_suffix(".json").is_some_and(|day| day.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-'))
 }
 
-fn parse_time_ms(ts: &str) -> Option<u64> {
-    let (seconds, fraction) = ts.split_once('.').unwrap_or((ts, "0"));
-    seconds.parse::<u64>().ok()?.checked_mul(1000)?.checked_add(super::fraction_ms(fraction)?)
+/// The id in a path under which slackdump stores a file: `__uploads/ID/NAME` or `FOLDER/ID-NAME`.
+fn file_id(path: &str) -> Option<&str> {
+    match path.strip_prefix("__uploads/") {
+        Some(rest) => rest.split_once('/'),
+        None => path.rsplit_once('/')?.1.split_once('-'),
+    }
+    .map(|(id, _)| id)
+    .filter(|id| id.starts_with('F'))
 }
 
-#[derive(Default)]
+/// Microseconds of a time in seconds since 1970, which is a string or a number.
+fn time_us(value: &Value) -> Option<u64> {
+    let text = value.as_number().map_or_else(|| text_of(value).to_owned(), ToString::to_string);
+    let (seconds, fraction) = text.split_once('.').unwrap_or((&text, ""));
+    seconds.parse::<u64>().ok()?.checked_mul(1_000_000)?.checked_add(format!("{fraction:0<6.6}").parse().ok()?)
+}
+
 struct Reader {
-    data: Dataset,
-    /// Numbers of people, by Slack's id.
-    people: BTreeMap<String, u64>,
-    /// Numbers of conversations, by Slack's id.
-    channels: BTreeMap<String, u64>,
-    /// Numbers of conversations, by the name of their folder.
+    workspace: Workspace,
+    /// Slack's id of the workspace.
+    team: String,
+    /// Numbers of conversations, by the name of their folder. It is normalized, because macOS decomposes accents.
     folders: BTreeMap<String, u64>,
+    /// Conversations and times of pinned messages.
+    pins: BTreeSet<(u64, u64)>,
+    /// Paths of attached files in the archive, by id.
+    files: BTreeMap<String, String>,
+    downloads: Option<Downloads>,
 }
 
 impl Reader {
-    fn add_user(&mut self, user: User) -> Result<(), String> {
-        if self.people.contains_key(&user.id) {
-            return Err("the user is listed twice".to_owned());
-        }
-        let [suspended, admin, bot] = [user.deleted, user.is_admin, user.is_bot].map(|flag| flag == Some(true));
-        if suspended {
-            self.data.changes.note("Deactivated people imported as suspended accounts", &user.name);
-        }
-        let (name, nickname, created_ms) = (user.name, user.real_name.unwrap_or_default(), self.data.now_ms);
-        let admin = admin && !suspended && !bot;
-        let person = PersonLine { name, nickname, admin, suspended, bot, created_ms, ..PersonLine::default() };
-        self.people.insert(user.id, self.data.add_person(person));
-        Ok(())
-    }
-
-    /// Number of the person with this id. An unknown one becomes a deleted account with this name.
-    fn person(&mut self, id: &str, name: &str) -> u64 {
-        match self.people.get(id) {
-            Some(&person) => person,
-            None => *self.people.entry(id.to_owned()).or_insert(self.data.add_former_person(name)),
-        }
-    }
-
-    fn name_of(&self, id: &str) -> Option<&str> {
-        if let Some(&person) = self.people.get(id) {
-            return self.data.person(person).map(|person| &*person.name);
-        }
-        match self.data.conversation(*self.channels.get(id)?)? {
-            // The name of a private room is as private as the room.
-            Conversation::Room(room) => room.public.then_some(&*room.name),
-            Conversation::Direct { .. } => None,
-        }
-    }
-
-    fn add_channel(&mut self, channel: Channel, kind: Kind) -> Result<(), String> {
-        let folder = if kind == Kind::Direct { Some(&channel.id) } else { channel.name.as_ref() };
-        let folder = folder.ok_or("the conversation has no name")?.clone();
-        if let Some(&first) = self.channels.get(&channel.id) {
-            self.data.changes.note("Conversations that are listed twice, imported once", &folder);
-            self.folders.entry(folder).or_insert(first);
+    /// Passes each element of the list in the file `name` to `visit`. A missing file is an empty list.
+    fn for_each(
+        &mut self,
+        archive: &mut Archive,
+        name: &str,
+        mut visit: impl FnMut(&mut Reader, &Value) -> Result<(), String>,
+    ) -> Result<(), Malformed> {
+        if !archive.has(name) {
             return Ok(());
         }
-        // Otherwise the messages of a private conversation could end up in a public one.
-        if self.folders.contains_key(&folder) && kind != Kind::GroupChat {
-            return Err(format!("two conversations have the folder {folder}"));
+        let mut bytes = Vec::new();
+        let read = archive.read(name).and_then(|entry| entry.take(JSON_BYTES_MAX).read_to_end(&mut bytes));
+        if read.map_err(|error| Malformed::at(name, error))? as u64 == JSON_BYTES_MAX {
+            return Err(Malformed::at(name, "it is too large"));
         }
-        if self.folders.contains_key(&folder) {
-            self.data.changes.note("Conversations that are listed twice, imported once", &folder);
-            return Ok(());
-        }
-        let conversation =
-            if kind == Kind::Direct { self.add_direct(&channel)? } else { self.add_room(&channel, kind, &folder) };
-        self.folders.insert(folder, conversation);
-        self.channels.insert(channel.id, conversation);
-        Ok(())
+        [name.as_bytes(), &bytes].iter().for_each(|part| self.workspace.digest.update(part));
+        self.workspace.attachments.used.insert(name.to_owned());
+        let text = without_lone_surrogates(&String::from_utf8_lossy(&bytes));
+        let mut json = serde_json::Deserializer::from_str(text.trim_start_matches('\u{feff}'));
+        let parsed = json.deserialize_any(Elements(|element: &Value| visit(self, element))).and_then(|()| json.end());
+        parsed.map_err(|error| Malformed::at(name, error))
     }
 
-    fn add_direct(&mut self, channel: &Channel) -> Result<u64, String> {
-        let ([one] | [one, _]) = channel.members.as_deref().unwrap_or_default() else {
-            return Err("a direct conversation must have one or two members".to_owned());
+    fn add_user(&mut self, user: &Value) -> Result<(), String> {
+        let (id, is) = (text_of(&user["id"]), |key| user[key] == true);
+        let person = PersonLine {
+            name: first_text(user, &["/name", "/id"]).to_owned(),
+            nickname: first_text(user, &["/real_name", "/profile/real_name", "/profile/display_name"]).to_owned(),
+            admin: is("is_admin"),
+            suspended: is("deleted"),
+            bot: is("is_bot") || id == "USLACKBOT",
+            ..PersonLine::default()
         };
-        let other = channel.members.iter().flatten().next_back().unwrap_or(one);
-        let (people, known) = ([one, other].map(|id| self.person(id, id)), self.data.conversations.len() as u64);
-        let conversation = self.data.direct(people, channel.created.map_or(u64::MAX, |at| at.saturating_mul(1000)));
-        if conversation > known {
-            let members = BTreeSet::from(people).into_iter();
-            self.data.members.extend(members.map(|person| Member::up_to_date(conversation, person, Role::Member)));
-        }
-        Ok(conversation)
+        // People of other workspaces take part in shared channels.
+        let is_external = !["", &self.team].contains(&text_of(&user["team_id"]));
+        self.workspace.add_user(&self.team, id, person, is("is_restricted") || is("is_ultra_restricted") || is_external)
     }
 
-    fn add_room(&mut self, channel: &Channel, kind: Kind, folder: &str) -> u64 {
-        let mut members = Vec::new();
-        for id in channel.members.iter().flatten().collect::<BTreeSet<_>>() {
-            match self.people.get(id).and_then(|&person| Some((person, self.data.person(person)?))) {
-                // The creator is the owner, or else the first person who can log in.
-                Some((person, found)) if found.deleted_ms.is_none() => {
-                    let rank = (found.suspended || found.bot, channel.creator.as_ref() != Some(id));
-                    members.push((rank, person, found.name.clone()));
-                }
-                _ => self.data.changes.note("Unknown members omitted", format_args!("{id} in {folder}")),
-            }
-        }
-        members.sort_unstable();
+    fn person(&mut self, id: &Value) -> u64 {
+        let id = text_of(id);
+        let name = if id == "USLACKBOT" { "slackbot" } else { id };
+        self.workspace.person_or_add(&self.team, id, [name, ""], name != id)
+    }
 
-        let mut name = folder.to_owned();
-        if kind == Kind::GroupChat {
-            name = printable(&members.iter().map(|member| &*member.2).collect::<Vec<_>>().join(", "), NAME_CHARS_MAX);
-            self.data.changes.note("Group chats imported as private rooms", &name);
-        }
-        let text = |topic: &Option<Topic>| topic.as_ref()?.value.clone().filter(|value| !value.is_empty());
-        let (topic, purpose) = (text(&channel.topic), text(&channel.purpose).filter(|_| kind != Kind::GroupChat));
-        if topic.is_some() && purpose.is_some() {
-            self.data.changes.note("Descriptions omitted, because the room has a topic", folder);
-        }
-        let public = kind == Kind::Public && channel.is_private != Some(true);
-        let conversation = self.data.add_room(RoomLine {
-            name,
-            topic: markup::to_plain(&topic.or(purpose).unwrap_or_default(), |id| self.name_of(id)),
-            public,
-            archived: channel.is_archived == Some(true) || members.is_empty(),
-            // As in Slack, new members of a channel see its history.
-            history_from: (kind != Kind::GroupChat).then_some(0),
-            ..RoomLine::default()
-        });
-        if public && channel.is_general == Some(true) {
-            self.data.policy.insert(Setting::DefaultRoom, conversation);
-        }
-        let mut role = Role::Owner;
-        for (_, person, name) in members {
-            if self.data.add_member(Member::up_to_date(conversation, person, role), format_args!("{name} in {folder}"))
-            {
-                role = Role::Member;
+    /// Number of the author of a message. An app without a user gets an account for each name under which it posts.
+    fn author(&mut self, post: &Value) -> u64 {
+        let app = first_text(post, &["/username", "/bot_profile/name", "/bot_id"]);
+        let names = [&["/user_profile/name"], &["/user_profile/real_name"]].map(|path| first_text(post, path));
+        match (first_text(post, &["/user", "/comment/user"]), names) {
+            ("", _) if app.is_empty() => self.person(&"unknown".into()),
+            ("", _) => self.workspace.person_or_add(&self.team, &format!("app {app}"), [app, ""], true),
+            (id, ["", _]) if app.is_empty() => self.person(&id.into()),
+            (id, ["", _]) => self.workspace.person_or_add(&self.team, id, [app, ""], post["bot_id"].is_string()),
+            (id, _) => {
+                let person = self.workspace.person_or_add(&self.team, id, names, false);
+                // Somebody who has reacted before writing was known only by id.
+                self.workspace.data.rename_person(person, id, names);
+                person
             }
+        }
+    }
+
+    fn add_channel(&mut self, channel: &Value, kind: Kind) -> Result<(), String> {
+        let id = channel["id"].as_str().ok_or("the conversation has no id")?;
+        let folder = found_by(if kind == Kind::Direct { id } else { first_text(channel, &["/name", "/id"]) });
+        let conversation = match (self.workspace.conversations.get(id), self.folders.get(&folder)) {
+            (None, None) if kind == Kind::Direct => self.add_direct(channel)?,
+            (None, None) => self.add_room(channel, kind),
+            // Otherwise the messages of a private conversation could end up in a public one.
+            (None, Some(_)) if kind != Kind::GroupChat => {
+                return Err(format!("two conversations have the folder {folder}"));
+            }
+            (Some(&first), _) | (_, Some(&first)) => {
+                self.workspace.data.changes.note("Conversations that are listed twice, imported once", &folder);
+                self.folders.entry(folder).or_insert(first);
+                return Ok(());
+            }
+        };
+        self.folders.insert(folder, conversation);
+        self.workspace.conversations.insert(id.to_owned(), conversation);
+        self.pins.extend(items(&channel["pins"]).iter().filter_map(|pin| Some((conversation, time_us(&pin["id"])?))));
+        Ok(())
+    }
+
+    fn add_direct(&mut self, channel: &Value) -> Result<u64, String> {
+        let people = match items(&channel["members"]) {
+            [one] => [one, one],
+            [one, other] => [one, other],
+            _ => return Err("a direct conversation must have one or two members".to_owned()),
+        };
+        let people = people.map(|id| self.person(id));
+        Ok(self.workspace.direct(people, time_us(&channel["created"]).unwrap_or(u64::MAX) / 1000))
+    }
+
+    fn add_room(&mut self, channel: &Value, kind: Kind) -> u64 {
+        let (workspace, name) = (&mut self.workspace, first_text(channel, &["/name", "/id"]));
+        let mut members = BTreeMap::new();
+        for id in items(&channel["members"]) {
+            let role = if *id == channel["creator"] { Role::Moderator } else { Role::Member };
+            match workspace.people.get(text_of(id)) {
+                Some(&person) => drop(members.insert(person, role)),
+                None => {
+                    workspace.data.changes.note("Unknown members omitted", format_args!("{} in {name}", text_of(id)))
+                }
+            }
+        }
+        let [topic, purpose] =
+            ["topic", "purpose"].map(|key| Converter::new(workspace).plain(text_of(&channel[key]["value"])));
+        let public = kind == Kind::Public && ["is_private", "is_im", "is_mpim"].iter().all(|key| channel[key] != true);
+        let name = if kind == Kind::GroupChat { "" } else { name }.to_owned();
+        let room = RoomLine { name, topic, public, archived: channel["is_archived"] == true, ..RoomLine::default() };
+        // A channel that has become private since an earlier export must not continue in the public room.
+        let ids = [&*self.team, text_of(&channel["id"]), if public { "public" } else { "private" }];
+        let conversation = workspace.add_room(&ids, room, purpose, members);
+        if public && channel["is_general"] == true {
+            workspace.data.policy.insert(Setting::DefaultRoom, conversation);
         }
         conversation
     }
 
-    fn add_post(&mut self, conversation: u64, post: Post, file: &str) -> Result<(), String> {
-        let time_ms = parse_time_ms(&post.ts).ok_or("ts is not a time")?;
-        let place = format_args!("{file} at {}", post.ts);
-        if post.subtype.as_deref().is_some_and(|subtype| !WRITTEN.contains(&subtype)) {
-            self.data.changes.note("Joins and other events omitted", place);
+    fn add_post(&mut self, conversation: u64, post: &Value, day: &str) -> Result<(), String> {
+        let time = time_us(&post["ts"]).ok_or("ts is not a time")?;
+        let (place, subtype) = (&format_args!("{day} at {}", text_of(&post["ts"])), text_of(&post["subtype"]));
+        if EVENTS.split(' ').any(|event| subtype.starts_with(event)) {
+            self.workspace.data.changes.note(EVENTS_OMITTED, place);
             return Ok(());
         }
-        let id = post.user.as_deref().or(post.bot_id.as_deref()).or(post.username.as_deref()).unwrap_or("unknown");
-        let person = self.person(id, post.username.as_deref().unwrap_or(id));
-        if !self.data.admits(conversation, person) {
-            self.data.changes.note("Messages of third parties in direct conversations omitted", place);
-            return Ok(());
+        // Before 2018 a message had one file, and a text that Slack had written.
+        let old_file = post.get("file").filter(|file| subtype == "file_share" && file.is_object());
+        let files = items(&post["files"]).iter().chain(old_file);
+        let (links, files): (Vec<_>, Vec<_>) = files.partition(|file| file["is_external"] == true);
+        let is_preview =
+            |it: &&Value| !first_text(it, &["/from_url", "/original_url"]).is_empty() && it["is_share"] != true;
+        let (previews, attachments): (Vec<_>, Vec<_>) = items(&post["attachments"]).iter().partition(is_preview);
+
+        let sender = self.author(post);
+        let mut message = Message::new(&self.workspace);
+        // What people type is both in the text and in blocks of rich text, whose styles are not converted.
+        let is_typed = items(&post["blocks"]).iter().all(|block| block["type"] == "rich_text");
+        match old_file.and_then(|_| text_of(&post["text"]).split_once("> uploaded a file: ")) {
+            Some((_, rest)) => message.markup(&rest.split_once("> and commented: ").unwrap_or_default().1.into()),
+            None if is_typed && !text_of(&post["text"]).is_empty() => message.markup(&post["text"]),
+            None => message.content(post),
         }
-        let text = markup::to_plain(post.text.as_deref().unwrap_or_default(), |id| self.name_of(id));
-        let has = |list: &Option<Vec<IgnoredAny>>| list.as_ref().is_some_and(|list| !list.is_empty());
-        let changes = [
-            (
-                post.thread_ts.as_ref().is_some_and(|root| *root != post.ts),
-                "Replies in threads imported as ordinary messages",
-            ),
-            (has(&post.files) || has(&post.attachments), "Files and attachments of messages omitted"),
-            (has(&post.reactions), "Reactions omitted"),
-            (markup::has_emoji_name(&text), "Emoji kept as names, such as :tada:"),
-        ];
-        for (_, kind) in changes.into_iter().filter(|(applies, _)| *applies) {
-            self.data.changes.note(kind, place);
+        attachments.into_iter().for_each(|attachment| message.attachment(attachment));
+        for file in links {
+            message.line(&link(
+                first_text(file, &["/title", "/name"]),
+                first_text(file, &["/external_url", "/url_private"]),
+            ));
         }
-        self.data.add_message(Message::new(conversation, person, time_ms, &text), Vec::new(), place);
+        let shows_previews = message.text.is_empty();
+        previews.iter().filter(|_| shows_previews).for_each(|preview| message.attachment(preview));
+        let (text, mentions) = (message.text, message.converter.mentions);
+        if !previews.is_empty() && !shows_previews {
+            self.workspace.data.changes.note("Previews of links omitted", place);
+        }
+        let draft = Draft {
+            conversation,
+            sender,
+            time_us: time,
+            thread: time_us(&post["thread_ts"]).filter(|&first| first != time),
+            text,
+            mentions,
+            edited_ms: time_us(&post["edited"]["ts"]).unwrap_or(0) / 1000,
+            pinned: self.pins.contains(&(conversation, time)) || !items(&post["pinned_to"]).is_empty(),
+            reactions: self.reactions(old_file.filter(|_| post["reactions"].is_null()).unwrap_or(post), place),
+            files: files.into_iter().map(|file| self.file(file)).collect(),
+        };
+        self.workspace.add_post(draft, place).map(drop)
+    }
+
+    fn reactions<'v>(&mut self, post: &'v Value, place: &dyn Display) -> Vec<(&'v str, u64)> {
+        let mut all = Vec::new();
+        for reaction in items(&post["reactions"]) {
+            let (name, users) = (text_of(&reaction["name"]), items(&reaction["users"]));
+            all.extend(users.iter().map(|id| (name, self.person(id))));
+            if reaction["count"].as_u64() > Some(users.len() as u64) {
+                self.workspace.data.changes.note("Reactions omitted whose people the export does not list", place);
+            }
+        }
+        all
+    }
+
+    fn file<'v>(&mut self, file: &'v Value) -> DraftFile<'v> {
+        let (url, media_type) =
+            (first_text(file, &["/url_private_download", "/url_private"]), text_of(&file["mimetype"]));
+        let source = match (self.files.get(text_of(&file["id"])), &mut self.downloads) {
+            (Some(path), _) => Ok(Source::Entry(path.clone())),
+            _ if url.is_empty() => Err("Files that Slack has deleted or hidden".to_owned()),
+            (None, None) => Err(format!("{NOT_IN_ARCHIVE}; --download-to fetches them")),
+            (None, Some(downloads)) => {
+                let failed = |error| format!("Files kept only by name, because the download failed: {error}");
+                downloads.fetch(url, media_type).map(Source::Download).map_err(failed)
+            }
+        };
+        DraftFile { name: first_text(file, &["/name", "/title"]), media_type, source }
+    }
+}
+
+/// Replaces the escapes of half an emoji, which Slack leaves where it has cut a text, and which serde_json rejects.
+fn without_lone_surrogates(json: &str) -> String {
+    let unit = |text: &str, at: usize| u16::from_str_radix(text.get(at..at + 6)?.strip_prefix("\\u")?, 16).ok();
+    let (mut valid, mut next) = (json.to_owned(), 0);
+    while let Some(at) = json.get(next..).and_then(|rest| Some(next + rest.find('\\')?)) {
+        next = at + 2;
+        match (unit(json, at), unit(json, at + 6)) {
+            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => next = at + 12,
+            (Some(0xd800..0xe000), _) => valid.replace_range(at..at + 6, "\\ufffd"),
+            _ => {}
+        }
+    }
+    valid
+}
+
+/// Visits a list without collecting it. slackdump writes `null` for an empty one.
+struct Elements<F>(F);
+
+impl<'de, F: FnMut(&Value) -> Result<(), String>> Visitor<'de> for Elements<F> {
+    type Value = ();
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a list")
+    }
+
+    fn visit_unit<E>(self) -> Result<(), E> {
+        Ok(())
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(mut self, mut list: A) -> Result<(), A::Error> {
+        while let Some(element) = list.next_element()? {
+            (self.0)(&element).map_err(de::Error::custom)?;
+        }
         Ok(())
     }
 }

@@ -5,6 +5,7 @@ use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
 use super::*;
+use crate::import_export::dataset::Conversation;
 
 fn zip(files: &[(&str, String)]) -> Vec<u8> {
     let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
@@ -23,13 +24,13 @@ fn export() -> Vec<(&'static str, String)> {
             json!([
                 {"id": "U1", "name": "ann", "real_name": "Ann A.", "is_admin": true},
                 {"id": "U2", "name": "bob", "real_name": null},
-                {"id": "U3", "name": "cy", "deleted": true},
+                {"id": "U3", "name": "cy", "is_ultra_restricted": true, "profile": {"real_name": "Cy"}},
             ]),
         ),
         (
             "channels.json",
             json!([{"id": "C1", "name": "général", "creator": "U2", "members": ["U1", "U2", "U9"], "is_general": true,
-                    "topic": {"value": "two\nlines"}}]),
+                    "created": "50", "pins": [{"id": "300.5"}], "topic": {"value": "two\nlines"}}]),
         ),
         ("groups.json", json!([{"id": "G1", "name": "staff", "members": []}])),
         ("mpims.json", json!([group_chat, group_chat])),
@@ -38,10 +39,11 @@ fn export() -> Vec<(&'static str, String)> {
             "général/2026-01-01.json",
             json!([
                 {"ts": "300.5", "user": "U2", "text": "<@U1> yes :tada:", "thread_ts": "100.000100"},
-                {"ts": "100.000100", "user": "U1", "text": "a\0b", "thread_ts": "100.000100", "reactions": [{}]},
+                {"ts": "100.000100", "user": "U1", "text": "a\0b", "thread_ts": "100.000100", "edited": {"ts": "102"},
+                 "reactions": [{"name": "+1::skin-tone-2", "users": ["U1", "U2"]}, {"name": "our-logo", "users": ["U1"]}]},
                 {"ts": "101", "user": "U2", "subtype": "channel_join", "text": "<@U2> has joined"},
-                {"ts": "400", "subtype": "bot_message", "bot_id": "B1", "username": "ci", "text": "built"},
-                {"ts": "500", "user": "U1", "text": "", "files": [{"name": "a.png"}]},
+                {"ts": "400", "subtype": "bot_message", "bot_id": "B1", "username": "ci", "attachments": [{"text": "built"}]},
+                {"ts": "500", "user": "U1", "text": "", "files": [{"name": "a.png", "url_private": "https://a"}, {"id": "F1", "name": "b/c"}]},
             ]),
         ),
         ("mpdm-ann--bob--cy-1/2026-01-01.json", json!([{"ts": "200", "user": "U3", "text": "hi all"}])),
@@ -50,12 +52,19 @@ fn export() -> Vec<(&'static str, String)> {
             json!([{"ts": "600", "user": "U1", "text": "hi"}, {"ts": "601", "user": "U3", "text": "x"}]),
         ),
         ("canvases.json", json!([])),
+        ("__uploads/F1/b_c", json!(123)),
     ];
     files.map(|(name, content)| (name, content.to_string())).into()
 }
 
+fn read_zip(archive: Vec<u8>) -> Result<Export, Malformed> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, archive).unwrap();
+    read(file.path(), None, 1 << 40)
+}
+
 fn error_of(archive: Vec<u8>) -> String {
-    read(Cursor::new(archive), 1 << 40).err().expect("the archive is rejected").0
+    read_zip(archive).err().expect("the archive is rejected").0
 }
 
 /// The error for the export with one more file.
@@ -65,14 +74,22 @@ fn error_with(name: &'static str, content: &str) -> String {
 
 #[test]
 fn reads_an_export_in_the_order_of_time() {
-    let data = read(Cursor::new(zip(&export())), 1 << 40).unwrap();
+    let data = read_zip(zip(&export())).unwrap().data;
     assert_eq!(
         data.transcript(),
-        ["1 ann: a\u{fffd}b", "3 cy: hi all", "1 bob: @ann yes :tada:", "1 ci: built", "4 ann: hi"]
+        [
+            "1 ann: a\u{fffd}b",
+            "3 cy: hi all",
+            "1 bob: @ann yes 🎉",
+            "1 ci: built",
+            "1 ann: [file: b_c, 3 B]\n📎 a.png (not imported)",
+            "4 ann: hi"
+        ]
     );
     assert_eq!(data.messages()[2].time_ms, 300_500);
+    assert_eq!(data.kept().to_string(), "1 reply, 2 reactions, 1 mention, 1 edit mark, 1 pin and 1 file");
     let people: Vec<_> = data.people.iter().map(|one| (&*one.nickname, one.admin, one.suspended)).collect();
-    assert_eq!(people, [("Ann A.", true, false), ("bob", false, false), ("cy", false, true), ("ci", false, false)]);
+    assert_eq!(people, [("Ann A.", true, false), ("bob", false, false), ("Cy", false, true), ("ci", false, true)]);
 
     let rooms = data.conversations.iter().filter_map(|conversation| match conversation {
         Conversation::Room(room) => Some((&*room.name, &*room.topic, room.public, room.archived)),
@@ -86,15 +103,14 @@ fn reads_an_export_in_the_order_of_time() {
     assert_eq!((data.members.len(), data.policy[&Setting::DefaultRoom]), (7, 1));
 
     for (kind, place) in [
-        ("Replies in threads", "général/2026-01-01.json at 300.5"),
-        ("Emoji", "général/2026-01-01.json at 300.5"),
-        ("Reactions", "général/2026-01-01.json at 100.000100"),
+        ("Guests", "cy"),
+        ("Reactions", ":our-logo: in général/2026-01-01.json at 100.000100"),
         ("events", "général/2026-01-01.json at 101"),
-        ("attachments", "général/2026-01-01.json at 500"),
+        ("--download-to", "a.png in général/2026-01-01.json at 500"),
         ("third parties", "D1/2026-01-01.json at 601"),
         ("listed twice", "mpdm-ann--bob--cy-1"),
         ("Unknown members", "U9 in général"),
-        ("deleted accounts", "ci"),
+        ("Unlisted", "ci"),
         ("of the archive", "canvases.json"),
     ] {
         assert_eq!(data.changed(kind), [place], "{kind}");
@@ -130,7 +146,7 @@ fn truncated_and_corrupt_archives_are_rejected() {
 #[test]
 fn escaping_paths_are_refused() {
     for name in ["../users.json", "/etc/passwd", "D1/../../x.json", "a\\..\\..\\x.json"] {
-        assert_eq!(error_with(name, "[]"), format!("{name}: the path escapes the archive"));
+        assert_eq!(error_with(name, "[]"), format!("{name}: the path escapes the archive").replace('\\', "/"));
     }
 }
 
@@ -146,4 +162,46 @@ fn zip_bombs_are_refused() {
     }
     let error = error_of(bomb);
     assert!(error.starts_with("users.json: ") && !error.contains("EOF"), "{error}");
+}
+
+#[test]
+fn reads_a_directory_and_a_folder_that_was_zipped_again() {
+    let expected = read_zip(zip(&export())).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    for (name, content) in export() {
+        std::fs::create_dir_all(directory.path().join(name).parent().unwrap()).unwrap();
+        std::fs::write(directory.path().join(name), content).unwrap();
+    }
+    assert_eq!(read(directory.path(), None, 1 << 40).unwrap().digest, expected.digest);
+    std::os::unix::fs::symlink("/etc/passwd", directory.path().join("D1/F2-a")).unwrap();
+    assert!(read(directory.path(), None, 0).is_err_and(|error| error.0.starts_with("D1/F2-a: it is a link")));
+
+    let names = Vec::from_iter(export().iter().map(|file| format!("My export\\{}", file.0.replace('é', "e\u{301}"))));
+    let mut files =
+        Vec::from_iter(names.iter().zip(export()).map(|(name, file)| (&**name, format!("\u{feff}{}", file.1))));
+    files.last_mut().unwrap().1 = "123".into();
+    files.push(("__MACOSX/My export/._users.json", "\0".into()));
+    assert_eq!(read_zip(zip(&files)).unwrap().data.transcript(), expected.data.transcript());
+}
+
+#[test]
+fn reads_the_messages_of_all_years() {
+    let day = r#"[
+        {"ts": 701, "user": "U1", "text": "cut \ud83d \\ud83d \ud83d\udd25", "attachments": [{"from_url": "a", "text": "b"}]},
+        {"ts": "702", "user": "U1", "subtype": "file_share", "file": {"name": "a"},
+         "text": "<@U1> uploaded a file: <https://a|a> and commented: see"},
+        {"ts": "703", "subtype": "file_comment", "comment": {"user": "U2"}, "text": "nice", "thread_ts": "1"},
+        {"ts": "703", "subtype": "file_comment", "comment": {"user": "U2"}, "text": "nice", "thread_ts": "1"},
+        {"ts": "703", "user": "U1", "files": [{"is_external": true, "title": "Plan", "url_private": "https://docs"}]}
+    ]"#;
+    let more = vec![("D1/2026-01-02.json", day.to_owned()), ("D1/2026-01-03.json", "null".to_owned())];
+    let data = read_zip(zip(&[export(), more].concat())).unwrap().data;
+    let expected = [
+        "4 ann: cut \u{fffd} \\ud83d 🔥",
+        "4 ann: see\n📎 a (not imported)",
+        "4 bob: nice",
+        "4 ann: Plan (https://docs)",
+    ];
+    assert_eq!(data.transcript()[6..], expected);
+    assert_eq!(["Previews", "Replies to", "Messages that are listed"].map(|kind| data.changed(kind).len()), [1; 3]);
 }

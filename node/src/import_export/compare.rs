@@ -1,0 +1,222 @@
+//! Compares a dataset with what earlier imports of the same source have created, for the report.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use chat_state::admin::{ImportKey, ImportProgress};
+use chat_state::features::import::Item;
+use chat_state::room::RoomState;
+use chat_state::state::Lookup as _;
+
+use super::dataset::{Conversation, Dataset};
+use super::report::{Counts, Imported};
+use crate::storage::query::{QueryError, StateReader};
+
+/// Id of the account that an import has created or reserved for the person `number`.
+pub(super) fn user_id(
+    data: &Dataset,
+    number: u64,
+    state: &StateReader,
+    import: Option<ImportProgress>,
+) -> Result<Option<u64>, QueryError> {
+    match data.person_keys.get(&number) {
+        Some(&key) => state.imported(ImportKey::Person(key)),
+        None => Ok(import.and_then(|import| import.user(number))),
+    }
+}
+
+/// Moves what exists already out of the counts of `report`, and notes who has more access here than in the source.
+pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut Imported) -> Result<(), QueryError> {
+    let (mut users, mut deleted, known) = (BTreeMap::new(), BTreeSet::new(), &mut report.already_imported);
+    for (number, person) in (1..).zip(&data.people) {
+        let Some(id) = user_id(data, number, state, None)? else { continue };
+        let Some(user) = state.user(id)? else { continue };
+        users.insert(number, id);
+        known.people += 1;
+        report.administrators.retain(|name| *name != person.name);
+        if !user.live {
+            deleted.insert(number);
+            report.changes.note("Accounts deleted here, whose new messages are omitted", &person.name);
+        } else if person.suspended && !user.flags.suspended {
+            report
+                .changes
+                .note("Guests and deactivated people who stay active here until you suspend them", &user.name);
+        }
+    }
+    if users.is_empty() && data.room_keys.is_empty() {
+        return Ok(());
+    }
+
+    let members =
+        BTreeSet::from_iter(data.members.iter().filter_map(|it| Some((it.conversation, *users.get(&it.person)?))));
+    let (mut conversations, mut gone) = (BTreeMap::new(), BTreeSet::new());
+    for (number, conversation) in (1..).zip(&data.conversations) {
+        match conversation {
+            Conversation::Direct { people, .. } => {
+                let [Some(&one), Some(&other)] = people.map(|person| users.get(&person)) else { continue };
+                let Some(id) = state.direct(one, other)? else { continue };
+                conversations.insert(number, id);
+                known.direct_conversations += 1;
+            }
+            Conversation::Room(source) => {
+                let Some((id, room)) = state.imported_room(data.room_keys[&number])? else { continue };
+                conversations.insert(number, id);
+                known.rooms += 1;
+                let exposed = "Not in a private channel of the export, but will see its new messages";
+                if room.state == RoomState::Gone {
+                    gone.insert(number);
+                    report.changes.note("Rooms deleted here, whose new messages are omitted", &source.name);
+                } else if !source.public && room.public {
+                    report.changes.note(exposed, format_args!("everybody in {}", room.name));
+                } else if !source.public {
+                    for (_, name) in state.member_names(id)?.iter().filter(|it| !members.contains(&(number, it.0))) {
+                        report.changes.note(exposed, format_args!("{name} in {}", room.name));
+                    }
+                }
+            }
+        }
+    }
+
+    let Counts { people, rooms, direct_conversations, messages } = &mut report.counts;
+    (*people, *rooms) = (*people - known.people, *rooms - known.rooms);
+    *direct_conversations -= known.direct_conversations;
+    report.kept = Default::default();
+    for item in data.timeline(0) {
+        let Item::Post(post) = &item else { continue };
+        let key = conversations
+            .get(&post.message.conversation)
+            .map(|&conversation| ImportKey::Message { conversation, key: post.key });
+        let is_known = key.map_or(Ok(None), |key| state.imported(key))?.is_some();
+        known.messages += u64::from(is_known);
+        if is_known || deleted.contains(&post.message.sender) || gone.contains(&post.message.conversation) {
+            *messages -= 1;
+        } else {
+            report.kept.add(&item);
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use chat_state::features::accounts::password_digest;
+    use chat_state::features::admin::bots::TOKEN_PREFIX;
+    use chat_state::features::{Administer, Import};
+    use chat_state::op::EncodedOp;
+    use chat_state::resolve::Chat;
+    use serde_json::{Value, json};
+    use tempfile::TempDir;
+    use wire::replication::op::Auth;
+
+    use super::*;
+    use crate::import_export::plan::{DatasetKeys, Plan, assign_names};
+    use crate::import_export::readers::slack;
+    use crate::import_export::readers::workspace::Export;
+    use crate::storage::machine::state::StateDb;
+    use crate::storage::testing::{Machine, as_operator, command, device_of, ops};
+
+    struct Site {
+        directory: TempDir,
+        machine: Machine,
+        state: StateReader,
+    }
+
+    impl Site {
+        fn new() -> Site {
+            let directory = tempfile::tempdir().unwrap();
+            let path = directory.path().join("state.db");
+            Site {
+                machine: Machine::on(StateDb::open(&path).unwrap()),
+                state: StateReader::open(&path).unwrap(),
+                directory,
+            }
+        }
+
+        /// Applies the first `items` of an export with one private channel.
+        fn import(&mut self, members: &[&str], posts: &[Value], items: usize) -> Imported {
+            let export = self.directory.path().join("export");
+            let users = Value::from_iter(members.iter().map(|id| json!({"id": id, "name": id, "is_admin": true})));
+            let groups = json!([{"id": "G1", "name": "lab", "members": members}]);
+            fs::create_dir_all(export.join("lab")).unwrap();
+            for (name, content) in [("users.json", users), ("groups.json", groups), ("lab/1.json", posts.into())] {
+                fs::write(export.join(name), content.to_string()).unwrap();
+            }
+            let Export { digest, mut data, .. } = slack::read(&export, None, self.machine.time_ms()).unwrap();
+            assign_names(&mut data, &self.state, None).unwrap();
+            let mut report = Imported { counts: data.counts(), ..Imported::default() };
+            subtract_known(&data, &self.state, &mut report).unwrap();
+            let keys = DatasetKeys::of(&data);
+            let items = Plan::new(&data, &keys).items(0).take(items).collect();
+            self.machine.apply(as_operator(EncodedOp::new(&Import { digest, position: 0, items })));
+            report
+        }
+
+        /// The texts with the positions to which they reply, and the read positions of the members.
+        fn room(&self) -> (Vec<String>, Vec<u64>) {
+            let mut bytes = Vec::new();
+            crate::import_export::export::write(&self.state, &mut bytes, || Ok(())).unwrap();
+            let lines = Vec::<Value>::from_iter(serde_json::Deserializer::from_slice(&bytes).into_iter().flatten());
+            let of = |kind: &'static str| lines.iter().filter(move |line| line["type"] == kind);
+            let text = |line: &Value| {
+                format!("{} >{}", line["text"].as_str().unwrap(), line["reply_to"].as_u64().unwrap_or(0))
+            };
+            (of("message").map(text).collect(), of("member").filter_map(|line| line["read"].as_u64()).collect())
+        }
+    }
+
+    fn post(ts: u64, user: &str, text: &str, thread_ts: u64) -> Value {
+        json!({"ts": ts, "user": user, "text": text, "thread_ts": thread_ts})
+    }
+
+    #[test]
+    fn later_export_adds_only_what_is_new() {
+        let mut site = Site::new();
+        site.machine.add_account("ann");
+        let posts = [
+            post(10, "ann", "tea?", 10),
+            post(11, "bob", "cake?", 11),
+            post(12, "cy", "<@ann> yes", 10),
+            post(13, "cy", "no", 1),
+        ];
+        site.import(&["ann", "bob"], &posts[..2], usize::MAX);
+        let report = site.import(&["cy", "bob", "ann"], &posts[1..], usize::MAX);
+        assert_eq!(report.counts, Counts { people: 1, messages: 2, ..Counts::default() });
+        assert_eq!(report.already_imported, Counts { people: 2, rooms: 1, messages: 1, ..Counts::default() });
+        let (texts, read) = site.room();
+        assert_eq!(texts, ["tea? >0", "cake? >0", "@ann-2 yes >1", "no >4"]);
+        assert_eq!(read, [5; 3]);
+    }
+
+    #[test]
+    fn later_export_undoes_nothing_that_was_done_here() {
+        let mut site = Site::new();
+        let posts = [post(10, "ann", "oops", 10), post(11, "cy", "erased", 11), post(12, "ann", "new", 12)];
+        site.import(&["ann", "bob", "cy", "dee"], &posts[..1], usize::MAX);
+        let login = Auth::Password { user: 1, digest: password_digest(TOKEN_PREFIX) };
+        site.machine.apply(command(login, ops::add_device(device_of(1), "desk", None)));
+        site.machine.write(1, ops::delete(Chat::Id(1), vec![1]));
+        site.machine.write(1, ops::send(Chat::Id(1), "here"));
+        for op in [Administer::SetAdmin { user: 2, admin: false }, Administer::Delete { user: 3, with_messages: true }]
+        {
+            site.machine.apply(as_operator(EncodedOp::new(&op)));
+        }
+        let report = site.import(&["ann", "bob", "cy"], &posts, usize::MAX);
+        assert_eq!(Vec::from_iter(report.changes.0.into_values()), [["cy"], ["dee in lab"]]);
+        let (texts, read) = site.room();
+        assert_eq!(texts, ["here >0", "new >0"]);
+        assert_eq!((report.counts.messages, read[1], site.state.admins().unwrap()), (1, 0, vec![1, 4]));
+    }
+
+    #[test]
+    fn later_export_completes_an_import_that_stopped_anywhere() {
+        let posts = [post(10, "ann", "one", 10), post(11, "bob", "two", 10)];
+        for items in 1..13 {
+            let mut site = Site::new();
+            site.import(&["ann", "bob"], &posts[..1], items);
+            site.import(&["ann", "bob"], &posts, usize::MAX);
+            assert_eq!(site.room(), (vec!["one >0".into(), "two >1".into()], vec![2, 2]), "{items}");
+            assert_eq!(site.state.admins().unwrap().len(), 2, "{items}");
+        }
+    }
+}

@@ -1,0 +1,339 @@
+//! Reads Mattermost's bulk export: JSON Lines with teams, channels, users and posts, and attachments below `data/`.
+//!
+//! It has no ids. A later export recognises a person by user name and mail address, a channel by its team and the name
+//! in its URL, and a post by its time and author.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::io::{BufRead as _, BufReader, Read as _};
+use std::path::Path;
+
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+use wire::v2::admin::Setting;
+use wire::v2::room::Role;
+
+use super::workspace::{
+    Draft, DraftFile, EVENTS_OMITTED, Export, JSON_BYTES_MAX, NOT_IN_ARCHIVE, Workspace, first_text,
+};
+use crate::import_export::archive::Archive;
+use crate::import_export::attachments::Source;
+use crate::import_export::dataset::Malformed;
+use crate::slack::emoji::replace_names;
+use crate::slack::payload::{Message, items, text_of};
+use crate::storage::query::export::{PersonLine, RoomLine};
+
+/// Media types of the files that clients play or open. The export has none, and pictures are recognised by their bytes.
+const MEDIA_TYPES: [(&str, &str); 8] = [
+    (".pdf", "application/pdf"),
+    (".mp4", "video/mp4"),
+    (".webm", "video/webm"),
+    (".mov", "video/quicktime"),
+    (".mp3", "audio/mpeg"),
+    (".m4a", "audio/mp4"),
+    (".ogg", "audio/ogg"),
+    (".wav", "audio/wav"),
+];
+
+/// Reads an export.
+pub(in crate::import_export) fn read(path: &Path, now_ms: u64) -> Result<Export, Malformed> {
+    let mut archive = Archive::open(path, ".jsonl")?;
+    let (main, files) = (archive.main.clone(), archive.names().map(str::to_owned).collect());
+    let workspace = Workspace::new(Archive::open(path, ".jsonl")?, now_ms);
+    let mut reader = Reader { workspace, files, teams: BTreeMap::new(), channels: BTreeMap::new(), active_users: 0 };
+    let mut input = BufReader::new(archive.read(&main).map_err(|error| Malformed::at(&main, error))?);
+    for number in 1.. {
+        let (place, mut line) = (format!("line {number}"), Vec::new());
+        let malformed = |reason: &dyn Display| Malformed::at(format_args!("{main}, {place}"), reason);
+        (&mut input).take(JSON_BYTES_MAX).read_until(b'\n', &mut line).map_err(|error| malformed(&error))?;
+        reader.workspace.digest.update(&line);
+        match line.trim_ascii() {
+            [] if number > 1 && line.is_empty() => break,
+            [] if number > 1 => continue,
+            _ => {}
+        }
+        let line: Value = serde_json::from_slice(&line).map_err(|error| malformed(&error))?;
+        if number == 1 && (line["type"] != "version" || line["version"] != 1) {
+            return Err(malformed(&"it is not a Mattermost export of version 1"));
+        }
+        reader.add_line(&line, &place).map_err(|reason| malformed(&reason))?;
+    }
+    drop(input);
+    reader.add_rooms();
+    reader.workspace.attachments.used.insert(main);
+    Ok(reader.workspace.finish(&archive))
+}
+
+fn has_role(holder: &Value, role: &str) -> bool {
+    text_of(&holder["roles"]).split(' ').any(|held| held == role)
+}
+
+fn channel_id(team: &Value, name: &Value) -> String {
+    format!("{}/{}", text_of(team), text_of(name))
+}
+
+#[derive(Default)]
+struct Team {
+    display_name: String,
+    /// Whether every user may join it.
+    is_open: bool,
+    active_users: u64,
+}
+
+struct Reader {
+    workspace: Workspace,
+    /// Paths in the archive.
+    files: BTreeSet<String>,
+    teams: BTreeMap<String, Team>,
+    /// Channels and their members, by id. They become rooms once the users have been read, who name their channels.
+    channels: BTreeMap<String, (Value, BTreeMap<u64, Role>)>,
+    /// Number of people who will be able to log in.
+    active_users: u64,
+}
+
+impl Reader {
+    fn add_line(&mut self, line: &Value, place: &str) -> Result<(), String> {
+        let kind = line["type"].as_str().ok_or("it has no type")?;
+        let content = &line[kind];
+        match kind {
+            "version" => {}
+            "team" => {
+                let team = self.teams.entry(text_of(&content["name"]).to_owned()).or_default();
+                team.display_name = first_text(content, &["/display_name", "/name"]).to_owned();
+                team.is_open = content["allow_open_invite"] == true;
+            }
+            "channel" => {
+                let id = channel_id(&content["team"], &content["name"]);
+                let is_known = self.workspace.conversations.contains_key(&id);
+                if is_known || self.channels.insert(id, (content.clone(), BTreeMap::new())).is_some() {
+                    return Err("the channel is listed twice".to_owned());
+                }
+            }
+            "user" | "bot" => self.add_user(content, kind == "bot")?,
+            "post" => {
+                self.add_rooms();
+                match self.workspace.conversations.get(&channel_id(&content["team"], &content["channel"])) {
+                    Some(&room) => self.add_thread(room, content, place)?,
+                    None => self.workspace.data.changes.note("Threads omitted whose channel is not listed", place),
+                }
+            }
+            "direct_channel" => {
+                let participants = items(&content["participants"]).iter().map(|one| &one["username"]);
+                self.direct(participants.chain(items(&content["members"])), text_of(&content["header"]));
+            }
+            "direct_post" => match self.direct(items(&content["channel_members"]).iter(), "") {
+                Some(conversation) => self.add_thread(conversation, content, place)?,
+                None => self.workspace.data.changes.note("Threads omitted whose channel is not listed", place),
+            },
+            _ => self
+                .workspace
+                .data
+                .changes
+                .note("Custom emoji, roles and other lines omitted", format_args!("{kind} in {place}")),
+        }
+        Ok(())
+    }
+
+    fn add_user(&mut self, user: &Value, bot: bool) -> Result<(), String> {
+        let name = text_of(&user["username"]);
+        let nickname = match [text_of(&user["first_name"]), text_of(&user["last_name"])] {
+            ["", ""] => first_text(user, &["/nickname", "/display_name"]).to_owned(),
+            names => names.join(" ").trim().to_owned(),
+        };
+        let (admin, is_guest) = (has_role(user, "system_admin"), has_role(user, "system_guest"));
+        let suspended = user["delete_at"].as_u64() > Some(0);
+        let person = PersonLine { name: name.to_owned(), nickname, admin, suspended, bot, ..PersonLine::default() };
+        self.workspace.add_user(text_of(&user["email"]), name, person, is_guest)?;
+        let (person, active) = (self.workspace.people[name], u64::from(!(suspended || is_guest || bot)));
+        self.active_users += active;
+        for team in items(&user["teams"]) {
+            self.teams.entry(text_of(&team["name"]).to_owned()).or_default().active_users += active;
+            for channel in items(&team["channels"]) {
+                let id = channel_id(&team["name"], &channel["name"]);
+                let role = if has_role(channel, "channel_admin") { Role::Moderator } else { Role::Member };
+                match self.channels.get_mut(&id) {
+                    Some((_, members)) => drop(members.insert(person, role)),
+                    None => self
+                        .workspace
+                        .data
+                        .changes
+                        .note("Members omitted whose channel is not listed", format_args!("{name} in {id}")),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn add_rooms(&mut self) {
+        for (id, (channel, members)) in std::mem::take(&mut self.channels) {
+            let team = self.teams.get(text_of(&channel["team"]));
+            let mut name = first_text(&channel, &["/display_name", "/name"]).to_owned();
+            name.extend(team.filter(|_| self.teams.len() > 1).map(|team| format!(" ({})", team.display_name)));
+            // There are no teams here, so a public room is open to everybody.
+            let public = channel["type"] == "O"
+                && team.is_some_and(|team| team.is_open || team.active_users == self.active_users);
+            if channel["type"] == "O" && !public {
+                self.workspace
+                    .data
+                    .changes
+                    .note("Public channels made private, because not everybody may join their team", &name);
+            }
+            let [topic, purpose] = ["header", "purpose"].map(|key| replace_names(text_of(&channel[key])));
+            let archived = channel["deleted_at"].as_u64() > Some(0);
+            let room = RoomLine { name, topic, public, archived, ..RoomLine::default() };
+            let room = self.workspace.add_room(&[&id, text_of(&channel["type"])], room, purpose, members);
+            if public && channel["name"] == "town-square" {
+                self.workspace.data.policy.entry(Setting::DefaultRoom).or_insert(room);
+            }
+            self.workspace.conversations.insert(id, room);
+        }
+    }
+
+    fn person(&mut self, name: &Value) -> u64 {
+        self.workspace.person_or_add("", text_of(name), [text_of(name), ""], false)
+    }
+
+    /// Number of the direct conversation or group chat of these people, unless there are none.
+    fn direct<'v>(&mut self, names: impl Iterator<Item = &'v Value>, topic: &str) -> Option<u64> {
+        let people = BTreeSet::from_iter(names.map(|name| self.person(name)));
+        if people.len() <= 2 {
+            return Some(self.workspace.direct([*people.first()?, *people.last()?], 0));
+        }
+        let id =
+            format!("{:?}", BTreeSet::from_iter(people.iter().map(|person| self.workspace.data.person_keys[person])));
+        if let Some(&room) = self.workspace.conversations.get(&id) {
+            return Some(room);
+        }
+        let members = people.into_iter().map(|person| (person, Role::Member)).collect();
+        let room = RoomLine { topic: topic.to_owned(), ..RoomLine::default() };
+        let room = self.workspace.add_room(&[&id], room, String::new(), members);
+        Some(*self.workspace.conversations.entry(id).or_insert(room))
+    }
+
+    fn add_thread(&mut self, conversation: u64, post: &Value, place: &str) -> Result<(), String> {
+        let first = self.add_post(conversation, post, None, &place)?;
+        (1..).zip(items(&post["replies"])).try_for_each(|(number, reply)| {
+            self.add_post(conversation, reply, Some(first), &format_args!("{place}, reply {number}")).map(drop)
+        })
+    }
+
+    /// Adds a post or a reply, and returns its key.
+    fn add_post(
+        &mut self,
+        conversation: u64,
+        post: &Value,
+        thread: Option<u64>,
+        place: &dyn Display,
+    ) -> Result<u64, String> {
+        // The microseconds tell authors apart who have posted in the same millisecond, whatever their order in the file.
+        let offset_us = u64::from(Sha256::digest(text_of(&post["user"]))[0]) * 3;
+        let time_us = post["create_at"].as_u64().and_then(|ms| ms.checked_mul(1000)?.checked_add(offset_us));
+        let time_us = time_us.ok_or("create_at is not a time")?;
+        if text_of(&post["type"]).starts_with("system_") {
+            self.workspace.data.changes.note(EVENTS_OMITTED, place);
+            return Ok(time_us);
+        }
+        let mut message = Message::new(&self.workspace);
+        message.converter.links_names = true;
+        let text = message.converter.markdown(post["message"].as_str().unwrap_or_default());
+        message.line(&text);
+        items(&post["props"]["attachments"]).iter().for_each(|attachment| message.attachment(attachment));
+        let (text, mentions) = (message.text, message.converter.mentions);
+        // The post of a webhook is filed under its creator, who has not written it.
+        let app = text_of(&post["props"]["override_username"]);
+        let sender = match !app.is_empty() && self.workspace.data.room_keys.contains_key(&conversation) {
+            true => self.workspace.person_or_add("", &format!("app {app}"), [app, ""], true),
+            false => self.person(&post["user"]),
+        };
+        let draft = Draft {
+            conversation,
+            sender,
+            time_us,
+            thread,
+            text,
+            mentions,
+            edited_ms: post["edit_at"].as_u64().unwrap_or(0),
+            pinned: post["is_pinned"] == true,
+            reactions: items(&post["reactions"])
+                .iter()
+                .map(|it| (text_of(&it["emoji_name"]), self.person(&it["user"])))
+                .collect(),
+            files: items(&post["attachments"]).iter().map(|file| self.file(text_of(&file["path"]))).collect(),
+        };
+        self.workspace.add_post(draft, place)
+    }
+
+    fn file<'v>(&self, path: &'v str) -> DraftFile<'v> {
+        let name = path.rsplit('/').next().unwrap_or(path);
+        let media_type = MEDIA_TYPES.iter().find(|known| name.to_lowercase().ends_with(known.0)).map_or("", |it| it.1);
+        let entry = self.files.get(&format!("data/{}", path.trim_start_matches("data/")));
+        DraftFile { name, media_type, source: entry.cloned().map(Source::Entry).ok_or_else(|| NOT_IN_ARCHIVE.into()) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::import_export::dataset::Conversation;
+
+    fn read_lines(lines: &[(&str, Value)]) -> Result<Export, Malformed> {
+        let directory = tempfile::tempdir().unwrap();
+        let lines = lines.iter().map(|&(kind, ref content)| format!("{}\n", json!({"type": kind, kind: content})));
+        std::fs::write(directory.path().join("import.jsonl"), String::from_iter(lines)).unwrap();
+        std::fs::create_dir_all(directory.path().join("data/1")).unwrap();
+        std::fs::write(directory.path().join("data/1/plan.pdf"), "%PDF").unwrap();
+        read(&directory.path().join("import.jsonl"), 1 << 40)
+    }
+
+    #[test]
+    fn reads_threads_and_keeps_teams_apart() {
+        let team = |name| json!({"name": name, "channels": [{"name": "town-square"}]});
+        let square = |team| json!({"team": team, "name": "town-square", "display_name": "Square", "type": "O"});
+        let reply = json!({"user": "bob", "message": "", "create_at": 4, "attachments": [{"path": "1/plan.pdf"}, {"path": "../import.jsonl"}]});
+        let hook = json!({"user": "ann", "create_at": 9, "props": {"override_username": "ci", "attachments": [{"text": "built"}]}});
+        let lines = [
+            ("version", json!(1)),
+            ("team", json!({"name": "all"})),
+            ("team", json!({"name": "board"})),
+            ("channel", square("all")),
+            ("channel", square("board")),
+            (
+                "user",
+                json!({"username": "ann", "first_name": "Ann", "last_name": "A.", "teams": [team("all"), team("board")]}),
+            ),
+            ("user", json!({"username": "bob", "teams": [team("all")]})),
+            ("user", json!({"username": "cy", "roles": "system_guest", "teams": null})),
+            (
+                "post",
+                json!({"team": "all", "channel": "town-square", "user": "ann", "message": "@bob _now_?", "create_at": 5,
+                "edit_at": 6, "is_pinned": true, "replies": [reply, hook], "reactions": [{"user": "bob", "emoji_name": "+1"}]}),
+            ),
+            (
+                "direct_post",
+                json!({"channel_members": ["bob", "ann", "cy"], "user": "cy", "message": "hi", "create_at": 1}),
+            ),
+            (
+                "direct_post",
+                json!({"channel_members": ["bob", "bob"], "user": "bob", "message": "note", "create_at": 2}),
+            ),
+        ];
+        let data = read_lines(&lines).unwrap().data;
+        let files = "1 bob: [file: plan.pdf, 4 B]\n📎 import.jsonl (not imported)";
+        assert_eq!(data.transcript(), ["3 cy: hi", "4 bob: note", "1 ann: @bob *now*?", files, "1 ci: built"]);
+        assert_eq!(data.kept().to_string(), "2 replies, 1 reaction, 1 mention, 1 edit mark, 1 pin and 1 file");
+        assert_eq!((data.changed("Guests"), data.changed("made private")), (vec!["cy"], vec!["Square (board)"]));
+        let is_public = |it: &Conversation| matches!(it, Conversation::Room(room) if room.public);
+        assert_eq!(Vec::from_iter(data.conversations.iter().map(is_public)), [true, false, false, false]);
+        assert!(data.people[0].nickname == "Ann A." && data.people[2].suspended);
+    }
+
+    #[test]
+    fn malformed_lines_are_rejected_with_their_number() {
+        let error = |lines| read_lines(lines).err().unwrap().0;
+        let lines = [("version", json!(1)), ("direct_post", json!({"channel_members": ["a"]}))];
+        assert_eq!(error(&lines), "import.jsonl, line 2: create_at is not a time");
+        assert!(error(&lines[1..]).contains("line 1: it is not a Mattermost export"));
+    }
+}
