@@ -237,7 +237,7 @@ pub enum ImportKey {
     ConversationAlias(u64),
     /// 1 once this account has its password and flags.
     Activated(u64),
-    /// 1 once this room has its settings.
+    /// Once this room has its settings: 1 if they were public, or else 0.
     Published(u64),
     /// Number of the message before the latest range that later imports have appended to this conversation.
     AppendedAfter(u64),

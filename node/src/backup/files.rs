@@ -178,17 +178,19 @@ pub fn import(disk: &DataDisk, from: &Path, passphrase: Option<&str>) -> Result<
     contents
 }
 
-/// Like [`import`], for the files that `read` finds in `source` by their SHA-256.
-pub(crate) fn import_with<S>(
-    disk: &DataDisk,
-    source: &mut S,
-    read: for<'s> fn(&'s mut S, &[u8; 32]) -> Option<Box<dyn io::Read + 's>>,
-) -> Result<(), BackupError> {
+/// Files that are not in a directory.
+pub(crate) trait FileSource {
+    /// Opens the file with this hash, if there is one.
+    fn read(&mut self, sha256: &[u8; 32]) -> Option<Box<dyn io::Read + '_>>;
+}
+
+/// Like [`import`], for the files of `source`.
+pub(crate) fn import_from(disk: &DataDisk, mut source: impl FileSource) -> Result<(), BackupError> {
     let (listed, directory) = of_node(disk.data())?;
     let (mut writer, mut buffer) = (Writer::beside(directory.clone()), vec![0; 1 << 20]);
     let bar = ProgressBar::new("Copying files", listed.len() as u64);
     let copied = (0..).zip(&listed).filter(|(_, file)| !directory.has(file.id)).try_for_each(|(done, file)| {
-        let Some(mut input) = read(source, &file.sha256) else { return Ok(()) };
+        let Some(mut input) = source.read(&file.sha256) else { return Ok(()) };
         disk.check_temporary(file.size)?;
         bar.set(done);
         let mut offset = 0;

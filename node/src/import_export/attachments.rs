@@ -13,6 +13,7 @@ use sha2::{Digest as _, Sha256};
 use wire::limits::FILE_PREVIEW_BYTES_MAX;
 
 use super::archive::Archive;
+use crate::backup::files::FileSource;
 
 /// Largest picture that gets a preview. Clients show no larger one.
 const PICTURE_BYTES_MAX: u64 = 64 << 20;
@@ -67,12 +68,6 @@ impl Attachments {
         Ok(Some(file))
     }
 
-    /// The bytes with this hash, if [`Attachments::add`] has seen them.
-    pub(super) fn read(&mut self, sha256: &[u8; 32]) -> Option<Box<dyn Read + '_>> {
-        let source = self.sources.get(sha256)?.clone();
-        self.open(&source).ok()
-    }
-
     fn open(&mut self, source: &Source) -> io::Result<Box<dyn Read + '_>> {
         Ok(match source {
             Source::Entry(name) => self.archive.read(name)?,
@@ -87,6 +82,13 @@ impl Attachments {
         input.take(PICTURE_BYTES_MAX).read_to_end(&mut bytes).ok()?;
         // A bug in a decoder costs only the preview.
         std::panic::catch_unwind(|| Preview::of(&bytes)).ok()?
+    }
+}
+
+impl FileSource for Attachments {
+    fn read(&mut self, sha256: &[u8; 32]) -> Option<Box<dyn Read + '_>> {
+        let source = self.sources.get(sha256)?.clone();
+        self.open(&source).ok()
     }
 }
 

@@ -67,8 +67,21 @@ pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut I
                     report.changes.note("Rooms deleted here, whose new messages are omitted", &source.name);
                 } else if !source.public && room.public {
                     report.changes.note(exposed, format_args!("everybody in {}", room.name));
+                } else if source.public && !room.public {
+                    report.changes.note("Rooms made private here, which get no new members", &room.name);
                 } else if !source.public {
-                    for (_, name) in state.member_names(id)?.iter().filter(|it| !members.contains(&(number, it.0))) {
+                    let here = BTreeMap::from_iter(state.member_names(id)?);
+                    let is_new = |person| {
+                        users.get(&person).is_none_or(|user| !here.contains_key(user)) && !deleted.contains(&person)
+                    };
+                    for new in data.members.iter().filter(|it| it.conversation == number && is_new(it.person)) {
+                        let place = format_args!("{} in {}", data.people[new.person as usize - 1].name, room.name);
+                        report.changes.note(
+                            "Will join a private room and see what was written here, unless they have left it",
+                            place,
+                        );
+                    }
+                    for (_, name) in here.iter().filter(|it| !members.contains(&(number, *it.0))) {
                         report.changes.note(exposed, format_args!("{name} in {}", room.name));
                     }
                 }
@@ -108,6 +121,7 @@ mod tests {
     use serde_json::{Value, json};
     use tempfile::TempDir;
     use wire::replication::op::Auth;
+    use wire::v2::room::Room;
 
     use super::*;
     use crate::import_export::plan::{DatasetKeys, Plan, assign_names};
@@ -117,6 +131,8 @@ mod tests {
     use crate::storage::testing::{Machine, as_operator, command, device_of, ops};
 
     struct Site {
+        /// The file that lists the channel.
+        list: &'static str,
         directory: TempDir,
         machine: Machine,
         state: StateReader,
@@ -127,19 +143,25 @@ mod tests {
             let directory = tempfile::tempdir().unwrap();
             let path = directory.path().join("state.db");
             Site {
+                list: "groups.json",
                 machine: Machine::on(StateDb::open(&path).unwrap()),
                 state: StateReader::open(&path).unwrap(),
                 directory,
             }
         }
 
-        /// Applies the first `items` of an export with one private channel.
+        fn log_in(&mut self) {
+            let login = Auth::Password { user: 1, digest: password_digest(TOKEN_PREFIX) };
+            self.machine.apply(command(login, ops::add_device(device_of(1), "desk", None)));
+        }
+
+        /// Applies the first `items` of an export with one channel.
         fn import(&mut self, members: &[&str], posts: &[Value], items: usize) -> Imported {
             let export = self.directory.path().join("export");
             let users = Value::from_iter(members.iter().map(|id| json!({"id": id, "name": id, "is_admin": true})));
             let groups = json!([{"id": "G1", "name": "lab", "members": members}]);
             fs::create_dir_all(export.join("lab")).unwrap();
-            for (name, content) in [("users.json", users), ("groups.json", groups), ("lab/1.json", posts.into())] {
+            for (name, content) in [("users.json", users), (self.list, groups), ("lab/1.json", posts.into())] {
                 fs::write(export.join(name), content.to_string()).unwrap();
             }
             let Export { digest, mut data, .. } = slack::read(&export, None, self.machine.time_ms()).unwrap();
@@ -193,8 +215,7 @@ mod tests {
         let mut site = Site::new();
         let posts = [post(10, "ann", "oops", 10), post(11, "cy", "erased", 11), post(12, "ann", "new", 12)];
         site.import(&["ann", "bob", "cy", "dee"], &posts[..1], usize::MAX);
-        let login = Auth::Password { user: 1, digest: password_digest(TOKEN_PREFIX) };
-        site.machine.apply(command(login, ops::add_device(device_of(1), "desk", None)));
+        site.log_in();
         site.machine.write(1, ops::delete(Chat::Id(1), vec![1]));
         site.machine.write(1, ops::send(Chat::Id(1), "here"));
         for op in [Administer::SetAdmin { user: 2, admin: false }, Administer::Delete { user: 3, with_messages: true }]
@@ -206,6 +227,18 @@ mod tests {
         let (texts, read) = site.room();
         assert_eq!(texts, ["here >0", "new >0"]);
         assert_eq!((report.counts.messages, read[1], site.state.admins().unwrap()), (1, 0, vec![1, 4]));
+    }
+
+    #[test]
+    fn later_export_adds_nobody_to_a_room_that_was_made_private() {
+        let mut site = Site { list: "channels.json", ..Site::new() };
+        site.import(&["ann"], &[], usize::MAX);
+        site.log_in();
+        let key = slack::read(&site.directory.path().join("export"), None, 0).unwrap().data.room_keys[&1];
+        let changed = site.state.imported_room(key).unwrap().unwrap().1.changed;
+        site.machine.write(1, ops::configure(1, Room { name: "lab", history: true, changed, ..Room::default() }));
+        site.import(&["ann", "eve"], &[], usize::MAX);
+        assert_eq!(site.state.member_names(1).unwrap(), [(1, "ann".into())]);
     }
 
     #[test]

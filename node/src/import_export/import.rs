@@ -13,7 +13,7 @@ use chat_state::state::Lookup as _;
 use data_encoding::BASE64;
 use node_base::program::NODE;
 use serde::de::DeserializeOwned;
-use wire::v2::admin::Setting;
+use wire::v2::admin::{Setting, SignupMode};
 
 use super::attachments::{self, Attachments};
 use super::compare;
@@ -90,9 +90,10 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
     let had_accounts = earlier.map_or_else(|| state.has_accounts(), |earlier| Ok(earlier.had_accounts))?;
     let resumed_at_percent = earlier.map(|earlier| earlier.position * 100 / items);
     let mut report = Imported { dry_run: args.dry_run, resumed_at_percent, ..describe(&mut data, had_accounts) };
-    if earlier.is_none() {
-        compare::subtract_known(&data, state, &mut report)?;
-    }
+    compare::subtract_known(&data, state, &mut report)?;
+    let signup = data.policy.get(&Setting::Signup).filter(|_| !had_accounts).copied();
+    report.is_open_to_all = signup.unwrap_or(state.setting(Setting::Signup)?) == SignupMode::Open.number()
+        && data.conversations.iter().any(|it| matches!(it, Conversation::Room(room) if room.public));
     if args.dry_run {
         return Ok(report);
     }
@@ -117,7 +118,7 @@ pub fn run(args: &ImportArgs, directory: &Path, state: &StateReader) -> Result<I
 fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -> Result<(), ImportError> {
     let is_archive = attachments.is_some();
     let copied = match attachments {
-        Some(mut all) => backup::files::import_with(&admin::data_disk(directory), &mut all, Attachments::read),
+        Some(all) => backup::files::import_from(&admin::data_disk(directory), all),
         None if from.is_dir() => files::import(directory, from, None).map(drop),
         None => Ok(()),
     };

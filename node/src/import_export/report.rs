@@ -121,6 +121,8 @@ pub struct Imported {
     pub administrators: Vec<String>,
     /// Settings of the cluster that the import changes, as `NAME = VALUE`.
     pub policy: Vec<String>,
+    /// Whether there are public rooms, and anybody may sign up.
+    pub is_open_to_all: bool,
     /// What was changed or omitted.
     pub changes: Changes,
     /// Links for the people without a password.
@@ -138,8 +140,8 @@ impl Imported {
             Some(percent) => format!("This resumes the import of {} at {percent}%.", self.counts),
         };
         write!(text, "\nThe messages keep {}.", self.kept).expect("text grows");
-        if self.already_imported != Counts::default() {
-            write!(text, "\nAn earlier export has already added {}.", self.already_imported).expect("text grows");
+        if self.already_imported != Counts::default() && self.resumed_at_percent != Some(100) {
+            write!(text, "\nEarlier imports have already added {}.", self.already_imported).expect("text grows");
             text.push_str(" People who still have no password get new reset links, which replace their earlier ones.");
         }
         for (title, items) in [("Administrators", &self.administrators), ("Policy", &self.policy)] {
@@ -159,6 +161,9 @@ impl Imported {
             if places.len() > shown {
                 write!(text, "\n  and {} more, which --json lists", places.len() - shown).expect("text grows");
             }
+        }
+        if self.is_open_to_all {
+            text.push_str("\nWarning: anybody who reaches a server can sign up and read the public rooms. `policy set signup invitation` prevents that.");
         }
         text
     }

@@ -26,6 +26,14 @@ fn unknown() -> Rejection {
     Rejection::new(Code::NoSuchUser, "this webhook does not exist, or was revoked")
 }
 
+/// Clients get `busy` for a rate limit, but HTTP has a status of its own for that.
+fn refusal(error: ProposeError) -> Rejection {
+    match error {
+        ProposeError::RateLimited(limited) => Rejection { code: Code::TooManyRequests, ..limited.into() },
+        other => other.into(),
+    }
+}
+
 impl Webhooks {
     /// The webhook with this digest. Nothing reaches the log before this check.
     pub(crate) async fn find(&self, digest: [u8; 32], from: Network) -> Result<Webhook, Rejection> {
@@ -43,7 +51,8 @@ impl Webhooks {
 
     /// Charges the webhook `user` for parsing a body, which may turn out to be malformed.
     pub(crate) fn charge(&self, user: u64, body_bytes: usize) -> Result<(), Rejection> {
-        Ok(self.0.rate_limits.request(user, 1 + (body_bytes / BODY_BYTES_PER_REQUEST) as u32)?)
+        let units = 1 + (body_bytes / BODY_BYTES_PER_REQUEST) as u32;
+        self.0.rate_limits.request(user, units).map_err(|limited| refusal(limited.into()))
     }
 
     /// Posts a message and returns when it is committed. It counts towards the quota of the webhook's creator.
@@ -53,7 +62,7 @@ impl Webhooks {
         post: &PostWebhook<'_>,
     ) -> Result<(), Rejection> {
         let op = EncodedOp::new(post);
-        self.0.admit(user, op.cost())?;
+        self.0.admit(user, op.cost()).map_err(refusal)?;
         if self.0.quota.is_reached(by) {
             return Err(ProposeError::QuotaReached.into());
         }

@@ -1,10 +1,9 @@
 //! Finds the JSON in the body of a webhook's request. Scripts build it by pasting text into a template, so this accepts
-//! their usual mistakes, where the meaning is clear.
+//! their usual mistakes.
 
 use std::fmt::Write as _;
 
-use serde::Deserialize as _;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Reasons why a body is no message.
 #[derive(Debug, thiserror::Error)]
@@ -21,28 +20,32 @@ pub(crate) enum BodyError {
 pub(super) fn parse(body: &[u8]) -> Result<Value, BodyError> {
     let body = String::from_utf8_lossy(body);
     let body = body.trim_start_matches('\u{feff}').trim();
-    let prefix = |json: &str| Value::deserialize(&mut serde_json::Deserializer::from_str(&repaired(json)));
+    let object = |text: &str| whole(text.rfind('}').map_or(text, |end| &text[..=end]));
     if body.starts_with('{') {
         return Ok(whole(body)?);
     }
     if let Some((_, part)) = body.split_once("name=\"payload\"").filter(|_| body.starts_with("--")) {
-        return Ok(prefix(part.split_once("\r\n\r\n").ok_or(BodyError::Unknown)?.1)?);
+        return Ok(object(part.split_once("\r\n\r\n").ok_or(BodyError::Unknown)?.1)?);
     }
     let rest = body.strip_prefix("payload=").or_else(|| Some(body.split_once("&payload=")?.1));
     let rest = rest.ok_or(BodyError::Unknown)?;
-    let field = rest.split('&').next().unwrap_or_default().replace('+', " ");
-    let decoded = whole(&percent_encoding::percent_decode_str(&field).decode_utf8_lossy());
     // `curl -d` does not encode, so that `+`, `%` and `&` stand for themselves.
-    let is_raw = rest.starts_with('{') && (rest.contains(' ') || decoded.is_err());
-    Ok(if is_raw { prefix(rest) } else { decoded }?)
+    if rest.strip_prefix('{').is_some_and(|inner| inner.trim_start().starts_with(['"', '\''])) {
+        return Ok(object(rest)?);
+    }
+    let field = rest.split('&').next().unwrap_or_default().replace('+', " ");
+    Ok(whole(&percent_encoding::percent_decode_str(&field).decode_utf8_lossy())?)
 }
 
 /// Parses a document. An error has its position in the original.
 fn whole(json: &str) -> serde_json::Result<Value> {
-    serde_json::from_str(json).or_else(|error| serde_json::from_str(&repaired(json)).map_err(|_| error))
+    let parsed = serde_json::from_str(json).or_else(|error| serde_json::from_str(&repaired(json)).map_err(|_| error));
+    // With stray quotes, nobody can tell where a text ends. Its readers get the whole object instead of nothing.
+    let has_text = || json.replace(' ', "").replace('\'', "\"").contains("text\":\"") && json.ends_with('}');
+    parsed.or_else(|error| if has_text() { Ok(json!({"text": json, "mrkdwn": false})) } else { Err(error) })
 }
 
-/// Repairs single quotes and trailing commas; and in strings, control characters, stray backslashes and quotes.
+/// Repairs single quotes and trailing commas; and in strings, control characters and stray backslashes.
 fn repaired(json: &str) -> String {
     let (mut valid, mut quote, mut rest) = (String::with_capacity(json.len()), None, json);
     while let Some(character) = rest.chars().next() {
@@ -55,7 +58,7 @@ fn repaired(json: &str) -> String {
                 valid.push('"');
             }
             (None, ',') if rest.trim_start().starts_with(['}', ']']) => {}
-            (Some(opening), _) if opening == character && may_follow_string(rest) => {
+            (Some(opening), _) if opening == character => {
                 quote = None;
                 valid.push('"');
             }
@@ -72,15 +75,6 @@ fn escape_bytes(text: &str) -> Option<usize> {
     [2, 6, 12].into_iter().find(|&bytes| text.starts_with('\\') && text.get(..bytes).is_some_and(is_valid))
 }
 
-/// Whether the quote before `rest` ends its string, unlike those in `{"text": "host "db1": down"}`.
-fn may_follow_string(rest: &str) -> bool {
-    let Some(next) = rest.trim_start().strip_prefix([',', ':']).map(str::trim_start) else {
-        return rest.trim_start().starts_with(['}', ']']);
-    };
-    next.starts_with(|c: char| c.is_ascii_digit() || "\"'{}[]-".contains(c))
-        || ["true", "false", "null"].iter().any(|word| next.starts_with(word))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -90,8 +84,8 @@ mod tests {
         let bodies: [(&[u8], &str); 9] = [
             (b"{\"text\": \"PROBLEM\n\tdb1\"}", "PROBLEM\n\tdb1"),
             (br#"{"text": "C:\Users\n\ud83d\udd25 \ud83d",}"#, "C:\\Users\n🔥 \\ud83d"),
-            (br#"{"text": "host "db1": down, "disk"", "a": [1, "b", null]}"#, r#"host "db1": down, "disk""#),
-            (br#"{'text': 'it's "hot"'}"#, r#"it's "hot""#),
+            (br#"payload={"text": "vfs["/","free"] C:\"}"#, r#"{"text": "vfs["/","free"] C:\"}"#),
+            (br#"{'text': 'too "hot"'}"#, r#"too "hot""#),
             (b"{\"text\": \"40 \xb0C\"}", "40 \u{fffd}C"),
             (br#"payload={"text": "R&D +5 100%25"}&a=b"#, "R&D +5 100%25"),
             (b"a=b&payload=%7B%22text%22:%221%2B1+is%0A2%22%7D&c=d", "1+1 is\n2"),

@@ -64,15 +64,17 @@ pub(crate) fn parse(body: &[u8]) -> Result<(String, bool), BodyError> {
     message.converter.links_names =
         matches!(payload["link_names"].to_string().trim_matches('"'), "true" | "1") || payload["parse"] == "full";
     message.content(&payload);
-    let attachments = items(&payload["attachments"]);
+    let attachments = match &payload["attachments"] {
+        one @ Value::Object(_) => std::slice::from_ref(one),
+        list => items(list),
+    };
     attachments.iter().for_each(|attachment| message.attachment(attachment));
     if printable(&message.text).trim().is_empty() {
         return Err(BodyError::Empty);
     }
     // Some scripts tell an alarm from its end only by the icon.
-    if attachments.iter().all(|attachment| mark(text_of(&attachment["color"])).is_empty()) {
-        message.insert_mark(0, emoji::by_name(text_of(&payload["icon_emoji"]).trim_matches(':')).unwrap_or_default());
-    }
+    let icon = text_of(&payload["icon_emoji"]);
+    message.insert_mark(0, emoji::by_name(icon.trim_matches(':')).unwrap_or(icon));
     let mut text = printable(&message.text).trim().to_owned();
     // Most senders do not retry, so to refuse a long alarm would lose it.
     if text.len() > MESSAGE_TEXT_BYTES_MAX {
@@ -293,6 +295,7 @@ mod tests {
         }
         check(json!({"text": "db1", "attachments": [{"color": "good"}]}), "db1\n\n🟢");
         check(json!({"text": "db1", "icon_emoji": ":frowning:"}), "😦 db1");
+        check(json!({"attachments": {"text": "db1"}, "icon_emoji": ":our-siren:"}), ":our-siren: db1");
         check(json!({"attachments": [{"author_name": "db1", "fallback": "down"}]}), "db1\ndown");
         check(json!({"blocks": [{"type": "table", "rows": [[{"text": "db1"}, {"text": "down"}]]}]}), "db1\ndown");
     }

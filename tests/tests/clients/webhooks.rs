@@ -54,6 +54,16 @@ fn webhooks_and_topics_count_towards_the_quota_of_the_person_responsible() {
 }
 
 #[test]
+fn webhook_above_its_rate_limit_gets_429() {
+    let (mut cluster, _ann, url) = with_webhook(1);
+    cluster.stop();
+    cluster.nodes[0].rate_limited = true;
+    cluster.nodes[0].start(None);
+    let status = || post(&cluster.nodes[0], &url, "X: y", &"x".repeat(250_000)).0;
+    assert_eq!(wait_for("the limit", || (0..50).map(|_| status()).find(|&status| status != 400)), 429);
+}
+
+#[test]
 fn webhook_requests_without_a_body_do_not_keep_browsers_out() {
     harness::raise_file_limit();
     let (cluster, _ann, url) = with_webhook(1);

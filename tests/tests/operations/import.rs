@@ -184,7 +184,7 @@ fn file_server(statuses: &'static [u16], body: &'static [u8]) -> (String, String
 #[test]
 fn files_of_slack_come_from_the_archive_or_are_downloaded() {
     const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\0\0\0\xff\xff\xff,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
-    let (cluster, (proxy, certificate)) = (Cluster::start(1), file_server(&[302, 200], GIF));
+    let (cluster, (proxy, certificate)) = (Cluster::start(1), file_server(&[503, 302, 200], GIF));
     let (node, archive) = (&cluster.nodes[0], cluster.profile("slack"));
     let files = json!([
         {"id": "F1", "name": "notes.txt"},
@@ -207,15 +207,16 @@ fn files_of_slack_come_from_the_archive_or_are_downloaded() {
             .args(["import", "--from", "slack", "--json", option, "--download-to"])
             .arg(cluster.profile("downloads"));
         command.env("https_proxy", &proxy).env("SSL_CERT_FILE", archive.join("../root.pem"));
-        json_answer(&run_to_end(command.arg(&archive).arg("--data-dir").arg(&node.dir))).unwrap()
+        json_answer(&run_to_end(command.arg(&archive).arg("--data-dir").arg(&node.dir)))
     };
-    let failed = run("--dry-run").to_string();
+    assert!(run("--yes").unwrap_err().contains("nothing was imported"));
+    let failed = run("--dry-run").unwrap().to_string();
     assert!(
         failed.contains("asks for a login") && failed.contains("not at files.slack.com") && !failed.contains("xoxe"),
         "{failed}"
     );
     // The last run finds the file of the one before.
-    assert_eq!(["--dry-run", "--yes"].map(|option| run(option)["kept"]["files"].clone()), [2, 2]);
+    assert_eq!(["--dry-run", "--yes"].map(|option| run(option).unwrap()["kept"]["files"].clone()), [2, 2]);
 
     json_answer(&node.cli(&["export", cluster.profile("copy").to_str().unwrap(), "--json"])).unwrap();
     let copies =

@@ -187,6 +187,9 @@ impl Workspace {
             }
         }
         room.archived |= members.is_empty();
+        if room.archived {
+            self.data.changes.note("Archived rooms, which only their members see", &room.name);
+        }
         let (place, conversation, mut has_owner) = (room.name.clone(), self.data.add_room(room), false);
         self.data.room_keys.insert(conversation, key(ids));
         for (person, role, name) in members {

@@ -1,7 +1,7 @@
 //! Lets a later export of the same source add only what is new (docs/adr/0068).
 //!
 //! People, rooms and messages have keys that derive from their ids in the source. The state remembers what each key has
-//! become, even after a deletion here, so nothing comes back.
+//! become, even after a deletion here, so none of them comes back.
 
 use serde::{Deserialize, Serialize};
 use wire::limits::{REACTIONS_MAX, ROOM_MEMBERS_MAX};
@@ -57,11 +57,11 @@ impl<S: State> Importer<'_, S> {
     }
 
     /// Whether no import has taken this step before. A later one must not undo what an administrator has done since.
-    pub(super) fn is_first(&mut self, step: ImportKey) -> Step<S, bool> {
+    pub(super) fn is_first(&mut self, step: ImportKey, value: u64) -> Step<S, bool> {
         if self.state.imported(step)?.is_some() {
             return Ok(false);
         }
-        self.remember(step, 1).map(|()| true)
+        self.remember(step, value).map(|()| true)
     }
 
     pub(super) fn add_post(&mut self, post: &Post<'_>) -> Step<S> {

@@ -431,6 +431,8 @@ impl<S: State> Importer<'_, S> {
                 if !self.progress.has_conversation(id) {
                     if let Some(room) = self.state.room(id)? {
                         let (role, floor) = match self.state.imported(ImportKey::Published(id))? {
+                            // Anybody could have joined in the source.
+                            Some(1) if !room.public => return self.read_appended(id, user),
                             Some(_) => (role.min(Role::Member), room.history_from.unwrap_or(last)),
                             None => (role, floor),
                         };
@@ -464,7 +466,7 @@ impl<S: State> Importer<'_, S> {
             Item::Publish { conversation, settings, history_from, days } => {
                 let id = self.conversation_id(conversation)?;
                 let (was, last, changed) = (self.room(id)?, self.state.last_number(id)?, change_number(self.state));
-                if !self.is_first(ImportKey::Published(id))? {
+                if !self.is_first(ImportKey::Published(id), settings.public.into())? {
                     return Ok(());
                 }
                 let retention = Retention { days, ..was.retention };
@@ -484,7 +486,7 @@ impl<S: State> Importer<'_, S> {
             Item::Activate { person, password_hash, admin, suspended, reset_ms, promoted_ms } => {
                 let id = self.user(person)?;
                 // An administrator may have deleted the account during the import, or reset its password.
-                if !self.is_first(ImportKey::Activated(id))?
+                if !self.is_first(ImportKey::Activated(id), 1)?
                     || self.state.password_hash(id)?.as_deref() != Some(TOKEN_PREFIX)
                 {
                     return Ok(());

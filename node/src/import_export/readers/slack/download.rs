@@ -21,6 +21,13 @@ const FILE_BYTES_MAX: usize = 1 << 30;
 /// Downloads between two lines of progress.
 const PROGRESS_FILES: u64 = 20;
 
+pub(super) enum Failure {
+    /// Slack will not hand out this file.
+    Permanent(String),
+    /// Another run may get it.
+    Transient(String),
+}
+
 pub(super) struct Downloads {
     directory: PathBuf,
     client: Arc<Outbound>,
@@ -42,11 +49,11 @@ impl Downloads {
     }
 
     /// Downloads a file, unless an earlier run has.
-    pub(super) fn fetch(&mut self, url: &str, media_type: &str) -> Result<PathBuf, String> {
+    pub(super) fn fetch(&mut self, url: &str, media_type: &str) -> Result<PathBuf, Failure> {
         // Otherwise an archive could make this machine fetch from its own network, and post the answer.
         let is_slack =
             |url: &Uri| url.scheme_str() == Some("https") && url.authority().is_some_and(|it| it == "files.slack.com");
-        let url = url.parse().ok().filter(is_slack).ok_or("it is not at files.slack.com")?;
+        let url = url.parse().ok().filter(is_slack).ok_or(Failure::Permanent("it is not at files.slack.com".into()))?;
         let path = self.directory.join(HEXLOWER.encode(&Sha256::digest(url.path())));
         if path.is_file() {
             return Ok(path);
@@ -55,15 +62,19 @@ impl Downloads {
             terminal::print_error(format_args!("Downloading file {}", self.count + 1));
         }
         self.count += 1;
-        let (partial, failed) = (self.directory.join("partial"), |error: io::Error| error.to_string());
+        let (partial, failed) =
+            (self.directory.join("partial"), |error: io::Error| Failure::Transient(error.to_string()));
         let mut file = File::create(&partial).map_err(failed)?;
-        let head = self.runtime.block_on(self.client.download(url, FILE_BYTES_MAX, &mut file))?;
+        let head =
+            self.runtime.block_on(self.client.download(url, FILE_BYTES_MAX, &mut file)).map_err(Failure::Transient)?;
         let is_page = head.headers.get(CONTENT_TYPE).is_some_and(|it| it.as_bytes().starts_with(b"text/html"));
         if head.status.is_redirection() || head.status == StatusCode::OK && is_page && media_type != "text/html" {
-            return Err("Slack asks for a login; make a new export, which has new tokens".to_owned());
+            return Err(Failure::Permanent("Slack asks for a login; make a new export, which has new tokens".into()));
         }
         if head.status != StatusCode::OK {
-            return Err(format!("Slack answers {}", head.status));
+            let is_transient = head.status.is_server_error() || head.status == StatusCode::TOO_MANY_REQUESTS;
+            let failure = if is_transient { Failure::Transient } else { Failure::Permanent };
+            return Err(failure(format!("Slack answers {}", head.status)));
         }
         file.sync_all().and_then(|()| fs::rename(partial, &path)).map_err(failed).map(|()| path)
     }

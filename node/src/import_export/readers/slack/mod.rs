@@ -18,7 +18,7 @@ use wire::names::found_by;
 use wire::v2::admin::Setting;
 use wire::v2::room::Role;
 
-use self::download::Downloads;
+use self::download::{Downloads, Failure};
 use super::workspace::{
     Draft, DraftFile, EVENTS_OMITTED, Export, JSON_BYTES_MAX, NOT_IN_ARCHIVE, Workspace, first_text,
 };
@@ -225,6 +225,10 @@ impl Reader {
                 }
             }
         }
+        // Slack empties a channel when it is archived. With an owner, it can be reopened.
+        if members.is_empty() && kind == Kind::Public {
+            members.extend(workspace.people.get(text_of(&channel["creator"])).map(|&creator| (creator, Role::Member)));
+        }
         let [topic, purpose] =
             ["topic", "purpose"].map(|key| Converter::new(workspace).plain(text_of(&channel[key]["value"])));
         let public = kind == Kind::Public && ["is_private", "is_im", "is_mpim"].iter().all(|key| channel[key] != true);
@@ -270,6 +274,10 @@ impl Reader {
                 first_text(file, &["/external_url", "/url_private"]),
             ));
         }
+        let snippets = files.iter().filter(|file| file["mode"] == "snippet" && self.downloads.is_none());
+        for snippet in snippets.filter(|file| !self.files.contains_key(text_of(&file["id"]))) {
+            message.line(&snippet["preview"].as_str().map(|start| format!("```\n{start}\n```")).unwrap_or_default());
+        }
         let shows_previews = message.text.is_empty();
         previews.iter().filter(|_| shows_previews).for_each(|preview| message.attachment(preview));
         let (text, mentions) = (message.text, message.converter.mentions);
@@ -286,7 +294,7 @@ impl Reader {
             edited_ms: time_us(&post["edited"]["ts"]).unwrap_or(0) / 1000,
             pinned: self.pins.contains(&(conversation, time)) || !items(&post["pinned_to"]).is_empty(),
             reactions: self.reactions(old_file.filter(|_| post["reactions"].is_null()).unwrap_or(post), place),
-            files: files.into_iter().map(|file| self.file(file)).collect(),
+            files: files.into_iter().map(|file| self.file(file)).collect::<Result<_, _>>()?,
         };
         self.workspace.add_post(draft, place).map(drop)
     }
@@ -303,19 +311,22 @@ impl Reader {
         all
     }
 
-    fn file<'v>(&mut self, file: &'v Value) -> DraftFile<'v> {
+    fn file<'v>(&mut self, file: &'v Value) -> Result<DraftFile<'v>, String> {
         let (url, media_type) =
             (first_text(file, &["/url_private_download", "/url_private"]), text_of(&file["mimetype"]));
         let source = match (self.files.get(text_of(&file["id"])), &mut self.downloads) {
             (Some(path), _) => Ok(Source::Entry(path.clone())),
             _ if url.is_empty() => Err("Files that Slack has deleted or hidden".to_owned()),
             (None, None) => Err(format!("{NOT_IN_ARCHIVE}; --download-to fetches them")),
-            (None, Some(downloads)) => {
-                let failed = |error| format!("Files kept only by name, because the download failed: {error}");
-                downloads.fetch(url, media_type).map(Source::Download).map_err(failed)
-            }
+            (None, Some(downloads)) => match downloads.fetch(url, media_type) {
+                Ok(path) => Ok(Source::Download(path)),
+                Err(Failure::Permanent(why)) => Err(format!("Files kept only by name, because {why}")),
+                Err(Failure::Transient(why)) => {
+                    return Err(format!("{why}. Run the command again to continue downloading"));
+                }
+            },
         };
-        DraftFile { name: first_text(file, &["/name", "/title"]), media_type, source }
+        Ok(DraftFile { name: first_text(file, &["/name", "/title"]), media_type, source })
     }
 }
 

@@ -188,7 +188,7 @@ fn reads_a_directory_and_a_folder_that_was_zipped_again() {
 fn reads_the_messages_of_all_years() {
     let day = r#"[
         {"ts": 701, "user": "U1", "text": "cut \ud83d \\ud83d \ud83d\udd25", "attachments": [{"from_url": "a", "text": "b"}]},
-        {"ts": "702", "user": "U1", "subtype": "file_share", "file": {"name": "a"},
+        {"ts": "702", "user": "U1", "subtype": "file_share", "file": {"name": "a", "mode": "snippet", "preview": "x"},
          "text": "<@U1> uploaded a file: <https://a|a> and commented: see"},
         {"ts": "703", "subtype": "file_comment", "comment": {"user": "U2"}, "text": "nice", "thread_ts": "1"},
         {"ts": "703", "subtype": "file_comment", "comment": {"user": "U2"}, "text": "nice", "thread_ts": "1"},
@@ -198,7 +198,7 @@ fn reads_the_messages_of_all_years() {
     let data = read_zip(zip(&[export(), more].concat())).unwrap().data;
     let expected = [
         "4 ann: cut \u{fffd} \\ud83d 🔥",
-        "4 ann: see\n📎 a (not imported)",
+        "4 ann: see\n```\nx\n```\n📎 a (not imported)",
         "4 bob: nice",
         "4 ann: Plan (https://docs)",
     ];
