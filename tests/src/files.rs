@@ -40,7 +40,8 @@ impl Upload {
         Upload { digest: HEXLOWER.encode(&Sha256::digest(&bytes)), bytes, key }
     }
 
-    fn blob(&self) -> Blob<'_> {
+    /// Its key, size and digest.
+    pub fn blob(&self) -> Blob<'_> {
         Blob { file: 0, key: self.key, size: self.bytes.len() as u64, digest: &self.digest }
     }
 

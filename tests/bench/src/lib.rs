@@ -4,6 +4,7 @@
 //! * [`client`]: the desktop client, end to end.
 //! * [`closed_loop`]: a fixed number of messages in flight. [`grpc_loop`] is the same over gRPC.
 //! * [`comparison`]: the same loads for Samira, etcd and RabbitMQ.
+//! * [`day`]: a working day of up to 10,000 people.
 //! * [`failover`]: the write gap when the leader dies or hangs.
 //! * [`codec`]: message size and encode and decode time in each codec.
 //! * [`connections`]: a node's memory per idle connection.
@@ -27,6 +28,7 @@ pub mod closed_loop;
 pub mod codec;
 pub mod comparison;
 pub mod connections;
+pub mod day;
 pub mod failover;
 pub mod fan_out;
 pub mod files;

@@ -49,10 +49,10 @@ pub struct Results {
     pub throughput_ratio: f64,
 }
 
-struct Vocabulary(Vec<String>);
+pub(crate) struct Vocabulary(Vec<String>);
 
 impl Vocabulary {
-    fn new(rng: &mut Rng) -> Self {
+    pub(crate) fn new(rng: &mut Rng) -> Self {
         // Frequent words are short.
         let mut word = |rank: usize| {
             let length = rng.usize(2..5) + (rank + 1).ilog2() as usize / 3;
@@ -61,7 +61,7 @@ impl Vocabulary {
         Self((0..WORDS).map(&mut word).collect())
     }
 
-    fn word(&self, rng: &mut Rng) -> &str {
+    pub(crate) fn word(&self, rng: &mut Rng) -> &str {
         &self.0[(WORDS as f64).powf(rng.f64()) as usize - 1]
     }
 
@@ -69,7 +69,7 @@ impl Vocabulary {
         &self.0[rng.usize(WORDS / 2..WORDS)]
     }
 
-    fn text(&self, rng: &mut Rng) -> String {
+    pub(crate) fn text(&self, rng: &mut Rng) -> String {
         Vec::from_iter((0..rng.usize(2..=20)).map(|_| self.word(rng))).join(" ")
     }
 }
@@ -135,7 +135,7 @@ fn first_screen(client: &mut Client, pattern: &str, conversation: u64) -> Result
 }
 
 /// Waits until the index lacks no more than the node lets it. It fails only if the index stops growing.
-fn wait_indexed(node: &Node) {
+pub(crate) fn wait_indexed(node: &Node) {
     let number = |file: &str, query: &str| {
         let database =
             rusqlite::Connection::open_with_flags(node.dir.join(file), rusqlite::OpenFlags::SQLITE_OPEN_READ_ONLY);

@@ -26,7 +26,7 @@ struct Part {
 }
 
 /// `failover` is a part of `cluster`. The longest come last.
-const PARTS: [Part; 16] = [
+const PARTS: [Part; 17] = [
     Part { name: "codec", quick: "", has_plot: true },
     Part { name: "cluster", quick: "--seconds 1 --warm 0 --trials 1", has_plot: false },
     Part { name: "latency", quick: "--seconds 1", has_plot: false },
@@ -42,6 +42,7 @@ const PARTS: [Part; 16] = [
     Part { name: "sign-in", quick: "", has_plot: false },
     Part { name: "search", quick: "--messages 5000 --accounts 1000 --seconds 1", has_plot: false },
     Part { name: "compare", quick: "--runs 1 --seconds 1", has_plot: true },
+    Part { name: "day", quick: "--users 100 --history 10 --seconds 4 --only samira", has_plot: true },
     Part { name: "growth", quick: "--messages 1000,10000", has_plot: false },
 ];
 

@@ -3,6 +3,7 @@
 
 mod all;
 mod compare;
+mod day;
 mod rooms;
 mod web;
 
@@ -44,6 +45,8 @@ enum Bench {
     All(all::Args),
     /// Samira beside etcd and RabbitMQ, where they are installed
     Compare(compare::Args),
+    /// A working day of up to 10,000 people in browsers
+    Day(day::Args),
     /// Encoded size, encode time and decode time of the benchmark messages in every codec
     Codec {
         /// Take the median of this many samples [default: 1001]
@@ -199,6 +202,7 @@ fn main() -> Result<()> {
         Bench::Codec { samples, svg } => {
             ("codec", codec(samples.map_or(Effort::FULL.samples, usize::from), svg.as_deref())?)
         }
+        Bench::Day(args) => ("day", day::run(&args)?),
         Bench::Cluster(args) => ("cluster", cluster(&args)?),
         Bench::Failover { common, trials, fsync_ms } => {
             ("failover", failover(&common, trials, Duration::from_millis(fsync_ms))?)

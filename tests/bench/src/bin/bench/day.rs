@@ -1,0 +1,77 @@
+//! `cargo xtask bench day`: a working day, as tables, a plot and JSON.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::Result;
+use bench::day::{self, Day, Plan};
+use serde_json::{Value, json};
+
+use crate::{Table, goal_row, write_text};
+
+#[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Part {
+    /// Three nodes, for each number of users
+    Samira,
+    /// 1,000 users while every fsync takes 20 ms longer
+    SlowDisk,
+    /// Disk writes for one message, and the traffic of an idle browser
+    Quiet,
+}
+
+#[derive(clap::Args)]
+pub(crate) struct Args {
+    /// Sizes of the site
+    #[arg(long, value_delimiter = ',', default_values_t = [100, 1000, 10_000], value_parser = clap::value_parser!(u16).range(8..=60_000))]
+    users: Vec<u16>,
+    /// Messages of history for each user; a million need about 1 GB of disk
+    #[arg(long, default_value_t = 1000)]
+    history: usize,
+    /// Length of each measurement in seconds
+    #[arg(long, default_value_t = 120, value_parser = clap::value_parser!(u64).range(1..))]
+    seconds: u64,
+    /// Measure only these parts
+    #[arg(long, value_enum, value_delimiter = ',', value_name = "PART")]
+    only: Vec<Part>,
+    /// Plot the latencies to this file
+    #[arg(long, value_name = "FILE")]
+    svg: Option<PathBuf>,
+}
+
+pub(crate) fn run(args: &Args) -> Result<Value> {
+    let wants = |part| args.only.is_empty() || args.only.contains(&part);
+    let plan =
+        Plan { users: 1000, history: args.history, length: Duration::from_secs(args.seconds), fsync: Duration::ZERO };
+    let (mut days, mut results) = (Vec::new(), json!({}));
+    for &users in args.users.iter().filter(|_| wants(Part::Samira)) {
+        println!("\nSamira, {users} users, {} messages of history", usize::from(users) * args.history);
+        days.push(day::samira(Plan { users: users.into(), ..plan }).inspect(print)?);
+    }
+    if wants(Part::SlowDisk) {
+        println!("\nSamira, {} users, every fsync delayed by 20 ms", plan.users);
+        results["slow_disk"] = json!(day::samira(Plan { fsync: Duration::from_millis(20), ..plan }).inspect(print)?);
+    }
+    if wants(Part::Quiet) {
+        println!("\nSamira, a quiet site");
+        let quiet = day::quiet()?;
+        goal_row(
+            "disk writes of a node for a message that 100 people read",
+            format!("{} kB", quiet.disk_kb_per_message),
+            "200 kB",
+        );
+        goal_row("traffic of an idle browser in an hour", format!("{} kB", quiet.idle_kb_per_hour), "50 kB");
+        results["quiet"] = json!(quiet);
+    }
+    if let Some(path) = &args.svg {
+        write_text(path, &day::svg(&days))?;
+    }
+    results["days"] = json!(days);
+    Ok(results)
+}
+
+fn print(day: &Day) {
+    let table = Table::start("operation count p50_ms p99_ms max_ms");
+    day.operations.iter().for_each(|row| table.row(row));
+    day.failures.iter().for_each(|(reason, count)| println!("{count} failed: {reason}"));
+    Table::start("memory_mb server_cores client_cores other_cores failover_s").row(day);
+}
