@@ -11,6 +11,7 @@ mod client;
 mod cluster;
 mod coverage;
 mod dist;
+mod docs;
 mod firmware;
 mod fuzz;
 mod image;
@@ -72,6 +73,8 @@ enum Task {
     Dist(dist::Args),
     /// Build the files of the container image
     Image(image::Args),
+    /// Check the links of the documentation, and build it as a searchable site in target/book/html
+    Docs,
     /// Run the tests that need only Rust and a C compiler, or with --all every test
     Test(test::Args),
     /// Run rustfmt, tidy, clippy, rustdoc, cargo-deny and the checks for microcontrollers and macOS
@@ -116,6 +119,7 @@ fn command() -> Result<()> {
         Some(Task::Dist(args)) => dist::run_dist(&args),
         Some(Task::Image(args)) => image::run(&args),
         Some(Task::Test(args)) => test::run(&args, &[]),
+        Some(Task::Docs) => docs::run(),
         Some(Task::Lint) => lint::run(),
         Some(Task::Coverage(args)) => coverage::run(&args),
         Some(Task::Tidy) => tidy::run(),

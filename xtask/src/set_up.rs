@@ -31,10 +31,7 @@ pub(crate) fn boards() -> Result<()> {
 /// Returns the path of a cargo tool. One on the search path is used if it is at least this version; otherwise this version
 /// is installed below `target/tools`. `ask` holds the arguments that make the tool print its version.
 pub(crate) fn tool(name: &str, version: &str, ask: &[&str]) -> Result<PathBuf> {
-    let is_usable = |program: &Path| {
-        let answer = Command::new(program).args(ask).output().map(|output| output.stdout).unwrap_or_default();
-        version_in(&String::from_utf8_lossy(&answer)) >= version_in(version)
-    };
+    let is_usable = |program: &Path| is_at_least(program, version, ask);
     if is_usable(Path::new(name)) {
         return Ok(name.into());
     }
@@ -50,9 +47,16 @@ pub(crate) fn tool(name: &str, version: &str, ask: &[&str]) -> Result<PathBuf> {
     Ok(program)
 }
 
-/// The first word of the form `1.2.3` in a text, as numbers.
+/// Whether a program is installed in this version or a later one.
+pub(crate) fn is_at_least(program: &Path, version: &str, ask: &[&str]) -> bool {
+    let answer = Command::new(program).args(ask).output().map(|output| output.stdout).unwrap_or_default();
+    version_in(&String::from_utf8_lossy(&answer)) >= version_in(version)
+}
+
+/// The first word of the form `1.2.3` or `v1.2.3` in a text, as numbers.
 fn version_in(text: &str) -> Option<Vec<u32>> {
-    text.split_whitespace().find_map(|word| word.split('.').map(|part| part.parse().ok()).collect())
+    text.split_whitespace()
+        .find_map(|word| word.trim_start_matches('v').split('.').map(|part| part.parse().ok()).collect())
 }
 
 /// Installs packages in the Python environment `target/python`, unless they are there, and returns its interpreter.
@@ -60,7 +64,12 @@ fn version_in(text: &str) -> Option<Vec<u32>> {
 /// # Errors
 /// When Python is missing, or a package cannot be installed.
 pub(crate) fn python(packages: &[&str]) -> Result<PathBuf> {
-    let home = target_dir().join("python");
+    python_in("python", packages)
+}
+
+/// Like [`python`], for the environment in another directory below `target`.
+pub(crate) fn python_in(directory: &str, packages: &[&str]) -> Result<PathBuf> {
+    let home = target_dir().join(directory);
     let interpreter = home.join("bin/python");
     if !(interpreter.exists() && home.join("bin/pip").exists()) {
         PYTHON.require()?;
