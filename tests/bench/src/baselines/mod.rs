@@ -2,7 +2,7 @@
 //!
 //! etcd and RabbitMQ are three-server clusters that fsync on a majority before they acknowledge. They have their
 //! packages' default settings, and their clients connect to the leader, as Samira's do. ejabberd and ngIRCd are single
-//! servers with rooms. Garage is an object store of three servers, with fsync turned on.
+//! servers with rooms. Garage is an object store of three servers, with fsync turned on. Synapse is a Matrix server.
 
 mod amqp;
 pub(super) mod ejabberd;
@@ -10,6 +10,7 @@ pub(super) mod etcd;
 pub(super) mod garage;
 pub(super) mod ngircd;
 pub(super) mod rabbitmq;
+pub(super) mod synapse;
 
 use std::fs::{self, File};
 use std::net::{SocketAddr, TcpListener, TcpStream};

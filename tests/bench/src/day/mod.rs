@@ -3,9 +3,11 @@
 //! * [`site`]: the people, their conversations, and the schedule.
 //! * [`driver`]: plays a schedule, and collects latencies.
 //! * [`samira`], [`browser`], [`network`]: a cluster, and the clients of its users.
+//! * [`matrix`]: the same users on Synapse, the baseline.
 
 mod browser;
 pub(crate) mod driver;
+mod matrix;
 mod network;
 mod samira;
 pub(crate) mod site;
@@ -22,6 +24,7 @@ pub use self::driver::Latencies;
 use self::driver::{DELIVERY, Driver};
 use self::samira::Samira;
 use self::site::Site;
+use crate::baselines::synapse::{self, Synapse};
 use crate::plot::{self, Bar, Panel};
 
 /// One measurement.
@@ -106,6 +109,27 @@ pub fn samira(plan: Plan) -> Result<Day> {
         let servers = Samira::start(driver.clone(), plan.history * plan.users, plan.fsync).await?;
         let day = measure("Samira", &driver, plan.length, &servers.pids(), || servers.meter()).await;
         Ok(Day { failover_s: servers.failover_s().await, ..day })
+    })
+}
+
+/// Checks that Synapse and PostgreSQL are installed.
+///
+/// # Errors
+/// When one is missing. The message says how to install it.
+pub fn find_synapse() -> Result<()> {
+    synapse::programs().map(drop)
+}
+
+/// Measures Synapse, without history.
+///
+/// # Errors
+/// When it does not start, or the site cannot be created.
+pub fn synapse(users: usize, length: Duration) -> Result<Day> {
+    let (driver, mut servers) = (Driver::new(Site::new(users)), Synapse::start()?);
+    block_on(async {
+        matrix::populate(&driver, servers.address).await?;
+        servers.finish_set_up()?;
+        Ok(measure("Synapse", &driver, length, &servers.pids(), || servers.meter()).await)
     })
 }
 

@@ -5,14 +5,20 @@ use std::time::Duration;
 
 use anyhow::Result;
 use bench::day::{self, Day, Plan};
+use harness::usage::round;
 use serde_json::{Value, json};
 
 use crate::{Table, goal_row, write_text};
+
+/// Highest p99 of delivery at which a site counts as served.
+const DELIVERY_P99_MS_MAX: f64 = 500.0;
 
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 enum Part {
     /// Three nodes, for each number of users
     Samira,
+    /// Synapse on PostgreSQL, up to the first number of users that it does not serve
+    Synapse,
     /// 1,000 users while every fsync takes 20 ms longer
     SlowDisk,
     /// Disk writes for one message, and the traffic of an idle browser
@@ -24,6 +30,9 @@ pub(crate) struct Args {
     /// Sizes of the site
     #[arg(long, value_delimiter = ',', default_values_t = [100, 1000, 10_000], value_parser = clap::value_parser!(u16).range(8..=60_000))]
     users: Vec<u16>,
+    /// Sizes of the site for Synapse, in rising order
+    #[arg(long, value_delimiter = ',', default_values_t = [100, 200, 400, 1000], value_parser = clap::value_parser!(u16).range(8..=60_000))]
+    synapse_users: Vec<u16>,
     /// Messages of history for each user; a million need about 1 GB of disk
     #[arg(long, default_value_t = 1000)]
     history: usize,
@@ -47,6 +56,16 @@ pub(crate) fn run(args: &Args) -> Result<Value> {
         println!("\nSamira, {users} users, {} messages of history", usize::from(users) * args.history);
         days.push(day::samira(Plan { users: users.into(), ..plan }).inspect(print)?);
     }
+    if wants(Part::Synapse) && day::find_synapse().inspect_err(|why| println!("\nSynapse is left out: {why}")).is_ok() {
+        for &users in &args.synapse_users {
+            println!("\nSynapse, {users} users, no history");
+            days.push(day::synapse(users.into(), plan.length).inspect(print)?);
+            if !days.last().is_some_and(is_served) {
+                break;
+            }
+        }
+        results["users_served"] = compare(&days);
+    }
     if wants(Part::SlowDisk) {
         println!("\nSamira, {} users, every fsync delayed by 20 ms", plan.users);
         results["slow_disk"] = json!(day::samira(Plan { fsync: Duration::from_millis(20), ..plan }).inspect(print)?);
@@ -67,6 +86,23 @@ pub(crate) fn run(args: &Args) -> Result<Value> {
     }
     results["days"] = json!(days);
     Ok(results)
+}
+
+fn is_served(day: &Day) -> bool {
+    day.failures.is_empty() && day.delivery_p99_ms() <= DELIVERY_P99_MS_MAX
+}
+
+/// Prints and returns the largest of the measured sizes that each system has served.
+fn compare(days: &[Day]) -> Value {
+    let largest = |system| days.iter().filter(|day| day.system == system && is_served(day)).map(|day| day.users).max();
+    let (samira, synapse) = (largest("Samira"), largest("Synapse"));
+    let ratio = samira.zip(synapse).map(|(ours, theirs)| round(ours as f64 / theirs as f64, 1));
+    let served = json!({"samira": samira, "synapse": synapse, "ratio": ratio});
+    println!(
+        "\nMost users served without failures within a p99 of {DELIVERY_P99_MS_MAX} ms; the goal is a ratio of 20"
+    );
+    Table::start("samira synapse ratio").row(&served);
+    served
 }
 
 fn print(day: &Day) {
