@@ -28,10 +28,6 @@ pub const OUTBOX_MAX: usize = 10_000;
 /// Send buffer size at which further requests are held back. Fits a few frames of any legal size.
 pub const SEND_BUFFER_BYTES_MAX: usize = 256 << 10;
 
-/// Failure detector: the connection is closed after this much silence, and a ping is sent after half of it. The user
-/// learns of a dead connection within ten seconds, and a lossy link has time to retransmit.
-pub const SILENCE_TIMEOUT_MS: u64 = 8_000;
-
 /// Silence after a request at which the node is pinged, and silence after that ping at which other nodes are probed. A node
 /// that waits for a slow disk or an election still answers the ping.
 pub const SUSPICION_MS: u64 = 500;

@@ -17,6 +17,7 @@
 
 mod addresses;
 mod fetch;
+mod keepalive;
 mod local;
 mod login;
 mod lookup;
@@ -41,6 +42,7 @@ use ::wire::v2::{Code, Event as NodeEvent, Reply, Request};
 
 use self::addresses::Addresses;
 use self::fetch::Fetcher;
+use self::keepalive::{BROWSER_PING_MS_MAX, Keepalive};
 use self::local::Local;
 pub use self::local::Now;
 use self::login::{Login, LoginKind};
@@ -125,6 +127,9 @@ impl Engine {
             fetcher: Fetcher::default(),
             lookup: Lookups::default(),
         };
+        if options.in_browser {
+            engine.wire.keepalive = Keepalive::new(BROWSER_PING_MS_MAX);
+        }
         if !engine.wants_connection() {
             engine.need_account();
         }
@@ -224,6 +229,9 @@ impl Engine {
         self.local.time = now;
         let now = self.local.now();
         self.wire.client.handle_timeout(now);
+        if self.wire.keepalive.poll_dead(now) {
+            self.wire.hang_up("the connection timed out");
+        }
         self.outbox.handle_timeout(now);
         self.fetcher.handle_timeout(now);
         if self.lookup.deadline.is_some_and(|at| now >= at) {

@@ -14,13 +14,14 @@ use wire::time::Millis;
 use wire::v2::request::Nothing;
 use wire::v2::{Code, FromClient, FromNode, Request};
 
-use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SILENCE_TIMEOUT_MS, SUSPICION_MS};
+use super::keepalive::{Keepalive, PING_MS};
+use crate::limits::{PENDING_MAX, PROGRAM, SEND_BUFFER_BYTES_MAX, SUSPICION_MS};
 
 /// Id and tag of a request that bypasses [`Client`], which allows none before the login. Other ids and tags count up from
 /// 0, and never reach it.
 pub(super) const WITHOUT_LOGIN: u64 = 1 << 48;
 
-/// Id of the ping of [`Liveness`], which also bypasses [`Client`].
+/// Id of the pings of [`Liveness`] and [`Keepalive`], which also bypass [`Client`].
 const EARLY_PING: u64 = WITHOUT_LOGIN + 1;
 
 /// Upload rate for which [`Liveness`] allows, in bytes per millisecond: 64 kbit/s. A ping queues behind the requests.
@@ -47,6 +48,7 @@ pub(crate) struct Wire {
     splitter: Option<Splitter>,
     incoming: Incoming,
     liveness: Liveness,
+    pub(super) keepalive: Keepalive,
     /// Bytes to send once all changes are on disk.
     pub(crate) out: Vec<u8>,
     /// Cluster id in the certificate of this connection; `None` without TLS.
@@ -67,7 +69,8 @@ impl Wire {
     pub(crate) fn new(codec: Codec) -> Self {
         Self {
             codec,
-            client: Client::new(PROGRAM).idle_timeout(SILENCE_TIMEOUT_MS),
+            client: Client::new(PROGRAM),
+            keepalive: Keepalive::new(PING_MS),
             splitter: None,
             incoming: Incoming::default(),
             liveness: Liveness::Alive,
@@ -96,7 +99,7 @@ impl Wire {
     /// Time at which a turn is due for the connection's sake.
     pub(super) fn poll_timeout(&self) -> Option<Millis> {
         let early = if let Liveness::Asked(at) | Liveness::Pinged(at) = self.liveness { Some(at) } else { None };
-        Millis::earlier(early, self.client.poll_timeout())
+        [early, self.keepalive.poll_timeout(), self.client.poll_timeout()].into_iter().flatten().min()
     }
 
     /// Whether another request may be sent. Provides backpressure.
@@ -125,6 +128,7 @@ impl Wire {
 
     /// Handles the end of the connection, and returns the tags of the requests that have no reply.
     pub(super) fn lost(&mut self) -> Vec<u64> {
+        self.keepalive.reset();
         self.client.handle_closed();
         self.liveness = Liveness::Alive;
         self.hangup = None;
@@ -158,6 +162,7 @@ impl Wire {
     /// and [`Wire::put_back`] keeps the rest.
     pub(crate) fn receive(&mut self, bytes: &mut Vec<u8>, now: Millis) -> Incoming {
         self.client.handle_bytes(now);
+        self.keepalive.handle_bytes(now);
         self.liveness = Liveness::Alive;
         self.incoming.bytes.append(bytes);
         mem::take(&mut self.incoming)
@@ -177,6 +182,9 @@ impl Wire {
             FromNode::Reply { re: EARLY_PING, .. } => Received::Nothing,
             frame => self.client.handle_frame(frame, now),
         };
+        if !matches!(received, Received::Nothing) {
+            self.keepalive.handle_activity(now);
+        }
         if let Received::Welcome(welcome) = &received
             && (welcome.cluster.is_empty() || self.certified.as_ref().is_some_and(|id| id != welcome.cluster))
         {
@@ -218,13 +226,17 @@ impl Wire {
 
     /// Writes the hello or a ping, if one is due.
     pub(crate) fn pump(&mut self, now: Millis) {
+        let mut is_ping_due = self.keepalive.poll_ping(now);
         match self.liveness {
             Liveness::Asked(at) if now >= at => {
-                self.encode(&FromClient { id: EARLY_PING, request: Some(Request::Ping(Nothing {})) });
+                is_ping_due = true;
                 self.liveness = Liveness::Pinged(now.after(SUSPICION_MS));
             }
             Liveness::Pinged(at) if now >= at => self.liveness = Liveness::Silent,
             _ => {}
+        }
+        if is_ping_due {
+            self.encode(&FromClient { id: EARLY_PING, request: Some(Request::Ping(Nothing {})) });
         }
         while let Some(mut frame) = self.client.poll_transmit(now) {
             if let Some(Request::Hello(hello)) = &mut frame.request {
@@ -238,6 +250,7 @@ impl Wire {
     pub(super) fn log_in(&mut self, request: Request<'_>, now: Millis) {
         // The session only needs to know that a login is open, and its `Credentials` lack `reset`.
         if let Ok(FromClient { id, .. }) = self.client.log_in(Credentials::Resume(Default::default()), now) {
+            self.keepalive.handle_activity(now);
             self.encode(&FromClient { id, request: Some(request) });
         }
     }
@@ -251,6 +264,7 @@ impl Wire {
     /// Encodes a request whose reply will carry `tag`. Returns false if there is no capacity.
     pub(super) fn request(&mut self, tag: u64, request: &Request<'_>, now: Millis) -> bool {
         let Ok(id) = self.client.request(tag, now) else { return false };
+        self.keepalive.handle_request(now);
         let queued = self.out.len();
         self.encode(&FromClient { id, request: Some(request.clone()) });
         let upload_ms = (self.out.len() - queued) as u64 / BYTES_PER_MS_MIN;

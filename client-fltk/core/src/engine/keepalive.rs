@@ -1,0 +1,91 @@
+//! Detects a connection that has died without a reset, by pings during silence.
+
+use wire::time::Millis;
+
+/// Silence after which the first ping is sent, and the time for its answer. The user learns of a dead connection within
+/// ten seconds, and a lossy link has time to retransmit.
+pub(super) const PING_MS: u64 = 4_000;
+
+/// Longest silence before a browser's ping, because its link may be metered. It is below the 30 s after which nodes send
+/// TCP keepalives and many proxies give up.
+pub(super) const BROWSER_PING_MS_MAX: u64 = 25_000;
+
+#[derive(Debug)]
+pub(super) struct Keepalive {
+    /// Silence before the next ping. It doubles with each ping, until anything else arrives.
+    interval_ms: u64,
+    interval_ms_max: u64,
+    ping_at: Option<Millis>,
+    dead_at: Option<Millis>,
+}
+
+impl Keepalive {
+    pub(super) fn new(interval_ms_max: u64) -> Self {
+        Self { interval_ms: PING_MS, interval_ms_max, ping_at: None, dead_at: None }
+    }
+
+    /// Stops the timers until the next connection receives something.
+    pub(super) fn reset(&mut self) {
+        *self = Self::new(self.interval_ms_max);
+    }
+
+    pub(super) fn handle_bytes(&mut self, now: Millis) {
+        self.ping_at = Some(now.after(self.interval_ms));
+        self.dead_at = Some(now.after(self.interval_ms + PING_MS));
+    }
+
+    /// Handles a frame that is not the answer to a ping.
+    pub(super) fn handle_activity(&mut self, now: Millis) {
+        self.interval_ms = PING_MS;
+        self.handle_bytes(now);
+    }
+
+    /// Handles a request, whose user must not wait for a long interval to end.
+    pub(super) fn handle_request(&mut self, now: Millis) {
+        self.ping_at = self.ping_at.min(Some(now.after(PING_MS)));
+        self.dead_at = self.dead_at.min(Some(now.after(2 * PING_MS)));
+    }
+
+    /// Whether to send a ping now.
+    pub(super) fn poll_ping(&mut self, now: Millis) -> bool {
+        let is_due = self.ping_at.take_if(|at| now >= *at).is_some();
+        if is_due {
+            self.interval_ms = self.interval_ms_max.min(2 * self.interval_ms);
+        }
+        is_due
+    }
+
+    /// Whether the connection has just timed out.
+    pub(super) fn poll_dead(&mut self, now: Millis) -> bool {
+        self.dead_at.take_if(|at| now >= *at).is_some()
+    }
+
+    pub(super) fn poll_timeout(&self) -> Option<Millis> {
+        Millis::earlier(self.ping_at, self.dead_at)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Answers five pings, and returns their times in seconds.
+    fn idle(keepalive: &mut Keepalive) -> [u64; 5] {
+        keepalive.handle_activity(Millis::default());
+        [(); 5].map(|()| {
+            let now = keepalive.poll_timeout().unwrap();
+            assert!(keepalive.poll_ping(now) && !keepalive.poll_dead(now));
+            keepalive.handle_bytes(now);
+            now.since(Millis::default()) / 1000
+        })
+    }
+
+    #[test]
+    fn pings_of_a_browser_back_off_until_something_happens() {
+        assert_eq!(idle(&mut Keepalive::new(PING_MS)), [4, 8, 12, 16, 20]);
+        let browser = &mut Keepalive::new(BROWSER_PING_MS_MAX);
+        assert_eq!([idle(browser), idle(browser)], [[4, 12, 28, 53, 78]; 2]);
+        browser.handle_request(Millis::from_ms(80_000));
+        assert_eq!([87_999, 88_000].map(|ms| browser.poll_dead(Millis::from_ms(ms))), [false, true]);
+    }
+}
