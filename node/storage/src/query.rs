@@ -20,6 +20,7 @@ pub mod rooms;
 pub mod sign_in;
 pub mod sync;
 pub mod timeline;
+mod unread;
 
 use std::cell::RefCell;
 use std::ops::Range;
@@ -137,6 +138,7 @@ pub struct Page {
 pub struct StateReader {
     connection: Connection,
     directory: RefCell<directory::Directory>,
+    unread: unread::UnreadCounts,
 }
 
 impl Prepared for StateReader {
@@ -151,7 +153,11 @@ impl StateReader {
     /// # Errors
     /// [`OpenError`] if the database is damaged, has another format, or cannot be accessed.
     pub fn open(path: &Path) -> Result<StateReader, OpenError> {
-        Ok(StateReader { connection: schema::open_reader(path)?, directory: RefCell::default() })
+        Ok(StateReader {
+            connection: schema::open_reader(path)?,
+            directory: RefCell::default(),
+            unread: Default::default(),
+        })
     }
 
     /// Runs several queries in one read transaction, isolated from concurrent commits.
@@ -209,10 +215,8 @@ impl StateReader {
     /// The direct conversations of a user that have a message, the newest message first. The notebook is left out.
     pub fn chats(&self, user: u64, count: u32) -> Result<Vec<ChatSummary>, QueryError> {
         Ok(self.find_all(
-            "SELECT id, legacy_id, name, live,
-                    (SELECT count(*) FROM messages
-                     WHERE conversation = chat.id AND number > read_mark AND sender <> ?1 AND deleted = 0)
-             FROM (SELECT conversations.id, legacy_id, read_mark, users.name, users.deleted_ms IS NULL AS live,
+            "SELECT id, legacy_id, name, live, read_mark, last_number
+             FROM (SELECT conversations.id, legacy_id, read_mark, last_number, users.name, users.deleted_ms IS NULL AS live,
                           (SELECT messages.id FROM messages
                            WHERE conversation = conversations.id AND deleted = 0
                            ORDER BY number DESC LIMIT 1) AS newest
@@ -228,7 +232,7 @@ impl StateReader {
                     legacy_id: row.get(1)?,
                     other: row.get(2)?,
                     other_live: row.get(3)?,
-                    unread: u64_at(row, 4)?,
+                    unread: self.unread.count(&self.connection, (user, u64_at(row, 0)?), u64_at(row, 4)?, u64_at(row, 5)?)?,
                 })
             },
         )?)

@@ -142,26 +142,14 @@ impl StateReader {
 
     /// Number of a user's unread messages in all direct conversations.
     pub fn unread_total(&self, user: u64) -> Result<u64, QueryError> {
-        Ok(self
-            .connection
-            .prepare_cached(
-                "SELECT coalesce(sum((SELECT count(*) FROM messages
-                                      WHERE messages.conversation = members.conversation AND number > read_mark
-                                      AND sender <> ?1 AND deleted = 0)), 0)
-                 FROM members WHERE user = ?1",
-            )?
-            .query_row([sql(user)], |row| u64_at(row, 0))?)
+        let query = "SELECT conversation, read_mark FROM members WHERE user = ?1";
+        let marks = self.connection.find_all(query, [sql(user)], |row| Ok((u64_at(row, 0)?, u64_at(row, 1)?)))?;
+        marks.into_iter().map(|(conversation, read)| self.unread_above(user, conversation, read)).sum()
     }
 
     /// Number of messages of others above `number`. Deleted ones do not count.
     pub(super) fn unread_above(&self, user: u64, conversation: u64, number: u64) -> Result<u64, QueryError> {
-        Ok(self
-            .connection
-            .prepare_cached(
-                "SELECT count(*) FROM messages
-                 WHERE conversation = ?1 AND number > ?2 AND sender <> ?3 AND deleted = 0",
-            )?
-            .query_row(params![sql(conversation), sql(number), sql(user)], |row| u64_at(row, 0))?)
+        Ok(self.unread.count(&self.connection, (user, conversation), number, self.last_number(conversation)?)?)
     }
 
     pub(super) fn last_number(&self, conversation: u64) -> Result<u64, QueryError> {
