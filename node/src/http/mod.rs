@@ -44,7 +44,7 @@ use crate::bridge::{HandedOver, Replies, Security};
 use crate::config::args::Plaintext;
 use crate::env::Clock;
 use crate::files::Files;
-use crate::limits::{HANDSHAKE_TIMEOUT, HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX};
+use crate::limits::{HANDSHAKE_TIMEOUT, HANDSHAKES_PER_PASS, HTTP_CONNECTIONS_MAX, REFUSED_WAITING_MAX};
 use crate::query_pool::Queries;
 use crate::raft::election::leader::Leadership;
 use crate::raft::io::read::Reads;
@@ -127,6 +127,7 @@ pub async fn serve(parts: Parts) {
     });
     // An evicted connection loses its slot at once, but keeps its memory and this permit until its task has run.
     let permits = Arc::new(Semaphore::new(HTTP_CONNECTIONS_MAX + REFUSED_WAITING_MAX));
+    let mut accepted = 0;
     while let Some(HandedOver { socket, peer, read, secure, refused, slots }) = handed_over.recv().await {
         // The semaphore is never closed.
         let Ok(permit) = permits.clone().acquire_owned().await else { break };
@@ -147,6 +148,11 @@ pub async fn serve(parts: Parts) {
             }
             drop(permit);
         });
+        // After a failover thousands of handshakes wait. Connected clients would take the delay for a failure, and add theirs.
+        accepted += 1;
+        if accepted % HANDSHAKES_PER_PASS == 0 {
+            tokio::task::yield_now().await;
+        }
     }
     stop.send_replace(());
     stop.closed().await;

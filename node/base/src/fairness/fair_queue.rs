@@ -76,14 +76,22 @@ impl<K: Copy + PartialEq> Order<K> {
         if is_sparse { &mut self.sparse } else { &mut self.others }.push_back(key);
     }
 
-    /// Finds the next key for which `choose` returns a value.
-    fn find<T>(&self, choose: impl Fn(K) -> Option<T>) -> Option<(Position, T)> {
+    /// Finds the next key for which `choose` returns a value, among the first `count` of each kind.
+    fn find<T>(&self, count: usize, choose: impl Fn(K) -> Option<T>) -> Option<(Position, T)> {
         let among = |is_sparse: bool| {
             let keys = if is_sparse { &self.sparse } else { &self.others };
-            keys.iter().enumerate().find_map(|(at, key)| Some((Position { is_sparse, at }, choose(*key)?)))
+            keys.iter().take(count).enumerate().find_map(|(at, key)| Some((Position { is_sparse, at }, choose(*key)?)))
         };
         let sparse_first = self.sparse_in_a_row < SPARSE_IN_A_ROW_MAX;
         among(sparse_first).or_else(|| among(!sparse_first))
+    }
+
+    /// Finds a key, which has usually just been pushed.
+    fn position(&self, key: K) -> Option<Position> {
+        let lists = [(true, &self.sparse), (false, &self.others)];
+        (1..=self.len()).flat_map(|back| lists.map(|list| (back, list))).find_map(|(back, (is_sparse, keys))| {
+            keys.len().checked_sub(back).filter(|&at| keys[at] == key).map(|at| Position { is_sparse, at })
+        })
     }
 
     fn take(&mut self, Position { is_sparse, at }: Position) -> Option<K> {
@@ -188,19 +196,32 @@ impl<G: Copy + Ord, K: Copy + Ord, T> FairQueue<G, K, T> {
 
     /// Begins the next item. The caller must call [`FairQueue::done`] when it has ended.
     pub fn begin(&mut self) -> Option<(G, K, T)> {
-        self.begin_where(|_, _, _| true)
+        self.begin_where(1, |_, _, _| true)
     }
 
-    /// Begins the next item that `may` begin now. Skipped items keep their positions.
-    pub fn begin_where(&mut self, may: impl Fn(G, K, &T) -> bool) -> Option<(G, K, T)> {
-        let (position, (group, in_group_position)) = self.next.find(|group| {
+    /// Begins the next item that `may` begin now, looking at that many `groups`. Skipped items keep their positions.
+    pub fn begin_where(&mut self, groups: usize, may: impl Fn(G, K, &T) -> bool) -> Option<(G, K, T)> {
+        let (position, (group, in_group_position)) = self.next.find(groups, |group| {
             let in_group = self.groups.get(&group)?;
-            let (position, ()) = in_group.next.find(|key| {
+            let (position, ()) = in_group.next.find(usize::MAX, |key| {
                 let item = in_group.queues.get(&key)?.items.front()?;
                 may(group, key, item).then_some(())
             })?;
             Some((group, position))
         })?;
+        self.begin_at(group, position, in_group_position)
+    }
+
+    /// Begins the next item of a key out of turn, if it `may` begin now.
+    pub fn begin_of(&mut self, group: G, key: K, may: impl Fn(G, K, &T) -> bool) -> Option<(G, K, T)> {
+        let queue = self.groups.get(&group)?.queues.get(&key)?;
+        if queue.in_flight >= self.bounds.in_flight_per_key_max || !may(group, key, queue.items.front()?) {
+            return None;
+        }
+        self.begin_at(group, self.next.position(group)?, self.groups.get(&group)?.next.position(key)?)
+    }
+
+    fn begin_at(&mut self, group: G, position: Position, in_group_position: Position) -> Option<(G, K, T)> {
         self.next.take(position);
         let in_group = self.groups.get_mut(&group)?;
         let key = in_group.next.take(in_group_position)?;

@@ -32,6 +32,10 @@ pub struct Bounds {
 /// many connections at three quarters of the memory.
 const FIRST_SHARE: usize = 3;
 
+/// Subnets at the head of the queue that are searched when memory is freed. After a failover thousands wait, and to search
+/// them all for each reply would take the whole thread. If none of these fits, memory is nearly full.
+const SEARCHED_MAX: usize = 32;
+
 /// Error when there is no memory and too many requests wait for it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("too many replies are pending")]
@@ -75,7 +79,7 @@ impl<G: Copy + Ord, K: Copy + Ord> Held<G, K> {
         let by_key = self.by_key.get(&(group, key)).copied().unwrap_or_default();
         let free = self.bytes_max.saturating_sub(self.bytes);
         let threshold = if by_key == 0 { FIRST_SHARE * free } else { free };
-        by_group + by_key + bytes <= threshold && bytes <= free
+        bytes == 0 || by_group + by_key + bytes <= threshold && bytes <= free
     }
 
     fn add(&mut self, group: G, key: K, bytes: usize) {
@@ -116,7 +120,7 @@ impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
         // Dropping the sender of a displaced request makes its `reserve` return `Busy`.
         drop(self.lock().waiting.push(group, key, Waiter { bytes, granted }));
         // No memory was freed, so all others still have to wait.
-        self.grant(|of, by| (of, by) == (group, key));
+        self.grant((group, key), 0);
         reserved.await.map_err(|_| Busy)
     }
 
@@ -130,19 +134,20 @@ impl<G: Copy + Ord, K: Copy + Ord> Reservations<G, K> {
         self.lock().held.bytes
     }
 
-    /// Grants free memory, in fair-queue order, to waiting requests for which `may` returns true.
-    fn grant(&self, may: impl Fn(G, K) -> bool) {
-        while let Some((granted, reserved)) = self.next_grant(&may) {
+    /// Grants free memory to the requests of the next `groups` in fair-queue order, and then to those of the key `own`.
+    fn grant(&self, own: (G, K), groups: usize) {
+        while let Some((granted, reserved)) = self.next_grant(own, groups) {
             // If the request is gone, its reservation is dropped here, which frees the memory again.
             drop(granted.send(reserved));
         }
     }
 
-    fn next_grant(&self, may: impl Fn(G, K) -> bool) -> Option<Grant<G, K>> {
+    fn next_grant(&self, (group, key): (G, K), groups: usize) -> Option<Grant<G, K>> {
         let mut state = self.lock();
         let Ledger { held, waiting } = &mut *state;
+        let fits = |group, key, waiter: &Waiter<G, K>| held.fits(group, key, waiter.bytes);
         let (group, key, Waiter { bytes, granted }) =
-            waiting.begin_where(|group, key, waiter| may(group, key) && held.fits(group, key, waiter.bytes))?;
+            waiting.begin_where(groups, fits).or_else(|| waiting.begin_of(group, key, fits))?;
         held.add(group, key, bytes);
         Some((granted, Reserved { of: self.clone(), group, key, bytes }))
     }
@@ -169,7 +174,7 @@ impl<G: Copy + Ord, K: Copy + Ord> Reserved<G, K> {
             state.held.add(self.group, self.key, bytes);
         }
         if bytes < before {
-            self.of.grant(|_, _| true);
+            self.of.grant((self.group, self.key), SEARCHED_MAX);
         }
     }
 }
@@ -181,7 +186,7 @@ impl<G: Copy + Ord, K: Copy + Ord> Drop for Reserved<G, K> {
             state.held.remove(self.group, self.key, self.bytes);
             state.waiting.done(self.group, self.key);
         }
-        self.of.grant(|_, _| true);
+        self.of.grant((self.group, self.key), SEARCHED_MAX);
     }
 }
 

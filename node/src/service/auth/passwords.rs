@@ -177,7 +177,7 @@ impl QueueState {
             }
             self.left.push_back(job);
             // An abandoned job does not use up the turn, or a flood of them would starve the others of its group.
-            begun = self.jobs.begin_where(|other, _, _| other == group).or_else(|| self.jobs.begin());
+            begun = self.jobs.begin_where(usize::MAX, |other, _, _| other == group).or_else(|| self.jobs.begin());
         }
         self.left.pop_front()
     }

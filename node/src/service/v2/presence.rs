@@ -82,35 +82,30 @@ impl Presence {
         if !matches!(item, GossipEvent::OnlineUsers { .. } | GossipEvent::Online { .. } | GossipEvent::Offline { .. }) {
             return;
         }
-        let before = self.remote.get(&node).map(|remote| remote.users.clone()).unwrap_or_default();
         let remote = self.remote.entry(node).or_insert(Remote { users: BTreeSet::new(), until: now });
-        match item {
-            GossipEvent::OnlineUsers { users } => {
-                remote.users = users.iter().copied().take(GOSSIP_USERS_MAX).collect();
+        let changed = match *item {
+            GossipEvent::OnlineUsers { ref users } => {
+                let before = mem::replace(&mut remote.users, users.iter().copied().take(GOSSIP_USERS_MAX).collect());
                 remote.until = now + PRESENCE_TTL;
+                before.symmetric_difference(&remote.users).copied().collect()
             }
             GossipEvent::Online { user } => {
-                if remote.users.len() < GOSSIP_USERS_MAX {
-                    remote.users.insert(*user);
-                }
                 remote.until = now + PRESENCE_TTL;
+                Vec::from_iter((remote.users.len() < GOSSIP_USERS_MAX && remote.users.insert(user)).then_some(user))
             }
-            GossipEvent::Offline { user } => {
-                remote.users.remove(user);
-            }
-            _ => {}
-        }
-        self.compare(&before, node);
+            GossipEvent::Offline { user } => Vec::from_iter(remote.users.take(&user)),
+            _ => Vec::new(),
+        };
+        self.note_changes(changed, node);
     }
 
-    /// Records changes for watchers after a node's users have changed from `before`. A user who is online on another
+    /// Records changes for watchers after these users have come to a node or left it. A user who is online on another
     /// node as well has not changed.
-    fn compare(&mut self, before: &BTreeSet<u64>, node: u64) {
-        let after = self.remote.get(&node).map(|remote| remote.users.clone()).unwrap_or_default();
-        for &user in before.symmetric_difference(&after) {
+    fn note_changes(&mut self, users: impl IntoIterator<Item = u64>, node: u64) {
+        for user in users {
             let others = self.remote.iter().any(|(&other, remote)| other != node && remote.users.contains(&user));
             if !others && !self.local.contains_key(&user) {
-                self.changes.push(Change { user, online: after.contains(&user) });
+                self.changes.push(Change { user, online: self.is_elsewhere(user) });
             }
         }
     }
@@ -171,7 +166,7 @@ impl Presence {
             self.remote.iter().filter(|(_, remote)| remote.until <= now).map(|(&node, _)| node).collect();
         for node in silent {
             if let Some(remote) = self.remote.remove(&node) {
-                self.compare(&remote.users, node);
+                self.note_changes(remote.users, node);
             }
         }
         if self.refresh_at.is_some_and(|at| at <= now) {
