@@ -1,6 +1,7 @@
 //! Access to the cluster, the state and the password thread, for both dialects.
 
 use std::future::Future;
+use std::time::Duration;
 
 use chat_state::features::accounts::{Rehash, password_digest};
 use chat_state::file::File;
@@ -37,7 +38,7 @@ use crate::task;
 /// The cluster interface that the service uses. Tests replace consensus with a fake.
 pub(crate) trait Cluster: Clone + Send + Sync + 'static {
     /// Queues one write, see [`crate::raft::io::propose::Proposer::submit`].
-    fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError>;
+    fn submit(&self, command: &Command<'_>, ticket: Ticket, linger: Duration) -> Result<(), ProposeError>;
 
     /// Waits until reads see everything acknowledged before; see [`crate::raft::io::read::Reads::barrier`].
     fn barrier(&self) -> impl Future<Output = Freshness> + Send;
@@ -357,7 +358,7 @@ impl<C: Cluster> Backend<C> {
     /// Proposes a command and waits for its outcome.
     pub(super) async fn propose(&self, command: &Command<'_>) -> Result<Outcome, ProposeError> {
         let (done, outcome) = oneshot::channel();
-        self.cluster.submit(command, Ticket::Waiter(done))?;
+        self.cluster.submit(command, Ticket::Waiter(done), Duration::ZERO)?;
         outcome.await.unwrap_or(Err(ProposeError::Stopping))
     }
 }

@@ -235,8 +235,8 @@ impl RealCluster {
 }
 
 impl Cluster for RealCluster {
-    fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError> {
-        self.consensus.proposer.submit(command, ticket)
+    fn submit(&self, command: &Command<'_>, ticket: Ticket, linger: Duration) -> Result<(), ProposeError> {
+        self.consensus.proposer.submit(command, ticket, linger)
     }
 
     async fn barrier(&self) -> Freshness {

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::time::Duration;
 use std::time::Instant;
 
 use tokio::task::JoinSet;
@@ -108,8 +109,18 @@ impl<C: Cluster, W, D: Send + 'static> Work<C, W, D> {
     /// # Errors
     /// [`ProposeError`] when the write cannot be queued.
     pub(super) fn submit(&mut self, command: &Command<'_>, waiting: W) -> Result<(), ProposeError> {
+        self.submit_lingering(command, waiting, Duration::ZERO)
+    }
+
+    /// Like [`Work::submit`], for a write that may wait for others to share its log entry.
+    pub(super) fn submit_lingering(
+        &mut self,
+        command: &Command<'_>,
+        waiting: W,
+        linger: Duration,
+    ) -> Result<(), ProposeError> {
         let ticket = (self.ticket)(self.next_write);
-        self.backend.cluster.submit(command, Ticket::Service(ticket.number()))?;
+        self.backend.cluster.submit(command, Ticket::Service(ticket.number()), linger)?;
         self.writes.insert(self.next_write, waiting);
         self.next_write += 1;
         Ok(())

@@ -20,6 +20,7 @@ use std::collections::{HashMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use chat_state::push::Subscription;
 use chat_state::resolve::Chat;
@@ -107,7 +108,7 @@ impl Cluster for FakeCluster {
         format!("/f/{}", grant.file)
     }
 
-    fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError> {
+    fn submit(&self, command: &Command<'_>, ticket: Ticket, _linger: Duration) -> Result<(), ProposeError> {
         let mut inner = self.inner.lock().unwrap();
         if matches!(command, Command::Write { op, .. } if Some(op.tag) == inner.unsupported) {
             return Err(ProposeError::NotYet);

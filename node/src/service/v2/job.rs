@@ -34,6 +34,7 @@ use crate::storage::query::people::Search;
 use crate::storage::query::sync::{RoomSync, SyncFrom};
 use crate::storage::query::timeline::{HistoryPage, Span};
 use crate::storage::query::{QueryError, StateReader};
+use crate::storage::query_pool::Queries;
 use wire::replication::command::{Outcome, Refusal};
 use wire::v2::{Code, Event, Reply};
 
@@ -395,29 +396,31 @@ async fn typing<C: Cluster>(
     conversation: u64,
     on: bool,
 ) -> Result<Done, Rejection> {
-    let look = || {
-        backend.queries.run(move |reader| {
-            let user = requester.who.user;
-            Ok(match reader.conversation(conversation)? {
-                Some(direct) if direct.members.contains(&user) => {
-                    let other = direct.members.iter().copied().find(|&member| member != user).unwrap_or(user);
-                    let event = GossipEvent::Typing { conversation, user, on, audience: direct.members.clone() };
-                    Some(if reader.is_blocked(user, other)? { Update::Nothing } else { Update::Types(event) })
-                }
-                _ => {
-                    let event = GossipEvent::RoomTyping { room: conversation, user, on };
-                    reader.is_in_room(user, conversation)?.then_some(Update::Types(event))
-                }
+    let look = async |queries: Queries| {
+        queries
+            .run(move |reader| {
+                let user = requester.who.user;
+                Ok(match reader.conversation(conversation)? {
+                    Some(direct) if direct.members.contains(&user) => {
+                        let other = direct.members.iter().copied().find(|&member| member != user).unwrap_or(user);
+                        let event = GossipEvent::Typing { conversation, user, on, audience: direct.members.clone() };
+                        Some(if reader.is_blocked(user, other)? { Update::Nothing } else { Update::Types(event) })
+                    }
+                    _ => {
+                        let event = GossipEvent::RoomTyping { room: conversation, user, on };
+                        reader.is_in_room(user, conversation)?.then_some(Update::Types(event))
+                    }
+                })
             })
-        })
+            .await
     };
-    // This node's state is recent enough for an event that is worthless a moment later. Only a missing conversation is
+    // The last commit is recent enough for an event that is worthless a moment later. Only a missing conversation is
     // worth the barrier.
-    let update = match look().await? {
+    let update = match look(backend.queries.without_commit_wait()).await? {
         Some(update) => update,
         None => {
             let stale = backend.cluster.barrier().await == Freshness::Stale;
-            look().await?.ok_or_else(|| Rejection::no_such_conversation(stale))?
+            look(backend.queries.clone()).await?.ok_or_else(|| Rejection::no_such_conversation(stale))?
         }
     };
     Ok(Done { update, ..requester.reply(answer::done()) })

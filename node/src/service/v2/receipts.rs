@@ -14,6 +14,14 @@ use wire::v2::item::Mark;
 /// Minimum interval between writes of one session's receipts. Nobody notices a check mark that is 250 ms late.
 const RECEIPTS_INTERVAL: Duration = Duration::from_millis(250);
 
+/// How long receipts wait for a message with which to share a log entry.
+const LINGER: Duration = Duration::from_millis(100);
+
+/// The same in rooms with at least [`CROWD_MIN`] sessions on this node. Only the reader's own devices see those receipts.
+/// It is less than the delay of a push notification, which a receipt cancels.
+const CROWD_LINGER: Duration = Duration::from_secs(2);
+const CROWD_MIN: usize = 8;
+
 /// Receipts of one session that are not stored yet.
 #[derive(Debug, Default)]
 pub(super) struct ReceiptBatch {
@@ -31,6 +39,13 @@ pub(super) struct ReceiptBatch {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Due {
     pub(super) receipts: Vec<ReceiptUpdate>,
+}
+
+impl Due {
+    /// How long the write may wait. `sessions_in` counts the sessions that follow a room.
+    pub(super) fn linger(&self, sessions_in: impl Fn(u64) -> usize) -> Duration {
+        if self.receipts.iter().all(|one| sessions_in(one.conversation) >= CROWD_MIN) { CROWD_LINGER } else { LINGER }
+    }
 }
 
 impl ReceiptBatch {

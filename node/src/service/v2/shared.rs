@@ -354,8 +354,14 @@ impl<C: Cluster> V2<C> {
         let mut users = users.to_vec();
         users.sort_unstable();
         users.dedup();
+        let is_same = *users == *session.wanted;
         (session.wanted, session.room_in_view) = (users.into(), watch.conversation);
-        self.find_watched(session, Some(id));
+        // Mostly only the room in view has changed.
+        if is_same && session.wanted == session.watched {
+            self.answer(session, id, &Ok(answer::done()));
+        } else {
+            self.find_watched(session, Some(id));
+        }
         Ok(())
     }
 
@@ -457,9 +463,12 @@ impl<C: Cluster> V2<C> {
         let (Some(who), Some(batch)) = (session.who(), session.receipts.as_mut()) else { return };
         let now = self.work.now();
         if let Some(due) = batch.take_due(now) {
+            let linger = due.linger(|room| self.by_room.get(&room).map_or(0, BTreeSet::len));
             let op = EncodedOp::new(&AdvanceReceipts { updates: due.receipts });
             let command = op.command(Auth::Device { device: who.device });
-            if let Err(error) = self.work.submit(&command, Write::Receipts { conn: session.client.conn }) {
+            if let Err(error) =
+                self.work.submit_lingering(&command, Write::Receipts { conn: session.client.conn }, linger)
+            {
                 let rejection = Rejection::from(&error);
                 let ids = session.receipts.as_mut().map(|batch| batch.written()).unwrap_or_default();
                 for id in ids {

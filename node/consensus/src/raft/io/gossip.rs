@@ -8,6 +8,7 @@ use node_base::limits::GOSSIP_BATCHES_MAX;
 use node_base::task;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
+use tokio::time::timeout_at;
 use wire::replication::rpc::{GossipEvent, PeerRequest};
 
 use crate::quic::peer::Lane;
@@ -21,6 +22,10 @@ const GOSSIP_TIMEOUT: Duration = Duration::from_secs(1);
 pub struct Gossip {
     queue: mpsc::Sender<Vec<GossipEvent>>,
 }
+
+/// Shortest interval between two requests, unless [`BATCH_EVENTS`] wait. On a large site somebody types all the time.
+const BATCH_INTERVAL: Duration = Duration::from_millis(50);
+const BATCH_EVENTS: usize = 256;
 
 /// Id of the sending node, and its events.
 pub type Received = (u64, Vec<GossipEvent>);
@@ -43,10 +48,18 @@ impl Gossip {
 }
 
 async fn send_batches(leadership: Leadership, mut batches: mpsc::Receiver<Vec<GossipEvent>>) {
+    let mut not_before = leadership.clock().now();
     while let Some(mut events) = batches.recv().await {
+        while events.len() < BATCH_EVENTS
+            && leadership.clock().now() < not_before
+            && let Ok(Some(more)) = timeout_at(not_before, batches.recv()).await
+        {
+            events.extend(more);
+        }
         while let Ok(more) = batches.try_recv() {
             events.extend(more);
         }
+        not_before = leadership.clock().now() + BATCH_INTERVAL;
         send_to_all(&leadership, events).await;
     }
 }

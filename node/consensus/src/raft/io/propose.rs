@@ -117,8 +117,10 @@ struct Queue {
 struct Packed {
     tickets: Vec<Ticket>,
     commands: Vec<u8>,
-    /// Arrival of the first of these writes.
+    /// Arrival of the first of these writes, or the end of their wait for others.
     since: Instant,
+    /// The least `linger` of these writes.
+    linger: Duration,
 }
 
 /// Handle to the queue of writes.
@@ -146,10 +148,13 @@ impl Proposer {
 
     /// Queues one write. If this fails, the ticket is dropped without an answer.
     ///
+    /// It waits for a write that is more urgent, until `linger` has passed since the previous run. So receipts share the
+    /// entries and fsyncs of messages, or else of each other.
+    ///
     /// # Errors
     /// [`ProposeError::Overloaded`] if the queue is full, [`ProposeError::Stopping`] at the end,
     /// [`ProposeError::NotYet`] if a voter does not know the command, [`ProposeError::NotStored`] if one may not.
-    pub fn submit(&self, command: &Command<'_>, ticket: Ticket) -> Result<(), ProposeError> {
+    pub fn submit(&self, command: &Command<'_>, ticket: Ticket, linger: Duration) -> Result<(), ProposeError> {
         let since = command.since();
         if since > self.rollback_guard.active_cluster_version() {
             return Err(if self.rollback_guard.has_voter_below(since) {
@@ -172,12 +177,15 @@ impl Proposer {
                 |run: &Packed| run.tickets.len() < tunables().run_commands_max && run.commands.len() < RUN_FULL_BYTES;
             if !queue.runs.back().is_some_and(has_capacity) {
                 let since = self.clock.now();
-                queue.runs.push_back(Packed { tickets: Vec::new(), commands: Vec::new(), since });
+                queue.runs.push_back(Packed { tickets: Vec::new(), commands: Vec::new(), since, linger });
             }
             let run = queue.runs.back_mut().expect("one was just made if there was none");
             run.commands = postcard::to_extend(command, mem::take(&mut run.commands))
                 .expect("postcard writes every command into a growing buffer");
             run.tickets.push(ticket);
+            if linger < run.linger {
+                (run.since, run.linger) = (self.clock.now(), linger);
+            }
         }
         self.filled.notify_one();
         Ok(())
@@ -187,10 +195,10 @@ impl Proposer {
         self.queue.lock().expect("nobody panics while holding this lock")
     }
 
-    /// Takes the oldest queued run. Beside `unanswered` runs it waits until `due`, and for space in the window.
+    /// Takes the oldest queued run. Beside `unanswered` runs it waits for `interval`, and for space in the window.
     ///
     /// Together they fit one run, so that they can be retried as one, and apply still has all their outcomes.
-    async fn next_run(&self, unanswered: &VecDeque<Packed>, due: Instant) -> Packed {
+    async fn next_run(&self, unanswered: &VecDeque<Packed>, sent_at: Instant, interval: Duration) -> Packed {
         let fits = |next: &mut Packed| {
             let all = || unanswered.iter().chain([&*next]);
             unanswered.is_empty()
@@ -201,12 +209,23 @@ impl Proposer {
         while self.lock().runs.is_empty() {
             self.filled.notified().await;
         }
+        while let Some(until) = self.lingers_until(sent_at) {
+            _ = timeout_at(until, self.filled.notified()).await;
+        }
         if !unanswered.is_empty() {
-            sleep_until(due).await;
+            sleep_until(sent_at + interval).await;
         }
         let Some(run) = self.lock().runs.pop_front_if(fits) else { return std::future::pending().await };
         self.lock().writes -= run.tickets.len();
         run
+    }
+
+    /// The time until which the only queued run still waits for further writes.
+    fn lingers_until(&self, sent_at: Instant) -> Option<Instant> {
+        let runs = &mut self.lock().runs;
+        let until = sent_at + runs.front().filter(|run| runs.len() == 1 && !run.linger.is_zero())?.linger;
+        runs[0].since = runs[0].since.max(until);
+        (self.clock.now() < until).then_some(until)
     }
 
     /// Queues one write and waits for its outcome.
@@ -215,7 +234,7 @@ impl Proposer {
     /// See [`ProposeError`].
     pub async fn propose(&self, command: &Command<'_>) -> Result<Outcome, ProposeError> {
         let (done, outcome) = oneshot::channel();
-        self.submit(command, Ticket::Waiter(done))?;
+        self.submit(command, Ticket::Waiter(done), Duration::ZERO)?;
         outcome.await.unwrap_or(Err(ProposeError::Stopping))
     }
 }
@@ -320,7 +339,7 @@ impl ProposerTask {
 
     async fn run(mut self) {
         loop {
-            let (Packed { tickets, commands, since }, handed_over) = self.pipeline().await;
+            let (Packed { tickets, commands, since, .. }, handed_over) = self.pipeline().await;
             let mut run = self.number(self.next_seq, tickets.len(), commands);
             let deadline = self.deadline(since);
             let mut result = self.settle(&run, deadline, handed_over).await;
@@ -369,7 +388,7 @@ impl ProposerTask {
                     interval = RUN_INTERVAL_MIN.max(took / RUNS_IN_FLIGHT_MAX);
                     self.complete(tickets, since, Ok(outcomes)).await;
                 }
-                packed = self.proposer.next_run(&unanswered, sent_at + interval) => {
+                packed = self.proposer.next_run(&unanswered, sent_at, interval) => {
                     let first_seq = self.next_seq + unanswered.iter().map(|run| run.tickets.len() as u64).sum::<u64>();
                     let run = self.number(first_seq, packed.tickets.len(), packed.commands.clone());
                     attempts.push_back(self.route.clone().first_attempt(run, self.deadline(packed.since)));
