@@ -92,6 +92,8 @@ pub struct Dialler {
     /// Time at which the latest connection attempt counts as slow; `None` once that has passed.
     slow_at: Option<Millis>,
     http_probe: HttpProbe,
+    /// Whether the next attempt goes without the probes, which cost every node a TLS handshake.
+    skips_probe: bool,
     /// Earliest time to look for the cluster again.
     discover_at: Millis,
     actions: Actions,
@@ -103,6 +105,10 @@ enum Phase {
     Idle,
     /// Every address has failed. The next round begins at this time.
     Backoff(Millis),
+    /// The connection has just ended.
+    Lost,
+    /// The client of a large site waits for its turn to reconnect; see [`Engine::reconnect_window_ms`].
+    Jitter(Millis),
     Resolving {
         lookup: Lookup,
         deadline: Millis,
@@ -150,6 +156,7 @@ impl Dialler {
             slow_at: None,
             discover_at: Millis::default(),
             http_probe,
+            skips_probe: false,
             actions,
         }
     }
@@ -164,7 +171,7 @@ impl Dialler {
 
     /// Resets the backoff, so that the next attempt starts immediately.
     pub fn reset_backoff(&mut self, engine: &mut Engine) {
-        if let Phase::Backoff(_) = self.phase {
+        if let Phase::Backoff(_) | Phase::Lost | Phase::Jitter(_) = self.phase {
             self.phase = Phase::Idle;
         }
         engine.reset_backoff();
@@ -176,6 +183,10 @@ impl Dialler {
             || command.is_login()
         {
             self.reset_backoff(engine);
+        } else if let Phase::Jitter(until) = &mut self.phase
+            && !matches!(command, Command::MarkRead { .. } | Command::Watch(_))
+        {
+            *until = Millis::default();
         }
     }
 
@@ -267,7 +278,8 @@ impl Dialler {
             return;
         }
         match &self.phase {
-            Phase::Idle | Phase::Stopped => {}
+            Phase::Idle | Phase::Lost | Phase::Stopped => {}
+            Phase::Jitter(_) => (self.phase, self.skips_probe) = (Phase::Idle, true),
             Phase::Backoff(_) | Phase::Discovering { .. } => self.phase = Phase::Idle,
             Phase::Resolving { lookup, .. } => {
                 self.connect(engine, lookup.address.clone(), Err(DNS_TIMEOUT_ERROR.to_owned()), now);
@@ -291,6 +303,14 @@ impl Dialler {
             self.probe_while_connected(engine, now);
         } else {
             self.fail_over_early(engine, now);
+        }
+        if let Phase::Lost = self.phase {
+            let delay_ms = random().checked_rem(engine.reconnect_window_ms()).filter(|_| engine.is_only_listening());
+            self.phase = delay_ms.map_or(Phase::Idle, |delay_ms| Phase::Jitter(now.monotonic.after(delay_ms)));
+            if delay_ms.is_some() {
+                let former = engine.candidates().last_good().unwrap_or_default().to_owned();
+                engine.dialling(&former, now);
+            }
         }
         while matches!(self.phase, Phase::Idle) && engine.wants_connection() && self.dial(engine, now, random()) {}
         if self.is_welcomed(engine) && !engine.in_browser() {
@@ -318,7 +338,8 @@ impl Dialler {
 
     fn deadline(&self, engine: &Engine) -> Option<Millis> {
         match self.phase {
-            Phase::Idle | Phase::Stopped => None,
+            Phase::Idle | Phase::Lost | Phase::Stopped => None,
+            Phase::Jitter(until) => Some(until),
             Phase::Backoff(until) => engine.wants_connection().then_some(until),
             Phase::Resolving { deadline, .. }
             | Phase::Discovering { deadline, .. }
@@ -363,10 +384,14 @@ impl Dialler {
         };
         engine.dialling(&text, now);
         let probed = self.probed.take().filter(|probed| probed.node == text);
+        let skips_probe = mem::take(&mut self.skips_probe);
         match text.parse::<Address>() {
             Err(error) => self.address_failed(engine, &error.to_string(), now),
             Ok(address) if !engine.may_use(&address) => {
                 self.address_failed(engine, "a remote server cannot be verified without a pin", now);
+            }
+            Ok(address) if engine.in_browser() && skips_probe => {
+                self.connect(engine, address.clone(), Ok(vec![address]), now)
             }
             Ok(address) if engine.in_browser() => self.probe_first(engine, address, now),
             Ok(name) if is_name(&name) => {
@@ -461,7 +486,7 @@ impl Dialler {
             && let Some(why) = engine.wants_hangup().or(why.map(str::to_owned))
         {
             self.actions.close(id);
-            self.phase = Phase::Idle;
+            self.phase = if engine.is_redialling() { Phase::Idle } else { Phase::Lost };
             self.http_probe.cancel();
             engine.lost(why, now);
         }

@@ -13,7 +13,7 @@ use super::*;
 use crate::command::Event;
 use crate::engine::Options;
 use crate::link::Link;
-use crate::model::Model;
+use crate::model::{Delta, Model, Role, RoomSettings, Summary};
 use crate::store::Identity;
 
 struct Harness {
@@ -33,14 +33,14 @@ struct Harness {
 
 impl Harness {
     fn new(link: &str, link_pin: LinkPin, dns_cache: &str) -> Self {
-        Self::with(link, link_pin, dns_cache, false)
+        Self::with(link, link_pin, dns_cache, false, Model::default())
     }
 
     fn in_browser(link: &str) -> Self {
-        Self::with(link, LinkPin::Same, "", true)
+        Self::with(link, LinkPin::Same, "", true, Model::default())
     }
 
-    fn with(link: &str, link_pin: LinkPin, dns_cache: &str, in_browser: bool) -> Self {
+    fn with(link: &str, link_pin: LinkPin, dns_cache: &str, in_browser: bool, model: Model) -> Self {
         let Link { addresses, pin, .. } = link.parse().unwrap();
         let (now, listed) = (Now::default(), addresses[0].to_string());
         let (device_name, plaintext_any) = (String::new(), !addresses[0].is_loopback() && !in_browser);
@@ -48,7 +48,7 @@ impl Harness {
             Options { codec: Codec::Samira2, device_name, plaintext_any, in_browser, addresses, incarnation: 1 };
         let token = Some(Token([1; 24]));
         let identity = Identity { cluster: "c".into(), pin, device: 1, token, ..Identity::default() };
-        let engine = Engine::new(options, identity, &[], Model::default(), now);
+        let engine = Engine::new(options, identity, &[], model, now);
         let (dialler, open, attempts) = (Dialler::new(link_pin, dns_cache), BTreeMap::new(), Vec::new());
         Self { engine, dialler, now, dns: |name| Some(&name.host), frozen: "frozen", listed, open, attempts }
     }
@@ -292,4 +292,25 @@ fn addresses_of_a_name_are_raced() {
     assert_eq!(client.run(60_000), "unplugged@0 refusing@250 a@250");
     assert!(client.open.values().eq(["a"]));
     assert_eq!(interleaved(vec![61, 62, 63, 41, 42, 64], |ip| *ip > 60), [61, 41, 62, 42, 63, 64]);
+}
+
+#[test]
+fn client_of_a_large_site_waits_to_reconnect_unless_its_user_acts() {
+    for (size, command, is_delayed) in [(499, None, false), (500, None, true), (500, Some(Command::View(None)), false)]
+    {
+        let (mut model, room) = (Model::default(), Some(RoomSettings { size, ..RoomSettings::default() }));
+        model.apply(&Delta::Conversation(Summary {
+            conversation: 1,
+            room,
+            role: Some(Role::Member),
+            ..Summary::default()
+        }));
+        let mut client = Harness::with("a,b", LinkPin::Same, "", false, model);
+        client.run(10_000);
+        let (id, now) = (client.dialler.connection().unwrap(), client.now);
+        client.dialler.handle_error(&mut client.engine, id, ErrorKind::Network, "reset", now);
+        while client.step() {}
+        command.inspect(|command| client.dialler.handle_command(&mut client.engine, command));
+        assert_eq!(client.run(20_000), format!("b@{}", now.monotonic.as_ms() + 50 * u64::from(is_delayed)));
+    }
 }

@@ -17,6 +17,7 @@
 
 mod addresses;
 mod fetch;
+mod herd;
 mod keepalive;
 mod local;
 mod login;
@@ -280,6 +281,10 @@ impl Engine {
 
     fn pump(&mut self) {
         let now = self.local.now();
+        if self.wire.is_suspicious(now) {
+            // A node that takes in a herd is slow. To leave it would add to the herd.
+            self.wire.tolerance_ms = self.reconnect_window_ms() / 2;
+        }
         self.wire.pump(now);
         self.lookup.pump(&mut self.wire, &mut self.local);
         if self.wire.has_capacity()

@@ -49,6 +49,8 @@ pub(crate) struct Wire {
     incoming: Incoming,
     liveness: Liveness,
     pub(super) keepalive: Keepalive,
+    /// Further time for the answer to the ping of [`Liveness`].
+    pub(super) tolerance_ms: u64,
     /// Bytes to send once all changes are on disk.
     pub(crate) out: Vec<u8>,
     /// Cluster id in the certificate of this connection; `None` without TLS.
@@ -71,6 +73,7 @@ impl Wire {
             codec,
             client: Client::new(PROGRAM),
             keepalive: Keepalive::new(PING_MS),
+            tolerance_ms: 0,
             splitter: None,
             incoming: Incoming::default(),
             liveness: Liveness::Alive,
@@ -94,6 +97,11 @@ impl Wire {
     /// is sent to two nodes looks stolen.
     pub(super) fn is_silent(&self) -> bool {
         self.is_ready() && self.liveness == Liveness::Silent
+    }
+
+    /// Whether the ping of [`Liveness`] is due.
+    pub(super) fn is_suspicious(&self, now: Millis) -> bool {
+        matches!(self.liveness, Liveness::Asked(at) if now >= at)
     }
 
     /// Time at which a turn is due for the connection's sake.
@@ -230,7 +238,7 @@ impl Wire {
         match self.liveness {
             Liveness::Asked(at) if now >= at => {
                 is_ping_due = true;
-                self.liveness = Liveness::Pinged(now.after(SUSPICION_MS));
+                self.liveness = Liveness::Pinged(now.after(SUSPICION_MS + self.tolerance_ms));
             }
             Liveness::Pinged(at) if now >= at => self.liveness = Liveness::Silent,
             _ => {}
