@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use bench::comparison::{self, System};
-use bench::{Protocol, connections, websockets};
+use bench::{Protocol, connections, day, websockets};
 
 #[test]
 fn program_measures_the_codecs_and_a_cluster() {
@@ -51,4 +51,11 @@ fn websocket_over_tls_takes_at_most_40_kb() {
     let found = websockets::measure(1_100).unwrap();
     println!("{found:?}");
     assert!(found.bytes_per_client <= 40_000, "{found:?}");
+}
+
+#[test]
+fn working_day_delivers_every_message_and_survives_its_leader() {
+    let found = day::samira(day::Plan { users: 60, history: 5, length: Duration::from_secs(4), fsync: Duration::ZERO })
+        .unwrap();
+    assert!(found.delivery_p99_ms() > 0.0 && found.failures.is_empty() && found.failover_s.is_some(), "{found:?}");
 }

@@ -105,7 +105,7 @@ enum Phase {
     Idle,
     /// Every address has failed. The next round begins at this time.
     Backoff(Millis),
-    /// The connection has just ended.
+    /// A working connection has just ended.
     Lost,
     /// The client of a large site waits for its turn to reconnect; see [`Engine::reconnect_window_ms`].
     Jitter(Millis),
@@ -486,7 +486,7 @@ impl Dialler {
             && let Some(why) = engine.wants_hangup().or(why.map(str::to_owned))
         {
             self.actions.close(id);
-            self.phase = if engine.is_redialling() { Phase::Idle } else { Phase::Lost };
+            self.phase = if engine.begins_outage() { Phase::Lost } else { Phase::Idle };
             self.http_probe.cancel();
             engine.lost(why, now);
         }

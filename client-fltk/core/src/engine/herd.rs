@@ -1,6 +1,7 @@
 //! Keeps the clients of a dead node from overloading the other nodes (a thundering herd).
 
 use super::Engine;
+use crate::model::LinkState;
 
 /// Size of a site below which all its clients may reconnect at once.
 const SITE_MIN: u64 = 500;
@@ -20,8 +21,8 @@ impl Engine {
         self.wants_connection() && self.local.model.outbox.is_empty() && self.requests.waiting.is_empty()
     }
 
-    /// Whether the engine itself is replacing its connection to a healthy node.
-    pub(crate) fn is_redialling(&self) -> bool {
-        self.redial.is_some()
+    /// Whether the connection that is ending was online, and the engine is not replacing it on purpose.
+    pub(crate) fn begins_outage(&self) -> bool {
+        self.redial.is_none() && self.local.model.link.state == LinkState::Online
     }
 }

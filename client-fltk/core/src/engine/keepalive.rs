@@ -42,6 +42,7 @@ impl Keepalive {
 
     /// Handles a request, whose user must not wait for a long interval to end.
     pub(super) fn handle_request(&mut self, now: Millis) {
+        self.interval_ms = PING_MS;
         self.ping_at = self.ping_at.min(Some(now.after(PING_MS)));
         self.dead_at = self.dead_at.min(Some(now.after(2 * PING_MS)));
     }

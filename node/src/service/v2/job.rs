@@ -106,7 +106,7 @@ impl V2Job {
             | V2Job::Query(QueryJob::Revisions(_) | QueryJob::Search(_)) => {
                 REPLY_CONTENT_BYTES_MAX + MESSAGE_TEXT_BYTES_MAX
             }
-            // Their answers are as short as those of writes, and must not wait behind the `sync` of the same client.
+            // Their answers are as short as those of writes, and need not wait until the client's `sync` has freed its memory.
             V2Job::Authenticate { .. } | V2Job::Typing { .. } | V2Job::Watch { .. } => 0,
             V2Job::Query(QueryJob::Picture(_)) => 2 * wire::limits::AVATAR_BYTES_MAX,
             V2Job::Conversations(_) | V2Job::Users { .. } | V2Job::Query(_) => {

@@ -154,9 +154,14 @@ impl Browser {
 
     fn time(&mut self, operation: &'static str, due: Instant, command: Command) {
         self.serial += 1;
+        self.driver.unanswered.update(|count| count + 1);
         self.timed.insert(Ticket(self.serial), (operation, due));
         self.dialler.handle_command(&mut self.engine, &command);
         self.engine.command(Ticket(self.serial), command, now());
+    }
+
+    fn take_timed(&mut self, ticket: Ticket) -> Option<(&'static str, Instant)> {
+        self.timed.remove(&ticket).inspect(|_| self.driver.unanswered.update(|count| count - 1))
     }
 
     fn disconnect(&mut self) {
@@ -298,7 +303,7 @@ impl Browser {
     fn handle(&mut self, event: Event) {
         match event {
             Event::Changed(deltas) => deltas.into_iter().for_each(|delta| self.change(delta)),
-            Event::Answer { ticket, outcome } => match (self.timed.remove(&ticket), outcome) {
+            Event::Answer { ticket, outcome } => match (self.take_timed(ticket), outcome) {
                 (timed, Err(failure)) => self.driver.fail(format!("{}: {failure}", timed.map_or("other", |it| it.0))),
                 (Some((_, due)), Ok(Answer::Location(at))) => {
                     let user = self.user;

@@ -42,6 +42,8 @@ pub(crate) struct Driver {
     pub(crate) site: Site,
     /// Number of users who are connected and in sync.
     pub(crate) online: Cell<usize>,
+    /// Number of timed requests without an answer.
+    pub(crate) unanswered: Cell<usize>,
     users: RefCell<Vec<UnboundedSender<(Instant, Action)>>>,
     /// By the number with which their texts begin.
     in_flight: RefCell<BTreeMap<u64, InFlight>>,
@@ -52,8 +54,8 @@ pub(crate) struct Driver {
 
 impl Driver {
     pub(crate) fn new(site: Site) -> Rc<Driver> {
-        let (online, users, in_flight, sent, samples, failures) = Default::default();
-        Rc::new(Driver { site, online, users, in_flight, sent, samples, failures })
+        let (online, unanswered, users, in_flight, sent, samples, failures) = Default::default();
+        Rc::new(Driver { site, online, unanswered, users, in_flight, sent, samples, failures })
     }
 
     /// The actions of the next user, each with the time at which it was due.
@@ -107,9 +109,10 @@ impl Driver {
 
     /// Waits for the last deliveries, and takes the latencies and failures since the previous call.
     pub(crate) async fn finish(&self) -> (Vec<Latencies>, BTreeMap<String, u64>) {
-        wait_until(DRAIN_TIMEOUT, || self.in_flight.borrow().is_empty()).await;
+        wait_until(DRAIN_TIMEOUT, || self.in_flight.borrow().is_empty() && self.unanswered.get() == 0).await;
+        (0..self.unanswered.get()).for_each(|_| self.fail("no answer".to_owned()));
         for message in self.in_flight.take().into_values() {
-            self.record(message.operations[0], message.due);
+            message.operations.iter().for_each(|operation| self.record(operation, message.due));
             self.fail("not delivered to everybody".to_owned());
         }
         let summary = |(operation, mut times): (_, Vec<Duration>)| {

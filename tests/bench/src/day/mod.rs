@@ -58,6 +58,8 @@ pub struct Day {
     pub memory_mb: u64,
     /// Seconds after the leader was killed until all its users were in sync on other nodes.
     pub failover_s: Option<f64>,
+    /// Like `failures`, for that time.
+    pub failover_failures: BTreeMap<String, u64>,
 }
 
 impl Day {
@@ -96,7 +98,16 @@ async fn measure(
     driver.play(steps).await;
     let (usage, (operations, failures)) = (meter.read(), driver.finish().await);
     let memory_mb = pids.iter().map(|&pid| resident_bytes(pid)).max().unwrap_or(0) / 1_000_000;
-    Day { system, users: driver.site.users, operations, failures, usage, memory_mb, failover_s: None }
+    Day {
+        system,
+        users: driver.site.users,
+        operations,
+        failures,
+        usage,
+        memory_mb,
+        failover_s: None,
+        failover_failures: BTreeMap::new(),
+    }
 }
 
 /// Measures three nodes, and then kills their leader.
@@ -108,7 +119,7 @@ pub fn samira(plan: Plan) -> Result<Day> {
         let driver = Driver::new(Site::new(plan.users));
         let servers = Samira::start(driver.clone(), plan.history * plan.users, plan.fsync).await?;
         let day = measure("Samira", &driver, plan.length, &servers.pids(), || servers.meter()).await;
-        Ok(Day { failover_s: servers.failover_s().await, ..day })
+        Ok(Day { failover_s: servers.failover_s().await, failover_failures: driver.finish().await.1, ..day })
     })
 }
 

@@ -125,7 +125,10 @@ impl Samira {
         sleep(IDLE).await;
         let before = traffic()?;
         sleep(IDLE).await;
-        Ok((traffic()? - before) * 3600 / IDLE.as_secs() / self.driver.site.users as u64 / 1000)
+        Ok(traffic()?.checked_sub(before).context("clients have reconnected")? * 3600
+            / IDLE.as_secs()
+            / self.driver.site.users as u64
+            / 1000)
     }
 }
 

@@ -109,5 +109,6 @@ fn print(day: &Day) {
     let table = Table::start("operation count p50_ms p99_ms max_ms");
     day.operations.iter().for_each(|row| table.row(row));
     day.failures.iter().for_each(|(reason, count)| println!("{count} failed: {reason}"));
+    day.failover_failures.iter().for_each(|(reason, count)| println!("{count} failed in the failover: {reason}"));
     Table::start("memory_mb server_cores client_cores other_cores failover_s").row(day);
 }
