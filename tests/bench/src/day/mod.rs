@@ -2,7 +2,7 @@
 //!
 //! * [`site`]: the people, their conversations, and the schedule.
 //! * [`driver`]: plays a schedule, and collects latencies.
-//! * [`samira`], [`browser`], [`network`]: a cluster, and the clients of its users.
+//! * [`mod@samira`], [`browser`], [`network`]: a cluster, and the clients of its users.
 //! * [`matrix`]: the same users on Synapse, the baseline.
 
 mod browser;
