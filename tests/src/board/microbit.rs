@@ -71,7 +71,9 @@ impl Microbit {
         qtest.set_nonblocking(false).and_then(|()| qtest.set_nodelay(true)).expect("a socket");
 
         let lines = BufReader::new(qtest.try_clone().expect("a free file")).lines();
-        let ((reply, replies), matrix) = (mpsc::sync_channel(1), Arc::default());
+        // The firmware may already run, and a cathode that it keeps high has no further edge.
+        let matrix = Matrix { is_high: std::array::from_fn(|pin| (4..=12).contains(&pin)), ..Matrix::default() };
+        let ((reply, replies), matrix) = (mpsc::sync_channel(1), Arc::new(Mutex::new(matrix)));
         let mut board = Self { _qemu: qemu, qtest, replies, matrix: Arc::clone(&matrix) };
         thread::spawn(move || {
             for line in lines.map_while(Result::ok) {
