@@ -31,7 +31,7 @@ pub(crate) struct Args {
     #[arg(long, value_delimiter = ',', default_values_t = [100, 1000, 10_000], value_parser = clap::value_parser!(u16).range(8..=60_000))]
     users: Vec<u16>,
     /// Sizes of the site for Synapse, in rising order
-    #[arg(long, value_delimiter = ',', default_values_t = [100, 200, 400, 1000], value_parser = clap::value_parser!(u16).range(8..=60_000))]
+    #[arg(long, value_delimiter = ',', default_values_t = [50, 100, 200, 400, 1000], value_parser = clap::value_parser!(u16).range(8..=60_000))]
     synapse_users: Vec<u16>,
     /// Messages of history for each user; a million need about 1 GB of disk
     #[arg(long, default_value_t = 1000)]
