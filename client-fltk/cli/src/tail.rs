@@ -289,13 +289,10 @@ impl Tail<'_> {
             self.next = None;
         }
         let (mut read, mut with_backlog) = (Vec::new(), None);
-        let is_followed = |found: &&Conversation| {
-            !self.pages_direct
-                && found.room.is_none()
-                && !is_orphaned(found.id)
-                && self.only.is_none_or(|only| only == found.id)
-        };
-        for found in client.model.conversations.values().filter(is_followed) {
+        for found in client.model.conversations.values() {
+            if self.is_paged(found) || is_orphaned(found.id) || !self.is_followed(found.id) {
+                continue;
+            }
             let from = self.shown.entry(found.id).or_insert(0);
             let upto = found.readable();
             if upto > *from {

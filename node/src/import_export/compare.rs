@@ -42,9 +42,6 @@ pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut I
                 .note("Guests and deactivated people who stay active here until you suspend them", &user.name);
         }
     }
-    if users.is_empty() && data.room_keys.is_empty() {
-        return Ok(());
-    }
 
     let members =
         BTreeSet::from_iter(data.members.iter().filter_map(|it| Some((it.conversation, *users.get(&it.person)?))));
@@ -58,7 +55,8 @@ pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut I
                 known.direct_conversations += 1;
             }
             Conversation::Room(source) => {
-                let Some((id, room)) = state.imported_room(data.room_keys[&number])? else { continue };
+                let Some(&key) = data.room_keys.get(&number) else { continue };
+                let Some((id, room)) = state.imported_room(key)? else { continue };
                 conversations.insert(number, id);
                 known.rooms += 1;
                 let exposed = "Not in a private channel of the export, but will see its new messages";
@@ -89,6 +87,9 @@ pub(super) fn subtract_known(data: &Dataset, state: &StateReader, report: &mut I
         }
     }
 
+    if *known == Counts::default() {
+        return Ok(());
+    }
     let Counts { people, rooms, direct_conversations, messages } = &mut report.counts;
     (*people, *rooms) = (*people - known.people, *rooms - known.rooms);
     *direct_conversations -= known.direct_conversations;

@@ -13,7 +13,6 @@ mod sources;
 
 use admin_cli::Rooms;
 use chat_state::op::{EncodedOp, Prepare};
-use data_encoding::BASE32_NOPAD;
 use node_base::program::NODE;
 use serde::Serialize;
 use serde_json::Value;
@@ -32,6 +31,7 @@ use super::{LoginFailureCounts, RealCluster};
 use crate::fairness::rate::Rates;
 use crate::raft::io::propose::ProposeError;
 use crate::raft::io::read::Freshness;
+use crate::service::auth::codes::random_code;
 use crate::storage::query::{QueryError, StateReader};
 
 /// Rows of a list in one answer, which then stays far below the size limit of the admin socket.
@@ -39,9 +39,6 @@ const PAGE_ROWS_MAX: usize = 1000;
 
 /// Validity of the link for the first administrator, and of those for accounts without a password, in seconds.
 pub(crate) const WEEK_S: u64 = 7 * 24 * 60 * 60;
-
-/// Random bytes of a code or a token.
-const CODE_BYTES: usize = 16;
 
 /// The running service, for reports and commands of an operator.
 #[derive(Debug)]
@@ -217,7 +214,6 @@ impl Operator<'_> {
 
     /// A random code or token, in lowercase base32.
     fn new_code(&self) -> Result<Secret, String> {
-        let bytes = self.backend.entropy.bytes::<CODE_BYTES>().map_err(|error| error.to_string())?;
-        Ok(Secret(BASE32_NOPAD.encode(&bytes).to_lowercase()))
+        random_code(self.backend.entropy).map(Secret).map_err(|error| error.to_string())
     }
 }

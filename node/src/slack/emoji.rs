@@ -36,7 +36,7 @@ fn without_tone(name: &str) -> Option<&'static Emoji> {
     }
 }
 
-/// Replaces names such as `:warning:`, except in URLs and in words such as `fd00:100::1` and `root:x:0`.
+/// Replaces names such as `:warning:`, except in URLs and in data such as `fd00:100::1` and `root:x:0`.
 pub(crate) fn replace_names(text: &str) -> String {
     let mut replaced = String::with_capacity(text.len());
     for mut word in text.split_inclusive(char::is_whitespace) {

@@ -2,6 +2,7 @@
 
 pub(crate) mod bearer;
 pub(crate) mod blocklist;
+pub(super) mod codes;
 pub(super) mod login_throttle;
 pub(super) mod look_alikes;
 pub(super) mod passwords;

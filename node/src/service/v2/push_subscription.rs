@@ -3,13 +3,13 @@
 use chat_state::features::SetPush;
 use chat_state::op::EncodedOp;
 use chat_state::push::Subscription;
-use data_encoding::BASE32_NOPAD;
 use wire::v2::{Code, Reply, reply, request};
 
 use super::answer;
 use super::rejection::Rejection;
 use super::requester::{Done, Requester};
 use crate::push;
+use crate::service::auth::codes::random_code;
 use crate::service::backend::{Backend, Cluster, Read};
 
 /// Units of the request rate that a test takes. By default that allows two at once, and then one every five seconds.
@@ -71,7 +71,7 @@ pub(super) async fn run<C: Cluster>(
                 settings.service(new).map_err(|reason| Rejection::new(Code::PushRefused, reason))?;
                 if new.keys.is_none() {
                     let kept = own.as_ref().filter(|old| old.keys.is_none()).map(|old| old.endpoint.clone());
-                    let random = || Some(BASE32_NOPAD.encode(&backend.entropy.bytes::<16>().ok()?).to_lowercase());
+                    let random = || random_code(backend.entropy).ok();
                     new.endpoint =
                         kept.or_else(random).ok_or_else(|| Rejection::new(Code::PushFailed, "cannot make a topic"))?;
                 }

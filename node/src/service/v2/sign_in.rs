@@ -7,7 +7,6 @@ use chat_state::features::{AddDevice, External, MakeLoginLink, SignIn, Signup};
 use chat_state::op::EncodedOp;
 use chat_state::sign_in::{SecondFactor, external_hash, method};
 use chat_state::state::Lookup as _;
-use data_encoding::BASE32_NOPAD;
 use sign_in::Identity;
 use sign_in::ldap::Key;
 use sign_in::oidc::Provider;
@@ -26,6 +25,7 @@ use super::requester::{Done, Requester};
 use super::{answer, checks};
 use crate::cluster_records::Stored;
 use crate::service::auth::bearer::new_device_id;
+use crate::service::auth::codes::random_code;
 use crate::service::auth::sources::FactorKey;
 use crate::service::backend::{Backend, Cluster};
 
@@ -49,8 +49,7 @@ pub(super) async fn run<C: Cluster>(
 ) -> Result<Done, Rejection> {
     let (who, challenge) =
         (requester.who, |content: reply::Challenge<'_>| Ok(requester.reply(Reply::Challenge(content))));
-    let random =
-        || backend.entropy.bytes::<16>().map(|bytes| BASE32_NOPAD.encode(&bytes).to_lowercase()).map_err(no_randomness);
+    let random = || random_code(backend.entropy).map_err(no_randomness);
     match job {
         SignInJob::SignIn { request, secure } => {
             open_session(backend, sign_in(backend, &request, secure).await?, false, requester).await
