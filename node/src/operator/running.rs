@@ -209,7 +209,7 @@ impl RunningNode {
                 .chain(self.ca_rotation_warning())
                 .chain(self.web.warnings())
                 .chain(self.push.warnings())
-                .chain(self.managed.source_warning())
+                .chain(self.managed.source_warnings())
                 .chain(settings_warnings)
                 .chain(self.schedule.as_ref().and_then(|schedule| schedule.status().warning()))
                 .collect(),

@@ -50,9 +50,9 @@ impl AdminHandle {
         self.0.login_throttle.counts()
     }
 
-    /// A recent failure of the directory or the provider.
-    pub(crate) fn source_warning(&self) -> Option<String> {
-        self.0.cluster.sources.warning()
+    /// Recent failures of the directory and the provider.
+    pub(crate) fn source_warnings(&self) -> Vec<String> {
+        self.0.cluster.sources.warnings()
     }
 
     /// Replaces the rate limits.

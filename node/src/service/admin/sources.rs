@@ -13,7 +13,7 @@ use wire::v2::request::Method;
 use super::Operator;
 use super::protocol::{Secret, SignIn, Steps};
 use crate::cluster_records::Record;
-use crate::service::auth::sources::Sources;
+use crate::service::auth::sources::{Source, Sources};
 use crate::service::maintenance::sources::sync_directory;
 
 /// Validity of an operator's login link, which has to be carried to somebody.
@@ -46,14 +46,14 @@ impl Operator<'_> {
                 if let Some(new) = &new {
                     self.test_directory(new.clone(), Key::Any, done).await?;
                 }
-                self.set(new, done).await?;
+                self.set(Source::Directory, new, done).await?;
             }
             SignIn::SetProvider(new) => {
                 let new = new.map(|(provider, secret)| (provider, secret.0));
                 if let Some(new) = &new {
                     self.test_provider(new.clone(), done).await?;
                 }
-                self.set(new, done).await?;
+                self.set(Source::Provider, new, done).await?;
             }
             SignIn::TestDirectory(name, password) => {
                 let Entry { dn, .. } =
@@ -82,7 +82,7 @@ impl Operator<'_> {
             SignIn::Sync(confirmed) => {
                 match sync_directory(self.backend, sources, &confirmed).await.map_err(|error| error.to_string())? {
                     (names, true) => {
-                        sources.note_failure(None);
+                        sources.note_failure(Source::Directory, None);
                         done.add("suspended", if names.is_empty() { "nobody".into() } else { names.join(", ") })
                     }
                     (names, false) => done.unconfirmed = names,
@@ -193,7 +193,12 @@ impl Operator<'_> {
         Ok(())
     }
 
-    async fn set<R: Record>(&self, new: Option<(R, R::Secret)>, done: &mut Steps) -> Result<(), String> {
+    async fn set<R: Record>(
+        &self,
+        source: Source,
+        new: Option<(R, R::Secret)>,
+        done: &mut Steps,
+    ) -> Result<(), String> {
         // Otherwise anybody could take a colleague's name.
         if new.is_some() && self.query(|reader| reader.setting(Setting::Signup)).await? == SignupMode::Open.number() {
             self.write(EncodedOp::new(&SetPolicy {
@@ -206,7 +211,7 @@ impl Operator<'_> {
         }
         let result = if new.is_some() { "people can log in" } else { "turned off; devices stay logged in" };
         self.write(EncodedOp::new(&External::Configure)).await?;
-        self.sources().note_failure(None);
+        self.sources().note_failure(source, None);
         self.replace(new).await.map(|()| done.add("saved", result))
     }
 

@@ -47,6 +47,26 @@ impl Record for FactorKey {
     type Secret = [u8; 32];
 }
 
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Source {
+    Directory,
+    Provider,
+}
+
+/// The last failure of each [`Source`], and its time.
+#[derive(Debug, Default)]
+struct Failures([Option<(Instant, String)>; 2]);
+
+impl Failures {
+    fn set(&mut self, source: Source, reason: Option<String>, now: Instant) {
+        self.0[source as usize] = reason.map(|reason| (now, printable(&reason)));
+    }
+
+    fn recent(&self, now: Instant) -> Vec<String> {
+        self.0.iter().flatten().filter(|(at, _)| now - *at < BIND_WINDOW).map(|(_, reason)| reason.clone()).collect()
+    }
+}
+
 /// Result of a password check at the directory.
 pub(crate) enum Bind {
     Right(Identity),
@@ -70,8 +90,7 @@ struct State {
     /// Binds since the last success on any node, for typed names and for entries. Kept apart, so that
     /// made-up names push no entry out.
     binds: [ExpiringMap<u64, u8>; 2],
-    /// The last failure, and its time.
-    failure: Option<(Instant, String)>,
+    failures: Failures,
 }
 
 impl Sources {
@@ -84,7 +103,7 @@ impl Sources {
         let state = State {
             rate: TokenBuckets::new(RATE),
             binds: [(); 2].map(|()| ExpiringMap::new(BIND_WINDOW, ENTRIES_MAX)),
-            failure: None,
+            failures: Failures::default(),
         };
         Sources { records, clock, outbound, site, preferred_url: Arc::default(), state: state.into() }
     }
@@ -181,18 +200,14 @@ impl Sources {
         }
     }
 
-    /// Keeps a failure for `node status`, or forgets the last one.
-    pub(crate) fn note_failure(&self, reason: Option<String>) {
-        self.state().failure = reason.map(|reason| (self.clock.monotonic(), printable(&reason)));
+    /// Keeps a failure of a source for `node status`, or forgets its last one.
+    pub(crate) fn note_failure(&self, source: Source, reason: Option<String>) {
+        self.state().failures.set(source, reason, self.clock.monotonic());
     }
 
-    /// The last failure, if it is recent.
-    pub(crate) fn warning(&self) -> Option<String> {
-        self.state()
-            .failure
-            .clone()
-            .filter(|(at, _)| self.clock.monotonic() - *at < BIND_WINDOW)
-            .map(|(_, reason)| reason)
+    /// The last failure of each source, if it is recent.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        self.state().failures.recent(self.clock.monotonic())
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -204,4 +219,20 @@ impl Sources {
 fn counter(bytes: &[u8], is_entry: bool) -> u64 {
     let digest = Sha256::digest(bytes);
     u64::from_le_bytes(std::array::from_fn(|at| digest[at])) << 1 | u64::from(is_entry)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_source_does_not_hide_the_failure_of_the_other() {
+        let (mut failures, now) = (Failures::default(), Clock::system().monotonic());
+        failures.set(Source::Provider, Some("oidc".into()), now);
+        failures.set(Source::Directory, Some("ldap".into()), now);
+        assert_eq!(failures.recent(now), ["ldap", "oidc"]);
+        failures.set(Source::Directory, None, now);
+        assert_eq!(failures.recent(now), ["oidc"]);
+        assert!(failures.recent(now + BIND_WINDOW).is_empty());
+    }
 }

@@ -14,7 +14,7 @@ use wire::replication::op::Auth;
 use wire::v2::request::Method;
 
 use crate::raft::election::leader::Leadership;
-use crate::service::auth::sources::Sources;
+use crate::service::auth::sources::{Source, Sources};
 use crate::service::backend::{Backend, Cluster};
 use crate::tunables::test_switch;
 
@@ -41,7 +41,8 @@ pub(in crate::service) async fn follow_sources<C: Cluster>(backend: Backend<C>, 
                 )),
                 other => other.err().map(|error| error.to_string()),
             };
-            sources.note_failure(failure.map(|reason| format!("the accounts do not follow the directory: {reason}")));
+            let failure = failure.map(|reason| format!("the accounts do not follow the directory: {reason}"));
+            sources.note_failure(Source::Directory, failure);
         }
         answers = if leads && expire_logins(&backend, sources, answers + 1 >= ANSWERS_MIN).await.is_ok() {
             answers + 1

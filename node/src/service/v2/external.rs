@@ -9,7 +9,7 @@ use wire::v2::Code;
 
 use super::rejection::Rejection;
 use crate::limits::AUTH_FAILURE_DELAY;
-use crate::service::auth::sources::{Bind, Sources};
+use crate::service::auth::sources::{Bind, Source, Sources};
 use crate::service::backend::{Backend, Cluster};
 
 /// Time for all requests of one login. It is below the clients' timeout, so that users learn the reason.
@@ -40,7 +40,7 @@ pub(super) async fn bind<C: Cluster>(
     let earliest_refusal = backend.clock.now() + AUTH_FAILURE_DELAY;
     let bound = ask(
         backend,
-        "directory",
+        Source::Directory,
         sources.bind(key, password.to_owned().into(), |gossip| backend.cluster.send_gossip(gossip)),
     )
     .await?;
@@ -68,7 +68,7 @@ pub(super) async fn begin<C: Cluster>(
     is_forced: bool,
 ) -> Result<String, Rejection> {
     let sources = for_redirect(backend, redirect)?;
-    ask(backend, "sign-in provider", async {
+    ask(backend, Source::Provider, async {
         sources.oidc(sources.settings()?).begin(redirect, state.into(), verifier, is_forced).await
     })
     .await
@@ -82,7 +82,7 @@ pub(super) async fn redeem<C: Cluster>(
     verifier: &str,
 ) -> Result<Identity, Rejection> {
     let sources = for_redirect(backend, redirect)?;
-    match ask(backend, "sign-in provider", async {
+    match ask(backend, Source::Provider, async {
         sources.oidc(sources.settings()?).redeem(redirect, code, verifier).await
     })
     .await?
@@ -109,21 +109,25 @@ fn for_redirect<'a, C: Cluster>(backend: &'a Backend<C>, redirect: &str) -> Resu
 
 async fn ask<C: Cluster, T>(
     backend: &Backend<C>,
-    source: &str,
+    source: Source,
     request: impl Future<Output = Result<T, String>>,
 ) -> Result<T, Rejection> {
     let sources = sources(backend)?;
     if !sources.admit(backend.origin.network) {
         return Err(Rejection::new(Code::LimitReached, "too many logins from your network: try again in a minute"));
     }
+    let name = match source {
+        Source::Directory => "directory",
+        Source::Provider => "sign-in provider",
+    };
     tokio::time::timeout(TIMEOUT, Box::pin(request)).await.unwrap_or_else(|_| Err("timed out".into())).map_err(
         |reason| {
             // The reason describes the internal network, and the user is not authenticated.
-            sources.note_failure(Some(format!("a login at the {source} has failed: {reason}")));
+            sources.note_failure(source, Some(format!("a login at the {name} has failed: {reason}")));
             Rejection::new(
                 Code::SourceFailed,
                 format!(
-                    "the {source} is not answering properly: try again later, or ask an administrator for a login link"
+                    "the {name} is not answering properly: try again later, or ask an administrator for a login link"
                 ),
             )
         },
