@@ -84,21 +84,24 @@ pub fn examine(directory: &Path) -> Examination {
         let behind = if status.waiting_for.is_none() { findings.of_test_write(directory) } else { Vec::new() };
         status.members.iter().for_each(|member| findings.of_member(status, member, behind.contains(&member.id)));
         findings.of_backups(status);
-        if admin::ask::<PushStatus>(directory, &Request::Push { change: None }).is_ok_and(|push| push.settings.is_on())
-        {
-            let faults = admin::ask(directory, &Request::CheckPush)
-                .map_or_else(|error| vec![causes(&error)], |it: Examined| it.faults);
-            findings.add(
-                "push",
-                if faults.is_empty() { Ok("this server reaches the services".into()) } else { Err(faults.join("; ")) },
-            );
+        match admin::ask::<PushStatus>(directory, &Request::Push { change: None }) {
+            Ok(push) if push.settings.is_on() => {
+                let faults = admin::ask(directory, &Request::CheckPush)
+                    .map_or_else(|error| vec![causes(&error)], |it: Examined| it.faults);
+                let reached = faults.is_empty().then(|| "this server reaches the services".into());
+                findings.add("push", reached.ok_or_else(|| faults.join("; ")));
+            }
+            Ok(_) => {}
+            Err(error) => findings.add("push", Err(causes(&error))),
         }
-        // Without a majority there is no answer, which is reported above.
-        if let Ok(Steps { steps, error, .. }) =
-            admin::ask(directory, &Request::Manage(Action::SignIn { request: SignIn::TestAll.into() }))
-            && (!steps.is_empty() || error.is_some())
-        {
-            findings.add("sign-in", error.map_or(Ok("this server can log people in".into()), Err));
+        match admin::ask(directory, &Request::Manage(Action::SignIn { request: SignIn::TestAll.into() })) {
+            Ok(Steps { steps, error: None, .. }) if steps.is_empty() => {}
+            Ok(Steps { error, .. }) => {
+                findings.add("sign-in", error.map_or(Ok("this server can log people in".into()), Err))
+            }
+            // The lack of a majority is reported above.
+            Err(_) if status.waiting_for.is_some() => {}
+            Err(error) => findings.add("sign-in", Err(causes(&error))),
         }
         // Its warnings, such as a clock outside of the certificate's validity, are among those of the status.
         match admin::ask::<WebStatus>(directory, &Request::Web) {

@@ -1,14 +1,16 @@
 //! Whenever users cannot connect, send, upload or download, `node doctor` says so at its first run. Administrators are
 //! alerted to the problems of every server.
 
-use std::fs;
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::os::unix::net::UnixListener;
+use std::{fs, thread};
 
-use harness::cluster::{Cluster, Node};
+use harness::cluster::{Cluster, Node, ask};
 use harness::faults::clock::cluster_with_clocks;
 use harness::files::Upload;
 use harness::v2_client::Client;
 use harness::{expect_reply, wait_until};
-use serde_json::Value;
+use serde_json::{Value, json};
 use wire::codec::Codec;
 use wire::v2::Request;
 use wire::v2::request::Nothing;
@@ -86,6 +88,26 @@ fn doctor_reports_every_state_in_which_users_are_not_served() {
         Some((expected, faults(&cluster.nodes[0]))).filter(|(_, found)| !found.contains(expected))
     });
     assert_eq!(Vec::from_iter(missed), []);
+}
+
+#[test]
+fn doctor_reports_checks_that_it_could_not_run() {
+    let cluster = Cluster::start(1);
+    let (socket, moved) = (cluster.nodes[0].dir.join("admin.sock"), cluster.profile(""));
+    fs::rename(&socket, moved.join("admin.sock")).unwrap();
+    let proxy = UnixListener::bind(socket).unwrap();
+    thread::spawn(move || {
+        for mut client in proxy.incoming().map(Result::unwrap) {
+            let Some(Ok(request)) = BufReader::new(&client).lines().next() else { continue };
+            let answer = match ["sign-in", "push"].into_iter().find(|check| request.contains(check)) {
+                Some(check) => json!({"error": format!("{check} is broken")}),
+                None => ask(&moved, &request.parse().unwrap()).unwrap(),
+            };
+            writeln!(client, "{answer}").unwrap();
+        }
+    });
+    let faults = faults(&cluster.nodes[0]);
+    assert!(faults.contains("sign-in is broken") && faults.contains("push is broken"), "{faults}");
 }
 
 #[test]
