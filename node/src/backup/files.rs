@@ -180,31 +180,26 @@ pub fn import(disk: &DataDisk, from: &Path, passphrase: Option<&str>) -> Result<
 
 /// Files that are not in a directory.
 pub(crate) trait FileSource {
-    /// Opens the file with this hash, if there is one.
-    fn read(&mut self, sha256: &[u8; 32]) -> Option<Box<dyn io::Read + '_>>;
+    /// Opens the file with this hash, if there is one, and returns its name too.
+    fn read(&mut self, sha256: &[u8; 32]) -> Option<(String, io::Result<Box<dyn io::Read + '_>>)>;
 }
 
-/// Like [`import`], for the files of `source`.
-pub(crate) fn import_from(disk: &DataDisk, mut source: impl FileSource) -> Result<(), BackupError> {
+/// Like [`import`], for the files of `source`. Returns a warning for each that cannot be read.
+pub(crate) fn import_from(disk: &DataDisk, mut source: impl FileSource) -> Result<Vec<String>, BackupError> {
     let (listed, directory) = of_node(disk.data())?;
-    let (mut writer, mut buffer) = (Writer::beside(directory.clone()), vec![0; 1 << 20]);
+    let (mut writer, mut warnings) = (Writer::beside(directory.clone()), Vec::new());
     let bar = ProgressBar::new("Copying files", listed.len() as u64);
-    let copied = (0..).zip(&listed).filter(|(_, file)| !directory.has(file.id)).try_for_each(|(done, file)| {
-        let Some(mut input) = source.read(&file.sha256) else { return Ok(()) };
-        disk.check_temporary(file.size)?;
-        bar.set(done);
-        let mut offset = 0;
-        while let Ok(count @ 1..) = input.read(&mut buffer) {
-            match writer.append(file, offset, &buffer[..count]) {
-                Err(WriteError::WrongHash) => break,
-                written => written.map_err(|error| full_or_failed(&directory, error))?,
-            };
-            offset += count as u64;
-        }
-        Ok(())
-    });
+    let copied: Result<(), BackupError> =
+        (0..).zip(&listed).filter(|(_, file)| !directory.has(file.id)).try_for_each(|(done, file)| {
+            let Some((name, input)) = source.read(&file.sha256) else { return Ok(()) };
+            disk.check_temporary(file.size)?;
+            bar.set(done);
+            let read = writer.copy_from(file, input).map_err(|error| full_or_failed(&directory, error))?;
+            warnings.extend(read.err().map(|error| format!("cannot read {name}: {error}")));
+            Ok(())
+        });
     chown_to_owner_of(disk.data(), &directory)?;
-    copied
+    copied.map(|()| warnings)
 }
 
 /// Copies each file that `from` has under its id, as nodes and backups do, or under its SHA-256, as exports do.

@@ -30,6 +30,16 @@ pub(super) enum Source {
     Preview(Box<Source>),
 }
 
+impl Source {
+    fn name(&self) -> String {
+        match self {
+            Source::Entry(name) => name.clone(),
+            Source::Download(path) => path.display().to_string(),
+            Source::Preview(of) => of.name(),
+        }
+    }
+}
+
 pub(super) struct Attachments {
     archive: Archive,
     /// By SHA-256.
@@ -86,9 +96,9 @@ impl Attachments {
 }
 
 impl FileSource for Attachments {
-    fn read(&mut self, sha256: &[u8; 32]) -> Option<Box<dyn Read + '_>> {
+    fn read(&mut self, sha256: &[u8; 32]) -> Option<(String, io::Result<Box<dyn Read + '_>>)> {
         let source = self.sources.get(sha256)?.clone();
-        self.open(&source).ok()
+        Some((source.name(), self.open(&source)))
     }
 }
 

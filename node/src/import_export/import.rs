@@ -119,10 +119,12 @@ fn copy_files(directory: &Path, attachments: Option<Attachments>, from: &Path) -
     let is_archive = attachments.is_some();
     let copied = match attachments {
         Some(all) => backup::files::import_from(&admin::data_disk(directory), all),
-        None if from.is_dir() => files::import(directory, from, None).map(drop),
-        None => Ok(()),
+        None if from.is_dir() => files::import(directory, from, None).map(|_| Vec::new()),
+        None => Ok(Vec::new()),
     };
-    copied.map_err(|error| ImportError::Stopped(error.to_string()))?;
+    for warning in copied.map_err(|error| ImportError::Stopped(error.to_string()))? {
+        terminal::print_error(format_args!("{NODE}: warning: {}", terminal::sanitize(&warning)));
+    }
     match files::wait_for_majority(directory)?.files_unavailable {
         0 => {}
         count if is_archive => terminal::print_error(format_args!(

@@ -5,11 +5,12 @@ use std::io::{BufRead as _, BufReader, Read, Write as _};
 use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
+use std::process::Stdio;
 use std::thread;
 
 use harness::cluster::{Cluster, Node, bare_command, json_answer, run_to_end};
 use harness::impostor::server_config;
-use harness::{legacy_client, rooms, v2_client};
+use harness::{legacy_client, rooms, terminal, v2_client};
 use rusqlite::{Connection, OpenFlags};
 use serde_json::{Value, json};
 use wire::codec::Codec;
@@ -225,4 +226,28 @@ fn files_of_slack_come_from_the_archive_or_are_downloaded() {
     copies.sort();
     assert!(copies[0] == GIF && copies[1] == b"notes" && copies[2].starts_with(b"\xff\xd8"), "the last is the preview");
     cluster.finish();
+}
+
+#[test]
+fn import_names_a_file_that_has_become_unreadable() {
+    let cluster = Cluster::start(1);
+    let archive = cluster.profile("slack");
+    fs::create_dir_all(archive.join("lab/attachments")).unwrap();
+    for (name, content) in [
+        ("users.json", r#"[{"id": "U1", "name": "ann"}]"#),
+        ("channels.json", r#"[{"id": "C1", "name": "lab", "members": ["U1"]}]"#),
+        ("lab/2026-01-01.json", r#"[{"ts": "1", "user": "U1", "files": [{"id": "F1", "name": "a.txt"}]}]"#),
+        ("lab/attachments/F1-a.txt", "notes"),
+    ] {
+        fs::write(archive.join(name), content).unwrap();
+    }
+    let ((mut keyboard, input), mut command) = (terminal::open(), bare_command());
+    command.args(["import", "--from", "slack"]).arg(&archive).arg("--data-dir").arg(&cluster.nodes[0].dir);
+    let mut child = command.stdin(input).stderr(Stdio::piped()).spawn().unwrap();
+    let mut printed = BufReader::new(child.stderr.take().unwrap()).lines().map(Result::unwrap);
+    assert!(printed.any(|line| line.contains("This imports")));
+    fs::write(archive.join("lab/attachments/F1-a.txt"), "cut").unwrap();
+    writeln!(keyboard, "yes").unwrap();
+    let printed: String = printed.collect();
+    assert!(child.wait().unwrap().success() && printed.contains("cannot read lab/attachments/F1-a.txt"), "{printed}");
 }

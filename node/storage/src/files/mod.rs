@@ -307,20 +307,32 @@ impl Writer {
     /// # Errors
     /// The copy cannot be written.
     pub fn copy(&mut self, file: &File, source: &Path) -> Result<bool, WriteError> {
-        let (source, mut bytes) = (fs::File::open(source), Vec::new());
-        let mut offset = self.progress(file);
-        while offset < file.size {
+        Ok(self.progress(file) == file.size || self.copy_from(file, fs::File::open(source))?.is_ok())
+    }
+
+    /// Copies a file from the beginning of `source`. The inner error says why the source is of no use.
+    ///
+    /// # Errors
+    /// The copy cannot be written.
+    pub fn copy_from(
+        &mut self,
+        file: &File,
+        mut source: io::Result<impl io::Read>,
+    ) -> Result<io::Result<()>, WriteError> {
+        let Ok(input) = &mut source else { return Ok(source.map(drop)) };
+        let mut bytes = Vec::new();
+        for offset in (0..file.size).step_by(COPY_BYTES) {
             bytes.resize((file.size - offset).min(COPY_BYTES as u64) as usize, 0);
-            if !source.as_ref().is_ok_and(|source| source.read_exact_at(&mut bytes, offset).is_ok()) {
+            if let Err(error) = input.read_exact(&mut bytes) {
                 self.discard(file.id);
-                return Ok(false);
+                return Ok(Err(error));
             }
-            offset = match self.append(file, offset, &bytes) {
-                Err(WriteError::WrongHash) => return Ok(false),
+            match self.append(file, offset, &bytes) {
+                Err(error @ WriteError::WrongHash) => return Ok(Err(io::Error::other(error))),
                 progress => progress?,
             };
         }
-        Ok(true)
+        Ok(Ok(()))
     }
 
     /// Adds a file as a hard link to its copy in `from`, which takes no space. Returns false if the file system cannot do
