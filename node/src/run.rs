@@ -437,7 +437,7 @@ async fn serve(
     let outbound = Outbound::new(config.outbound.clone());
     let parts = web_identity::Parts {
         peers: config.peers.clone(),
-        outbound,
+        outbound: outbound.clone(),
         clock,
         consensus: consensus.clone(),
         records: records.clone(),
@@ -488,7 +488,7 @@ async fn serve(
         site: web.site(),
         push: push.clone(),
         records: records.clone(),
-        outbound: crate::outbound::Outbound::new(config.outbound.clone()),
+        outbound,
         quota,
         node_names: node_names.clone(),
         answers: answers.clone(),
