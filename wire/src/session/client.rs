@@ -23,8 +23,8 @@
 //! [`Client::handle_timeout`] at the moment of [`Client::poll_timeout`].
 //!
 //! A connection is dead if a request has been outstanding for [`REPLY_TIMEOUT_MS`], or if nothing is received within
-//! the idle timeout: that of the node's welcome or [`Client::idle_timeout`], whichever is less. A login may wait long
-//! in a node's queue, so pings continue meanwhile, and their replies show that the node is alive.
+//! the idle timeout of the node's welcome. A login may wait long in a node's queue, so pings continue meanwhile, and
+//! their replies show that the node is alive.
 //!
 //! Apart from those, only one of the client's own requests (hello, login, ping) is outstanding at a time, beside up to
 //! `PENDING` of the caller's. Ids increase across connections, so that a reply is never matched to the wrong request.
@@ -56,8 +56,6 @@ pub struct Client<const PENDING: usize> {
     /// Number of requests that the node allows; `allowed <= PENDING`.
     allowed: usize,
     silence_ms: u64,
-    /// Longest `silence_ms` that the caller accepts.
-    idle_timeout_ms: u64,
     last_sent: Millis,
     last_received: Millis,
 }
@@ -217,19 +215,9 @@ impl<const PENDING: usize> Client<PENDING> {
             pending: Vec::new(),
             allowed: PENDING,
             silence_ms: IDLE_TIMEOUT_MS_MAX,
-            idle_timeout_ms: IDLE_TIMEOUT_MS_MAX,
             last_sent: Millis::from_ms(0),
             last_received: Millis::from_ms(0),
         }
-    }
-
-    /// Shortens the idle timeout to `idle_timeout_ms`, and sends pings after half of it. This is for interactive
-    /// clients. A battery-powered device leaves the timeout to the node.
-    #[must_use]
-    pub const fn idle_timeout(mut self, idle_timeout_ms: u64) -> Self {
-        self.idle_timeout_ms =
-            if idle_timeout_ms < IDLE_TIMEOUT_MS_MIN { IDLE_TIMEOUT_MS_MIN } else { idle_timeout_ms };
-        self
     }
 
     // ---- getters -------------------------------------------------------------------------------------------
@@ -255,7 +243,7 @@ impl<const PENDING: usize> Client<PENDING> {
         self.own = None;
         self.pending.clear();
         self.allowed = PENDING;
-        self.silence_ms = self.idle_timeout_ms.min(IDLE_TIMEOUT_MS_MAX);
+        self.silence_ms = IDLE_TIMEOUT_MS_MAX;
         self.last_sent = now;
         self.last_received = now;
     }
@@ -468,7 +456,7 @@ impl<const PENDING: usize> Client<PENDING> {
             {
                 self.state = State::Greeted;
                 let silence_ms = if silence_ms == 0 { IDLE_TIMEOUT_MS_MAX } else { silence_ms };
-                self.silence_ms = silence_ms.max(IDLE_TIMEOUT_MS_MIN).min(self.silence_ms);
+                self.silence_ms = silence_ms.clamp(IDLE_TIMEOUT_MS_MIN, IDLE_TIMEOUT_MS_MAX);
                 // One request is reserved for pings. If the node gives no limit, `PENDING` applies.
                 let pipeline = usize::try_from(pipeline).unwrap_or(usize::MAX);
                 self.allowed = if pipeline == 0 { PENDING } else { PENDING.min((pipeline - 1).max(1)) };

@@ -112,19 +112,16 @@ fn run_until_lost(client: &mut Small) -> (Millis, Vec<u64>) {
     }
 }
 
-/// An interactive user learns within ten seconds that the node is unresponsive. A queued login may take longer.
 #[test]
-fn shorter_idle_timeout_detects_a_dead_node_sooner() {
+fn idle_timeout_expires_only_if_pings_go_unanswered() {
     const SHORT_TIMEOUT_MS: u64 = 8_000;
-    let with_short_timeout = |mut client: Small| {
-        client = client.idle_timeout(SHORT_TIMEOUT_MS);
-        client.connected(at(0));
-        let _ = client.poll_transmit(at(0));
-        let hello = client.own.expect("the hello").id;
-        assert!(matches!(client.handle_frame(reply(hello, welcome()), at(0)), Received::Welcome(_)));
+    let with_short_timeout = || {
+        let mut client = greeting();
+        let welcome = Welcome { samira: PROTOCOL_VERSION, silence_ms: SHORT_TIMEOUT_MS, ..Default::default() };
+        client.handle_frame(reply(1, Reply::Welcome(welcome)), at(0));
         client
     };
-    let mut logging_in = with_short_timeout(Small::new("test/1"));
+    let mut logging_in = with_short_timeout();
     let login = logging_in.log_in(login(), at(0)).expect("the moment to log in");
     let mut ready = logging_in.clone();
     assert!(matches!(ready.handle_frame(reply(login.id, session()), at(0)), Received::LoggedIn(_)));
@@ -139,7 +136,7 @@ fn shorter_idle_timeout_detects_a_dead_node_sooner() {
     }
     assert!(matches!(logging_in.handle_frame(reply(login.id, session()), at(12_000)), Received::LoggedIn(_)));
     // A request that waits for a quorum does not trigger the idle timeout, as long as pings are answered.
-    let mut requesting = with_short_timeout(Small::new("test/1"));
+    let mut requesting = with_short_timeout();
     let login = requesting.log_in(Credentials::Resume(Resume::default()), at(0)).expect("the moment to log in");
     let _ = requesting.handle_frame(reply(login.id, session()), at(0));
     let id = requesting.request(33, at(0)).expect("there is capacity");
