@@ -12,6 +12,7 @@ mod fsync;
 mod full_disks;
 mod pre_release;
 mod rejoin;
+mod releases;
 mod rollback_guard;
 mod secure_erase;
 mod snapshot_kill;
