@@ -7,6 +7,7 @@ import {
   PHONE,
   accessibilityViolations,
   composer,
+  conversations,
   logIn,
   message,
   messages,
@@ -16,6 +17,7 @@ import {
   startCluster,
   waitFor,
 } from "./harness.js";
+import { sendPhotos } from "./support/media.js";
 
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const menuItem = (page, name) => page.getByRole("menuitem", { name, exact: true });
@@ -234,5 +236,59 @@ test("a long conversation on a phone", async (t) => {
     assert.ok(await composer(page).evaluate((field) => field === document.activeElement));
     await message(page, "news").getByText("news").tap();
     await menuItem(page, "Report…").waitFor();
+  });
+});
+
+test("conversations in a small window", async (t) => {
+  const cluster = await startCluster(t);
+  const [ann, bob] = [await cluster.user("ann"), await cluster.user("bob")];
+  const page = await (await startBrowser(t, { viewport: { width: 724, height: 520 } })).open(cluster.url);
+  const name = "Sensors, boards and the cold room";
+  await ann.createRoom(name, [bob]);
+  await bob.createRoom("quiet", [ann]);
+  await bob.send(await bob.createRoom("lunch", [ann]), "Noodles?");
+  const { conversation } = await ann.send("bob", "Where are you?");
+  await sendPhotos(page, bob, conversation, "On my way", 1);
+  await logIn(page, "ann");
+  const scrollTop = () => page.getByRole("log").evaluate((log) => log.scrollTop);
+
+  await t.test("an unopened room is previewed and ranked by its new message, if it has one", async () => {
+    await conversations(page).getByText("bob added you").first().waitFor();
+    assert.match(await conversations(page).textContent(), /quiet.*bob added you.*On my way.*lunch.*bob: Noodles/s);
+  });
+
+  await t.test("an unread photo that just fits opens at the end, and is read", async () => {
+    await openConversation(page, "bob");
+    await message(page, "On my way").locator(".thumbnail img").waitFor();
+    assert.equal(await scrollTop(), 0);
+    await waitFor("the receipt", async () => {
+      const { members } = await bob.ask("open", { username: "ann" });
+      return members.find(({ person }) => person.user === ann.id).read === 2;
+    });
+    await bob.send("ann", "Here");
+    await message(page, "Here").waitFor();
+    assert.equal(await scrollTop(), 0);
+  });
+
+  await t.test("the jump button appears as soon as the view stops following", async () => {
+    await page.getByRole("log").evaluate((log) => log.scrollTo(0, -20));
+    await button(page, "Jump to newest").waitFor();
+  });
+
+  await t.test("a notice calls the user You", async () => {
+    await openConversation(page, name);
+    assert.match(await page.getByRole("log").getByText("created the room").textContent(), /^You created/);
+  });
+
+  await t.test("a long placeholder ends in an ellipsis", async () => {
+    await page.setViewportSize({ width: 320, height: 568 });
+    const picture = () => composer(page).screenshot({ animations: "disabled" });
+    const before = await picture();
+    await page.evaluate(() => {
+      const sheet = new CSSStyleSheet();
+      sheet.replaceSync("::after, ::placeholder { text-overflow: clip !important; }");
+      document.adoptedStyleSheets = [sheet];
+    });
+    assert.ok(!before.equals(await picture()));
   });
 });

@@ -247,3 +247,22 @@ test("an administrator sees a banner for a dead server", async (t) => {
   await page.getByRole("button", { name: "Details", exact: true }).click();
   await page.getByText("If another server fails, nobody can send").waitFor();
 });
+
+test("the peer stays online during a failover", async (t) => {
+  const cluster = await startCluster(t, { nodes: 3 });
+  const bob = await cluster.user("bob");
+  const { page } = await startDevice(t, cluster, "ann", bob);
+  await installed(page);
+  const header = page.locator(".conversation .identity");
+  await header.getByText("online").waitFor();
+  const shown = await header.evaluateHandle((header) => {
+    const texts = new Set([header.textContent]);
+    new MutationObserver(() => texts.add(header.textContent)).observe(header, { subtree: true, childList: true, characterData: true });
+    return texts;
+  });
+  await cluster.nodes[0].kill();
+  await bob.send("ann", "still here");
+  await message(page, "still here").waitFor();
+  await header.getByText("online").waitFor();
+  assert.deepEqual(await shown.evaluate((texts) => [...texts]), [await header.textContent()]);
+});

@@ -94,8 +94,9 @@ test("a user's session", async (t) => {
     const [nickname, name] = ["<img src=x onerror=alert`1`>", "<b>room</b>"];
     const [topic, text] = ['"><svg onload=alert(2)>', "<script>alert(3)</script> &amp; <i>x</i>"];
     const eve = await cluster.user("eve", undefined, { nickname });
-    await eve.send(await eve.createRoom(name, [ann], { topic }), text);
+    const room = await eve.createRoom(name, [ann], { topic });
     await conversations(page).getByText(`${nickname} added you`, { exact: true }).waitFor();
+    await eve.send(room, text);
     await openConversation(page, name);
     await conversations(page).getByText(`${nickname}: ${text}`, { exact: true }).waitFor();
     await message(page, text).getByText(nickname, { exact: true }).waitFor();

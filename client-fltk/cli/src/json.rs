@@ -118,7 +118,7 @@ pub(crate) fn notice(model: &Model, conversation: u64, message: &Message, notice
         "user_id": (notice.user != 0).then_some(notice.user),
         "count": notice.count,
         "value": &*message.text,
-        "text": client_core::sanitize::for_line(&model.notice_text(message)?),
+        "text": client_core::sanitize::for_line(&model.named_notice_text(message)?),
     }))
 }
 

@@ -32,14 +32,15 @@ pub fn toggle_pin(model: &Model, conversation: u64) -> Option<(&'static str, Msg
 
 /// Ids of all conversations in the order of the list. Pinned ones come before the others. In each group the one with
 /// the newest message is first, and those without a message are last. Notices count only in a room that has nothing
-/// else, so that a new room is easy to find.
+/// else, so that a new room is easy to find. A room that the user was added to leads its group until somebody writes
+/// in it, because its summary does not say when that was.
 pub fn in_order(model: &Model) -> Vec<u64> {
     let mut all: Vec<_> = model.conversations.values().collect();
     all.sort_by_cached_key(|found| {
         let newest = found.newest().or_else(|| found.messages.values().rfind(|message| message.notice.is_some()));
         Reverse((
             is_pinned(model, found.id),
-            model.added_by(found.id).is_some(),
+            model.just_added_by(found.id).is_some(),
             newest.map_or(0, |message| message.id),
             found.id,
         ))

@@ -52,8 +52,9 @@ impl ListEntry {
                 )
             }),
         };
-        // The row of a room that the user has left says so, in place of its last message.
-        let body = last.as_ref().and_then(RowContent::body).filter(|_| !found.is_left());
+        // The row of a room that the user has left or was just added to says so, in place of its last message.
+        let added_by = model.just_added_by(id);
+        let body = last.as_ref().and_then(RowContent::body).filter(|_| !found.is_left() && added_by.is_none());
         let is_open = app.chat.as_ref().is_some_and(|chat| chat.id == id);
         let draft = Some(app.drafts.of(id)).filter(|draft| !draft.is_empty() && !is_open && !found.is_left());
         let typing = app.typing(id);
@@ -62,9 +63,7 @@ impl ListEntry {
             (_, Some(typing), _) if room.is_some() => typing,
             (_, Some(_), _) => strings::TYPING_LOWER.to_owned(),
             (_, _, Some(draft)) => strings::draft_preview(&strings::one_line(draft)),
-            _ if let Some(user) = model.added_by(id) => {
-                strings::added_you(&crate::sanitize::isolated(&model.name(user)))
-            }
+            _ if let Some(user) = added_by => strings::added_you(&crate::sanitize::isolated(&model.name(user))),
             (None, ..) if room.is_some() => app.presence(id),
             (None, ..) => String::new(),
             (Some(body), ..) => {
@@ -127,7 +126,7 @@ impl Listed<'_> {
                     model.room(id).map(|_| strings::ROOM_LOWER.to_owned()),
                     is_pinned(model, id).then(|| strings::PINNED_LOWER.to_owned()),
                     (model.unread(id) > 0).then(|| strings::unread_count(&model.unread_label(id))),
-                    model.added_by(id).map(|user| strings::added_you(&model.name(user))),
+                    model.just_added_by(id).map(|user| strings::added_you(&model.name(user))),
                     (model.mention_count(id) > 0).then(|| strings::mention_count(&model.mention_count(id))),
                     (notifications::level(app, id) != NotifyLevel::All).then(|| strings::MUTED_LOWER.to_owned()),
                     (!app.drafts.of(id).is_empty()).then(|| strings::DRAFT_LOWER.to_owned()),

@@ -26,6 +26,7 @@ pub mod msg;
 mod navigation;
 pub mod notifications;
 pub mod panel;
+mod presence;
 pub mod push;
 pub mod quiet_hours;
 mod report_count;
@@ -145,6 +146,8 @@ pub struct App {
     wants_attention: bool,
     notifier: notifications::Notifier,
     watched: Vec<u64>,
+    /// End of the grace period for presence, in Unix milliseconds.
+    presence_due_ms: Option<u64>,
     /// Room that the driver knows to be in view.
     viewed: Option<u64>,
     typing_until_ms: u64,
@@ -563,8 +566,9 @@ impl App {
             },
             Some(person) if person.gone => strings::DELETED_THEIR_ACCOUNT_LOWER.to_owned(),
             Some(person) if self.model.is_blocked(person.user) => strings::BLOCKED_LOWER.to_owned(),
-            _ if self.model.link.state != LinkState::Online => String::new(),
             Some(person) if self.model.is_online(person.user) => strings::ONLINE_LOWER.to_owned(),
+            _ if self.model.link.state != LinkState::Online => String::new(),
+            Some(_) if self.presence_due_ms.is_some() => String::new(),
             Some(_) => strings::OFFLINE_LOWER.to_owned(),
             None => match self.model.conversations.get(&conversation).map_or(0, |one| one.members.len()) {
                 0 | 1 => strings::ONLY_YOU_LOWER.to_owned(),
@@ -594,7 +598,7 @@ impl App {
                 next = next.min(shown_at - self.now_ms);
             }
         }
-        for due_ms in [self.report_count.due_ms, self.alerts.due_ms].into_iter().flatten() {
+        for due_ms in [self.report_count.due_ms, self.alerts.due_ms, self.presence_due_ms].into_iter().flatten() {
             next = next.min(due_ms.saturating_sub(self.now_ms));
         }
         for &id in self.model.conversations.keys() {

@@ -126,6 +126,23 @@ fn page_follows_the_login_state() {
 }
 
 #[test]
+fn presence_outlasts_a_reconnect_until_it_is_corrected_or_expires() {
+    for (reported, during, after) in
+        [(Some(true), "online", "online"), (None, "online", "offline"), (Some(false), "", "offline")]
+    {
+        let mut app = opened(1);
+        let report = |online| Delta::Presence { user: BO, online };
+        receive(&mut app, vec![report(true), Delta::Link(Link::default())]);
+        assert_eq!(app.presence(CHAT), "online");
+        receive(&mut app, [link(LinkState::Online)].into_iter().chain(reported.map(report)).collect());
+        assert_eq!(app.presence(CHAT), during);
+        assert!(app.changes_in_ms() <= presence::GRACE_MS);
+        update(&mut app, Msg::Tick, NOW + presence::GRACE_MS);
+        assert_eq!(app.presence(CHAT), after);
+    }
+}
+
+#[test]
 fn login_page_shows_the_error_throughout_an_outage() {
     let mut app = started(Model::default());
     let mut link = |state, why: Option<&str>| {

@@ -18,7 +18,7 @@ use super::push;
 use super::route::{back, show_tab};
 use super::{
     App, Chat, Cmd, Confirmation, Drafts, Msg, Page, Purpose, Search, Settings, TYPING_REPEAT_MS, Tab, Top, completion,
-    conversations, files, login, notifications, rooms, route, sending, settings, strings,
+    conversations, files, login, notifications, presence, rooms, route, sending, settings, strings,
 };
 use crate::command::{Command, Credentials, Password};
 use crate::model::{Delta, LinkState, Message, MessageSource, Model, Role, Summary, Write, is_orphaned};
@@ -26,6 +26,7 @@ use crate::model::{Delta, LinkState, Message, MessageSource, Model, Role, Summar
 /// Applies one input to the state. `now_ms` is the time in Unix milliseconds.
 pub fn update(app: &mut App, msg: Msg, now_ms: u64) -> Vec<Cmd> {
     app.now_ms = now_ms;
+    presence::expire(app);
     let (page, before) = (app.page(), app.chat.as_ref().map(|chat| chat.id));
     // No other input changes the people or the number of unread messages.
     let is_model_change = matches!(msg, Msg::Started(_) | Msg::Changed(_));
@@ -366,7 +367,10 @@ fn adopt_drafts(app: &mut App, deltas: &[Delta]) -> Option<Cmd> {
 
 fn changed(app: &mut App, deltas: &[Delta]) {
     let mut room = app.chat.as_ref().and_then(|chat| Some((chat.id, app.model.room(chat.id)?.settings.name.clone())));
-    app.model.apply_all(deltas);
+    for delta in deltas {
+        presence::handle_delta(app, delta);
+        app.model.apply(delta);
+    }
     // Pages of history that another tab of a browser has fetched arrive here too.
     app.model.trim(app.chat.as_ref().map(|chat| chat.id));
     for delta in deltas {

@@ -95,7 +95,10 @@ pub struct Model {
     pub reset_ms: u64,
     /// Progress of the upload that is under way, if there is one.
     pub upload: Option<UploadProgress>,
-    online: BTreeSet<u64>,
+    pub(crate) online: BTreeSet<u64>,
+    /// Users who were online when the last connection ended. The view model sets and expires them.
+    #[serde(skip)]
+    pub(crate) presumed_online: BTreeSet<u64>,
     #[serde(skip)]
     typing: BTreeMap<(u64, u64), u64>,
     #[serde(skip)]
@@ -267,7 +270,7 @@ impl Model {
     #[must_use]
     pub fn is_online(&self, user: u64) -> bool {
         // A node reports a deleted account immediately, but the end of its connection later.
-        self.online.contains(&user) && !self.is_gone(user)
+        (self.online.contains(&user) || self.presumed_online.contains(&user)) && !self.is_gone(user)
     }
 
     /// Users who type in a conversation at the time `now_ms`, in Unix milliseconds.
@@ -365,7 +368,10 @@ impl Model {
                 self.typing.insert((*conversation, *user), *until_ms);
             }
             Delta::Presence { user, online: true } => _ = self.online.insert(*user),
-            Delta::Presence { user, online: false } => _ = self.online.remove(user),
+            Delta::Presence { user, online: false } => {
+                self.online.remove(user);
+                self.presumed_online.remove(user);
+            }
         }
     }
 

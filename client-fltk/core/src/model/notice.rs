@@ -10,6 +10,16 @@ impl Model {
     /// the message is no notice, or only a newer release knows its act, in which case programs hide it.
     #[must_use]
     pub fn notice_text(&self, message: &Message) -> Option<String> {
+        self.word_notice(message, message.notice?.by == self.me())
+    }
+
+    /// Like [`Model::notice_text`], but it begins with a name in place of "You". Scripts rely on that wording.
+    #[must_use]
+    pub fn named_notice_text(&self, message: &Message) -> Option<String> {
+        self.word_notice(message, false)
+    }
+
+    fn word_notice(&self, message: &Message, is_by_you: bool) -> Option<String> {
         let Notice { act, by, user, count } = message.notice?;
         let (text, name) = (&*isolated(&message.text), |user| isolated(&self.name(user)));
         // A name or topic would be a way around the block.
@@ -17,7 +27,12 @@ impl Model {
         if is_free_text && self.is_blocked(by) {
             return Some(BLOCKED_MESSAGE.to_owned());
         }
-        let first = if user == self.me() { "you".to_owned() } else { name(user) };
+        let (subject, is) = if is_by_you { ("You".to_owned(), "are") } else { (name(by), "is") };
+        let first = match user == self.me() {
+            true if is_by_you && act != Act::DeletedMessages.number() => "yourself".to_owned(),
+            true => "you".to_owned(),
+            false => name(user),
+        };
         let users = match count {
             0 | 1 => first,
             2 => format!("{first} and 1 other"),
@@ -32,8 +47,8 @@ impl Model {
             Act::Left => "left".to_owned(),
             Act::Removed => format!("removed {users}"),
             Act::Banned => format!("banned {users}"),
-            Act::MadeMember if user == by && count <= 1 => "is now an ordinary member".to_owned(),
-            Act::MadeModerator if user == by && count <= 1 => "is now a moderator".to_owned(),
+            Act::MadeMember if user == by && count <= 1 => format!("{is} now an ordinary member"),
+            Act::MadeModerator if user == by && count <= 1 => format!("{is} now a moderator"),
             Act::MadeOwner if user == by && count <= 1 => "took ownership as an administrator".to_owned(),
             Act::MadeMember => made("an ordinary member", "ordinary members"),
             Act::MadeModerator => made("a moderator", "moderators"),
@@ -55,7 +70,7 @@ impl Model {
                 days => format!("set messages to be deleted after {days} days"),
             },
         };
-        Some(format!("{} {predicate}", name(by)))
+        Some(format!("{subject} {predicate}"))
     }
 }
 
@@ -96,15 +111,16 @@ mod tests {
             model.notice_text(&Message { notice, text: text.into(), ..Message::default() })
         };
         for (act, user, count, text, expected) in [
-            (Act::Added, BO, 1, "", "al added U2"),
-            (Act::Added, BO, 2, "", "al added U2 and 1 other"),
-            (Act::MadeOwner, BO, 3, "", "al made U2 and 2 others owners"),
-            (Act::MadeMember, ME, 1, "", "al is now an ordinary member"),
-            (Act::Created, 0, 0, "Lab", "al created the room \"Lab\""),
-            (Act::Renamed, 0, 0, "שם!", "al renamed the room to \"\u{2068}שם!\u{2069}\""),
-            (Act::SetTopic, 0, 0, "", "al removed the topic"),
-            (Act::SetRetention, 0, 0, "30", "al set messages to be deleted after 30 days"),
-            (Act::SetRetention, 0, 0, "0", "al removed the room's retention period"),
+            (Act::Added, BO, 1, "", "You added U2"),
+            (Act::Added, BO, 2, "", "You added U2 and 1 other"),
+            (Act::MadeOwner, BO, 3, "", "You made U2 and 2 others owners"),
+            (Act::MadeMember, ME, 1, "", "You are now an ordinary member"),
+            (Act::MadeModerator, ME, 2, "", "You made yourself and 1 other moderators"),
+            (Act::Created, 0, 0, "Lab", "You created the room \"Lab\""),
+            (Act::Renamed, 0, 0, "שם!", "You renamed the room to \"\u{2068}שם!\u{2069}\""),
+            (Act::SetTopic, 0, 0, "", "You removed the topic"),
+            (Act::SetRetention, 0, 0, "30", "You set messages to be deleted after 30 days"),
+            (Act::SetRetention, 0, 0, "0", "You removed the room's retention period"),
         ] {
             assert_eq!(worded(act.number(), user, count, text).as_deref(), Some(expected));
         }

@@ -219,6 +219,15 @@ impl Model {
             .filter(|&user| user != self.me() && self.is_marked_unread(conversation))
     }
 
+    /// Like [`Model::added_by`], but `None` once somebody has written in the room since.
+    #[must_use]
+    pub fn just_added_by(&self, conversation: u64) -> Option<u64> {
+        let found = self.conversations.get(&conversation)?;
+        // A new member's read position starts at the room's last message.
+        self.added_by(conversation)
+            .filter(|_| found.newest().is_none_or(|newest| newest.number <= found.read(self.me())))
+    }
+
     /// Unread count for display. It is "99+" where a room has stopped counting.
     #[must_use]
     pub fn unread_label(&self, conversation: u64) -> String {

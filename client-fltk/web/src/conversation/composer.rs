@@ -109,8 +109,12 @@ impl Composer {
             .attr("tabindex", "-1")
             .on(ev::click, move |_| show(Screen::Help))
             .child(strings::FORMATTING_HINT);
-        let field =
-            html::div().class("composer-field").attr("data-text", move || self.mirror.get()).child(field).child(emoji);
+        let field = html::div()
+            .class("composer-field")
+            .attr("data-text", move || self.mirror.get())
+            .attr("data-placeholder", move || placeholder.get())
+            .child(field)
+            .child(emoji);
         let attach = move |_| ui.with(files::attach).into_iter().for_each(|msg| ui.post(msg));
         let parts = vec![
             widgets::icon_button(Icon::Paperclip, strings::ATTACH, attach),

@@ -148,9 +148,9 @@ impl Scroller {
         self.list.visible(&self.viewport.get_bounding_client_rect())
     }
 
-    /// Whether there is more below the viewport than a last line or two.
+    /// Whether the view does not follow new messages.
     pub(super) fn is_in_history(&self) -> bool {
-        self.anchor != Anchor::Newest && (!self.has_end || self.distance_to_end() > CONTEXT_PX)
+        self.anchor != Anchor::Newest
     }
 
     /// Whether the first new message is above everything visible.
@@ -241,7 +241,11 @@ impl Scroller {
         let rect = self.anchor_row(app, chat).and_then(|id| self.list.find(id)).map(Entry::rect);
         let drift = match (self.anchor, rect) {
             (Anchor::Row(_, height), Some(rect)) => rect.bottom() + height - viewport.bottom(),
-            (Anchor::Number((_, top)), Some(rect)) => rect.top() - f64::from(top) - viewport.top(),
+            (Anchor::Number((_, top)), Some(rect)) => {
+                let (to_row, to_end) = (rect.top() - viewport.top(), self.distance_to_end());
+                // Reaching the end matters more than the space above the row.
+                if self.has_end && to_end <= to_row { to_end } else { to_row - f64::from(top) }
+            }
             // The first pixels of a scroll away from the end are not undone.
             (Anchor::Newest, _) if self.applied_at.is_some() => 0.0,
             (Anchor::Newest, _) | (_, None) => self.distance_to_end(),
