@@ -221,6 +221,8 @@ pub struct Outgoing {
     pub logged_in: Option<bool>,
     /// Whether to throttle reads from the connection, see [`Outgoing::slowing`].
     pub slows: bool,
+    /// How long the transport may wait for a later message with which to share a write. The order is kept.
+    pub linger_ms: u16,
 }
 
 impl Outgoing {
@@ -236,6 +238,7 @@ impl Outgoing {
             logged_in: None,
             held: None,
             slows: false,
+            linger_ms: 0,
         }
     }
 

@@ -44,6 +44,9 @@ const LINGER: Duration = Duration::from_secs(1);
 /// Bytes encrypted for one write. Encryption copies a shared frame, so it waits until the socket takes more.
 const ENCRYPT_AHEAD_BYTES: usize = 16 << 10;
 
+/// Waiting bytes from which no message lingers. They nearly fill a packet, and are far from filling the outbox.
+pub(super) const LINGERING_BYTES_MAX: usize = 1 << 10;
+
 /// Resources of the poll loop that a connection uses while it is served.
 pub(super) struct Io<'a> {
     /// Time at the beginning of this pass of the loop.
@@ -119,6 +122,8 @@ pub(super) struct Connection {
     permit: Permit,
     tls: Option<Box<Tls>>,
     outbox: Outbox,
+    /// When the outbox is due, if it has only lingering messages.
+    flush_at: Option<Instant>,
     /// Whether the service knows the connection, and must be notified when it is closed.
     pub(super) announced: bool,
     pub(super) noted: LoopState,
@@ -139,6 +144,7 @@ impl Connection {
             permit: Permit::NotRequested,
             tls: None,
             outbox: Outbox::default(),
+            flush_at: None,
             announced: false,
             noted: LoopState::default(),
         }
@@ -228,11 +234,19 @@ impl Connection {
             OutgoingKind::Push | OutgoingKind::Ephemeral => {}
         }
         exchange.handle_outgoing(&outgoing, now);
-        self.send(outgoing.bytes, outgoing.held, now)?;
+        let may_linger = (self.outbox.is_empty() || self.is_flush_delayed()) && waiting < LINGERING_BYTES_MAX;
+        let due = now + Duration::from_millis(outgoing.linger_ms.into());
+        self.flush_at = (may_linger && due > now).then(|| self.flush_at.unwrap_or(due).min(due));
+        self.send(outgoing.bytes, outgoing.held, self.flush_at.unwrap_or(now))?;
         if outgoing.close {
             self.drain(now);
         }
         Ok(())
+    }
+
+    /// Whether the outbox waits for [`Connection::deadline`], see [`Outgoing::linger_ms`].
+    pub(super) fn is_flush_delayed(&self) -> bool {
+        self.flush_at.is_some()
     }
 
     /// Stops reading because the server stops. Earlier requests are still answered. Returns `false` if nothing is owed
@@ -278,11 +292,12 @@ impl Connection {
 
     /// Returns the earliest deadline. The client may leave its replies unread for `stall_timeout`.
     pub(super) fn deadline(&self, stall_timeout: Duration) -> Option<Instant> {
-        self.deadlines(stall_timeout).into_iter().filter_map(|(deadline, _)| deadline).min()
+        self.deadlines(stall_timeout).into_iter().filter_map(|(deadline, _)| deadline).chain(self.flush_at).min()
     }
 
     /// Handles a deadline that may have passed. Returns the reason if the connection must be removed.
     pub(super) fn handle_deadline(&mut self, now: Instant, stall_timeout: Duration) -> Option<CloseReason> {
+        self.flush_at = None;
         let mut deadlines = self.deadlines(stall_timeout).into_iter();
         let (_, reason) = deadlines.find(|(deadline, _)| deadline.is_some_and(|at| at <= now))?;
         match self.phase.exchange() {
@@ -321,6 +336,7 @@ impl Connection {
             return Err(CloseReason::Reset);
         }
         let had_ended = self.receiving == Receiving::Ended;
+        self.flush_at = None;
         self.flush(io.now)?;
         if self.permit == Permit::Granted {
             self.handle_plaintext(&[], io)?;

@@ -29,6 +29,12 @@ use crate::service::sessions::Sessions;
 /// must not be able to make the search long.
 const FRAME_VARIANTS_MAX: usize = 16;
 
+/// Sessions that get a reaction together if they do not have its room in view, and the time until the next such group.
+/// A room's reactions grow with its size and go to all members, so at a large site most pushes are reactions (ADR 53).
+const REACTION_GROUP: usize = 32;
+const REACTION_INTERVAL_MS: usize = 150;
+const REACTION_LINGER_MS_MAX: usize = 10_000;
+
 /// The frames of one event, each encoded when the first session needs it.
 #[derive(Default)]
 struct Frames(Vec<(Variant, Arc<[u8]>)>);
@@ -76,7 +82,7 @@ impl<C: Cluster> V2<C> {
         let mut frames = (conns.len() > 2).then(Frames::default);
         // Before the push, after which no session follows a deleted room.
         self.recheck_presence(sessions, &effect);
-        for conn in conns {
+        for (index, conn) in conns.into_iter().enumerate() {
             let Some(session) = sessions.v2(conn) else { continue };
             match effect.kind {
                 EffectKind::DeviceRevoked { device, why, .. }
@@ -92,7 +98,7 @@ impl<C: Cluster> V2<C> {
                 EffectKind::Account { .. } if session.who().is_some_and(|who| who.device == 0) => self.recheck(session),
                 _ => {}
             }
-            self.push(session, &effect, frames.as_mut());
+            self.push(session, &effect, frames.as_mut(), linger_ms(&effect, session, index));
         }
         self.recent.push(effect);
     }
@@ -128,12 +134,12 @@ impl<C: Cluster> V2<C> {
             return self.read(session, None);
         }
         let recent = std::mem::take(&mut self.recent);
-        recent.above(cursor).for_each(|effect| self.push(session, effect, None));
+        recent.above(cursor).for_each(|effect| self.push(session, effect, None, 0));
         self.recent = recent;
     }
 
     /// Pushes an effect to a session, if it is for that session. With `frames` it shares its frame with others.
-    fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>) {
+    fn push(&mut self, session: &mut V2Session, effect: &Effect, frames: Option<&mut Frames>, linger_ms: u16) {
         let Some(who) = session.who().filter(|who| is_receiver(effect, who.user, session)) else { return };
         let (conn, form) = (session.client.conn, session.form);
         let is_own = matches!(&effect.kind, EffectKind::Message(it) if it.device == who.device && it.device != 0);
@@ -158,7 +164,7 @@ impl<C: Cluster> V2<C> {
                 session.event(Event::Update(Changes { conversations, cursor, ..Changes::default() }))
             }
         };
-        self.work.out.push(outgoing);
+        self.work.out.push(Outgoing { linger_ms, ..outgoing });
     }
 
     /// Makes the sessions that `affects` selects read from their cursors, because effects for them were dropped.
@@ -199,6 +205,18 @@ impl<C: Cluster> V2<C> {
                 self.work.out.push(Outgoing::ephemeral(conn, frame));
             }
         }
+    }
+}
+
+/// How long an effect may wait for the session, which is at `index` among its receivers.
+fn linger_ms(effect: &Effect, session: &V2Session, index: usize) -> u16 {
+    let is_reaction =
+        matches!(&effect.kind, EffectKind::Revised { revision, .. } if matches!(**revision, Revision::Reaction { .. }));
+    let is_unseen = matches!(effect.scope, Scope::Room(room) if room != session.room_in_view && !session.takes_all);
+    if is_reaction && is_unseen {
+        (index / REACTION_GROUP * REACTION_INTERVAL_MS % REACTION_LINGER_MS_MAX) as u16
+    } else {
+        0
     }
 }
 

@@ -212,3 +212,19 @@ async fn next_login_on_a_connection_does_not_inherit_the_rooms() {
     node.get(ann, "typing", json!({"conversation": room, "on": true})).await;
     assert_eq!(node.pushed(bob), json!([]));
 }
+
+#[tokio::test]
+async fn only_reactions_linger_and_only_in_a_large_room_that_is_out_of_view() {
+    let (mut node, [ann, bob]) = Node::with_users(["ann", "bob"]).await;
+    let room = node.create(ann, json!({"name": "town"}), &[bob]).await;
+    let hello = |all| json!({"rooms": true, "revisions": true, "all": all});
+    for user in [ann, bob].repeat(15) {
+        node.listen(user, hello(false)).await;
+    }
+    let (viewer, absent) = (node.listen(bob, hello(false)).await, node.listen(bob, hello(false)).await);
+    node.listen(bob, hello(true)).await;
+    node.get(viewer, "watch", json!({"conversation": room})).await;
+    let number = node.post(ann, room, "hello").await;
+    node.write(viewer, "react", json!({"conversation": room, "number": number, "emoji": "👍", "on": true})).await;
+    assert_eq!(node.lingering, [absent.client.conn]);
+}
