@@ -36,6 +36,14 @@ pub(super) struct Progress {
     pub(super) has_garbage: bool,
 }
 
+impl Progress {
+    /// Whether the state has this history, and still has the last message that was read.
+    pub(super) fn is_valid(self, state: &StateReader) -> Result<bool, QueryError> {
+        let query = "SELECT count(*) FROM messages WHERE id = ?1 AND time_ms = ?2";
+        Ok(state.count(query, [self.message, self.time_ms].map(sql))? == 1 && self.edit <= state.last_change()?)
+    }
+}
+
 /// An open index. It is opened for each use, so that an idle node holds no memory for it.
 pub(super) struct Index {
     pub(super) connection: Connection,
@@ -76,10 +84,7 @@ impl Index {
             Ok(Index { connection, progress, path: path.clone() })
         };
         let Ok(index) = open().inspect_err(|error| discard_if_damaged(&path, error)) else { return Ok(None) };
-        let Progress { message, time_ms, edit, .. } = index.progress;
-        let query = "SELECT count(*) FROM messages WHERE id = ?1 AND time_ms = ?2";
-        let is_valid = state.count(query, [message, time_ms].map(sql))? == 1 && edit <= state.last_change()?;
-        Ok(is_valid.then_some(index))
+        Ok(index.progress.is_valid(state)?.then_some(index))
     }
 
     /// Replaces the file with an empty index.

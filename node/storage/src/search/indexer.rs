@@ -1,5 +1,6 @@
 //! The thread that keeps `search.db` up to date. It reads only committed state, and never delays a write.
 
+use std::cell::Cell;
 use std::error::Error;
 use std::path::Path;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use std::time::Duration;
 use node_base::env::Clock;
 use node_base::tunables::tunables;
 
-use super::index::{self, Index};
+use super::index::{self, Index, Progress};
 use crate::free_space::SMALL_BYTES;
 use crate::lower_thread_priority;
 use crate::query::StateReader;
@@ -50,6 +51,8 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 #[derive(Debug)]
 pub struct Indexer {
     state: StateReader,
+    /// As last saved. To open the file at every poll would write 32 KiB of shared memory each time.
+    progress: Cell<Progress>,
 }
 
 /// Starts the thread for the state at `path`. It ends when the result is dropped, and asks `has_free_space` for the bytes
@@ -115,7 +118,7 @@ impl Schedule {
         }
         let before = std::mem::replace(&mut self.polled, last);
         // The index also becomes invalid when its last message expires or is purged with its room.
-        if !path.exists() || (last != before && Index::open_if_valid(&indexer.state)?.is_none()) {
+        if !path.exists() || (last != before && !indexer.progress.get().is_valid(&indexer.state)?) {
             self.indexed = 0;
         }
         if last.abs_diff(self.indexed) >= tunables().search_batch {
@@ -131,7 +134,7 @@ impl Schedule {
 impl Indexer {
     /// Creates the indexer for the `search.db` beside a state.
     pub fn new(state: StateReader) -> Indexer {
-        Indexer { state }
+        Indexer { state, progress: Cell::default() }
     }
 
     /// Indexes new messages and edits while `may_continue`, and returns whether none is left. An index that is not
@@ -189,6 +192,7 @@ impl Indexer {
         };
         index.save_progress()?;
         index.connection.execute_batch("COMMIT")?;
+        self.progress.set(index.progress);
         Ok(has_more)
     }
 

@@ -117,10 +117,8 @@ struct Queue {
 struct Packed {
     tickets: Vec<Ticket>,
     commands: Vec<u8>,
-    /// Arrival of the first of these writes, or the end of their wait for others.
+    /// When the first of these writes is due: at its arrival, or after its `linger`.
     since: Instant,
-    /// The least `linger` of these writes.
-    linger: Duration,
 }
 
 /// Handle to the queue of writes.
@@ -148,8 +146,8 @@ impl Proposer {
 
     /// Queues one write. If this fails, the ticket is dropped without an answer.
     ///
-    /// It waits for a write that is more urgent, until `linger` has passed since the previous run. So receipts share the
-    /// entries and fsyncs of messages, or else of each other.
+    /// It waits up to `linger` for a write that is more urgent. So receipts share the entries and fsyncs of messages, or
+    /// else of each other.
     ///
     /// # Errors
     /// [`ProposeError::Overloaded`] if the queue is full, [`ProposeError::Stopping`] at the end,
@@ -164,6 +162,7 @@ impl Proposer {
                 ProposeError::NotStored { missing }
             });
         }
+        let due = self.clock.now() + aligned(linger, self.clock.unix_ms());
         {
             let mut queue = self.lock();
             if queue.closed {
@@ -176,16 +175,13 @@ impl Proposer {
             let has_capacity =
                 |run: &Packed| run.tickets.len() < tunables().run_commands_max && run.commands.len() < RUN_FULL_BYTES;
             if !queue.runs.back().is_some_and(has_capacity) {
-                let since = self.clock.now();
-                queue.runs.push_back(Packed { tickets: Vec::new(), commands: Vec::new(), since, linger });
+                queue.runs.push_back(Packed { tickets: Vec::new(), commands: Vec::new(), since: due });
             }
             let run = queue.runs.back_mut().expect("one was just made if there was none");
             run.commands = postcard::to_extend(command, mem::take(&mut run.commands))
                 .expect("postcard writes every command into a growing buffer");
             run.tickets.push(ticket);
-            if linger < run.linger {
-                (run.since, run.linger) = (self.clock.now(), linger);
-            }
+            run.since = run.since.min(due);
         }
         self.filled.notify_one();
         Ok(())
@@ -209,7 +205,7 @@ impl Proposer {
         while self.lock().runs.is_empty() {
             self.filled.notified().await;
         }
-        while let Some(until) = self.lingers_until(sent_at) {
+        while let Some(until) = self.lingers_until() {
             _ = timeout_at(until, self.filled.notified()).await;
         }
         if !unanswered.is_empty() {
@@ -221,11 +217,9 @@ impl Proposer {
     }
 
     /// The time until which the only queued run still waits for further writes.
-    fn lingers_until(&self, sent_at: Instant) -> Option<Instant> {
-        let runs = &mut self.lock().runs;
-        let until = sent_at + runs.front().filter(|run| runs.len() == 1 && !run.linger.is_zero())?.linger;
-        runs[0].since = runs[0].since.max(until);
-        (self.clock.now() < until).then_some(until)
+    fn lingers_until(&self) -> Option<Instant> {
+        let runs = &self.lock().runs;
+        runs.front().map(|run| run.since).filter(|&due| runs.len() == 1 && due > self.clock.now())
     }
 
     /// Queues one write and waits for its outcome.
@@ -237,6 +231,12 @@ impl Proposer {
         self.submit(command, Ticket::Waiter(done), Duration::ZERO)?;
         outcome.await.unwrap_or(Err(ProposeError::Stopping))
     }
+}
+
+/// Time until the wall clock is a multiple of `linger`. Nodes whose clocks agree then propose at the same moment, and their
+/// entries share an fsync and a transaction. A wrong clock loses only that saving.
+fn aligned(linger: Duration, unix_ms: u64) -> Duration {
+    linger - Duration::from_millis(unix_ms.checked_rem(linger.as_millis() as u64).unwrap_or(0))
 }
 
 /// The task that hands the queued writes to the leader.
@@ -597,5 +597,12 @@ mod tests {
         assert_ne!(next_epoch(0, 0, now, 1 << 5), first);
         assert!(next_epoch(first, 1 << 20, 0, 0) > last);
         assert!(next_epoch(u64::MAX, u64::MAX - 1, u64::MAX, u32::MAX) <= i64::MAX as u64);
+    }
+
+    #[test]
+    fn lingering_writes_of_all_nodes_are_due_together() {
+        let due_ms = |linger_ms, now_ms| now_ms + aligned(Duration::from_millis(linger_ms), now_ms).as_millis() as u64;
+        assert_eq!([10_000, 10_700, 11_999, 12_000].map(|now| due_ms(2000, now)), [12_000, 12_000, 12_000, 14_000]);
+        assert_eq!(due_ms(0, 10_700), 10_700);
     }
 }
