@@ -12,7 +12,8 @@ pub(super) const BROWSER_PING_MS_MAX: u64 = 25_000;
 
 #[derive(Debug)]
 pub(super) struct Keepalive {
-    /// Silence before the next ping. It doubles with each ping, until anything else arrives.
+    /// Silence before the next ping. It doubles with each ping, until the next request. If an event reset it, all members of a
+    /// room would ping together after each message.
     interval_ms: u64,
     interval_ms_max: u64,
     ping_at: Option<Millis>,
@@ -34,8 +35,8 @@ impl Keepalive {
         self.dead_at = Some(now.after(self.interval_ms + PING_MS));
     }
 
-    /// Handles a frame that is not the answer to a ping.
-    pub(super) fn handle_activity(&mut self, now: Millis) {
+    /// Handles a login request, which restarts the timers.
+    pub(super) fn handle_login(&mut self, now: Millis) {
         self.interval_ms = PING_MS;
         self.handle_bytes(now);
     }
@@ -72,7 +73,7 @@ mod tests {
 
     /// Answers five pings, and returns their times in seconds.
     fn idle(keepalive: &mut Keepalive) -> [u64; 5] {
-        keepalive.handle_activity(Millis::default());
+        keepalive.handle_login(Millis::default());
         [(); 5].map(|()| {
             let now = keepalive.poll_timeout().unwrap();
             assert!(keepalive.poll_ping(now) && !keepalive.poll_dead(now));
@@ -82,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn pings_of_a_browser_back_off_until_something_happens() {
+    fn pings_of_a_browser_back_off_until_a_request() {
         assert_eq!(idle(&mut Keepalive::new(PING_MS)), [4, 8, 12, 16, 20]);
         let browser = &mut Keepalive::new(BROWSER_PING_MS_MAX);
         assert_eq!([idle(browser), idle(browser)], [[4, 12, 28, 53, 78]; 2]);

@@ -190,9 +190,7 @@ impl Wire {
             FromNode::Reply { re: EARLY_PING, .. } => Received::Nothing,
             frame => self.client.handle_frame(frame, now),
         };
-        if !matches!(received, Received::Nothing) {
-            self.keepalive.handle_activity(now);
-        }
+
         if let Received::Welcome(welcome) = &received
             && (welcome.cluster.is_empty() || self.certified.as_ref().is_some_and(|id| id != welcome.cluster))
         {
@@ -258,7 +256,7 @@ impl Wire {
     pub(super) fn log_in(&mut self, request: Request<'_>, now: Millis) {
         // The session only needs to know that a login is open, and its `Credentials` lack `reset`.
         if let Ok(FromClient { id, .. }) = self.client.log_in(Credentials::Resume(Default::default()), now) {
-            self.keepalive.handle_activity(now);
+            self.keepalive.handle_login(now);
             self.encode(&FromClient { id, request: Some(request) });
         }
     }
@@ -302,7 +300,7 @@ pub(super) mod tests {
 
     fn bytes(codec: Codec, frames: &[FromNode<'_>]) -> Vec<u8> {
         let mut bytes = if codec == Codec::Samira2 { samira2::PREFACE.to_vec() } else { Vec::new() };
-        frames.iter().for_each(|frame| codec.encode_frame_to_vec(frame, &mut bytes).unwrap());
+        frames.iter().for_each(|frame| codec.encode_v2(frame, &mut bytes).unwrap());
         bytes
     }
 
