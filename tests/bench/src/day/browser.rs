@@ -240,6 +240,8 @@ impl Browser {
     }
 
     fn act(&mut self, due: Instant, action: Action) {
+        // Every latency includes this wait for the thread that all users share.
+        self.driver.record("client lag", due);
         if let Some(opened) = self.attention.follow(&action) {
             self.command(Command::View(Some(conversation_id(opened))));
             // A client fetches the messages from before its login once, and then has them on its disk.
