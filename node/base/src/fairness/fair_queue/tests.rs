@@ -128,3 +128,11 @@ proptest! {
         prop_assert!(queue.groups.is_empty() && queue.next.is_empty());
     }
 }
+
+#[test]
+fn search_covers_the_first_subnets_with_all_their_connections() {
+    let mut queue = FairQueue::new(Bounds { waiting_max: 100, waiting_per_key_max: 1, in_flight_per_key_max: 1 });
+    (0..100).for_each(|key| assert_eq!(queue.push(key / 10, key, ()), None));
+    assert_eq!(queue.begin_where(4, |_, key, ()| key >= 40), None);
+    assert_eq!(queue.begin_where(4, |_, key, ()| key == 39), Some((3, 39, ())));
+}
